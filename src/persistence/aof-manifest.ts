@@ -6,7 +6,7 @@
  *   increments  what was written since, sequence numbers rising
  *
  * A Manifest is never changed: every step of a rewrite makes a new one, which is put on disk before it is believed in.
- * Names and lines are latin1 bytes. Format and limits: FACTS 4 (aof.c of Valkey).
+ * Names and lines are latin1 bytes. Format and limits: docs/internals/formats.md.
  */
 import { quote, splitWords } from '../config/quoting.js';
 

@@ -1,5 +1,6 @@
 /**
- * The second connection of a full synchronisation over two channels (FACTS 6), up to where the data set comes: what is
+ * The second connection of a full synchronisation over two channels (docs/internals/replication-protocol.md),
+ * up to where the data set comes: what is
  * asked on it, and what the answers mean. The stream begins on the first one where the data set was taken, and is kept
  * until that is loaded.
  */

@@ -1,7 +1,7 @@
 /**
  * How a primary brings its replicas up to date, as a state machine without sockets, files or clocks: who waits for the
- * data set, when a save for them begins and of which kind, and what they get when it has ended. FACTS 5.2; the words of
- * the log are Valkey's.
+ * data set, when a save for them begins and of which kind, and what they get when it has ended. See
+ * docs/internals/replication-protocol.md; the words of the log are Valkey's.
  *
  * A replica that cannot go on from where it was (its PSYNC is judged before it comes here) waits for a save. Saves go
  * to disk, or straight to the replicas' sockets when all who take part can tell where such a data set ends. The changes

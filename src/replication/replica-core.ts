@@ -1,6 +1,6 @@
 /**
  * A replica's link to its primary as a state machine without sockets, files or clocks: (state, event, now) -> (state,
- * effects). FACTS 5.1; the words of the log are Valkey's.
+ * effects). See docs/internals/replication-protocol.md; the words of the log are Valkey's.
  *
  *   none --follow--> connect --> connecting --> handshake --> transfer --> connected
  *                       ^            |              |   |         |            ^ |

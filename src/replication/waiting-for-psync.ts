@@ -1,6 +1,6 @@
 /**
  * Replicas that get their data set through a connection of its own and have not asked for the stream yet, on the other
- * one (FACTS 6). What they are going to ask for is kept: by the connection as long as it is there, then by a place in the
+ * one. What they are going to ask for is kept: by the connection as long as it is there, then by a place in the
  * stream, for a while. The words of the log are Valkey's.
  */
 import type { NativeServer } from '../native/addon.js';

@@ -1,5 +1,5 @@
 /**
- * What the bus of a healthy Valkey cluster costs, derived from Valkey's rules alone (FACTS 8 and 9):
+ * What the bus of a healthy Valkey cluster costs, derived from Valkey's rules alone (docs/internals/cluster-protocol.md):
  *
  *  - a message has a header of 2256 bytes, 104 bytes for each of max(3, nodes / 10) nodes that it gossips about, and 48
  *    that name the shard;

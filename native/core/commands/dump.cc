@@ -15,7 +15,7 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kFooter = 10;
-constexpr uint16_t kLastOldVersion = 11;  // versions between this and ours are of others (FACTS 2.1)
+constexpr uint16_t kLastOldVersion = 11;  // versions between this and ours belong to other products
 
 bool foreign_version(uint16_t v) { return v > kLastOldVersion && v < kRdbVersion; }
 

@@ -1,5 +1,5 @@
 // What a server knows of one of its replicas, or of who may become one: lives in the client that the replica
-// is, from its first REPLCONF on. Units and words are the protocol's (FACTS 5).
+// is, from its first REPLCONF on. Units and terms follow docs/internals/replication-protocol.md.
 #pragma once
 
 #include <cstdint>

@@ -14,7 +14,7 @@
 // Walk bits: bit k says on which side of snapshot walk k this entry is. Resting invariant: they equal the
 // walk bits of the dict that holds the entry. A walk starts by flipping its bit in the dict, which makes
 // every entry "not yet delivered" at once; delivering an entry, or inserting one, sets the entry's bits to
-// the dict's. A write to an entry whose bits differ hands the entry over first. (DESIGN.md, idea 3.)
+// the dict's. A write to an entry whose bits differ hands the entry over first.
 #pragma once
 
 #include <cstdint>

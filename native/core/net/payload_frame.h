@@ -1,5 +1,5 @@
 // Where a data set that a primary sends ends: after so many bytes, or in front of a mark of 40 bytes that
-// were announced (FACTS 5.1). What follows is the stream of changes and none of it.
+// were announced (docs/internals/replication-protocol.md). The bytes after it are the replication log.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What surrounds the values in an RDB file. FACTS 2.5; rdb.c of Valkey is the reference.
+// What surrounds the values in an RDB file. See docs/internals/formats.md.
 //
 //   file      magic and version (9 bytes), fields, libraries, imports, databases, 255, CRC-64 (0: none)
 //

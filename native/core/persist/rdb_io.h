@@ -1,5 +1,5 @@
-// The primitives of the RDB format, which DUMP payloads share: lengths, strings, numbers. FACTS 2.2; rdb.c of
-// Valkey is the reference.
+// The primitives of the RDB format, which DUMP payloads share: lengths, strings, numbers. See
+// docs/internals/formats.md.
 //
 //   length   00xxxxxx 6 bits | 01xxxxxx +1 byte 14 bits | 0x80 +4 bytes BE | 0x81 +8 bytes BE
 //   string   length and bytes, or 0xC0 int8, 0xC1 int16, 0xC2 int32 (LE),

@@ -1,5 +1,6 @@
 /**
- * nodes.conf: what a node knows of the cluster, as text. Valkey's form, in both directions (FACTS 10):
+ * nodes.conf: what a node knows of the cluster, as text. Valkey's form, in both directions
+ * (docs/internals/cluster-protocol.md):
  *
  *   <id> <ip>:<port>@<bus port>,[hostname],[aux=value,...] <flags> <primary|-> <ping ms> <pong ms> <epoch> <link> [slots]
  *   vars currentEpoch <n> lastVoteEpoch <n> [doubtfulSlots <first>-<last>,...]

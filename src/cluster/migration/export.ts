@@ -1,5 +1,5 @@
 /**
- * Slots on their way to another node, from the side of the node that has them (FACTS 11):
+ * Slots on their way to another node, from the side of the node that has them (docs/internals/cluster-protocol.md):
  *
  *   connecting -> [auth] -> establish -> waiting-to-snapshot -> snapshotting -> replicating -> waiting-to-pause
  *     -> failover-paused -> failover-granted -> success

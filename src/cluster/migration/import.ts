@@ -1,5 +1,5 @@
 /**
- * Slots on their way to this node (FACTS 11):
+ * Slots on their way to this node (docs/internals/cluster-protocol.md):
  *
  *   waiting-for-ack -> receiving-snapshot -> waiting-for-paused -> failover-requested -> failover-granted -> success
  *   any -> cleaning-up -> failed
