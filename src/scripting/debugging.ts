@@ -62,7 +62,7 @@ export class Debugging {
     this.#modes.delete(clientId);
     if (isRehearsal && !native.debugger('rehearse')) {
       const why =
-        'Changes could not be taken back while a save or a slot migration is under way. Try again, or use SCRIPT DEBUG SYNC.';
+        'Changes cannot be rolled back during a save or a slot migration. Try again later, or use SCRIPT DEBUG SYNC.';
       return { encoded: `-ERR ${why}\r\n` };
     }
     log.write('notice', 'Valkey debugging eval session started');
@@ -92,7 +92,7 @@ export class Debugging {
       },
       call: (argv: readonly string[]): ReplyValue =>
         isRehearsal && FOR_GOOD.has(argv[0]!.toLowerCase())
-          ? { err: `ERR ${argv[0]} could not be taken back: debug with SCRIPT DEBUG SYNC` }
+          ? { err: `ERR ${argv[0]} cannot be rolled back. Use SCRIPT DEBUG SYNC.` }
           : this.calls.call(...argv),
       evaluate: (code: string) => lua.evaluate(code),
     };

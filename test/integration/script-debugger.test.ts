@@ -204,7 +204,7 @@ test('YES takes back what the script does, whatever it was', async () => {
   expect(await a.readReply()).toEqual([
     'new',
     499,
-    new RespError('ERR FLUSHALL could not be taken back: debug with SCRIPT DEBUG SYNC'),
+    new RespError('ERR FLUSHALL cannot be rolled back. Use SCRIPT DEBUG SYNC.'),
   ]);
   await a.closed();
   expect([

@@ -28,7 +28,7 @@ export async function bundle(
   options: { name: string | null; check: boolean },
 ): Promise<Bundle> {
   const path = resolve(file);
-  if (!existsSync(path)) throw new ToolError(`${file}: there is no such file`);
+  if (!existsSync(path)) throw new ToolError(`${file}: no such file`);
   if (options.check && /\.[cm]?ts$/.test(path)) checkTypes(path);
   const text = await build(path);
   const [, said] = /^#!js .*\bname=(\w+).*\n/.exec(text) ?? [];
@@ -40,7 +40,7 @@ export async function bundle(
 async function build(path: string): Promise<string> {
   const found = find('esbuild', path);
   if (found === null)
-    throw new ToolError('esbuild is missing, which makes one file of many: npm install --save-dev esbuild');
+    throw new ToolError('Bundling requires esbuild. Install it with: npm install --save-dev esbuild');
   const { default: esbuild } = (await import(pathToFileURL(found).href)) as {
     default: typeof import('esbuild');
   };

@@ -31,24 +31,24 @@ interface DeployOptions extends ServerOptions {
 export function addFunctionsCommand(program: Command, screen: Screen = processScreen): void {
   const functions = program
     .command('functions')
-    .description('libraries of functions on a server, or on all primaries of its cluster')
+    .description('manage function libraries on a server, or on every primary of its cluster')
     .addHelpText('after', EXAMPLES);
 
   const add = (usage: string, description: string): Command =>
     functions
       .command(usage)
       .description(description)
-      .option('-H, --host <host>', 'of the server', '127.0.0.1')
-      .option('-p, --port <port>', 'of the server', port, 6379)
+      .option('-H, --host <host>', 'server host', '127.0.0.1')
+      .option('-p, --port <port>', 'server port', port, 6379)
       .option('--user <name>', 'ACL user')
-      .option('--password <password>', `password (or in ${PASSWORD_VARIABLES.join(', ')})`)
-      .option('--timeout <ms>', 'to connect, and for each answer', milliseconds, 10_000);
+      .option('--password <password>', `password (or set one of ${PASSWORD_VARIABLES.join(', ')})`)
+      .option('--timeout <ms>', 'timeout for connecting and for each reply', milliseconds, 10_000);
 
-  add('deploy', 'make one library of a TypeScript or JavaScript file and what it imports, and load it')
-    .argument('<file>', 'what registers the functions')
-    .option('--name <name>', 'of the library (what the file says in a line #!js name=…, or how it is called)')
-    .option('--replace', 'take the place of a library of that name')
-    .option('--no-check', 'do not check types')
+  add('deploy', 'bundle a TypeScript or JavaScript file with its imports and load it as a library')
+    .argument('<file>', 'entry file that registers the functions')
+    .option('--name <name>', 'library name (default: the name in the #!js line, or the file name)')
+    .option('--replace', 'replace an existing library with the same name')
+    .option('--no-check', 'skip type checking')
     .action((file: string, options: DeployOptions) =>
       run(screen, async () => {
         const { name, source } = await bundle(file, { name: options.name ?? null, check: options.check });
@@ -60,7 +60,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
       }),
     );
 
-  add('list', 'libraries and their functions').action((options: ServerOptions) =>
+  add('list', 'list libraries and their functions').action((options: ServerOptions) =>
     run(screen, () =>
       eachPrimary(options, async (server) => {
         for (const library of await librariesOf(server)) screen.out(told(server, library));
@@ -68,13 +68,13 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     ),
   );
 
-  add('delete', 'remove a library with its functions')
+  add('delete', 'delete a library and its functions')
     .argument('<library>')
     .action((library: string, options: ServerOptions) =>
       run(screen, () =>
         eachPrimary(options, async (server) => {
           await server.ask(['FUNCTION', 'DELETE', library]);
-          screen.out(`${server.name}: ${library} is deleted\n`);
+          screen.out(`${server.name}: deleted ${library}\n`);
         }),
       ),
     );
@@ -97,7 +97,8 @@ async function eachPrimary(
     server.close();
   }
   await ClusterView.use({ host, port }, access, async ({ primaries, absentPrimaries }) => {
-    if (absentPrimaries.length > 0) throw new ToolError('not all primaries of the cluster answer');
+    if (absentPrimaries.length > 0)
+      throw new ToolError('Some primaries of the cluster are unreachable. Nothing was changed.');
     for (const { connection } of primaries) await work(connection);
   });
 }
@@ -115,7 +116,7 @@ async function run(screen: Screen, work: () => Promise<void>): Promise<void> {
 
 function integer(text: string, highest: number): number {
   if (/^\d+$/.test(text) && Number(text) > 0 && Number(text) <= highest) return Number(text);
-  throw new InvalidArgumentError(`It has to be a number from 1 to ${highest}.`);
+  throw new InvalidArgumentError(`Expected an integer from 1 to ${highest}.`);
 }
 
 const port = (text: string) => integer(text, HIGHEST_PORT);

@@ -171,7 +171,7 @@ function around(program: string, names: string): string {
   return (
     `(function(${$}tick,${$}at,${$}noAsync,${names}){'use strict';let ${$}left=${FIRST_STEPS};` +
     `const ${$}weigh=(list)=>{if(typeof list==='string'&&list.length>${MOST_PARTS})` +
-    `throw new RangeError('strings of up to ${MOST_PARTS} characters can be spread');` +
+    `throw new RangeError('only strings of up to ${MOST_PARTS} characters can be spread');` +
     `${$}left-=list?.length>>>10;return list};` +
     `return{run(callback,keys,args){${$}left=${FIRST_STEPS};return callback(keys,args)},` +
     `halt(){${$}left=-1},load:function(){${program}}}})`

@@ -119,7 +119,11 @@ class Instrumenter {
       case 'ExportNamedDeclaration':
       case 'ExportDefaultDeclaration':
       case 'ExportAllDeclaration':
-        refuse(this.library, 'A library is one file (kvasir functions deploy makes one)', node);
+        refuse(
+          this.library,
+          'import and export are not supported: bundle the library with kvasir functions deploy',
+          node,
+        );
         break;
       case 'ImportExpression':
         refuse(this.library, 'import() is not available to functions', node);

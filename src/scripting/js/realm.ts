@@ -223,7 +223,7 @@ export function realm(library: string, border: Border): Realm {
   function bytesOrText(value: unknown): string | Uint8Array {
     if (typeof value === 'number' || typeof value === 'bigint') return `${value}`;
     if (value instanceof BytesClass) return value;
-    throw new TypeError(`a command takes strings, numbers and Uint8Arrays, not ${kindOf(value)}`);
+    throw new TypeError(`command arguments must be strings, numbers or Uint8Arrays, not ${kindOf(value)}`);
   }
 
   function kindOf(value: unknown): string {
@@ -275,12 +275,12 @@ export function realm(library: string, border: Border): Realm {
       case 'object':
         return value === null ? null : packObject(value, depth + 1);
       default:
-        throw new TypeError(`a reply cannot have ${kindOf(value)} in it`);
+        throw new TypeError(`a reply cannot contain ${kindOf(value)}`);
     }
   }
 
   function packObject(value: object, depth: number): Packed {
-    if (depth > DEEPEST) throw new RangeError(`a reply is at most ${DEEPEST} levels deep`);
+    if (depth > DEEPEST) throw new RangeError(`a reply cannot be nested more than ${DEEPEST} levels deep`);
     if (isArray(value)) {
       const packed: ['array', ...Packed[]] = ['array'];
       for (let i = 0; i < value.length; i++) {
@@ -308,7 +308,7 @@ export function realm(library: string, border: Border): Realm {
     }
     const prototype = getPrototypeOf(value);
     if (prototype !== objects && prototype !== null) {
-      throw new TypeError(`a reply cannot have ${kindOf(value)} in it`);
+      throw new TypeError(`a reply cannot contain ${kindOf(value)}`);
     }
     const names = keysOf(value);
     for (let i = 0; i < names.length; i++) add((value as Record<string, unknown>)[names[i]!], names[i]);
@@ -336,7 +336,7 @@ export function realm(library: string, border: Border): Realm {
     try {
       return say(thrown);
     } catch {
-      return 'ERR something was thrown that cannot be told';
+      return 'ERR the function threw a value that cannot be converted to a string';
     }
   }
 
@@ -344,7 +344,7 @@ export function realm(library: string, border: Border): Realm {
 
   function command(argv: unknown[]): unknown {
     if (registered !== null) throw new Error('commands can only be called from within a function');
-    if (argv.length === 0) throw new TypeError('a command is missing');
+    if (argv.length === 0) throw new TypeError('the command name is missing');
     argv[0] = nameOf(argv[0]);
     for (let i = 1; i < argv.length; i++) argv[i] = argumentOf(argv[i]);
     let reply: ReplyValue;
@@ -358,7 +358,7 @@ export function realm(library: string, border: Border): Realm {
 
   function log(level: unknown, message: unknown): void {
     const index = LEVELS.indexOf(level as string);
-    if (index < 0) throw new TypeError(`a log level is one of ${LEVELS.join(', ')}`);
+    if (index < 0) throw new TypeError(`the log level must be one of ${LEVELS.join(', ')}`);
     ask(border.log, index, bytesOf(`${message}`));
   }
 
@@ -491,7 +491,7 @@ export function realm(library: string, border: Border): Realm {
       [name](this: unknown, first: unknown, second: unknown): unknown {
         const text = owner === JSON ? first : this;
         if (typeof text === 'string' && text.length > longest) {
-          throw new RangeError(`${name} takes strings of up to ${longest} characters`);
+          throw new RangeError(`${name} only accepts strings of up to ${longest} characters`);
         }
         return apply(original, this, [first, second]);
       },
@@ -519,7 +519,7 @@ export function realm(library: string, border: Border): Realm {
       registered = [];
       try {
         const noAsync = () => {
-          throw new Error('async functions cannot be called: what a function does is done when it returns');
+          throw new Error('async functions cannot be called: functions run synchronously');
         };
         program = make(tick, at, noAsync, ...values);
         apply(program.load, undefined, []);

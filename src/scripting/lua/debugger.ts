@@ -50,11 +50,11 @@ LUA debugger help:
                      [var]: of all local variables.
 [b]reak [line|-line] Add a breakpoint, or remove it (-line), or all (0). Without
                      an argument: show them.
-[t]race              Show which function called which.
+[t]race              Show the call stack.
 [e]val <code>        Run some Lua code, which sees globals only.
 [v]alkey <cmd>       Run a command; also [r]edis and server.
-[max]len [len]       Cut values and replies off after so many characters; 0:
-                     never. Without [len]: show how many there are.
+[max]len [len]       Truncate values and replies to [len] characters (0: no
+                     limit). Without [len]: show the current limit.
 [a]bort              End the script. In sync mode its changes stay.
 
 Functions that the script may call:

@@ -34,7 +34,7 @@ export function iterateResult(result: LuaResult): Iteration {
   return iterate(values[0], values[1], values[2]);
 }
 
-class TableIteration implements Iteration {
+export class TableIteration implements Iteration {
   key: LuaValue = undefined;
   value: LuaValue = undefined;
   #index = 0;

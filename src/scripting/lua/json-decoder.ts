@@ -1,4 +1,4 @@
-/** JSON as Lua's values. What is wrong with a text is said in the words of lua-cjson, which reads it token by token. */
+/** A recursive descent parser from JSON to Lua values. Error messages name tokens as lua-cjson's do. */
 
 import type { JsonSettings } from './lib-cjson.js';
 import { Mistake, NULL_POINTER } from './library.js';
@@ -82,9 +82,8 @@ export class JsonDecoder {
       case 34:
         return this.#string('value');
       case 123:
-        return this.#object(depth + 1);
       case 91:
-        return this.#array(depth + 1);
+        return this.#container(code === 123, depth + 1);
       case 116:
         if (!text.startsWith('true', this.#at)) break;
         this.#at += 4;
@@ -196,47 +195,33 @@ export class JsonDecoder {
     }
   }
 
-  #object(depth: number): LuaTable {
+  /** Consumes the next character if it is this one. */
+  #accept(code: number): boolean {
+    if (this.#next() !== code) return false;
     this.#at++;
-    this.#descend(depth);
-    const table = new LuaTable();
-    if (this.#next() === 125) {
-      this.#at++;
-      return table;
-    }
-    for (;;) {
-      if (this.#next() !== 34) this.#fail('object key string');
-      const key = this.#string('object key string');
-      if (this.#next() !== 58) this.#fail('colon');
-      this.#at++;
-      table.setField(key, this.#value(depth));
-      const code = this.#next();
-      if (code !== 44 && code !== 125) this.#fail('comma or object end');
-      this.#at++;
-      if (code === 125) return table;
-    }
+    return true;
   }
 
-  #array(depth: number): LuaTable {
+  /** RFC 8259: object = "{" [ member *( "," member ) ] "}" and array = "[" [ value *( "," value ) ] "]". */
+  #container(isObject: boolean, depth: number): LuaTable {
     this.#at++;
-    this.#descend(depth);
-    const items: LuaValue[] = [];
-    if (this.#next() === 93) {
-      this.#at++;
-      return new LuaTable(items);
-    }
-    for (;;) {
-      items.push(this.#value(depth));
-      const code = this.#next();
-      if (code !== 44 && code !== 93) this.#fail('comma or array end');
-      this.#at++;
-      if (code === 93) return new LuaTable(items);
-    }
-  }
-
-  #descend(depth: number): void {
     if (depth > this.#settings.decodeMaxDepth || depth > DEEPEST)
       throw new Mistake(`Found too many nested data structures (${depth}) at character ${this.#at}`);
+    const table = new LuaTable();
+    const closing = isObject ? 125 : 93;
+    if (this.#next() !== closing) {
+      do {
+        if (isObject) table.setField(this.#memberName(), this.#value(depth));
+        else table.set(table.items.length + 1, this.#value(depth));
+      } while (this.#accept(44));
+    }
+    return this.#accept(closing) ? table : this.#fail(`comma or ${isObject ? 'object' : 'array'} end`);
+  }
+
+  #memberName(): string {
+    const expected = 'object key string';
+    const name = this.#next() === 34 ? this.#string(expected) : this.#fail(expected);
+    return this.#accept(58) ? name : this.#fail('colon');
   }
 
   /** Says what is here instead of what was expected. */

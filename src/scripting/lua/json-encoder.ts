@@ -1,8 +1,9 @@
 /** Lua's values as JSON. */
 
+import { TableIteration } from './iteration.js';
 import type { JsonSettings } from './lib-cjson.js';
-import { MAX_STRING, Mistake, NULL_POINTER, outOfMemory, typeName } from './library.js';
-import { replaceCharacters } from './long-text.js';
+import { Mistake, NULL_POINTER, typeName } from './library.js';
+import { LongText, replaceCharacters } from './long-text.js';
 import { general, numberText, specialText } from './number-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
@@ -36,10 +37,13 @@ export class JsonEncoder {
 
   /** Throws a Mistake if the value has no JSON. */
   encode(value: LuaValue): string {
-    return this.#value(value, 0);
+    if (!(value instanceof LuaTable)) return this.#scalar(value);
+    const out = new LongText();
+    this.#write(out, '', value, 1);
+    return out.toString();
   }
 
-  #value(value: LuaValue, depth: number): string {
+  #scalar(value: LuaValue): string {
     switch (typeof value) {
       case 'string':
         return quote(value);
@@ -50,7 +54,6 @@ export class JsonEncoder {
       case 'undefined':
         return 'null';
       default:
-        if (value instanceof LuaTable) return this.#table(value, depth + 1);
         return value === NULL_POINTER ? 'null' : refuse(value, 'type not supported');
     }
   }
@@ -67,60 +70,50 @@ export class JsonEncoder {
     return Number.isNaN(value) ? 'nan' : specialText(value);
   }
 
-  #table(table: LuaTable, depth: number): string {
+  /** Appends `prefix` and then the value. */
+  #write(out: LongText, prefix: string, value: LuaValue, depth: number): void {
+    if (!(value instanceof LuaTable)) {
+      out.add(prefix + this.#scalar(value));
+      return;
+    }
     if (depth > this.#settings.encodeMaxDepth || depth > DEEPEST)
       throw new Mistake(`Cannot serialise, excessive nesting (${depth})`);
-    const length = this.#arrayLength(table);
-    let text = length > 0 ? '[' : '{';
-    if (length > 0) {
-      for (let i = 1; i <= length; i++) {
-        if (i > 1) text += ',';
-        text += this.#value(table.get(i), depth);
-        if (text.length > MAX_STRING - 32) outOfMemory();
-      }
-      return `${text}]`;
+    const length = hasOnlyIndices(value) ? value.maxNumericKey() : 0;
+    if (length > 0 && this.#isDense(value, length)) {
+      for (let i = 1; i <= length; i++) this.#write(out, i > 1 ? ',' : `${prefix}[`, value.get(i), depth + 1);
+      out.add(']');
+      return;
     }
-    const { items } = table;
-    for (let i = 0; i < items.length; i++) {
-      if (items[i] === undefined) continue;
-      text += `${text.length > 1 ? ',' : ''}"${i + 1}":${this.#value(items[i], depth)}`;
-    }
-    for (let place = table.placeFrom(0); place >= 0; place = table.placeFrom(place + 1)) {
-      const { key, value } = table.at(place);
-      if (text.length > 1) text += ',';
-      if (typeof key === 'string') text += `${quote(key)}:`;
-      else if (typeof key === 'number') text += `"${this.#number(key)}":`;
-      else refuse(key, 'table key must be a number or string');
-      text += this.#value(value, depth);
-      if (text.length > MAX_STRING - 32) outOfMemory();
-    }
-    return `${text}}`;
+    if (length > 0 && this.#settings.sparseConvert === 'off') refuse(value, 'excessively sparse array');
+    out.add(`${prefix}{`);
+    for (let entries = new TableIteration(value), comma = ''; entries.advance(); comma = ',')
+      this.#write(out, `${comma}${this.#memberName(entries.key)}:`, entries.value, depth + 1);
+    out.add('}');
   }
 
-  /** How long a table is as an array; 0 if it is to be an object. */
-  #arrayLength(table: LuaTable): number {
-    const { items } = table;
-    let place = table.placeFrom(0);
-    let count = 0;
-    let most = 0;
-    for (let i = 0; i < items.length; i++) {
-      if (items[i] === undefined) continue;
-      count++;
-      most = i + 1;
-    }
-    for (; place >= 0; place = table.placeFrom(place + 1)) {
-      const { key } = table.at(place);
-      if (typeof key !== 'number' || key < 1 || key > MAX_INDEX || !Number.isInteger(key)) return 0;
-      count++;
-      if (key > most) most = key;
-    }
-    const { sparseRatio, sparseSafe, sparseConvert } = this.#settings;
-    if (sparseRatio > 0 && most > count * sparseRatio && most > sparseSafe) {
-      if (sparseConvert === 'off') refuse(table, 'excessively sparse array');
-      return 0;
-    }
-    return most;
+  #memberName(key: LuaValue): string {
+    if (typeof key === 'string') return quote(key);
+    return typeof key === 'number'
+      ? `"${this.#number(key)}"`
+      : refuse(key, 'table key must be a number or string');
   }
+
+  /** Whether the table has the number of values that encode_sparse_array requires of an array of this length. */
+  #isDense(table: LuaTable, length: number): boolean {
+    const { sparseRatio, sparseSafe } = this.#settings;
+    if (sparseRatio === 0 || length <= sparseSafe) return true;
+    const entries = new TableIteration(table);
+    for (let missing = length / sparseRatio; missing > 0; missing--) if (!entries.advance()) return false;
+    return true;
+  }
+}
+
+function hasOnlyIndices(table: LuaTable): boolean {
+  for (let place = table.placeFrom(0); place >= 0; place = table.placeFrom(place + 1)) {
+    const { key } = table.at(place);
+    if (typeof key !== 'number' || key < 1 || key > MAX_INDEX || !Number.isInteger(key)) return false;
+  }
+  return true;
 }
 
 function refuse(value: LuaValue, why: string): never {

@@ -1,4 +1,4 @@
-/** cjson: tables as JSON and back, as lua-cjson 2.1 does it in Valkey. */
+/** cjson: JSON for scripts, with the API and error messages of lua-cjson 2.1. */
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 

@@ -1,4 +1,4 @@
-/** cmsgpack: values as MessagePack and back, as lua-cmsgpack 0.4 does it. */
+/** cmsgpack: MessagePack for scripts, with the API and error messages of lua-cmsgpack 0.4. */
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
@@ -12,94 +12,17 @@ import {
   raise,
   raiseMistake,
 } from './library.js';
+import { encodeMessagePack } from './msgpack-encoder.js';
 import { checkWrite } from './operations.js';
 import { LuaTable } from './table.js';
 import type { LuaResult, LuaValue } from './value.js';
 
-/** Tables further within each other become nil. */
-const MAX_NESTING = 16;
 /** What Lua's stack has room for when reading. */
 const DEEPEST = 2000;
 
 const TOO_MANY = 'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)';
 
 const view = new DataView(new ArrayBuffer(8));
-
-function bytes(count: number): string {
-  let text = '';
-  for (let i = 0; i < count; i++) text += String.fromCharCode(view.getUint8(i));
-  return text;
-}
-
-/** A code and a number of 1, 2, 4 or 8 bytes behind it. */
-function coded(code: number, value: number, size: number): string {
-  if (size === 8) view.setBigInt64(0, BigInt.asIntN(64, BigInt(value)));
-  else if (size === 4) view.setUint32(0, value);
-  else if (size === 2) view.setUint16(0, value);
-  else view.setUint8(0, value);
-  return String.fromCharCode(code) + bytes(size);
-}
-
-function integer(value: number): string {
-  if (value >= 0) {
-    if (value < 128) return String.fromCharCode(value);
-    if (value < 2 ** 8) return coded(0xcc, value, 1);
-    if (value < 2 ** 16) return coded(0xcd, value, 2);
-    return value < 2 ** 32 ? coded(0xce, value, 4) : coded(0xcf, value, 8);
-  }
-  if (value >= -32) return String.fromCharCode(256 + value);
-  if (value >= -(2 ** 7)) return coded(0xd0, value, 1);
-  if (value >= -(2 ** 15)) return coded(0xd1, value, 2);
-  return value >= -(2 ** 31) ? coded(0xd2, value, 4) : coded(0xd3, value, 8);
-}
-
-function number(value: number): string {
-  if (Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63) return integer(value);
-  if (Math.fround(value) === value) {
-    view.setFloat32(0, value);
-    return `\xca${bytes(4)}`;
-  }
-  view.setFloat64(0, value);
-  // The NaN of x86 has its sign set.
-  return Number.isNaN(value) ? '\xcb\xff\xf8\0\0\0\0\0\0' : `\xcb${bytes(8)}`;
-}
-
-/** The head of something with so many parts: in one byte up to `most`, else as one of the codes. */
-function head(length: number, short: number, most: number, codes: readonly [number, number, number]): string {
-  if (length <= most) return String.fromCharCode(short | length);
-  if (codes[0] !== 0 && length < 2 ** 8) return coded(codes[0], length, 1);
-  return length < 2 ** 16 ? coded(codes[1], length, 2) : coded(codes[2], length, 4);
-}
-
-function encode(value: LuaValue, level: number): string {
-  if (typeof value === 'string') return head(value.length, 0xa0, 31, [0xd9, 0xda, 0xdb]) + value;
-  if (typeof value === 'number') return number(value);
-  if (typeof value === 'boolean') return value ? '\xc3' : '\xc2';
-  return value instanceof LuaTable && level < MAX_NESTING ? table(value, level + 1) : '\xc0';
-}
-
-function table(value: LuaTable, level: number): string {
-  const { items } = value;
-  let place = value.placeFrom(0);
-  if (place < 0 && !items.includes(undefined)) {
-    let text = head(items.length, 0x90, 15, [0, 0xdc, 0xdd]);
-    for (const item of items) text += encode(item, level);
-    return text;
-  }
-  let text = '';
-  let count = 0;
-  for (let i = 0; i < items.length; i++) {
-    if (items[i] === undefined) continue;
-    text += integer(i + 1) + encode(items[i], level);
-    count++;
-  }
-  for (; place >= 0; place = value.placeFrom(place + 1)) {
-    const entry = value.at(place);
-    text += encode(entry.key, level) + encode(entry.value, level);
-    count++;
-  }
-  return head(count, 0x80, 15, [0, 0xde, 0xdf]) + text;
-}
 
 class Decoder {
   at: number;
@@ -212,9 +135,7 @@ class Decoder {
 
 function pack(...values: LuaValue[]): LuaResult {
   if (values.length === 0) argumentError(0, 'pack', 'MessagePack pack needs input.');
-  let text = '';
-  for (const value of values) text += encode(value, 0);
-  return text;
+  return encodeMessagePack(values);
 }
 
 function every(data: string, given: number): LuaResult {
@@ -255,8 +176,8 @@ export function cmsgpackLibrary(): LuaTable {
   return library({
     _NAME: 'cmsgpack',
     _VERSION: 'lua-cmsgpack 0.4.0',
-    _COPYRIGHT: 'Copyright (C) 2012, Redis Ltd.',
-    _DESCRIPTION: 'MessagePack C implementation for Lua',
+    _COPYRIGHT: 'See the license of Kvasir',
+    _DESCRIPTION: 'MessagePack for Lua scripts in Kvasir',
     pack,
     unpack,
     unpack_limit: unpackLimit,

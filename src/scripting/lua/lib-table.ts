@@ -14,6 +14,7 @@ import {
   toText,
   typeName,
 } from './library.js';
+import { mergeSort } from './merge-sort.js';
 import { checkWrite, less } from './operations.js';
 import type { LuaTable } from './table.js';
 import { first, type LuaResult, type LuaValue, NOTHING } from './value.js';
@@ -71,10 +72,7 @@ function remove(t: LuaValue, position?: LuaValue): LuaResult {
   return value;
 }
 
-/**
- * Sorts as Lua does, with the median of three as pivot: what is equal to a comparison, or what a bad one leaves, has the same
- * order then.
- */
+/** Lua leaves the order of equal elements unspecified. Here they keep their order. */
 function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
   const table = checkTable(t, 1, 'sort', arguments.length);
   const end = table.length();
@@ -87,8 +85,12 @@ function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
     };
   }
   if (end > 1) checkWrite(table, 1);
-  if (comparison !== undefined || end !== table.items.length || !sortAlike(table.items))
-    quicksort(table.items, 0, end - 1, before);
+  if (comparison === undefined && end === table.items.length && sortAlike(table.items)) return NOTHING;
+  // Sorts a copy, because the comparator may fail or change the table.
+  const values: LuaValue[] = [];
+  for (let i = 1; i <= end; i++) values.push(table.get(i));
+  const sorted = mergeSort(values, before);
+  for (let i = 1; i <= end; i++) table.set(i, sorted[i - 1]);
   return NOTHING;
 }
 
@@ -104,60 +106,8 @@ function sortAlike(items: LuaValue[]): boolean {
   return true;
 }
 
-function quicksort(
-  a: LuaValue[],
-  from: number,
-  to: number,
-  before: (a: LuaValue, b: LuaValue) => boolean,
-): void {
-  let low = from;
-  let high = to;
-  while (low < high) {
-    if (before(a[high], a[low])) swap(a, low, high);
-    if (high - low === 1) return;
-    const middle = (low + high + 2) >> 1;
-    // Lua counts from 1, which matters for where the middle is.
-    const centre = middle - 1;
-    if (before(a[centre], a[low])) swap(a, centre, low);
-    else if (before(a[high], a[centre])) swap(a, centre, high);
-    if (high - low === 2) return;
-    const pivot = a[centre];
-    swap(a, centre, high - 1);
-    let i = low;
-    let j = high - 1;
-    for (;;) {
-      while (before(a[++i], pivot)) if (i > high) raise('invalid order function for sorting');
-      while (before(pivot, a[--j])) if (j < low) raise('invalid order function for sorting');
-      if (j < i) break;
-      swap(a, i, j);
-    }
-    swap(a, high - 1, i);
-    // The smaller part by a call, so that there are few within each other.
-    if (i - low < high - i) {
-      quicksort(a, low, i - 1, before);
-      low = i + 1;
-    } else {
-      quicksort(a, i + 1, high, before);
-      high = i - 1;
-    }
-  }
-}
-
-function swap(a: LuaValue[], i: number, j: number): void {
-  const value = a[i];
-  a[i] = a[j];
-  a[j] = value;
-}
-
 function maxn(t: LuaValue): LuaResult {
-  const table = checkTable(t, 1, 'maxn', arguments.length);
-  let most = table.items.length;
-  while (most > 0 && table.items[most - 1] === undefined) most--;
-  for (let at = table.placeFrom(0); at >= 0; at = table.placeFrom(at + 1)) {
-    const { key } = table.at(at);
-    if (typeof key === 'number' && key > most) most = key;
-  }
-  return most;
+  return checkTable(t, 1, 'maxn', arguments.length).maxNumericKey();
 }
 
 function getn(t: LuaValue): LuaResult {

@@ -161,6 +161,17 @@ export class LuaTable {
     return to;
   }
 
+  /** The largest positive number that has a value, or 0. */
+  maxNumericKey(): number {
+    let max = this.items.length;
+    while (max > 0 && this.items[max - 1] === undefined) max--;
+    for (let place = this.placeFrom(0); place >= 0; place = this.placeFrom(place + 1)) {
+      const { key } = this.at(place);
+      if (typeof key === 'number' && key > max) max = key;
+    }
+    return max;
+  }
+
   /** The key after this one and its value, undefined behind the last; nil is before the first. Throws if it is no key. */
   next(key: LuaValue): [LuaValue, LuaValue] | undefined {
     if (this.#status !== undefined) this.#complete();

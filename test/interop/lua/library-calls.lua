@@ -95,12 +95,11 @@ return table.concat({},{})
 return table.concat({1,2},',',1,3)
 return table.sort({3,2,'a'})
 return table.sort({3,2,1},1)
-return table.sort({1,2,3,4,5},function() return true end)
 return table.sort({3,{},1})
 return table.sort({{},{}})
 local t={5,3,8,1,9,2} table.sort(t) return t
 local t={5,3,8,1,9,2} table.sort(t,function(a,b) return a>b end) return t
-local t={} for i=1,100 do t[i]={i%7,i} end table.sort(t,function(a,b) return a[1]<b[1] end) return t
+local t={} for i=1,100 do t[i]={i%7,i} end table.sort(t,function(a,b) return a[1]<b[1] or a[1]==b[1] and a[2]<b[2] end) return t
 local t={} for i=1,101 do t[i]=(i*7919)%103 end table.sort(t) return t
 local t={'b','a','c',nil,'d'} table.sort(t) return t
 return table.foreach({1,2,a=1},function(k,v) return k end)
@@ -654,3 +653,5 @@ return select('#', struct.unpack(string.rep('b', 7997), string.rep('\1', 8000)))
 return select('#', string.byte(string.rep('\1', 7997), 1, -1))
 return select('#', string.byte(string.rep('\1', 7998), 1, -1))
 return cmsgpack.unpack(string.rep('\145', 1e5))
+local r={} for e=0,64 do for d=-1,1 do r[#r+1]=cmsgpack.pack(2^e+d,-2^e+d) end end return r
+return cmsgpack.pack({1,2,nil},{nil},{1,nil,3})

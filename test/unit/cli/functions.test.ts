@@ -142,6 +142,6 @@ it('says what the server has against a library', async () => {
 });
 
 it('deletes a library', async () => {
-  expect(await functions('delete', 'lib')).toBe(`127.0.0.1:${port}: lib is deleted\n`);
+  expect(await functions('delete', 'lib')).toBe(`127.0.0.1:${port}: deleted lib\n`);
   expect(requests.at(-1)).toEqual(['FUNCTION', 'DELETE', 'lib']);
 });

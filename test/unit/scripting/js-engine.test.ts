@@ -75,7 +75,9 @@ describe('registering', () => {
   it('tells where the syntax is wrong', () => {
     expect(() => load('\nlet a = ;')).toThrow(/^SyntaxError: Unexpected token \(mylib:3:9\)$/);
     expect(() => load('éé€')).toThrow(utf8("SyntaxError: Unexpected character '€' (mylib:2:3)"));
-    expect(() => load(`import x from 'y'`)).toThrow(/^SyntaxError: A library is one file .*\(mylib:2:1\)$/);
+    expect(() => load(`import x from 'y'`)).toThrow(
+      /^SyntaxError: import and export are not supported: .*\(mylib:2:1\)$/,
+    );
   });
 
   it('ends with loading', () => {
@@ -112,11 +114,11 @@ describe('values', () => {
 
   it('that are no reply are said to be none', () => {
     expect(run('return new Date()')).toEqual({
-      err: 'ERR TypeError: a reply cannot have an object of class Date in it',
+      err: 'ERR TypeError: a reply cannot contain an object of class Date',
     });
-    expect(run('return { f() {} }')).toEqual({ err: 'ERR TypeError: a reply cannot have a function in it' });
+    expect(run('return { f() {} }')).toEqual({ err: 'ERR TypeError: a reply cannot contain a function' });
     expect(run('const a = []; a[0] = a; return a')).toEqual({
-      err: 'ERR RangeError: a reply is at most 100 levels deep',
+      err: 'ERR RangeError: a reply cannot be nested more than 100 levels deep',
     });
   });
 
@@ -142,7 +144,8 @@ describe('values', () => {
       [utf8('é'), '\xff\0'],
       ['1.5', '2'],
     ]);
-    const said = 'ERR TypeError: a command takes strings, numbers and Uint8Arrays, not undefined (mylib:2)';
+    const said =
+      'ERR TypeError: command arguments must be strings, numbers or Uint8Arrays, not undefined (mylib:2)';
     expect(run(`server.call('SET', 'x', args[0])`)).toEqual({ err: said });
   });
 });
@@ -220,7 +223,7 @@ describe('errors', () => {
   });
 
   it('say that async functions cannot be called; that a library has some does no harm', () => {
-    const said = 'ERR async functions cannot be called: what a function does is done when it returns';
+    const said = 'ERR async functions cannot be called: functions run synchronously';
     const source = `const helpers = { async a() { await 1 }, b: async (x) => x, async *['c']() {} };
       async function g() { for await (const x of []); }
       class C { static async d() {} async() { return 5 } }
@@ -322,7 +325,7 @@ describe('server', () => {
       [3, 'c'],
     ]);
     expect(run(`server.log('loud', 'x')`)).toMatchObject({
-      err: expect.stringContaining('a log level is one of'),
+      err: expect.stringContaining('the log level must be one of'),
     });
   });
 

@@ -1,4 +1,4 @@
-/** Libraries in TypeScript: the functions in docs/functions.md do what it says, and the types that editors get are true. */
+/** Libraries in TypeScript: the functions in docs/scripting.md do what it says, and the types that editors get are true. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -26,7 +26,7 @@ async function bundled(source: string) {
 }
 
 it('limits and ranks', { timeout: 30_000 }, async () => {
-  const [, example] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'docs/functions.md'), 'utf8'))!;
+  const [, example] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'docs/scripting.md'), 'utf8'))!;
   const { name, source } = await bundled(example!);
   const host = new FakeHost();
   const functions = host.load(name, source);
