@@ -19,16 +19,16 @@ import {
 
 export const bitmapCommands = group('bitmap', [
   command('bitcount', {
-    summary: 'Counts the number of set bits (population counting) in a string.',
+    summary: 'Counts the 1 bits of a string, or of a range within it.',
     since: '2.6.0',
-    complexity: 'O(N)',
+    complexity: 'O(N) for N bytes in the range',
     arity: -2,
     flags: ['readonly'],
     categories: ['bitmap'],
     keys: [keyAt(1, ['RO', 'access'])],
     history: [
-      ['7.0.0', 'Added the `BYTE|BIT` option.'],
-      ['8.0.0', '`end` made optional; when called without argument the command reports the last BYTE.'],
+      ['7.0.0', 'The range can be given in bits.'],
+      ['8.0.0', '`end` defaults to the end of the string.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -48,9 +48,9 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('bitfield', {
-    summary: 'Performs arbitrary bitfield integer operations on strings.',
+    summary: 'Reads, writes and increments integers of any width at bit offsets of a string.',
     since: '3.2.0',
-    complexity: 'O(1) for each subcommand specified',
+    complexity: 'O(1) per operation',
     arity: -2,
     flags: ['write', 'denyoom'],
     categories: ['bitmap'],
@@ -58,7 +58,7 @@ export const bitmapCommands = group('bitmap', [
       keyAt(
         1,
         ['RW', 'access', 'update', 'variable_flags'],
-        'This command allows both access and modification of the key',
+        'GET only reads the key; SET and INCRBY write it.',
       ),
     ],
     getKeys: 'bitfield',
@@ -89,9 +89,9 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('bitfield_ro', {
-    summary: 'Performs arbitrary read-only bitfield integer operations on strings.',
+    summary: 'BITFIELD restricted to GET, so that replicas can serve it.',
     since: '6.0.0',
-    complexity: 'O(1) for each subcommand specified',
+    complexity: 'O(1) per operation',
     arity: -2,
     flags: ['readonly', 'fast'],
     categories: ['bitmap'],
@@ -106,9 +106,9 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('bitop', {
-    summary: 'Performs bitwise operations on multiple strings, and stores the result.',
+    summary: 'Combines strings with AND, OR or XOR, or inverts one, into a destination key.',
     since: '2.6.0',
-    complexity: 'O(N)',
+    complexity: 'O(N) for N input bytes',
     arity: -4,
     flags: ['write', 'denyoom'],
     categories: ['bitmap'],
@@ -122,14 +122,14 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('bitpos', {
-    summary: 'Finds the first set (1) or clear (0) bit in a string.',
+    summary: 'Gives the offset at which a bit value first occurs in a string.',
     since: '2.8.7',
-    complexity: 'O(N)',
+    complexity: 'O(N) for N bytes searched',
     arity: -3,
     flags: ['readonly'],
     categories: ['bitmap'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['7.0.0', 'Added the `BYTE|BIT` option.']],
+    history: [['7.0.0', 'The range can be given in bits.']],
     arguments: [
       key('key', { spec: 0 }),
       integer('bit'),
@@ -149,7 +149,7 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('getbit', {
-    summary: 'Returns a bit value by offset.',
+    summary: 'Reads one bit of a string. Bits past the end are 0.',
     since: '2.2.0',
     complexity: 'O(1)',
     arity: 3,
@@ -161,9 +161,9 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('setbit', {
-    summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
+    summary: 'Writes one bit of a string and replies with the old bit.',
     since: '2.2.0',
-    complexity: 'O(1)',
+    complexity: 'O(1), plus zero padding if the string grows',
     arity: 4,
     flags: ['write', 'denyoom'],
     categories: ['bitmap'],

@@ -1,7 +1,7 @@
 /** The cluster. */
 
 import { clusterHandlers } from './cluster-handlers.js';
-import { clusterHelp } from './help.js';
+import { help } from './help.js';
 import {
   block,
   command,
@@ -19,7 +19,7 @@ import {
 
 export const clusterCommands = group('cluster', [
   command('asking', {
-    summary: 'Signals that a cluster client is following an -ASK redirect.',
+    summary: 'Lets the next command use a slot that this node is importing key by key.',
     since: '3.0.0',
     complexity: 'O(1)',
     arity: 1,
@@ -29,15 +29,15 @@ export const clusterCommands = group('cluster', [
   }),
 
   command('cluster', {
-    summary: 'A container for Cluster commands.',
+    summary: 'Inspects and administers the cluster.',
     since: '3.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('addslots', {
-        summary: 'Assigns new hash slots to a node.',
+        summary: 'Makes this node the owner of unassigned slots.',
         since: '3.0.0',
-        complexity: 'O(N) where N is the total number of hash slot arguments',
+        complexity: 'O(N) for N slots',
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(integer('slot'))],
@@ -45,10 +45,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('addslotsrange', {
-        summary: 'Assigns new hash slot ranges to a node.',
+        summary: 'Makes this node the owner of ranges of unassigned slots.',
         since: '7.0.0',
-        complexity:
-          'O(N) where N is the total number of the slots between the start slot and end slot arguments.',
+        complexity: 'O(N) for N slots',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(block('range', [integer('start-slot'), integer('end-slot')]))],
@@ -56,9 +55,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('bumpepoch', {
-        summary: 'Advances the cluster config epoch.',
+        summary: 'Gives this node the highest configuration epoch, without a vote.',
         since: '3.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N nodes',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
         tips: ['nondeterministic_output'],
@@ -66,29 +65,28 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('cancelslotmigrations', {
-        summary: 'Cancel all current ongoing slot migration operations.',
+        summary: 'Aborts the atomic slot migrations that have this node as their source.',
         since: '9.0.0',
-        complexity: 'O(N), where N is the number of slot migration operations being cancelled.',
+        complexity: 'O(N) for N migrations',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading', 'all_dbs'],
         handler: clusterHandlers.cancelslotmigrations,
       }),
 
       command('count-failure-reports', {
-        summary:
-          'Returns the number of active failure reports for a node. No new reports are created once the node is marked as failed.',
+        summary: 'Counts the unexpired reports that call a node unreachable.',
         since: '3.0.0',
-        complexity: 'O(N) where N is the number of failure reports',
+        complexity: 'O(N) for N reports',
         arity: 3,
         flags: ['admin', 'stale'],
         tips: ['nondeterministic_output'],
-        history: [['9.0.0', 'Ignore additional failure reports for a node which has been marked as failed.']],
+        history: [['9.0.0', 'The count stops growing once the node is in FAIL state.']],
         arguments: [string('node-id')],
         handler: clusterHandlers['count-failure-reports'],
       }),
 
       command('countkeysinslot', {
-        summary: 'Returns the number of keys in a hash slot.',
+        summary: "Counts this node's keys in one slot of the selected database.",
         since: '3.0.0',
         complexity: 'O(1)',
         arity: 3,
@@ -98,9 +96,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('delslots', {
-        summary: 'Sets hash slots as unbound for a node.',
+        summary: "Marks slots as unassigned in this node's slot map.",
         since: '3.0.0',
-        complexity: 'O(N) where N is the total number of hash slot arguments',
+        complexity: 'O(N) for N slots',
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(integer('slot'))],
@@ -108,10 +106,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('delslotsrange', {
-        summary: 'Sets hash slot ranges as unbound for a node.',
+        summary: "Marks ranges of slots as unassigned in this node's slot map.",
         since: '7.0.0',
-        complexity:
-          'O(N) where N is the total number of the slots between the start slot and end slot arguments.',
+        complexity: 'O(N) for N slots',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(block('range', [integer('start-slot'), integer('end-slot')]))],
@@ -119,7 +116,8 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('failover', {
-        summary: 'Forces a replica to perform a manual failover of its primary.',
+        summary:
+          'Promotes this replica. FORCE does not wait for the primary; TAKEOVER also skips the election.',
         since: '3.0.0',
         complexity: 'O(1)',
         arity: -2,
@@ -129,9 +127,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('flushslot', {
-        summary: 'Removes all keys from the target slot.',
+        summary: 'Deletes the keys of one slot in every database.',
         since: '9.0.0',
-        complexity: 'O(N) where N is the number of keys in the target slot',
+        complexity: 'O(N) for N keys deleted',
         arity: -3,
         flags: ['write', 'admin', 'no_async_loading', 'all_dbs'],
         categories: ['keyspace'],
@@ -140,18 +138,18 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('flushslots', {
-        summary: 'Deletes all slots information from a node.',
+        summary: 'Gives up every slot that this node owns. The node must hold no keys.',
         since: '3.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N slots',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
         handler: clusterHandlers.flushslots,
       }),
 
       command('forget', {
-        summary: 'Removes a node from the nodes table.',
+        summary: 'Drops a node and ignores gossip about it for `cluster-blacklist-ttl` seconds.',
         since: '3.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N nodes',
         arity: 3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [string('node-id')],
@@ -159,9 +157,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('getkeysinslot', {
-        summary: 'Returns the key names in a hash slot.',
+        summary: "Lists up to `count` of this node's keys in one slot of the selected database.",
         since: '3.0.0',
-        complexity: 'O(N) where N is the number of requested keys',
+        complexity: 'O(N) for N keys listed',
         arity: 4,
         flags: ['stale'],
         tips: ['nondeterministic_output'],
@@ -170,27 +168,27 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('getslotmigrations', {
-        summary: 'Gets the status of ongoing and recently finished slot import and export operations.',
+        summary: "Reports the state of this node's running and recent atomic slot migrations.",
         since: '9.0.0',
-        complexity: 'O(N), where N is the number of active slot import and export jobs.',
+        complexity: 'O(N) for N migrations',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
         handler: clusterHandlers.getslotmigrations,
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: clusterHelp,
+        handler: help,
       }),
 
       command('info', {
-        summary: 'Returns information about the state of a node.',
+        summary: 'Reports cluster health, slot coverage, epochs and bus message counters.',
         since: '3.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N nodes',
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
@@ -198,9 +196,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('keyslot', {
-        summary: 'Returns the hash slot for a key.',
+        summary: 'Computes the slot that a key name maps to, honouring hash tags.',
         since: '3.0.0',
-        complexity: 'O(N) where N is the number of bytes in the key',
+        complexity: 'O(N) for a name of N bytes',
         arity: 3,
         flags: ['stale'],
         arguments: [string('key')],
@@ -208,9 +206,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('links', {
-        summary: 'Returns a list of all TCP links to and from peer nodes.',
+        summary: 'Lists the open cluster bus connections with their buffer sizes.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the total number of Cluster nodes',
+        complexity: 'O(N) for N nodes',
         arity: 2,
         flags: ['stale'],
         tips: ['nondeterministic_output'],
@@ -218,21 +216,21 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('meet', {
-        summary: 'Forces a node to handshake with another node.',
+        summary: 'Starts a handshake that joins this node and another into one cluster.',
         since: '3.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N nodes',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading'],
-        history: [['4.0.0', 'Added the optional `cluster_bus_port` argument.']],
+        history: [['4.0.0', 'The bus port can be given.']],
         arguments: [string('ip'), integer('port'), optional(integer('cluster-bus-port', { since: '4.0.0' }))],
         handler: clusterHandlers.meet,
       }),
 
       command('migrateslots', {
-        summary: 'Migrate the given slots from this node to the specified nodes.',
+        summary:
+          'Starts moving slot ranges to other primaries. Ownership changes atomically once the data has arrived.',
         since: '9.0.0',
-        complexity:
-          'O(N) where N is the total number of the slots between all start slot and end slot arguments.',
+        complexity: 'O(N) for N slots; the keys move in the background',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading', 'all_dbs'],
         arguments: [
@@ -249,7 +247,7 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('myid', {
-        summary: 'Returns the ID of a node.',
+        summary: "Gives this node's 40-character identifier.",
         since: '3.0.0',
         complexity: 'O(1)',
         arity: 2,
@@ -258,7 +256,7 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('myshardid', {
-        summary: 'Returns the shard ID of a node.',
+        summary: 'Gives the identifier that this node shares with the rest of its shard.',
         since: '7.2.0',
         complexity: 'O(1)',
         arity: 2,
@@ -268,9 +266,10 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('nodes', {
-        summary: 'Returns the cluster configuration for a node.',
+        summary:
+          'Lists the known nodes, a line each: ID, address, flags, primary, ping times, epoch, link state and slots.',
         since: '3.0.0',
-        complexity: 'O(N) where N is the total number of Cluster nodes',
+        complexity: 'O(N + S) for N nodes and S slots',
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
@@ -278,9 +277,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('replicas', {
-        summary: 'Lists the replica nodes of a primary node.',
+        summary: "Gives the CLUSTER NODES lines of a primary's replicas.",
         since: '5.0.0',
-        complexity: 'O(N) where N is the number of replicas.',
+        complexity: 'O(N) for N replicas',
         arity: 3,
         flags: ['admin', 'stale'],
         tips: ['nondeterministic_output'],
@@ -289,17 +288,12 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('replicate', {
-        summary: 'Configures a node as replica of a primary node or detaches a replica from its primary.',
+        summary: 'Makes this node follow a primary, or with NO ONE become an empty primary.',
         since: '3.0.0',
         complexity: 'O(1)',
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
-        history: [
-          [
-            '9.0.0',
-            "Added support of 'NO ONE' arg instead of <node-id> resulting into detaching replica from primary node.",
-          ],
-        ],
+        history: [['9.0.0', 'New option `NO ONE`.']],
         arguments: [
           oneof('args', [
             string('node-id'),
@@ -310,10 +304,10 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('reset', {
-        summary: 'Resets a node.',
+        summary:
+          'Forgets all other nodes and slot assignments. HARD also renews the node ID and zeroes the epochs.',
         since: '3.0.0',
-        complexity:
-          'O(N) where N is the number of known nodes. The command may execute a FLUSHALL as a side effect.',
+        complexity: 'O(N) for N nodes; a replica also deletes its keys',
         arity: -2,
         flags: ['admin', 'noscript', 'stale'],
         arguments: [optional(oneof('reset-type', [token('HARD'), token('SOFT')]))],
@@ -321,16 +315,16 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('saveconfig', {
-        summary: 'Forces a node to save the cluster configuration to disk.',
+        summary: 'Writes `cluster-config-file` now and syncs it.',
         since: '3.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N + S) for N nodes and S slots',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
         handler: clusterHandlers.saveconfig,
       }),
 
       command('set-config-epoch', {
-        summary: 'Sets the configuration epoch for a new node.',
+        summary: 'Chooses the first configuration epoch of a node that has not joined a cluster yet.',
         since: '3.0.0',
         complexity: 'O(1)',
         arity: 3,
@@ -340,12 +334,12 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('setslot', {
-        summary: 'Binds a hash slot to a node.',
+        summary: 'Opens, cancels or completes the key-by-key migration of a slot.',
         since: '3.0.0',
         complexity: 'O(1)',
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading', 'may_replicate'],
-        history: [['8.0.0', 'Added the `TIMEOUT` option.']],
+        history: [['8.0.0', 'New option `TIMEOUT`.']],
         arguments: [
           integer('slot'),
           oneof('subcommand', [
@@ -360,20 +354,20 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('shards', {
-        summary: 'Returns the mapping of cluster slots to shards.',
+        summary: 'Describes each shard: its slot ranges and the address, role and health of its nodes.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the total number of cluster nodes',
+        complexity: 'O(N + S) for N nodes and S slots',
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
-        history: [['9.1.0', 'Added shard level `id` field and node level `availability-zone` field.']],
+        history: [['9.1.0', 'Shards report `id`, and nodes `availability-zone`.']],
         handler: clusterHandlers.shards,
       }),
 
       command('slaves', {
-        summary: 'Lists the replica nodes of a primary node.',
+        summary: 'Older name of CLUSTER REPLICAS.',
         since: '3.0.0',
-        complexity: 'O(N) where N is the number of replicas.',
+        complexity: 'O(N) for N replicas',
         arity: 3,
         flags: ['admin', 'stale'],
         tips: ['nondeterministic_output'],
@@ -385,10 +379,9 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('slot-stats', {
-        summary: 'Return an array of slot usage statistics for slots assigned to the current node.',
+        summary: 'Reports keys per owned slot, and with `cluster-slot-stats-enabled` CPU time and traffic.',
         since: '8.0.0',
-        complexity:
-          'O(N) where N is the total number of slots based on arguments. O(N*log(N)) with ORDERBY subcommand.',
+        complexity: 'O(N) for N slots; O(N log N) with ORDERBY',
         arity: -4,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_shards'],
@@ -410,24 +403,24 @@ export const clusterCommands = group('cluster', [
       }),
 
       command('slots', {
-        summary: 'Returns the mapping of cluster slots to nodes.',
+        summary: 'Lists each slot range with the addresses of its primary and replicas.',
         since: '3.0.0',
-        complexity: 'O(N) where N is the total number of Cluster nodes',
+        complexity: 'O(N + S) for N nodes and S slots',
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
         history: [
-          ['4.0.0', 'Added node IDs.'],
-          ['7.0.0', 'Added additional networking metadata field.'],
-          ['9.1.0', 'Added `availability-zone` field inside the networking metadata.'],
+          ['4.0.0', 'Each node comes with its ID.'],
+          ['7.0.0', 'Each node comes with a map of further addresses.'],
+          ['9.1.0', 'That map can hold `availability-zone`.'],
         ],
         handler: clusterHandlers.slots,
       }),
 
       command('syncslots', {
-        summary: 'A container for internal slot migration commands.',
+        summary: 'Internal: the messages between the two sides of an atomic slot migration.',
         since: '9.0.0',
-        complexity: 'Depends on subcommand.',
+        complexity: 'That of the subcommand',
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading', 'may_replicate'],
         docFlags: ['syscmd'],
@@ -437,9 +430,9 @@ export const clusterCommands = group('cluster', [
   }),
 
   command('clusterscan', {
-    summary: 'Iterates over the keys in the cluster.',
+    summary: 'Pages through the keys of a whole cluster. The cursor routes each call to the right node.',
     since: '9.1.0',
-    complexity: 'O(N) where N is the number of elements returned.',
+    complexity: 'O(COUNT) per call',
     arity: -2,
     flags: ['readonly', 'touches_arbitrary_keys'],
     categories: ['keyspace'],
@@ -456,7 +449,7 @@ export const clusterCommands = group('cluster', [
   }),
 
   command('readonly', {
-    summary: 'Enables read-only queries for a connection to a Valkey replica node.',
+    summary: "Lets a cluster replica answer this connection's reads instead of redirecting them.",
     since: '3.0.0',
     complexity: 'O(1)',
     arity: 1,
@@ -466,7 +459,7 @@ export const clusterCommands = group('cluster', [
   }),
 
   command('readwrite', {
-    summary: 'Enables read-write queries for a connection to a Valkey replica node.',
+    summary: 'Undoes READONLY: a cluster replica redirects this connection again.',
     since: '3.0.0',
     complexity: 'O(1)',
     arity: 1,

@@ -1,6 +1,6 @@
 /** CLIENT and its subcommands. */
 
-import { clientHelp } from './help.js';
+import { help } from './help.js';
 import {
   command,
   group,
@@ -16,13 +16,13 @@ import {
 
 export const connectionClientCommands = group('connection', [
   command('client', {
-    summary: 'A container for client connection commands.',
+    summary: 'Inspects and controls client connections.',
     since: '2.4.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('caching', {
-        summary: 'Instructs the server whether to track the keys in the next request.',
+        summary: 'Opts the next command into or out of key tracking.',
         since: '6.0.0',
         complexity: 'O(1)',
         arity: 3,
@@ -33,7 +33,8 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('capa', {
-        summary: 'A client claims its capability.',
+        summary:
+          'Declares what the client supports. With `redirect`, a standalone replica points it to the primary.',
         since: '8.0.0',
         complexity: 'O(1)',
         arity: -3,
@@ -44,7 +45,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('getname', {
-        summary: 'Returns the name of the connection.',
+        summary: 'Gives the label set by CLIENT SETNAME, or null.',
         since: '2.6.9',
         complexity: 'O(1)',
         arity: 2,
@@ -54,7 +55,8 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('getredir', {
-        summary: "Returns the client ID to which the connection's tracking notifications are redirected.",
+        summary:
+          "Tells which client receives this connection's invalidations: 0 for itself, -1 if tracking is off.",
         since: '6.0.0',
         complexity: 'O(1)',
         arity: 2,
@@ -64,17 +66,17 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
-        handler: clientHelp,
+        handler: help,
       }),
 
       command('id', {
-        summary: 'Returns the unique client ID of the connection.',
+        summary: "Gives this connection's number, which is not reused while the server runs.",
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
@@ -84,7 +86,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('import-source', {
-        summary: 'Marks this client as an import source when the server is in import mode.',
+        summary: 'Lets this connection see expired keys while the server is in `import-mode`.',
         since: '8.1.0',
         complexity: 'O(1)',
         arity: 3,
@@ -95,7 +97,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('info', {
-        summary: 'Returns information about the connection.',
+        summary: "Gives this connection's line of CLIENT LIST.",
         since: '6.2.0',
         complexity: 'O(1)',
         arity: 2,
@@ -106,30 +108,25 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('kill', {
-        summary: 'Terminates open connections.',
+        summary:
+          'Disconnects the clients that match every given filter. The caller is spared unless SKIPME is NO.',
         since: '2.4.0',
-        complexity: 'O(N) where N is the number of client connections',
+        complexity: 'O(N) for N clients',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         categories: ['connection'],
         history: [
-          ['2.8.12', 'Added new filter format.'],
-          ['2.8.12', '`ID` option.'],
-          ['3.2.0', 'Added `master` type in for `TYPE` option.'],
-          [
-            '5.0.0',
-            'Replaced `slave` `TYPE` with `replica`. `slave` still supported for backward compatibility.',
-          ],
-          ['6.2.0', '`LADDR` option.'],
-          ['8.0.0', '`MAXAGE` option.'],
-          [
-            '8.0.0',
-            'Replaced `master` `TYPE` with `primary`. `master` still supported for backward compatibility.',
-          ],
-          ['8.1.0', '`ID` option accepts multiple IDs.'],
+          ['2.8.12', 'Clients can be selected by filters.'],
+          ['2.8.12', 'New option `ID`.'],
+          ['3.2.0', '`TYPE` takes `master`.'],
+          ['5.0.0', '`TYPE` takes `replica` as a synonym of `slave`.'],
+          ['6.2.0', 'New option `LADDR`.'],
+          ['8.0.0', 'New option `MAXAGE`.'],
+          ['8.0.0', '`TYPE` takes `primary` as a synonym of `master`.'],
+          ['8.1.0', '`ID` takes a list.'],
           [
             '9.0.0',
-            'Added filters NAME, IDLE, FLAGS, LIB-NAME, LIB-VER, DB, CAPA, and IP. And negative filters NOT-ID, NOT-TYPE, NOT-ADDR, NOT-LADDR, NOT-USER, NOT-FLAGS, NOT-NAME, NOT-LIB-NAME, NOT-LIB-VER, NOT-DB, NOT-CAPA, NOT-IP.',
+            'New options `CAPA`, `DB`, `FLAGS`, `IDLE`, `IP`, `LIB-NAME`, `LIB-VER`, `NAME` and the `NOT-` forms.',
           ],
         ],
         arguments: [
@@ -198,28 +195,25 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('list', {
-        summary: 'Lists open connections.',
+        summary: 'Describes the clients that match every given filter, a line each.',
         since: '2.4.0',
-        complexity: 'O(N) where N is the number of client connections',
+        complexity: 'O(N) for N clients',
         arity: -2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         categories: ['connection'],
         tips: ['nondeterministic_output'],
         history: [
-          ['2.8.12', 'Added unique client `id` field.'],
-          ['5.0.0', 'Added optional `TYPE` filter.'],
-          ['6.0.0', 'Added `user` field.'],
-          ['6.2.0', 'Added `argv-mem`, `tot-mem`, `laddr` and `redir` fields and the optional `ID` filter.'],
-          ['7.0.0', 'Added `resp`, `multi-mem`, `rbs` and `rbp` fields.'],
-          ['7.0.3', 'Added `ssub` field.'],
-          [
-            '8.0.0',
-            'Replaced `master` `TYPE` with `primary`. `master` still supported for backward compatibility.',
-          ],
-          ['8.1.0', 'Added filters USER, ADDR, LADDR, SKIPME, and MAXAGE.'],
+          ['2.8.12', 'Reports `id`.'],
+          ['5.0.0', 'New option `TYPE`.'],
+          ['6.0.0', 'Reports `user`.'],
+          ['6.2.0', 'Reports `argv-mem`, `laddr`, `redir` and `tot-mem`, and filters by `ID`.'],
+          ['7.0.0', 'Reports `multi-mem`, `rbp`, `rbs` and `resp`.'],
+          ['7.0.3', 'Reports `ssub`.'],
+          ['8.0.0', '`TYPE` takes `primary` as a synonym of `master`.'],
+          ['8.1.0', 'New options `ADDR`, `LADDR`, `MAXAGE`, `SKIPME` and `USER`.'],
           [
             '9.0.0',
-            'Added filters NAME, IDLE, FLAGS, LIB-NAME, LIB-VER, DB, CAPA, and IP. And negative filters NOT-ID, NOT-TYPE, NOT-ADDR, NOT-LADDR, NOT-USER, NOT-FLAGS, NOT-NAME, NOT-LIB-NAME, NOT-LIB-VER, NOT-DB, NOT-CAPA, NOT-IP.',
+            'New options `CAPA`, `DB`, `FLAGS`, `IDLE`, `IP`, `LIB-NAME`, `LIB-VER`, `NAME` and the `NOT-` forms.',
           ],
         ],
         arguments: [
@@ -265,7 +259,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('no-evict', {
-        summary: 'Sets the client eviction mode of the connection.',
+        summary: 'Exempts this connection from being closed by `maxmemory-clients`.',
         since: '7.0.0',
         complexity: 'O(1)',
         arity: 3,
@@ -276,7 +270,8 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('no-touch', {
-        summary: 'Controls whether commands sent by the client affect the LRU/LFU of accessed keys.',
+        summary:
+          "Keeps this connection's commands, except TOUCH, from counting as key accesses for eviction.",
         since: '7.2.0',
         complexity: 'O(1)',
         arity: 3,
@@ -287,13 +282,13 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('pause', {
-        summary: 'Suspends commands processing.',
+        summary: 'Holds back all commands, or only writes, for some milliseconds.',
         since: '3.0.0',
         complexity: 'O(1)',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         categories: ['connection'],
-        history: [['6.2.0', '`CLIENT PAUSE WRITE` mode added along with the `mode` option.']],
+        history: [['6.2.0', 'New options `WRITE` and `ALL`.']],
         arguments: [
           integer('timeout'),
           optional(oneof('mode', [token('WRITE'), token('ALL')], { since: '6.2.0' })),
@@ -302,7 +297,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('reply', {
-        summary: 'Instructs the server whether to reply to commands.',
+        summary: "Turns this connection's replies on or off, or skips the next one.",
         since: '3.2.0',
         complexity: 'O(1)',
         arity: 3,
@@ -313,7 +308,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('setinfo', {
-        summary: 'Sets information specific to the client or connection.',
+        summary: "Records the client library's name or version for CLIENT LIST.",
         since: '7.2.0',
         complexity: 'O(1)',
         arity: 4,
@@ -327,7 +322,7 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('setname', {
-        summary: 'Sets the connection name.',
+        summary: 'Labels this connection in CLIENT LIST and the command log.',
         since: '2.6.9',
         complexity: 'O(1)',
         arity: 3,
@@ -339,9 +334,9 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('tracking', {
-        summary: 'Controls server-assisted client-side caching for the connection.',
+        summary: 'Turns on or off the invalidation messages that keep a client-side cache fresh.',
         since: '6.0.0',
-        complexity: 'O(1). Some options may introduce additional complexity.',
+        complexity: 'O(1); prefixes are checked pairwise for overlap',
         arity: -3,
         flags: ['noscript', 'loading', 'stale'],
         categories: ['connection'],
@@ -358,9 +353,9 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('trackinginfo', {
-        summary: 'Returns information about server-assisted client-side caching for the connection.',
+        summary: "Reports this connection's tracking flags, redirection and prefixes.",
         since: '6.2.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N prefixes',
         arity: 2,
         flags: ['noscript', 'loading', 'stale'],
         categories: ['connection'],
@@ -368,9 +363,9 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('unblock', {
-        summary: 'Unblocks a client blocked by a blocking command from a different connection.',
+        summary: "Ends another client's blocking command, as a timeout or with an error.",
         since: '5.0.0',
-        complexity: 'O(log N) where N is the number of client connections',
+        complexity: 'O(N) for N keys that the client waits on',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         categories: ['connection'],
@@ -382,9 +377,9 @@ export const connectionClientCommands = group('connection', [
       }),
 
       command('unpause', {
-        summary: 'Resumes processing commands from paused clients.',
+        summary: 'Ends CLIENT PAUSE early.',
         since: '6.2.0',
-        complexity: 'O(N) Where N is the number of paused clients',
+        complexity: 'O(N) for N waiting clients',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         categories: ['connection'],

@@ -4,19 +4,19 @@ import { block, command, group, integer, native, optional, string } from './spec
 
 export const connectionCommands = group('connection', [
   command('auth', {
-    summary: 'Authenticates the connection.',
+    summary: 'Logs in as a user; without a name, as `default`.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of passwords defined for the user',
+    complexity: 'O(N) for a user with N passwords',
     arity: -2,
     flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
     categories: ['connection'],
-    history: [['6.0.0', 'Added ACL style (username and password).']],
+    history: [['6.0.0', 'A user name can precede the password.']],
     arguments: [optional(string('username', { since: '6.0.0' })), string('password')],
     handler: native('auth'),
   }),
 
   command('echo', {
-    summary: 'Returns the given string.',
+    summary: 'Replies with its argument.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -27,21 +27,15 @@ export const connectionCommands = group('connection', [
   }),
 
   command('hello', {
-    summary: 'Handshakes with the server.',
+    summary: 'Selects RESP2 or RESP3 and describes the server. Can also log in and name the connection.',
     since: '6.0.0',
     complexity: 'O(1)',
     arity: -1,
     flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
     categories: ['connection'],
     history: [
-      [
-        '8.1.0',
-        'A new `availability_zone` field is added to the response if the `availability-zone` config is set.',
-      ],
-      [
-        '6.2.0',
-        "`protover` made optional; when called without arguments the command reports the current connection's context.",
-      ],
+      ['8.1.0', 'The reply has `availability_zone` where one is configured.'],
+      ['6.2.0', 'Without arguments, the protocol stays as it is.'],
     ],
     arguments: [
       optional(
@@ -56,7 +50,7 @@ export const connectionCommands = group('connection', [
   }),
 
   command('ping', {
-    summary: "Returns the server's liveliness response.",
+    summary: 'Replies with PONG, or with its argument.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: -1,
@@ -68,7 +62,7 @@ export const connectionCommands = group('connection', [
   }),
 
   command('quit', {
-    summary: 'Closes the connection.',
+    summary: 'Disconnects after the pending replies have been sent.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: -1,
@@ -78,7 +72,8 @@ export const connectionCommands = group('connection', [
   }),
 
   command('reset', {
-    summary: 'Resets the connection.',
+    summary:
+      'Puts the connection back into its initial state: user, database, protocol, transaction, subscriptions and modes.',
     since: '6.2.0',
     complexity: 'O(1)',
     arity: 1,
@@ -88,7 +83,7 @@ export const connectionCommands = group('connection', [
   }),
 
   command('select', {
-    summary: 'Changes the selected database.',
+    summary: 'Switches this connection to another numbered database.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,

@@ -20,6 +20,7 @@ import {
   Verbatim,
 } from '../resp/reply.js';
 import type { CommandCall, TsHandler } from './context.js';
+import { helpReply } from './help.js';
 import { debugLoadAof, debugReload } from './persistence-handlers.js';
 
 interface Subcommand {
@@ -77,17 +78,22 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.native.aof('flush-sleep', Math.max(0, Number.parseInt(args[2]!, 10) || 0));
       return OK;
     },
-    help: `AOF-FLUSH-SLEEP <microsec>
-    Server will sleep before flushing the AOF, this is used for testing.`,
+    help: 'AOF-FLUSH-SLEEP <microseconds>\n    Delays every AOF write, to imitate a slow disk.',
   },
-  assert: { argc: ANY, run: crash('assert'), help: 'ASSERT\n    Crash by assertion failed.' },
+  assert: {
+    argc: ANY,
+    run: crash('assert'),
+    help: 'ASSERT\n    Ends the process through a failed assertion.',
+  },
   restart: restart(
     true,
-    'RESTART [<milliseconds>]\n    Graceful restart: save config, db, restart after a <milliseconds> delay (default 0).',
+    `RESTART [<milliseconds>]
+    Rewrites the configuration, shuts down cleanly and starts again after the delay.`,
   ),
   'crash-and-recover': restart(
     false,
-    'CRASH-AND-RECOVER [<milliseconds>]\n    Hard crash and restart after a <milliseconds> delay (default 0).',
+    `CRASH-AND-RECOVER [<milliseconds>]
+    Starts again after the delay, without saving anything.`,
   ),
   'config-rewrite-force-all': {
     argc: [2, 2],
@@ -96,8 +102,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       return error === null ? OK : new ErrorReply(`ERR CONFIG-REWRITE-FORCE-ALL failed: ${error}`);
     },
     help: `CONFIG-REWRITE-FORCE-ALL
-    Like CONFIG REWRITE but writes all configuration options, including
-    keywords not listed in original configuration file or default values.`,
+    Writes every parameter to the configuration file, even those left at their defaults.`,
   },
   'change-repl-id': {
     argc: [2, 2],
@@ -107,31 +112,29 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       return OK;
     },
     help: `CHANGE-REPL-ID
-    Change the replication IDs of the instance.
-    Dangerous: should be used only for testing the replication subsystem.`,
+    Starts a new replication history, so that replicas need a full sync when they reconnect.`,
   },
   digest: {
     argc: [2, 2],
     run: ({ server }) => new Status(server.native.debug('digest')),
-    help: 'DIGEST\n    Output a hex signature representing the current DB content.',
+    help: 'DIGEST\n    Hashes the whole data set. Servers with equal data give equal digests.',
   },
   'digest-value': {
     argc: ANY,
     run: ({ server, client }, args) =>
       args.slice(2).map((key) => new Status(server.native.debug('digest', client.db, key))),
-    help: 'DIGEST-VALUE <key> [<key> ...]\n    Output a hex signature of the values of all the specified keys.',
+    help: "DIGEST-VALUE <key> [<key> ...]\n    Hashes each key's value.",
   },
   error: {
     argc: [3, 3],
     run: (_call, args) => new ErrorReply(args[2]!),
-    help: `ERROR <string>
-    Return a RESP protocol error with <string> as message. Useful for clients
-    unit tests to simulate error replies.`,
+    help: 'ERROR <string>\n    Sends the string back as an error reply.',
   },
   loadaof: {
     argc: ANY,
     run: debugLoadAof,
-    help: 'LOADAOF\n    Flush the AOF buffers on disk and reload the AOF in memory.',
+    help: `LOADAOF
+    Replaces the data set with what the AOF holds, after writing out pending changes.`,
   },
   log: {
     argc: [3, 3],
@@ -139,7 +142,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.log.write('warning', Buffer.from(`DEBUG LOG: ${args[2]!}`, 'latin1'));
       return OK;
     },
-    help: 'LOG <message>\n    Write <message> to the server log.',
+    help: 'LOG <message>\n    Logs the message as a warning.',
   },
   htstats: {
     argc: [3, Number.POSITIVE_INFINITY],
@@ -149,7 +152,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (db < 0 || db >= databases(server)) return new ErrorReply('ERR Out of range database');
       return new Verbatim('txt', server.native.debug('htstats', db, same(args[3], 'full')));
     },
-    help: 'HTSTATS <dbid> [full]\n    Return hash table statistics of the specified database.',
+    help: "HTSTATS <dbid> [full]\n    Reports the size and fill of a database's key and expiry tables.",
   },
   'htstats-key': {
     argc: [3, Number.POSITIVE_INFINITY],
@@ -161,7 +164,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
         'ERR The value stored at the specified key is not represented using an hash table',
       );
     },
-    help: "HTSTATS-KEY <key> [full]\n    Like HTSTATS but for the hash table stored at <key>'s value.",
+    help: "HTSTATS-KEY <key> [full]\n    Reports the size and fill of a collection's hash table.",
   },
   object: {
     argc: [3, 4],
@@ -170,28 +173,21 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       return text === undefined ? NO_SUCH_KEY : new Status(text);
     },
     help: `OBJECT <key> [fast]
-    Show low level info about \`key\` and associated value.
-    Some fields of the default behavior may be time consuming to fetch,
-    and \`fast\` can be passed to avoid fetching them.`,
+    Reports a value's encoding, size and idle time. FAST omits the fields that need a full pass.`,
   },
-  oom: { argc: ANY, run: crash('oom'), help: 'OOM\n    Crash the server simulating an out-of-memory error.' },
-  panic: { argc: ANY, run: crash('panic'), help: 'PANIC\n    Crash the server simulating a panic.' },
+  oom: { argc: ANY, run: crash('oom'), help: 'OOM\n    Ends the process as a failed allocation would.' },
+  panic: { argc: ANY, run: crash('panic'), help: 'PANIC\n    Ends the process as an internal error would.' },
   populate: {
     argc: [3, 5],
     run: populate,
     help: `POPULATE <count> [<prefix>] [<size>]
-    Create <count> string keys named key:<num>. If <prefix> is specified then
-    it is used instead of the 'key' prefix. These are not propagated to
-    replicas. Cluster slots are not respected so keys not belonging to the
-    current node can be created in cluster mode.`,
+    Fills the database with strings key:0, key:1 and so on, bypassing replication and slot ownership.`,
   },
   protocol: {
     argc: [3, 3],
     run: protocol,
-    help: `PROTOCOL <type>
-    Reply with a test value of the specified type. <type> can be: string,
-    integer, double, bignum, null, array, set, map, attrib, push, verbatim,
-    true, false.`,
+    help: `PROTOCOL (array|attrib|bignum|double|false|integer|map|null|push|set|string|true|verbatim)
+    Sends a sample of that RESP type.`,
   },
   'quicklist-packed-threshold': {
     argc: [3, 3],
@@ -204,34 +200,21 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       return OK;
     },
     help: `QUICKLIST-PACKED-THRESHOLD <size>
-    Sets the threshold for elements to be inserted as plain vs packed nodes
-    Default value is 1GB, allows values up to 4GB. Setting to 0 restores to default.`,
+    Gives list elements of this size or more a node of their own. 0 undoes the setting.`,
   },
   reload: {
     argc: ANY,
     run: debugReload,
-    help: `RELOAD [option ...]
-    Save the RDB on disk and reload it back to memory. Valid <option> values:
-    * MERGE: conflicting keys will be loaded from RDB.
-    * NOFLUSH: the existing database will not be removed before load, but
-      conflicting keys will generate an exception and kill the server.
-    * NOSAVE: the database will be loaded from an existing RDB file.
-    Examples:
-    * DEBUG RELOAD: verify that the server is able to persist, flush and reload
-      the database.
-    * DEBUG RELOAD NOSAVE: replace the current database with the contents of an
-      existing RDB file.
-    * DEBUG RELOAD NOSAVE NOFLUSH MERGE: add the contents of an existing RDB
-      file to the database.`,
+    help: `RELOAD [NOSAVE] [NOFLUSH] [MERGE]
+    Saves the RDB file, empties the data set and loads the file. NOSAVE and NOFLUSH skip those steps.
+    A key that already exists is fatal, unless MERGE lets the file win.`,
   },
-  segfault: { argc: ANY, run: crash('segfault'), help: 'SEGFAULT\n    Crash the server with sigsegv.' },
+  segfault: { argc: ANY, run: crash('segfault'), help: 'SEGFAULT\n    Ends the process with SIGSEGV.' },
   'set-active-expire': {
     argc: [3, 3],
     run: switches('active-expire'),
     help: `SET-ACTIVE-EXPIRE <0|1>
-    Setting it to 0 disables expiring keys in background when they are not
-    accessed (otherwise the behavior). Setting it to 1 reenables back the
-    default.`,
+    With 0, an expired key stays in memory until a command touches it.`,
   },
   replicate: {
     argc: [3, Number.POSITIVE_INFINITY],
@@ -239,8 +222,8 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.native.replication('append', args.slice(2));
       return OK;
     },
-    help: `REPLICATE <string>
-    Replicates the provided string to replicas, allowing data divergence.`,
+    help: `REPLICATE <command> [<arg> ...]
+    Sends a command to the replicas without running it here.`,
   },
   'set-disable-deny-scripts': {
     argc: [3, 3],
@@ -248,14 +231,12 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.native.script('allow-all', flag(args[2]!));
       return OK;
     },
-    help: `SET-DISABLE-DENY-SCRIPTS <0|1>
-    Allow execution of commands that are not for scripts.`,
+    help: 'SET-DISABLE-DENY-SCRIPTS <0|1>\n    With 1, scripts may call commands flagged noscript.',
   },
   'set-skip-checksum-validation': {
     argc: [3, 3],
     run: switches('skip-checksum-validation'),
-    help: `SET-SKIP-CHECKSUM-VALIDATION <0|1>
-    Enables or disables checksum checks for RDB files and RESTORE's payload.`,
+    help: 'SET-SKIP-CHECKSUM-VALIDATION <0|1>\n    With 1, loading and RESTORE accept a wrong CRC.',
   },
   simd: {
     argc: [2, 3],
@@ -263,11 +244,12 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       const names = args.length > 2 ? server.native.debug('simd', args[2]!) : server.native.debug('simd');
       if (names !== undefined) return names[0]!;
       const [, ...known] = server.native.debug('simd')!;
-      return new ErrorReply(`ERR No such kernels here. Known: auto, ${known.join(', ')}`);
+      return new ErrorReply(
+        `ERR SIMD implementation not available on this CPU. Choose one of: auto, ${known.join(', ')}`,
+      );
     },
     help: `SIMD [<name>|auto]
-    Show which kernels count bits and merge HyperLogLogs. With a name, use these
-    from now on; with auto, the fastest that the CPU can run.`,
+    Shows or selects the instruction set for bitmaps and HyperLogLogs. AUTO picks the fastest.`,
   },
   sleep: {
     argc: [3, 3],
@@ -276,7 +258,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (seconds > 0) server.native.debug('sleep', Math.trunc(seconds * 1e6));
       return OK;
     },
-    help: 'SLEEP <seconds>\n    Stop the server for <seconds>. Decimals allowed.',
+    help: 'SLEEP <seconds>\n    Blocks the main thread, for example for 0.5 seconds.',
   },
   'stringmatch-test': {
     argc: [2, 2],
@@ -284,18 +266,19 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.native.debug('glob-test');
       return new Status('Apparently the server did not crash: test passed');
     },
-    help: 'STRINGMATCH-TEST\n    Run a fuzz tester against the stringmatchlen() function.',
+    help: 'STRINGMATCH-TEST\n    Feeds random patterns to the glob matcher.',
   },
   structsize: {
     argc: [2, 2],
     // The sizes of Valkey's structures, which its clients may reckon with: ours have no counterparts.
     run: () => 'bits:64 robj:16 dictentry:24 sdshdr5:1 sdshdr8:3 sdshdr16:5 sdshdr32:9 sdshdr64:17 ',
-    help: 'STRUCTSIZE\n    Return the size of different core C structures.',
+    help: `STRUCTSIZE
+    Gives the fixed structure sizes that tools written for Valkey expect. They do not describe Kvasir.`,
   },
   'pause-cron': {
     argc: [3, 3],
     run: switches('pause-cron'),
-    help: 'PAUSE-CRON <0|1>\n    Stop periodic cron job processing.',
+    help: 'PAUSE-CRON <0|1>\n    With 1, suspends periodic housekeeping.',
   },
   'pause-after-fork': {
     argc: [3, 3],
@@ -303,7 +286,8 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.replication.pause.on = flag(args[2]!);
       return OK;
     },
-    help: "PAUSE-AFTER-FORK <0|1>\n    Stop the server's main process after fork.",
+    help: `PAUSE-AFTER-FORK <0|1>
+    With 1, the process suspends itself during a full sync, until it gets SIGCONT.`,
   },
   'drop-cluster-packet-filter': {
     argc: [3, 3],
@@ -313,19 +297,21 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (server.cluster !== null) server.cluster.bus.debug.dropType = type;
       return OK;
     },
-    help: 'DROP-CLUSTER-PACKET-FILTER <packet-type>\n    Drop all packets that match the filtered type. Set to -1 allow all packets or -2 to drop all packets.',
+    help: `DROP-CLUSTER-PACKET-FILTER <packet-type>
+    Discards incoming bus messages of one type: -1 for none, -2 for every type.`,
   },
   'close-cluster-link-on-packet-drop': clusterSwitch(
     'closeOnDrop',
-    'CLOSE-CLUSTER-LINK-ON-PACKET-DROP <0|1>\n    This is valid only when DROP-CLUSTER-PACKET-FILTER is set to a valid packet type.\n    When set to 1, the cluster link is closed after dropping a packet based on the filter.',
+    `CLOSE-CLUSTER-LINK-ON-PACKET-DROP <0|1>
+    With 1, a discarded bus message also closes its connection.`,
   ),
   'disable-cluster-random-ping': clusterSwitch(
     'noRandomPing',
-    'DISABLE-CLUSTER-RANDOM-PING <0|1>\n    Disable sending cluster ping to a random node every second.',
+    'DISABLE-CLUSTER-RANDOM-PING <0|1>\n    With 1, nodes are pinged only when their ping is due.',
   ),
   'disable-cluster-reconnection': clusterSwitch(
     'noReconnection',
-    'DISABLE-CLUSTER-RECONNECTION <0|1>\n    Disable cluster reconnection of cluster nodes.',
+    'DISABLE-CLUSTER-RECONNECTION <0|1>\n    With 1, closed bus connections stay closed.',
   ),
   slotmigration: {
     argc: [4, 4],
@@ -339,12 +325,13 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (cluster !== null) cluster.migrations.debug[name] = flag(args[3]!);
       return OK;
     },
-    help: 'SLOTMIGRATION PREVENT-PAUSE <0|1>\n    Prevent slot migration from pausing writes.\nSLOTMIGRATION PREVENT-FAILOVER <0|1>\n    Prevent slot migration from taking the slots over.',
+    help: `SLOTMIGRATION (PREVENT-PAUSE|PREVENT-FAILOVER) <0|1>
+    With 1, holds atomic migrations before the write pause, or before the change of owner.`,
   },
   'force-tls-write-error': {
     argc: [3, 3],
     run: switches('force-tls-write-error'),
-    help: 'FORCE-TLS-WRITE-ERROR <0|1>\n    Force TLS write error for testing.',
+    help: 'FORCE-TLS-WRITE-ERROR <0|1>\n    With 1, writes to TLS connections fail.',
   },
   clusterlink: {
     argc: [5, 5],
@@ -361,7 +348,8 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       cluster.order((bus) => bus.killLinks(node, direction));
       return OK;
     },
-    help: 'CLUSTERLINK KILL <to|from|all> <node-id>\n    Kills the link based on the direction to/from (both) with the provided node.',
+    help: `CLUSTERLINK KILL <to|from|all> <node-id>
+    Closes the outgoing, incoming or both bus connections of a node.`,
   },
   'delay-rdb-client-free-seconds': {
     argc: [3, 3],
@@ -369,28 +357,26 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       server.replication.primarySide.waitingForPsync.graceSeconds = Number.parseInt(args[2]!, 10) || 0;
       return OK;
     },
-    help: 'DELAY-RDB-CLIENT-FREE-SECOND <seconds>\n    Grace period in seconds for replica main channel to establish psync.',
+    help: `DELAY-RDB-CLIENT-FREE-SECONDS <seconds>
+    Sets how long a dual-channel sync keeps the replication log for a replica's PSYNC.`,
   },
   replybuffer: {
     argc: [4, 4],
     run: replyBuffer,
-    help: `REPLYBUFFER PEAK-RESET-TIME <NEVER||RESET|time>
-    Sets the time (in milliseconds) to wait between client reply buffer peak resets.
-    In case NEVER is provided the last observed peak will never be reset
-    In case RESET is provided the peak reset time will be restored to the default value
-REPLYBUFFER RESIZING <0|1>
-    Enable or disable the reply buffer resize cron job`,
+    help: `REPLYBUFFER (PEAK-RESET-TIME (NEVER|RESET|<milliseconds>) | RESIZING <0|1>)
+    Sets how long a client's peak reply size is remembered, or whether its buffer follows that peak.`,
   },
   'dict-resizing': {
     argc: [3, 3],
     run: switches('dict-resizing'),
-    help: 'DICT-RESIZING <0|1>\n    Enable or disable the main dict and expire dict resizing.',
+    help: 'DICT-RESIZING <0|1>\n    With 0, the key and expiry tables are not resized.',
   },
   'hashtable-can-abort-shrink': {
     argc: [3, 3],
     // Our tables shrink by steps that inserting cannot overrun and never abort one, so both settings hold.
     run: () => OK,
-    help: 'HASHTABLE-CAN-ABORT-SHRINK <0|1>\n    Enable or disable the hashtable shrink abort.',
+    help: `HASHTABLE-CAN-ABORT-SHRINK <0|1>
+    Has no effect: Kvasir's tables never need to abort a shrink.`,
   },
   'client-enforce-reply-list': {
     argc: [3, 3],
@@ -399,10 +385,9 @@ REPLYBUFFER RESIZING <0|1>
       return OK;
     },
     help: `CLIENT-ENFORCE-REPLY-LIST <0|1>
-    When set to 1, it enforces the use of the client reply list directly
-    and avoids using the client's static buffer.`,
+    With 1, every reply byte counts towards the client's output buffer limit.`,
   },
-  help: { argc: [2, 2], run: debugHelp, help: 'HELP\n    Print this help.' },
+  help: { argc: [2, 2], run: debugHelp, help: 'HELP\n    Lists these subcommands.' },
 };
 
 export function debugCommand(call: CommandCall, args: string[]): Reply | Promise<Reply> {
@@ -420,9 +405,9 @@ function unknownSubcommand(args: readonly string[]): Reply {
 }
 
 function debugHelp(): Reply {
-  const texts = Object.values(SUBCOMMANDS).flatMap(({ help }) => help.split('\n'));
-  return ['DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:', ...texts].map(
-    (t) => new Status(t),
+  return helpReply(
+    'DEBUG',
+    Object.values(SUBCOMMANDS).flatMap(({ help }) => help.split('\n')),
   );
 }
 

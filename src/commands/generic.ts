@@ -1,6 +1,6 @@
 /** Commands on keys of any type. */
 
-import { objectHelp } from './help.js';
+import { help } from './help.js';
 import {
   block,
   command,
@@ -24,10 +24,9 @@ import {
 
 export const genericCommands = group('generic', [
   command('copy', {
-    summary: 'Copies the value of a key to a new key.',
+    summary: 'Duplicates a key with its TTL, optionally into another database.',
     since: '6.2.0',
-    complexity:
-      'O(N) worst case for collections, where N is the number of nested items. O(1) for string values.',
+    complexity: 'O(N) for a value of size N',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['keyspace'],
@@ -43,10 +42,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('del', {
-    summary: 'Deletes one or more keys.',
+    summary: 'Removes keys and counts those that existed.',
     since: '1.0.0',
-    complexity:
-      'O(N) where N is the number of keys that will be removed. When a key to remove holds a value other than a string, the individual complexity for this key is O(M) where M is the number of elements in the list, set, sorted set or hash. Removing a single key that holds a string value is O(1).',
+    complexity: 'O(1) per key, plus its elements unless they are freed in the background',
     arity: -2,
     flags: ['write'],
     categories: ['keyspace'],
@@ -57,10 +55,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('dump', {
-    summary: 'Returns a serialized representation of the value stored at a key.',
+    summary: 'Encodes a value in RDB format for RESTORE.',
     since: '2.6.0',
-    complexity:
-      'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
+    complexity: 'O(N) for a value of size N',
     arity: 2,
     flags: ['readonly'],
     categories: ['keyspace'],
@@ -71,28 +68,28 @@ export const genericCommands = group('generic', [
   }),
 
   command('exists', {
-    summary: 'Determines whether one or more keys exist.',
+    summary: 'Counts how many of the given keys are present.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of keys to check.',
+    complexity: 'O(1) per key',
     arity: -2,
     flags: ['readonly', 'fast'],
     categories: ['keyspace'],
     tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
     keys: [keysFrom(1, ['RO'], { last: -1 })],
-    history: [['3.0.3', 'Accepts multiple `key` arguments.']],
+    history: [['3.0.3', 'Takes several keys.']],
     arguments: [multiple(key('key', { spec: 0 }))],
     handler: native('exists'),
   }),
 
   command('expire', {
-    summary: 'Sets the expiration time of a key in seconds.',
+    summary: "Schedules a key's deletion some seconds from now.",
     since: '1.0.0',
     complexity: 'O(1)',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['7.0.0', 'Added options: `NX`, `XX`, `GT` and `LT`.']],
+    history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
     arguments: [
       key('key', { spec: 0 }),
       integer('seconds'),
@@ -102,14 +99,14 @@ export const genericCommands = group('generic', [
   }),
 
   command('expireat', {
-    summary: 'Sets the expiration time of a key to a Unix timestamp.',
+    summary: "Schedules a key's deletion at a Unix time in seconds.",
     since: '1.2.0',
     complexity: 'O(1)',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['7.0.0', 'Added options: `NX`, `XX`, `GT` and `LT`.']],
+    history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
     arguments: [
       key('key', { spec: 0 }),
       unixTime('unix-time-seconds'),
@@ -119,7 +116,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('expiretime', {
-    summary: 'Returns the expiration time of a key as a Unix timestamp.',
+    summary: 'Tells when a key expires, in Unix seconds: -1 without a TTL, -2 if missing.',
     since: '7.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -131,10 +128,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('keys', {
-    summary: 'Returns all key names that match a pattern.',
+    summary: 'Lists every key that a glob matches, in one blocking pass. Prefer SCAN on large databases.',
     since: '1.0.0',
-    complexity:
-      'O(N) with N being the number of keys in the database, under the assumption that the key names in the database and the given pattern have limited length.',
+    complexity: 'O(N) for N keys in the database',
     arity: 2,
     flags: ['readonly'],
     categories: ['dangerous', 'keyspace'],
@@ -144,10 +140,10 @@ export const genericCommands = group('generic', [
   }),
 
   command('migrate', {
-    summary: 'Atomically transfers a key from one instance to another.',
+    summary:
+      'Sends keys to another server and, unless COPY is given, deletes them here once it has confirmed.',
     since: '2.6.0',
-    complexity:
-      'This command actually executes a DUMP+DEL in the source instance, and a RESTORE in the target instance. See the pages of these commands for time complexity. Also an O(N) data transfer between the two instances is performed.',
+    complexity: 'O(N) for N bytes sent, plus a network round trip',
     arity: -6,
     flags: ['write'],
     categories: ['dangerous', 'keyspace'],
@@ -158,10 +154,10 @@ export const genericCommands = group('generic', [
     ],
     getKeys: 'migrate',
     history: [
-      ['3.0.0', 'Added the `COPY` and `REPLACE` options.'],
-      ['3.0.6', 'Added the `KEYS` option.'],
-      ['4.0.7', 'Added the `AUTH` option.'],
-      ['6.0.0', 'Added the `AUTH2` option.'],
+      ['3.0.0', 'New options `COPY` and `REPLACE`.'],
+      ['3.0.6', 'New option `KEYS`.'],
+      ['4.0.7', 'New option `AUTH`.'],
+      ['6.0.0', 'New option `AUTH2`.'],
     ],
     arguments: [
       string('host'),
@@ -183,7 +179,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('move', {
-    summary: 'Moves a key to another database.',
+    summary: 'Transfers a key to another numbered database, unless the name is taken there.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -196,13 +192,13 @@ export const genericCommands = group('generic', [
   }),
 
   command('object', {
-    summary: 'A container for object introspection commands.',
+    summary: 'Shows how a key is stored and accessed.',
     since: '2.2.3',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('encoding', {
-        summary: 'Returns the internal encoding of an object.',
+        summary: "Names a value's storage format, such as `listpack` or `hashtable`.",
         since: '2.2.3',
         complexity: 'O(1)',
         arity: 3,
@@ -215,7 +211,7 @@ export const genericCommands = group('generic', [
       }),
 
       command('freq', {
-        summary: 'Returns the logarithmic access frequency counter of an object.',
+        summary: "Gives a key's LFU counter. Needs an LFU `maxmemory-policy`.",
         since: '4.0.0',
         complexity: 'O(1)',
         arity: 3,
@@ -228,17 +224,17 @@ export const genericCommands = group('generic', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '6.2.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['keyspace'],
-        handler: objectHelp,
+        handler: help,
       }),
 
       command('idletime', {
-        summary: 'Returns the time since the last access to an object.',
+        summary: 'Tells how many seconds ago a key was last used. Not available under an LFU policy.',
         since: '2.2.3',
         complexity: 'O(1)',
         arity: 3,
@@ -251,7 +247,7 @@ export const genericCommands = group('generic', [
       }),
 
       command('refcount', {
-        summary: 'Returns the reference count of a value of a key.',
+        summary: "Gives a value's reference count, for compatibility.",
         since: '2.2.3',
         complexity: 'O(1)',
         arity: 3,
@@ -266,7 +262,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('persist', {
-    summary: 'Removes the expiration time of a key.',
+    summary: "Cancels a key's TTL.",
     since: '2.2.0',
     complexity: 'O(1)',
     arity: 2,
@@ -278,14 +274,14 @@ export const genericCommands = group('generic', [
   }),
 
   command('pexpire', {
-    summary: 'Sets the expiration time of a key in milliseconds.',
+    summary: "Schedules a key's deletion some milliseconds from now.",
     since: '2.6.0',
     complexity: 'O(1)',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['7.0.0', 'Added options: `NX`, `XX`, `GT` and `LT`.']],
+    history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
     arguments: [
       key('key', { spec: 0 }),
       integer('milliseconds'),
@@ -295,14 +291,14 @@ export const genericCommands = group('generic', [
   }),
 
   command('pexpireat', {
-    summary: 'Sets the expiration time of a key to a Unix milliseconds timestamp.',
+    summary: "Schedules a key's deletion at a Unix time in milliseconds.",
     since: '2.6.0',
     complexity: 'O(1)',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['7.0.0', 'Added options: `NX`, `XX`, `GT` and `LT`.']],
+    history: [['7.0.0', 'New options `NX`, `XX`, `GT` and `LT`.']],
     arguments: [
       key('key', { spec: 0 }),
       unixTime('unix-time-milliseconds'),
@@ -312,7 +308,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('pexpiretime', {
-    summary: 'Returns the expiration time of a key as a Unix milliseconds timestamp.',
+    summary: 'Tells when a key expires, in Unix milliseconds: -1 without a TTL, -2 if missing.',
     since: '7.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -324,7 +320,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('pttl', {
-    summary: 'Returns the expiration time in milliseconds of a key.',
+    summary: 'Tells how many milliseconds a key has left: -1 without a TTL, -2 if missing.',
     since: '2.6.0',
     complexity: 'O(1)',
     arity: 2,
@@ -332,13 +328,13 @@ export const genericCommands = group('generic', [
     categories: ['keyspace'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.8.0', 'Added the -2 reply.']],
+    history: [['2.8.0', 'A missing key gives -2.']],
     arguments: [key('key', { spec: 0 })],
     handler: native('pttl'),
   }),
 
   command('randomkey', {
-    summary: 'Returns a random key name from the database.',
+    summary: 'Picks one key of the selected database at random.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 1,
@@ -349,7 +345,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('rename', {
-    summary: 'Renames a key and overwrites the destination.',
+    summary: 'Gives a key a new name, replacing any key of that name.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -361,33 +357,30 @@ export const genericCommands = group('generic', [
   }),
 
   command('renamenx', {
-    summary: "Renames a key only when the target key name doesn't exist.",
+    summary: 'Gives a key a new name, unless that name is taken.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
     flags: ['write', 'fast'],
     categories: ['keyspace'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['OW', 'insert'])],
-    history: [
-      ['3.2.0', 'The command no longer returns an error when source and destination names are the same.'],
-    ],
+    history: [['3.2.0', 'Renaming a key to itself gives 0.']],
     arguments: [key('key', { spec: 0 }), key('newkey', { spec: 1 })],
     handler: native('renamenx'),
   }),
 
   command('restore', {
-    summary: 'Creates a key from the serialized representation of a value.',
+    summary: 'Validates a DUMP payload and stores it under a key.',
     since: '2.6.0',
-    complexity:
-      'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
+    complexity: 'O(N) for a value of size N; O(N log N) for a sorted set',
     arity: -4,
     flags: ['write', 'denyoom'],
     categories: ['dangerous', 'keyspace'],
     keys: [keyAt(1, ['OW', 'update'])],
     history: [
-      ['3.0.0', 'Added the `REPLACE` modifier.'],
-      ['5.0.0', 'Added the `ABSTTL` modifier.'],
-      ['5.0.0', 'Added the `IDLETIME` and `FREQ` options.'],
+      ['3.0.0', 'New option `REPLACE`.'],
+      ['5.0.0', 'New option `ABSTTL`.'],
+      ['5.0.0', 'New options `IDLETIME` and `FREQ`.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -402,15 +395,15 @@ export const genericCommands = group('generic', [
   }),
 
   command('scan', {
-    summary: 'Iterates over the key names in the database.',
+    summary:
+      'Pages through the selected database with a cursor. A key that exists throughout appears at least once.',
     since: '2.8.0',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) per call',
     arity: -2,
     flags: ['readonly', 'touches_arbitrary_keys'],
     categories: ['keyspace'],
     tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
-    history: [['6.0.0', 'Added the `TYPE` subcommand.']],
+    history: [['6.0.0', 'New option `TYPE`.']],
     arguments: [
       integer('cursor'),
       optional(pattern('pattern', { token: 'MATCH' })),
@@ -421,23 +414,17 @@ export const genericCommands = group('generic', [
   }),
 
   command('sort', {
-    summary: 'Sorts the elements in a list, a set, or a sorted set, optionally storing the result.',
+    summary:
+      "Orders a collection's elements by their own values or by other keys, and replies with them or stores them as a list.",
     since: '1.0.0',
-    complexity:
-      'O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number of returned elements. When the elements are not sorted, complexity is O(N).',
+    complexity: 'O(N log N) for N elements',
     arity: -2,
     flags: ['write', 'denyoom'],
     categories: ['dangerous', 'list', 'set', 'sortedset'],
     keys: [
       keyAt(1, ['RO', 'access']),
-      keysUnknown(
-        ['RO', 'access'],
-        "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort",
-      ),
-      keysUnknown(
-        ['OW', 'update'],
-        "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
-      ),
+      keysUnknown(['RO', 'access'], 'BY and GET build key names from the elements, at run time.'),
+      keysUnknown(['OW', 'update'], 'The destination follows STORE, which has no fixed position.'),
     ],
     getKeys: 'sort',
     arguments: [
@@ -453,19 +440,15 @@ export const genericCommands = group('generic', [
   }),
 
   command('sort_ro', {
-    summary: 'Returns the sorted elements of a list, a set, or a sorted set.',
+    summary: 'SORT without STORE, so that replicas can serve it.',
     since: '7.0.0',
-    complexity:
-      'O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number of returned elements. When the elements are not sorted, complexity is O(N).',
+    complexity: 'O(N log N) for N elements',
     arity: -2,
     flags: ['readonly'],
     categories: ['dangerous', 'list', 'set', 'sortedset'],
     keys: [
       keyAt(1, ['RO', 'access']),
-      keysUnknown(
-        ['RO', 'access'],
-        "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort",
-      ),
+      keysUnknown(['RO', 'access'], 'BY and GET build key names from the elements, at run time.'),
     ],
     getKeys: 'sort_ro',
     arguments: [
@@ -480,10 +463,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('touch', {
-    summary:
-      'Returns the number of existing keys out of those specified after updating the time they were last accessed.',
+    summary: 'Marks keys as just used and counts those that exist.',
     since: '3.2.1',
-    complexity: 'O(N) where N is the number of keys that will be touched.',
+    complexity: 'O(1) per key',
     arity: -2,
     flags: ['readonly', 'fast'],
     categories: ['keyspace'],
@@ -494,7 +476,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('ttl', {
-    summary: 'Returns the expiration time in seconds of a key.',
+    summary: 'Tells how many seconds a key has left: -1 without a TTL, -2 if missing.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -502,13 +484,13 @@ export const genericCommands = group('generic', [
     categories: ['keyspace'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.8.0', 'Added the -2 reply.']],
+    history: [['2.8.0', 'A missing key gives -2.']],
     arguments: [key('key', { spec: 0 })],
     handler: native('ttl'),
   }),
 
   command('type', {
-    summary: 'Determines the type of value stored at a key.',
+    summary: "Names a key's data type, or `none`.",
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -520,10 +502,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('unlink', {
-    summary: 'Asynchronously deletes one or more keys.',
+    summary: 'Removes keys at once and frees large values in the background.',
     since: '4.0.0',
-    complexity:
-      'O(1) for each key removed regardless of its size. Then the command does O(N) work in a different thread in order to reclaim memory, where N is the number of allocations the deleted objects where composed of.',
+    complexity: 'O(1) per key on the main thread',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['keyspace'],
@@ -534,10 +515,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('wait', {
-    summary:
-      'Blocks until the asynchronous replication of all preceding write commands sent by the connection is completed.',
+    summary: "Waits for replicas to acknowledge this connection's writes, and counts those that did.",
     since: '3.0.0',
-    complexity: 'O(1)',
+    complexity: 'O(N) for N replicas',
     arity: 3,
     flags: ['blocking'],
     categories: ['connection'],
@@ -547,10 +527,9 @@ export const genericCommands = group('generic', [
   }),
 
   command('waitaof', {
-    summary:
-      'Blocks until all of the preceding write commands sent by the connection are written to the append-only file of the primary and/or replicas.',
+    summary: "Waits for this connection's writes to be synced to the AOF, locally and on replicas.",
     since: '7.2.0',
-    complexity: 'O(1)',
+    complexity: 'O(N) for N replicas',
     arity: 4,
     flags: ['blocking'],
     categories: ['connection'],

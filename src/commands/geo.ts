@@ -20,14 +20,14 @@ import {
 export const geoCommands = group('geo', [
   command('geoadd', {
     handler: native('geoadd'),
-    summary: "Adds one or more members to a geospatial index. The key is created if it doesn't exist.",
+    summary: 'Stores named positions in a sorted set, with geohashes as scores.',
     since: '3.2.0',
-    complexity: 'O(log(N)) for each item added, where N is the number of elements in the sorted set.',
+    complexity: 'O(log N) per member, in a set of N',
     arity: -5,
     flags: ['write', 'denyoom'],
     categories: ['geo'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['6.2.0', 'Added the `CH`, `NX` and `XX` options.']],
+    history: [['6.2.0', 'New options `NX`, `XX` and `CH`.']],
     arguments: [
       key('key', { spec: 0 }),
       optional(oneof('condition', [token('NX'), token('XX')], { since: '6.2.0' })),
@@ -38,7 +38,7 @@ export const geoCommands = group('geo', [
 
   command('geodist', {
     handler: native('geodist'),
-    summary: 'Returns the distance between two members of a geospatial index.',
+    summary: 'Measures the great-circle distance from one stored position to another.',
     since: '3.2.0',
     complexity: 'O(1)',
     arity: -4,
@@ -55,9 +55,9 @@ export const geoCommands = group('geo', [
 
   command('geohash', {
     handler: native('geohash'),
-    summary: 'Returns members from a geospatial index as geohash strings.',
+    summary: 'Encodes stored positions as standard 11-character geohashes.',
     since: '3.2.0',
-    complexity: 'O(1) for each member requested.',
+    complexity: 'O(1) per member',
     arity: -2,
     flags: ['readonly'],
     categories: ['geo'],
@@ -67,9 +67,9 @@ export const geoCommands = group('geo', [
 
   command('geopos', {
     handler: native('geopos'),
-    summary: 'Returns the longitude and latitude of members from a geospatial index.',
+    summary: 'Decodes stored positions into coordinates.',
     since: '3.2.0',
-    complexity: 'O(1) for each member requested.',
+    complexity: 'O(1) per member',
     arity: -2,
     flags: ['readonly'],
     categories: ['geo'],
@@ -79,11 +79,9 @@ export const geoCommands = group('geo', [
 
   command('georadius', {
     handler: native('georadius'),
-    summary:
-      'Queries a geospatial index for members within a distance from a coordinate, optionally stores the result.',
+    summary: 'Finds the positions in a circle around a point. GEOSEARCH is the general form.',
     since: '3.2.0',
-    complexity:
-      'O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.',
+    complexity: 'O(log N + M) for N members, M of them near the area, plus any sorting',
     arity: -6,
     flags: ['write', 'denyoom'],
     categories: ['geo'],
@@ -94,8 +92,8 @@ export const geoCommands = group('geo', [
     ],
     getKeys: 'georadius',
     history: [
-      ['6.2.0', 'Added the `ANY` option for `COUNT`.'],
-      ['7.0.0', 'Added support for uppercase unit names.'],
+      ['6.2.0', 'New option `ANY`.'],
+      ['7.0.0', 'Units are case-insensitive.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -124,17 +122,16 @@ export const geoCommands = group('geo', [
 
   command('georadius_ro', {
     handler: native('georadius_ro'),
-    summary: 'Returns members from a geospatial index that are within a distance from a coordinate.',
+    summary: 'GEORADIUS without STORE, so that replicas can serve it.',
     since: '3.2.10',
-    complexity:
-      'O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.',
+    complexity: 'O(log N + M) for N members, M of them near the area, plus any sorting',
     arity: -6,
     flags: ['readonly'],
     categories: ['geo'],
     keys: [keyAt(1, ['RO', 'access'])],
     history: [
-      ['6.2.0', 'Added the `ANY` option for `COUNT`.'],
-      ['7.0.0', 'Added support for uppercase unit names.'],
+      ['6.2.0', 'New option `ANY`.'],
+      ['7.0.0', 'Units are case-insensitive.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -157,11 +154,9 @@ export const geoCommands = group('geo', [
 
   command('georadiusbymember', {
     handler: native('georadiusbymember'),
-    summary:
-      'Queries a geospatial index for members within a distance from a member, optionally stores the result.',
+    summary: 'Finds the positions in a circle around a member. GEOSEARCH is the general form.',
     since: '3.2.0',
-    complexity:
-      'O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.',
+    complexity: 'O(log N + M) for N members, M of them near the area, plus any sorting',
     arity: -5,
     flags: ['write', 'denyoom'],
     categories: ['geo'],
@@ -172,8 +167,8 @@ export const geoCommands = group('geo', [
     ],
     getKeys: 'georadius',
     history: [
-      ['6.2.0', 'Added the `ANY` option for `COUNT`.'],
-      ['7.0.0', 'Added support for uppercase unit names.'],
+      ['6.2.0', 'New option `ANY`.'],
+      ['7.0.0', 'Units are case-insensitive.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -196,17 +191,16 @@ export const geoCommands = group('geo', [
 
   command('georadiusbymember_ro', {
     handler: native('georadiusbymember_ro'),
-    summary: 'Returns members from a geospatial index that are within a distance from a member.',
+    summary: 'GEORADIUSBYMEMBER without STORE, so that replicas can serve it.',
     since: '3.2.10',
-    complexity:
-      'O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.',
+    complexity: 'O(log N + M) for N members, M of them near the area, plus any sorting',
     arity: -5,
     flags: ['readonly'],
     categories: ['geo'],
     keys: [keyAt(1, ['RO', 'access'])],
     history: [
-      ['6.2.0', 'Added the `ANY` option for `COUNT`.'],
-      ['7.0.0', 'Added support for uppercase unit names.'],
+      ['6.2.0', 'New option `ANY`.'],
+      ['7.0.0', 'Units are case-insensitive.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -223,17 +217,16 @@ export const geoCommands = group('geo', [
 
   command('geosearch', {
     handler: native('geosearch'),
-    summary: 'Queries a geospatial index for members inside an area of a box, circle, or a polygon.',
+    summary: 'Finds the positions that lie in a circle, rectangle or polygon.',
     since: '6.2.0',
-    complexity:
-      'O(N+log(M)) where N is the number of elements in the grid-aligned bounding box area around the shape provided as the filter and M is the number of items inside the shape',
+    complexity: 'O(log N + M) for N members, M of them near the area, plus any sorting',
     arity: -7,
     flags: ['readonly'],
     categories: ['geo'],
     keys: [keyAt(1, ['RO', 'access'])],
     history: [
-      ['7.0.0', 'Added support for uppercase unit names.'],
-      ['9.0.0', 'Added support for the BYPOLYGON option.'],
+      ['7.0.0', 'Units are case-insensitive.'],
+      ['9.0.0', 'New option `BYPOLYGON`.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -272,18 +265,16 @@ export const geoCommands = group('geo', [
 
   command('geosearchstore', {
     handler: native('geosearchstore'),
-    summary:
-      'Queries a geospatial index for members inside an area of a box, a circle, or a polygon, optionally stores the result.',
+    summary: 'Writes the result of a GEOSEARCH to a sorted set.',
     since: '6.2.0',
-    complexity:
-      'O(N+log(M)) where N is the number of elements in the grid-aligned bounding box area around the shape provided as the filter and M is the number of items inside the shape',
+    complexity: 'O(log N + M) for N members, M of them near the area, plus any sorting',
     arity: -8,
     flags: ['write', 'denyoom'],
     categories: ['geo'],
     keys: [keyAt(1, ['OW', 'update']), keyAt(2, ['RO', 'access'])],
     history: [
-      ['7.0.0', 'Added support for uppercase unit names.'],
-      ['9.0.0', 'Added support for the BYPOLYGON option.'],
+      ['7.0.0', 'Units are case-insensitive.'],
+      ['9.0.0', 'New option `BYPOLYGON`.'],
     ],
     arguments: [
       key('destination', { spec: 0 }),

@@ -18,9 +18,9 @@ import {
 
 export const hashExpiryCommands = group('hash', [
   command('hexpire', {
-    summary: 'Sets expiry time on hash fields.',
+    summary: 'Schedules the deletion of hash fields some seconds from now.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -35,9 +35,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hexpireat', {
-    summary: 'Sets expiry time on hash fields.',
+    summary: 'Schedules the deletion of hash fields at a Unix time in seconds.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -52,10 +52,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hexpiretime', {
-    summary:
-      "Returns Unix timestamps in seconds since the epoch at which the given key's field(s) will expire.",
+    summary: 'Tells when hash fields expire, in Unix seconds: -1 without a TTL, -2 if missing.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(1) per field',
     arity: -5,
     flags: ['readonly', 'fast'],
     categories: ['hash'],
@@ -68,10 +67,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hgetex', {
-    summary:
-      'Gets the value of one or more fields of a given hash key, and optionally sets their expiration time or time-to-live (TTL).',
+    summary: 'Reads hash fields and changes or cancels their TTLs in the same step.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -5,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -93,9 +91,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hpersist', {
-    summary: "Remove the existing expiration on a hash key's field(s).",
+    summary: 'Cancels the TTLs of hash fields.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -5,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -108,9 +106,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hpexpire', {
-    summary: 'Sets expiry time on hash object.',
+    summary: 'Schedules the deletion of hash fields some milliseconds from now.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -125,9 +123,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hpexpireat', {
-    summary: 'Sets expiration time on hash field.',
+    summary: 'Schedules the deletion of hash fields at a Unix time in milliseconds.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -142,10 +140,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hpexpiretime', {
-    summary:
-      "Returns the Unix timestamp in milliseconds since Unix epoch at which the given key's field(s) will expire.",
+    summary: 'Tells when hash fields expire, in Unix milliseconds: -1 without a TTL, -2 if missing.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(1) per field',
     arity: -5,
     flags: ['readonly', 'fast'],
     categories: ['hash'],
@@ -158,10 +155,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hpttl', {
-    summary:
-      "Returns the remaining time to live in milliseconds of a hash key's field(s) that have an associated expiration.",
+    summary: 'Tells how many milliseconds hash fields have left: -1 without a TTL, -2 if missing.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(1) per field',
     arity: -5,
     flags: ['readonly', 'fast'],
     categories: ['hash'],
@@ -174,10 +170,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('hsetex', {
-    summary:
-      'Sets the value of one or more fields of a given hash key, and optionally sets their expiration time.',
+    summary: 'Writes hash fields together with a TTL, optionally only if all or none of them exist.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(log N) per field, for N fields with a TTL',
     arity: -6,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['hash'],
@@ -205,10 +200,9 @@ export const hashExpiryCommands = group('hash', [
   }),
 
   command('httl', {
-    summary:
-      "Returns the remaining time to live (in seconds) of a hash key's field(s) that have an associated expiration.",
+    summary: 'Tells how many seconds hash fields have left: -1 without a TTL, -2 if missing.',
     since: '9.0.0',
-    complexity: 'O(N) where N is the number of specified fields.',
+    complexity: 'O(1) per field',
     arity: -5,
     flags: ['readonly', 'fast'],
     categories: ['hash'],

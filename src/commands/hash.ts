@@ -18,20 +18,20 @@ import {
 
 export const hashCommands = group('hash', [
   command('hdel', {
-    summary: 'Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.',
+    summary: 'Removes hash fields and counts those that existed.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of fields to be removed.',
+    complexity: 'O(1) per field',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['hash'],
     keys: [keyAt(1, ['RW', 'delete'])],
-    history: [['2.4.0', 'Accepts multiple `field` arguments.']],
+    history: [['2.4.0', 'Takes several fields.']],
     arguments: [key('key', { spec: 0 }), multiple(string('field'))],
     handler: native('hdel', { element: 2 }),
   }),
 
   command('hexists', {
-    summary: 'Determines whether a field exists in a hash.',
+    summary: 'Tests a hash for a field.',
     since: '2.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -43,7 +43,7 @@ export const hashCommands = group('hash', [
   }),
 
   command('hget', {
-    summary: 'Returns the value of a field in a hash.',
+    summary: 'Reads one hash field.',
     since: '2.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -55,9 +55,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hgetall', {
-    summary: 'Returns all fields and values in a hash.',
+    summary: 'Reads a whole hash as field-value pairs.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) for N fields',
     arity: 2,
     flags: ['readonly'],
     categories: ['hash'],
@@ -68,9 +68,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hgetdel', {
-    summary: 'Returns the values of one or more fields and deletes them from a hash.',
+    summary: 'Reads hash fields and removes them in the same step.',
     since: '9.1.0',
-    complexity: 'O(N) where N is the number of fields to be retrieved and deleted.',
+    complexity: 'O(1) per field',
     arity: -5,
     flags: ['write', 'fast'],
     categories: ['hash'],
@@ -83,8 +83,7 @@ export const hashCommands = group('hash', [
   }),
 
   command('hincrby', {
-    summary:
-      "Increments the integer value of a field in a hash by a number. Uses 0 as initial value if the field doesn't exist.",
+    summary: 'Adds a 64-bit integer to a hash field. A missing field counts as 0.',
     since: '2.0.0',
     complexity: 'O(1)',
     arity: 4,
@@ -96,8 +95,7 @@ export const hashCommands = group('hash', [
   }),
 
   command('hincrbyfloat', {
-    summary:
-      "Increments the floating point value of a field by a number. Uses 0 as initial value if the field doesn't exist.",
+    summary: 'Adds a decimal number to a hash field. A missing field counts as 0.',
     since: '2.6.0',
     complexity: 'O(1)',
     arity: 4,
@@ -109,9 +107,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hkeys', {
-    summary: 'Returns all fields in a hash.',
+    summary: "Lists a hash's field names.",
     since: '2.0.0',
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) for N fields',
     arity: 2,
     flags: ['readonly'],
     categories: ['hash'],
@@ -122,7 +120,7 @@ export const hashCommands = group('hash', [
   }),
 
   command('hlen', {
-    summary: 'Returns the number of fields in a hash.',
+    summary: "Counts a hash's fields.",
     since: '2.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -134,9 +132,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hmget', {
-    summary: 'Returns the values of all fields in a hash.',
+    summary: 'Reads several hash fields, with null for each missing one.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of fields being requested.',
+    complexity: 'O(1) per field',
     arity: -3,
     flags: ['readonly', 'fast'],
     categories: ['hash'],
@@ -146,9 +144,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hmset', {
-    summary: 'Sets the values of multiple fields.',
+    summary: 'Older form of HSET that replies with OK.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of fields being set.',
+    complexity: 'O(1) per field',
     arity: -4,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['hash'],
@@ -158,9 +156,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hrandfield', {
-    summary: 'Returns one or more random fields from a hash.',
+    summary: 'Samples hash fields at random. A negative count allows repeats.',
     since: '6.2.0',
-    complexity: 'O(N) where N is the number of fields returned',
+    complexity: 'O(N) for N fields picked',
     arity: -2,
     flags: ['readonly'],
     categories: ['hash'],
@@ -174,10 +172,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hscan', {
-    summary: 'Iterates over fields and values of a hash.',
+    summary: 'Pages through a hash with a cursor.',
     since: '2.8.0',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) per call',
     arity: -3,
     flags: ['readonly'],
     categories: ['hash'],
@@ -194,21 +191,20 @@ export const hashCommands = group('hash', [
   }),
 
   command('hset', {
-    summary: 'Creates or modifies the value of a field in a hash.',
+    summary: 'Writes hash fields, clearing their TTLs, and counts the new ones.',
     since: '2.0.0',
-    complexity:
-      'O(1) for each field/value pair added, so O(N) to add N field/value pairs when the command is called with multiple field/value pairs.',
+    complexity: 'O(1) per field',
     arity: -4,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['hash'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['4.0.0', 'Accepts multiple `field` and `value` arguments.']],
+    history: [['4.0.0', 'Takes several field-value pairs.']],
     arguments: [key('key', { spec: 0 }), multiple(block('data', [string('field'), string('value')]))],
     handler: native('hset', { element: 2 }),
   }),
 
   command('hsetnx', {
-    summary: "Sets the value of a field in a hash only when the field doesn't exist.",
+    summary: 'Writes a hash field unless it is already present.',
     since: '2.0.0',
     complexity: 'O(1)',
     arity: 4,
@@ -220,7 +216,7 @@ export const hashCommands = group('hash', [
   }),
 
   command('hstrlen', {
-    summary: 'Returns the length of the value of a field.',
+    summary: "Measures a hash field's value in bytes.",
     since: '3.2.0',
     complexity: 'O(1)',
     arity: 3,
@@ -232,9 +228,9 @@ export const hashCommands = group('hash', [
   }),
 
   command('hvals', {
-    summary: 'Returns all values in a hash.',
+    summary: "Lists a hash's values without their field names.",
     since: '2.0.0',
-    complexity: 'O(N) where N is the size of the hash.',
+    complexity: 'O(N) for N fields',
     arity: 2,
     flags: ['readonly'],
     categories: ['hash'],

@@ -4,9 +4,9 @@ import { command, group, key, keyAt, keysFrom, multiple, native, optional, strin
 
 export const hyperloglogCommands = group('hyperloglog', [
   command('pfadd', {
-    summary: "Adds elements to a HyperLogLog key. Creates the key if it doesn't exist.",
+    summary: 'Records elements in a HyperLogLog and tells whether it changed.',
     since: '2.8.9',
-    complexity: 'O(1) to add every element.',
+    complexity: 'O(1) per element',
     arity: -2,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['hyperloglog'],
@@ -16,17 +16,16 @@ export const hyperloglogCommands = group('hyperloglog', [
   }),
 
   command('pfcount', {
-    summary: 'Returns the approximated cardinality of the set(s) observed by the HyperLogLog key(s).',
+    summary: 'Estimates how many distinct elements the given HyperLogLogs have seen together.',
     since: '2.8.9',
-    complexity:
-      'O(1) with a very small average constant time when called with a single key. O(N) with N being the number of keys, and much bigger constant times, when called with multiple keys.',
+    complexity: 'O(1) per key; the estimate of a single key is cached',
     arity: -2,
     flags: ['readonly', 'may_replicate'],
     categories: ['hyperloglog'],
     keys: [
       keysFrom(1, ['RW', 'access'], {
         last: -1,
-        notes: 'RW because it may change the internal representation of the key, and propagate to replicas',
+        notes: 'Caching the estimate writes to the value, and that write is replicated.',
       }),
     ],
     arguments: [multiple(key('key', { spec: 0 }))],
@@ -34,9 +33,9 @@ export const hyperloglogCommands = group('hyperloglog', [
   }),
 
   command('pfdebug', {
-    summary: 'Internal commands for debugging HyperLogLog values.',
+    summary: 'For tests: shows or converts the registers of a HyperLogLog.',
     since: '2.8.9',
-    complexity: 'N/A',
+    complexity: 'O(1)',
     arity: 3,
     flags: ['write', 'denyoom', 'admin'],
     categories: ['hyperloglog'],
@@ -47,9 +46,9 @@ export const hyperloglogCommands = group('hyperloglog', [
   }),
 
   command('pfmerge', {
-    summary: 'Merges one or more HyperLogLog values into a single key.',
+    summary: 'Folds HyperLogLogs into a destination, which then estimates their union.',
     since: '2.8.9',
-    complexity: 'O(N) to merge N HyperLogLogs, but with high constant times.',
+    complexity: 'O(1) per key: 16,384 registers each',
     arity: -2,
     flags: ['write', 'denyoom'],
     categories: ['hyperloglog'],
@@ -59,9 +58,9 @@ export const hyperloglogCommands = group('hyperloglog', [
   }),
 
   command('pfselftest', {
-    summary: 'An internal command for testing HyperLogLog values.',
+    summary: 'For tests: checks HyperLogLog register access and estimation error.',
     since: '2.8.9',
-    complexity: 'N/A',
+    complexity: 'A fixed, long computation',
     arity: 1,
     flags: ['admin'],
     categories: ['hyperloglog'],

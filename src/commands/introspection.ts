@@ -1,5 +1,6 @@
 /** COMMAND and its subcommands: the command table as clients see it. */
 
+import { globMatch } from '../base/glob.js';
 import {
   ErrorReply,
   encodeReply,
@@ -12,7 +13,6 @@ import {
   SYNTAX_ERROR,
 } from '../resp/reply.js';
 import type { CommandCall, CommandTableContext } from './context.js';
-import { globMatch } from './glob.js';
 import { getKeys, hasKeys } from './keys.js';
 import type { Command, CommandTable } from './registry.js';
 import {

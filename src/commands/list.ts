@@ -19,8 +19,7 @@ import {
 
 export const listCommands = group('list', [
   command('blmove', {
-    summary:
-      'Pops an element from a list, pushes it to another list and returns it. Blocks until an element is available otherwise. Deletes the list if the last element was moved.',
+    summary: 'LMOVE that waits, up to a timeout, while the source is empty.',
     since: '6.2.0',
     complexity: 'O(1)',
     arity: 6,
@@ -38,10 +37,9 @@ export const listCommands = group('list', [
   }),
 
   command('blmpop', {
-    summary:
-      'Pops the first element from one of multiple lists. Blocks until an element is available otherwise. Deletes the list if the last element was popped.',
+    summary: 'LMPOP that waits, up to a timeout, while all the lists are empty.',
     since: '7.0.0',
-    complexity: 'O(N+M) where N is the number of provided keys and M is the number of elements returned.',
+    complexity: 'O(K + N) for K keys and N elements taken',
     arity: -5,
     flags: ['write', 'blocking'],
     categories: ['list'],
@@ -58,52 +56,48 @@ export const listCommands = group('list', [
   }),
 
   command('blpop', {
-    summary:
-      'Removes and returns the first element in a list. Blocks until an element is available otherwise. Deletes the list if the last element was popped.',
+    summary: 'Takes the head of the first non-empty list, waiting up to a timeout for one.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of provided keys.',
+    complexity: 'O(1) per key',
     arity: -3,
     flags: ['write', 'blocking'],
     categories: ['list'],
     keys: [keysFrom(1, ['RW', 'access', 'delete'], { last: -2 })],
-    history: [['6.0.0', '`timeout` is interpreted as a double instead of an integer.']],
+    history: [['6.0.0', 'The timeout can have a fraction.']],
     arguments: [multiple(key('key', { spec: 0 })), double('timeout')],
     handler: native('blpop'),
   }),
 
   command('brpop', {
-    summary:
-      'Removes and returns the last element in a list. Blocks until an element is available otherwise. Deletes the list if the last element was popped.',
+    summary: 'Takes the tail of the first non-empty list, waiting up to a timeout for one.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of provided keys.',
+    complexity: 'O(1) per key',
     arity: -3,
     flags: ['write', 'blocking'],
     categories: ['list'],
     keys: [keysFrom(1, ['RW', 'access', 'delete'], { last: -2 })],
-    history: [['6.0.0', '`timeout` is interpreted as a double instead of an integer.']],
+    history: [['6.0.0', 'The timeout can have a fraction.']],
     arguments: [multiple(key('key', { spec: 0 })), double('timeout')],
     handler: native('brpop'),
   }),
 
   command('brpoplpush', {
-    summary:
-      'Pops an element from a list, pushes it to another list and returns it. Blocks until an element is available otherwise. Deletes the list if the last element was popped.',
+    summary: 'Older form of BLMOVE with RIGHT LEFT.',
     since: '2.2.0',
     complexity: 'O(1)',
     arity: 4,
     flags: ['write', 'denyoom', 'blocking'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete']), keyAt(2, ['RW', 'insert'])],
-    history: [['6.0.0', '`timeout` is interpreted as a double instead of an integer.']],
+    history: [['6.0.0', 'The timeout can have a fraction.']],
     arguments: [key('source', { spec: 0 }), key('destination', { spec: 1 }), double('timeout')],
     handler: native('brpoplpush'),
   }),
 
   command('lindex', {
-    summary: 'Returns an element from a list by its index.',
+    summary: 'Reads the list element at a position. Negative positions count from the tail.',
     since: '1.0.0',
-    complexity:
-      'O(N) where N is the number of elements to traverse to get to the element at index. This makes asking for the first or the last element of the list O(1).',
+    complexity: 'O(D) at distance D from the nearer end',
     arity: 3,
     flags: ['readonly'],
     categories: ['list'],
@@ -113,10 +107,9 @@ export const listCommands = group('list', [
   }),
 
   command('linsert', {
-    summary: 'Inserts an element before or after another element in a list.',
+    summary: 'Puts a new element next to the first occurrence of a pivot in a list.',
     since: '2.2.0',
-    complexity:
-      'O(N) where N is the number of elements to traverse before seeing the value pivot. This means that inserting somewhere on the left end on the list (head) can be considered O(1) and inserting somewhere on the right end (tail) is O(N).',
+    complexity: 'O(N) for N elements before the pivot',
     arity: 5,
     flags: ['write', 'denyoom'],
     categories: ['list'],
@@ -131,7 +124,7 @@ export const listCommands = group('list', [
   }),
 
   command('llen', {
-    summary: 'Returns the length of a list.',
+    summary: "Counts a list's elements.",
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -143,8 +136,7 @@ export const listCommands = group('list', [
   }),
 
   command('lmove', {
-    summary:
-      'Returns an element after popping it from one list and pushing it to another. Deletes the list if the last element was moved.',
+    summary: 'Atomically transfers one element from an end of one list to an end of another.',
     since: '6.2.0',
     complexity: 'O(1)',
     arity: 5,
@@ -161,10 +153,9 @@ export const listCommands = group('list', [
   }),
 
   command('lmpop', {
-    summary:
-      'Returns multiple elements from a list after removing them. Deletes the list if the last element was popped.',
+    summary: 'Takes up to COUNT elements from one end of the first non-empty list.',
     since: '7.0.0',
-    complexity: 'O(N+M) where N is the number of provided keys and M is the number of elements returned.',
+    complexity: 'O(K + N) for K keys and N elements taken',
     arity: -4,
     flags: ['write'],
     categories: ['list'],
@@ -180,24 +171,22 @@ export const listCommands = group('list', [
   }),
 
   command('lpop', {
-    summary:
-      'Returns and removes one or more elements from the beginning of a list. Deletes the list if the last element was popped.',
+    summary: 'Takes elements off the head of a list.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of elements returned',
+    complexity: 'O(1) per element',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete'])],
-    history: [['6.2.0', 'Added the `count` argument.']],
+    history: [['6.2.0', 'New option `count`.']],
     arguments: [key('key', { spec: 0 }), optional(integer('count', { since: '6.2.0' }))],
     handler: native('lpop'),
   }),
 
   command('lpos', {
-    summary: 'Returns the index of matching elements in a list.',
+    summary: 'Searches a list for a value and gives its positions.',
     since: '6.0.6',
-    complexity:
-      'O(N) where N is the number of elements in the list, for the average case. When searching for elements near the head or the tail of the list, or when the MAXLEN option is provided, the command may run in constant time.',
+    complexity: 'O(N) for N elements compared, at most MAXLEN',
     arity: -3,
     flags: ['readonly'],
     categories: ['list'],
@@ -213,38 +202,35 @@ export const listCommands = group('list', [
   }),
 
   command('lpush', {
-    summary: "Prepends one or more elements to a list. Creates the key if it doesn't exist.",
+    summary: 'Puts elements at the head of a list and gives the new length.',
     since: '1.0.0',
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(1) per element',
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'insert'])],
-    history: [['2.4.0', 'Accepts multiple `element` arguments.']],
+    history: [['2.4.0', 'Takes several elements.']],
     arguments: [key('key', { spec: 0 }), multiple(string('element'))],
     handler: native('lpush'),
   }),
 
   command('lpushx', {
-    summary: 'Prepends one or more elements to a list only when the list exists.',
+    summary: 'LPUSH that never creates the list.',
     since: '2.2.0',
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(1) per element',
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'insert'])],
-    history: [['4.0.0', 'Accepts multiple `element` arguments.']],
+    history: [['4.0.0', 'Takes several elements.']],
     arguments: [key('key', { spec: 0 }), multiple(string('element'))],
     handler: native('lpushx'),
   }),
 
   command('lrange', {
-    summary: 'Returns a range of elements from a list.',
+    summary: 'Reads the list elements between two positions, both included.',
     since: '1.0.0',
-    complexity:
-      'O(S+N) where S is the distance of start offset from HEAD for small lists, from nearest end (HEAD or TAIL) for large lists; and N is the number of elements in the specified range.',
+    complexity: 'O(D + N) for N elements at distance D from the nearer end',
     arity: 4,
     flags: ['readonly'],
     categories: ['list'],
@@ -254,9 +240,9 @@ export const listCommands = group('list', [
   }),
 
   command('lrem', {
-    summary: 'Removes elements from a list. Deletes the list if the last element was removed.',
+    summary: 'Deletes occurrences of a value from a list: the first `count`, the last if negative, all if 0.',
     since: '1.0.0',
-    complexity: 'O(N+M) where N is the length of the list and M is the number of elements removed.',
+    complexity: 'O(N) for N elements compared',
     arity: 4,
     flags: ['write'],
     categories: ['list'],
@@ -266,10 +252,9 @@ export const listCommands = group('list', [
   }),
 
   command('lset', {
-    summary: 'Sets the value of an element in a list by its index.',
+    summary: 'Overwrites the list element at a position.',
     since: '1.0.0',
-    complexity:
-      'O(N) where N is the length of the list. Setting either the first or the last element of the list is O(1).',
+    complexity: 'O(D) at distance D from the nearer end',
     arity: 4,
     flags: ['write', 'denyoom'],
     categories: ['list'],
@@ -279,9 +264,9 @@ export const listCommands = group('list', [
   }),
 
   command('ltrim', {
-    summary: 'Removes elements from both ends of a list. Deletes the list if all elements were trimmed.',
+    summary: 'Keeps only the list elements between two positions.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of elements to be removed by the operation.',
+    complexity: 'O(N) for N elements dropped',
     arity: 4,
     flags: ['write'],
     categories: ['list'],
@@ -291,22 +276,20 @@ export const listCommands = group('list', [
   }),
 
   command('rpop', {
-    summary:
-      'Returns and removes one or more elements from the end of a list. Deletes the list if the last element was popped.',
+    summary: 'Takes elements off the tail of a list.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of elements returned',
+    complexity: 'O(1) per element',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'access', 'delete'])],
-    history: [['6.2.0', 'Added the `count` argument.']],
+    history: [['6.2.0', 'New option `count`.']],
     arguments: [key('key', { spec: 0 }), optional(integer('count', { since: '6.2.0' }))],
     handler: native('rpop'),
   }),
 
   command('rpoplpush', {
-    summary:
-      'Returns the last element of a list after removing and pushing it to another list. Deletes the list if the last element was popped.',
+    summary: 'Older form of LMOVE with RIGHT LEFT.',
     since: '1.2.0',
     complexity: 'O(1)',
     arity: 3,
@@ -318,29 +301,27 @@ export const listCommands = group('list', [
   }),
 
   command('rpush', {
-    summary: "Appends one or more elements to a list. Creates the key if it doesn't exist.",
+    summary: 'Puts elements at the tail of a list and gives the new length.',
     since: '1.0.0',
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(1) per element',
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'insert'])],
-    history: [['2.4.0', 'Accepts multiple `element` arguments.']],
+    history: [['2.4.0', 'Takes several elements.']],
     arguments: [key('key', { spec: 0 }), multiple(string('element'))],
     handler: native('rpush'),
   }),
 
   command('rpushx', {
-    summary: 'Appends one or more elements to a list only when the list exists.',
+    summary: 'RPUSH that never creates the list.',
     since: '2.2.0',
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(1) per element',
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['list'],
     keys: [keyAt(1, ['RW', 'insert'])],
-    history: [['4.0.0', 'Accepts multiple `element` arguments.']],
+    history: [['4.0.0', 'Takes several elements.']],
     arguments: [key('key', { spec: 0 }), multiple(string('element'))],
     handler: native('rpushx'),
   }),

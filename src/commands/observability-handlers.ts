@@ -217,8 +217,7 @@ export function memoryStats({ server }: CommandCall): Reply {
 
 /** MEMORY DOCTOR */
 export function memoryDoctor({ server }: CommandCall): Reply {
-  const clients = server.native.stats().connected_clients!;
-  return new Verbatim('txt', memoryReport(memoryFigures(server), clients));
+  return new Verbatim('txt', memoryReport(memoryFigures(server)));
 }
 
 /** MEMORY MALLOC-STATS: Valkey prints jemalloc's own report here, and this sentence for any other allocator. */

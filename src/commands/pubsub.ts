@@ -1,13 +1,13 @@
 /** Publish and subscribe. */
 
-import { pubsubHelp } from './help.js';
+import { help } from './help.js';
 import { command, group, keyAt, keysFrom, multiple, native, optional, pattern, string } from './spec.js';
 
 export const pubsubCommands = group('pubsub', [
   command('psubscribe', {
-    summary: 'Listens for messages published to channels that match one or more patterns.',
+    summary: 'Subscribes to every channel whose name a glob matches.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of patterns to subscribe to.',
+    complexity: 'O(1) per pattern',
     arity: -2,
     flags: ['pubsub', 'noscript', 'loading', 'stale'],
     arguments: [multiple(pattern('pattern'))],
@@ -15,10 +15,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('publish', {
-    summary: 'Posts a message to a channel.',
+    summary: "Delivers a message to a channel's subscribers, on every node of a cluster.",
     since: '2.0.0',
-    complexity:
-      'O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).',
+    complexity: 'O(R + P) for R receivers and P subscribed patterns',
     arity: 3,
     flags: ['pubsub', 'loading', 'stale', 'fast', 'may_replicate'],
     arguments: [string('channel'), string('message')],
@@ -26,16 +25,15 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('pubsub', {
-    summary: 'A container for Pub/Sub commands.',
+    summary: "Inspects this server's subscriptions.",
     since: '2.8.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('channels', {
-        summary: 'Returns the active channels.',
+        summary: 'Lists the channels that have a subscriber, optionally filtered by a glob.',
         since: '2.8.0',
-        complexity:
-          'O(N) where N is the number of active channels, and assuming constant time pattern matching (relatively short channels and patterns)',
+        complexity: 'O(N) for N channels',
         arity: -2,
         flags: ['pubsub', 'loading', 'stale'],
         arguments: [optional(pattern('pattern'))],
@@ -43,16 +41,16 @@ export const pubsubCommands = group('pubsub', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '6.2.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: pubsubHelp,
+        handler: help,
       }),
 
       command('numpat', {
-        summary: 'Returns a count of unique pattern subscriptions.',
+        summary: 'Counts the distinct patterns that clients subscribe to.',
         since: '2.8.0',
         complexity: 'O(1)',
         arity: 2,
@@ -61,9 +59,9 @@ export const pubsubCommands = group('pubsub', [
       }),
 
       command('numsub', {
-        summary: 'Returns a count of subscribers to channels.',
+        summary: "Counts each given channel's direct subscribers.",
         since: '2.8.0',
-        complexity: 'O(N) for the NUMSUB subcommand, where N is the number of requested channels',
+        complexity: 'O(1) per channel',
         arity: -2,
         flags: ['pubsub', 'loading', 'stale'],
         arguments: [optional(multiple(string('channel')))],
@@ -71,10 +69,9 @@ export const pubsubCommands = group('pubsub', [
       }),
 
       command('shardchannels', {
-        summary: 'Returns the active shard channels.',
+        summary: 'Lists the shard channels that have a subscriber, optionally filtered by a glob.',
         since: '7.0.0',
-        complexity:
-          'O(N) where N is the number of active shard channels, and assuming constant time pattern matching (relatively short shard channels).',
+        complexity: 'O(N) for N shard channels',
         arity: -2,
         flags: ['pubsub', 'loading', 'stale'],
         arguments: [optional(pattern('pattern'))],
@@ -82,9 +79,9 @@ export const pubsubCommands = group('pubsub', [
       }),
 
       command('shardnumsub', {
-        summary: 'Returns the count of subscribers of shard channels.',
+        summary: "Counts each given shard channel's subscribers.",
         since: '7.0.0',
-        complexity: 'O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels',
+        complexity: 'O(1) per channel',
         arity: -2,
         flags: ['pubsub', 'loading', 'stale'],
         arguments: [optional(multiple(string('shardchannel')))],
@@ -94,9 +91,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('punsubscribe', {
-    summary: 'Stops listening to messages published to channels that match one or more patterns.',
+    summary: 'Ends the given pattern subscriptions, or all of them.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of patterns to unsubscribe.',
+    complexity: 'O(1) per pattern',
     arity: -1,
     flags: ['pubsub', 'noscript', 'loading', 'stale'],
     arguments: [optional(multiple(pattern('pattern')))],
@@ -104,9 +101,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('spublish', {
-    summary: 'Posts a message to a shard channel.',
+    summary: "Delivers a message within the shard that owns the channel's slot.",
     since: '7.0.0',
-    complexity: 'O(N) where N is the number of clients subscribed to the receiving shard channel.',
+    complexity: 'O(R) for R receivers',
     arity: 3,
     flags: ['pubsub', 'loading', 'stale', 'fast', 'may_replicate'],
     keys: [keyAt(1, ['not_key'])],
@@ -115,9 +112,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('ssubscribe', {
-    summary: 'Listens for messages published to shard channels.',
+    summary: 'Subscribes to shard channels, which map to slots as keys do.',
     since: '7.0.0',
-    complexity: 'O(N) where N is the number of shard channels to subscribe to.',
+    complexity: 'O(1) per channel',
     arity: -2,
     flags: ['pubsub', 'noscript', 'loading', 'stale'],
     keys: [keysFrom(1, ['not_key'], { last: -1 })],
@@ -126,9 +123,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('subscribe', {
-    summary: 'Listens for messages published to channels.',
+    summary: 'Subscribes to channels by exact name.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of channels to subscribe to.',
+    complexity: 'O(1) per channel',
     arity: -2,
     flags: ['pubsub', 'noscript', 'loading', 'stale'],
     arguments: [multiple(string('channel'))],
@@ -136,9 +133,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('sunsubscribe', {
-    summary: 'Stops listening to messages posted to shard channels.',
+    summary: 'Ends the given shard channel subscriptions, or all of them.',
     since: '7.0.0',
-    complexity: 'O(N) where N is the number of shard channels to unsubscribe.',
+    complexity: 'O(1) per channel',
     arity: -1,
     flags: ['pubsub', 'noscript', 'loading', 'stale'],
     keys: [keysFrom(1, ['not_key'], { last: -1 })],
@@ -147,9 +144,9 @@ export const pubsubCommands = group('pubsub', [
   }),
 
   command('unsubscribe', {
-    summary: 'Stops listening to messages posted to channels.',
+    summary: 'Ends the given channel subscriptions, or all of them.',
     since: '2.0.0',
-    complexity: 'O(N) where N is the number of channels to unsubscribe.',
+    complexity: 'O(1) per channel',
     arity: -1,
     flags: ['pubsub', 'noscript', 'loading', 'stale'],
     arguments: [optional(multiple(string('channel')))],

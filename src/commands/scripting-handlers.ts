@@ -1,10 +1,10 @@
 /** SCRIPT and FUNCTION. */
 
+import { globMatch } from '../base/glob.js';
 import { ErrorReply, MapReply, OK, type Reply, SetReply, Status } from '../resp/reply.js';
 import type { RestorePolicy } from '../scripting/functions.js';
 import { LibraryError, type ProgramKind } from '../scripting/program.js';
 import type { CommandCall, TsHandler } from './context.js';
-import { globMatch } from './glob.js';
 
 const NO_SCRIPT = new ErrorReply('NOSCRIPT No matching script.');
 

@@ -1,6 +1,6 @@
 /** Scripts and functions. */
 
-import { functionHelp, scriptHelp } from './help.js';
+import { help } from './help.js';
 import {
   functionDelete,
   functionDump,
@@ -32,16 +32,16 @@ import {
 
 export const scriptingCommands = group('scripting', [
   command('eval', {
-    summary: 'Executes a server-side Lua script.',
+    summary: 'Compiles and caches a Lua script, and runs it atomically.',
     since: '2.6.0',
-    complexity: 'Depends on the script that is executed.',
+    complexity: 'That of the script',
     arity: -3,
     handler: 'program',
     flags: ['noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'may_replicate'],
     categories: ['scripting'],
     keys: [
       keysCounted(2, ['RW', 'access', 'update'], {
-        notes: 'We cannot tell how the keys will be used so we assume the worst, RW and UPDATE',
+        notes: 'The script may read or write any key that it is given.',
       }),
     ],
     getKeys: 'numkeys-at-2',
@@ -54,16 +54,16 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('eval_ro', {
-    summary: 'Executes a read-only server-side Lua script.',
+    summary: 'EVAL with write commands refused.',
     since: '7.0.0',
-    complexity: 'Depends on the script that is executed.',
+    complexity: 'That of the script',
     arity: -3,
     handler: 'program',
     flags: ['readonly', 'noscript', 'stale', 'skip_monitor', 'no_mandatory_keys'],
     categories: ['scripting'],
     keys: [
       keysCounted(2, ['RO', 'access'], {
-        notes: 'We cannot tell how the keys will be used so we assume the worst, RO and ACCESS',
+        notes: 'The script may read any key that it is given.',
       }),
     ],
     getKeys: 'numkeys-at-2',
@@ -76,9 +76,9 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('evalsha', {
-    summary: 'Executes a server-side Lua script by SHA1 digest.',
+    summary: 'Runs the cached script that has this SHA-1.',
     since: '2.6.0',
-    complexity: 'Depends on the script that is executed.',
+    complexity: 'That of the script',
     arity: -3,
     handler: 'program',
     flags: ['noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'may_replicate'],
@@ -94,9 +94,9 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('evalsha_ro', {
-    summary: 'Executes a read-only server-side Lua script by SHA1 digest.',
+    summary: 'EVALSHA with write commands refused.',
     since: '7.0.0',
-    complexity: 'Depends on the script that is executed.',
+    complexity: 'That of the script',
     arity: -3,
     handler: 'program',
     flags: ['readonly', 'noscript', 'stale', 'skip_monitor', 'no_mandatory_keys'],
@@ -112,16 +112,16 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('fcall', {
-    summary: 'Invokes a function.',
+    summary: 'Runs a function of a loaded Lua or JavaScript library atomically.',
     since: '7.0.0',
-    complexity: 'Depends on the function that is executed.',
+    complexity: 'That of the function',
     arity: -3,
     handler: 'program',
     flags: ['noscript', 'stale', 'skip_monitor', 'no_mandatory_keys', 'may_replicate'],
     categories: ['scripting'],
     keys: [
       keysCounted(2, ['RW', 'access', 'update'], {
-        notes: 'We cannot tell how the keys will be used so we assume the worst, RW and UPDATE',
+        notes: 'The script may read or write any key that it is given.',
       }),
     ],
     getKeys: 'numkeys-at-2',
@@ -134,16 +134,16 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('fcall_ro', {
-    summary: 'Invokes a read-only function.',
+    summary: 'FCALL for functions flagged `no-writes`.',
     since: '7.0.0',
-    complexity: 'Depends on the function that is executed.',
+    complexity: 'That of the function',
     arity: -3,
     handler: 'program',
     flags: ['readonly', 'noscript', 'stale', 'skip_monitor', 'no_mandatory_keys'],
     categories: ['scripting'],
     keys: [
       keysCounted(2, ['RO', 'access'], {
-        notes: 'We cannot tell how the keys will be used so we assume the worst, RO and ACCESS',
+        notes: 'The script may read any key that it is given.',
       }),
     ],
     getKeys: 'numkeys-at-2',
@@ -156,15 +156,15 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('function', {
-    summary: 'A container for function commands.',
+    summary: 'Manages Lua and JavaScript function libraries.',
     since: '7.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('delete', {
-        summary: 'Deletes a library and its functions.',
+        summary: 'Unloads one library.',
         since: '7.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N functions',
         arity: 3,
         handler: functionDelete,
         flags: ['write', 'noscript'],
@@ -174,9 +174,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('dump', {
-        summary: 'Dumps all libraries into a serialized binary payload.',
+        summary: 'Encodes all libraries as one payload for FUNCTION RESTORE.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of functions',
+        complexity: 'O(N) for N bytes of source',
         arity: 2,
         handler: functionDump,
         flags: ['noscript'],
@@ -184,9 +184,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('flush', {
-        summary: 'Deletes all libraries and functions.',
+        summary: 'Unloads every library.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of functions deleted',
+        complexity: 'O(N) for N functions',
         arity: -2,
         handler: functionFlush,
         flags: ['write', 'noscript'],
@@ -196,17 +196,17 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '7.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['scripting'],
-        handler: functionHelp,
+        handler: help,
       }),
 
       command('kill', {
-        summary: 'Terminates a function during execution.',
+        summary: 'Stops the running function, provided that it has not written.',
         since: '7.0.0',
         complexity: 'O(1)',
         arity: 2,
@@ -217,9 +217,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('list', {
-        summary: 'Returns information about all libraries.',
+        summary: 'Describes the loaded libraries and their functions. WITHCODE adds the source.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of functions',
+        complexity: 'O(N) for N functions',
         arity: -2,
         handler: functionList,
         flags: ['noscript'],
@@ -232,9 +232,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('load', {
-        summary: 'Creates a library.',
+        summary: 'Compiles a library and registers its functions. It is persisted and replicated like data.',
         since: '7.0.0',
-        complexity: 'O(1) (considering compilation time is redundant)',
+        complexity: 'O(N) for N bytes of source',
         arity: -3,
         handler: functionLoad,
         flags: ['write', 'denyoom', 'noscript'],
@@ -244,9 +244,10 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('restore', {
-        summary: 'Restores all libraries from a payload.',
+        summary:
+          'Loads a FUNCTION DUMP payload. APPEND (default) fails on a name clash, REPLACE overwrites, FLUSH unloads all first.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of functions on the payload',
+        complexity: 'O(N) for N bytes of source',
         arity: -3,
         handler: functionRestore,
         flags: ['write', 'denyoom', 'noscript'],
@@ -259,7 +260,7 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('stats', {
-        summary: 'Returns information about a function during execution.',
+        summary: 'Reports the running function, if any, and counts libraries and functions per engine.',
         since: '7.0.0',
         complexity: 'O(1)',
         arity: 2,
@@ -272,13 +273,14 @@ export const scriptingCommands = group('scripting', [
   }),
 
   command('script', {
-    summary: 'A container for Lua scripts management commands.',
+    summary: 'Manages the cache of EVAL scripts.',
     since: '2.6.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('debug', {
-        summary: 'Sets the debug mode of server-side Lua scripts.',
+        summary:
+          "Runs this connection's next EVAL in the debugger. YES rolls its writes back; SYNC keeps them.",
         since: '3.2.0',
         complexity: 'O(1)',
         arity: -3,
@@ -292,10 +294,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('exists', {
-        summary: 'Determines whether server-side Lua scripts exist in the script cache.',
+        summary: 'Tells for each SHA-1 whether its script is cached.',
         since: '2.6.0',
-        complexity:
-          'O(N) with N being the number of scripts to check (so checking a single script is an O(1) operation).',
+        complexity: 'O(1) per digest',
         arity: -3,
         handler: scriptExists,
         flags: ['noscript', 'stale'],
@@ -305,30 +306,30 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('flush', {
-        summary: 'Removes all server-side Lua scripts from the script cache.',
+        summary: 'Empties the script cache.',
         since: '2.6.0',
-        complexity: 'O(N) with N being the number of scripts in cache',
+        complexity: 'O(N) for N scripts',
         arity: -2,
         handler: scriptFlush,
         flags: ['noscript', 'stale'],
         categories: ['scripting'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        history: [['6.2.0', 'Added the `ASYNC` and `SYNC` flushing mode modifiers.']],
+        history: [['6.2.0', 'New options `ASYNC` and `SYNC`.']],
         arguments: [optional(oneof('flush-type', [token('ASYNC'), token('SYNC')], { since: '6.2.0' }))],
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['scripting'],
-        handler: scriptHelp,
+        handler: help,
       }),
 
       command('kill', {
-        summary: 'Terminates a server-side Lua script during execution.',
+        summary: 'Stops the running script, provided that it has not written.',
         since: '2.6.0',
         complexity: 'O(1)',
         arity: 2,
@@ -339,9 +340,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('load', {
-        summary: 'Loads a server-side Lua script to the script cache.',
+        summary: 'Compiles and caches a script, and gives the SHA-1 for EVALSHA.',
         since: '2.6.0',
-        complexity: 'O(N) with N being the length in bytes of the script body.',
+        complexity: 'O(N) for N bytes of source',
         arity: 3,
         handler: scriptLoad,
         flags: ['noscript', 'stale'],
@@ -351,9 +352,9 @@ export const scriptingCommands = group('scripting', [
       }),
 
       command('show', {
-        summary: 'Show server-side Lua script in the script cache.',
+        summary: 'Gives the source of a cached script.',
         since: '8.0.0',
-        complexity: 'O(1).',
+        complexity: 'O(1)',
         arity: 3,
         handler: scriptShow,
         flags: ['noscript', 'stale'],

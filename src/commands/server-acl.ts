@@ -12,20 +12,20 @@ import {
   aclSetuser,
   aclUsers,
 } from './acl-handlers.js';
-import { aclHelp } from './help.js';
+import { help } from './help.js';
 import { command, group, integer, multiple, native, oneof, optional, string, token } from './spec.js';
 
 export const serverAclCommands = group('server', [
   command('acl', {
-    summary: 'A container for Access List Control commands.',
+    summary: 'Manages users and their permissions.',
     since: '6.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('cat', {
-        summary: 'Lists the ACL categories, or the commands inside a category.',
+        summary: 'Names all permission categories, or the commands that one of them covers.',
         since: '6.0.0',
-        complexity: 'O(1) since the categories and commands are a fixed set.',
+        complexity: 'O(N) for N commands',
         arity: -2,
         flags: ['noscript', 'loading', 'stale'],
         arguments: [optional(string('category'))],
@@ -33,9 +33,9 @@ export const serverAclCommands = group('server', [
       }),
 
       command('deluser', {
-        summary: 'Deletes ACL users, and terminates their connections.',
+        summary: 'Removes users and disconnects the clients logged in as them.',
         since: '6.0.0',
-        complexity: 'O(1) amortized time considering the typical user.',
+        complexity: 'O(N) per user, for N clients',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
@@ -44,9 +44,9 @@ export const serverAclCommands = group('server', [
       }),
 
       command('dryrun', {
-        summary: 'Simulates the execution of a command by a user, without executing the command.',
+        summary: "Checks a command line against a user's permissions. Nothing is run.",
         since: '7.0.0',
-        complexity: 'O(1).',
+        complexity: 'O(K * P) for K keys and P patterns',
         arity: -4,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         arguments: [string('username'), string('command'), optional(multiple(string('arg')))],
@@ -54,7 +54,7 @@ export const serverAclCommands = group('server', [
       }),
 
       command('genpass', {
-        summary: 'Generates a pseudorandom, secure password that can be used to identify ACL users.',
+        summary: 'Gives random bits in hexadecimal, 256 by default, for use as a password.',
         since: '6.0.0',
         complexity: 'O(1)',
         arity: -2,
@@ -64,65 +64,62 @@ export const serverAclCommands = group('server', [
       }),
 
       command('getuser', {
-        summary: 'Lists the ACL rules of a user.',
+        summary: "Describes a user's flags, password hashes and permissions.",
         since: '6.0.0',
-        complexity: 'O(N). Where N is the number of password, command and pattern rules that the user has.',
+        complexity: 'O(N) for N rules',
         arity: 3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         history: [
-          ['6.2.0', 'Added Pub/Sub channel patterns.'],
-          [
-            '7.0.0',
-            'Added selectors and changed the format of key and channel patterns from a list to their rule representation.',
-          ],
-          ['9.1.0', 'Added database permission rules.'],
+          ['6.2.0', 'Reports `channels`.'],
+          ['7.0.0', 'Reports `selectors`. Keys and channels are given as rule text.'],
+          ['9.1.0', 'Reports the permitted databases.'],
         ],
         arguments: [string('username')],
         handler: aclGetuser,
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '6.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: aclHelp,
+        handler: help,
       }),
 
       command('list', {
-        summary: 'Dumps the effective rules in ACL file format.',
+        summary: 'Gives each user as the line that an ACL file would hold.',
         since: '6.0.0',
-        complexity: 'O(N). Where N is the number of configured users.',
+        complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         handler: aclList,
       }),
 
       command('load', {
-        summary: 'Reloads the rules from the configured ACL file.',
+        summary: 'Replaces all users with those in `aclfile`. An invalid file changes nothing.',
         since: '6.0.0',
-        complexity: 'O(N). Where N is the number of configured users.',
+        complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         handler: aclLoad,
       }),
 
       command('log', {
-        summary: 'Lists recent security events generated due to ACL rules.',
+        summary: 'Shows the latest denied commands and failed logins, or clears them.',
         since: '6.0.0',
-        complexity: 'O(N) with N being the number of entries shown.',
+        complexity: 'O(N) for N entries',
         arity: -2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        history: [['7.2.0', 'Added entry ID, timestamp created, and timestamp last updated.']],
+        history: [['7.2.0', 'Reports `entry-id`, `timestamp-created` and `timestamp-last-updated`.']],
         arguments: [optional(oneof('operation', [integer('count'), token('RESET')]))],
         handler: aclLog,
       }),
 
       command('save', {
-        summary: 'Saves the effective ACL rules in the configured ACL file.',
+        summary: 'Writes all users to `aclfile`.',
         since: '6.0.0',
-        complexity: 'O(N). Where N is the number of configured users.',
+        complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
@@ -130,32 +127,32 @@ export const serverAclCommands = group('server', [
       }),
 
       command('setuser', {
-        summary: 'Creates and modifies an ACL user and its rules.',
+        summary: 'Applies rules to a user, in order. A new user starts disabled and without permissions.',
         since: '6.0.0',
-        complexity: 'O(N). Where N is the number of rules provided.',
+        complexity: 'O(N) for N rules',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         history: [
-          ['6.2.0', 'Added Pub/Sub channel patterns.'],
-          ['7.0.0', 'Added selectors and key based permissions.'],
-          ['9.1.0', 'Added database permission rules.'],
+          ['6.2.0', 'Rules can restrict channels.'],
+          ['7.0.0', 'Rules can form selectors, and tell reading a key from writing it.'],
+          ['9.1.0', 'Rules can restrict databases.'],
         ],
         arguments: [string('username'), optional(multiple(string('rule')))],
         handler: aclSetuser,
       }),
 
       command('users', {
-        summary: 'Lists all ACL users.',
+        summary: 'Names every user.',
         since: '6.0.0',
-        complexity: 'O(N). Where N is the number of configured users.',
+        complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         handler: aclUsers,
       }),
 
       command('whoami', {
-        summary: 'Returns the authenticated username of the current connection.',
+        summary: 'Names the user that this connection is logged in as.',
         since: '6.0.0',
         complexity: 'O(1)',
         arity: 2,

@@ -1,6 +1,6 @@
 /** COMMAND and its subcommands. */
 
-import { commandHelp } from './help.js';
+import { help } from './help.js';
 import {
   commandCount,
   commandDocs,
@@ -14,9 +14,9 @@ import { command, group, multiple, oneof, optional, pattern, string } from './sp
 
 export const serverCommandCommands = group('server', [
   command('command', {
-    summary: 'Returns detailed information about all commands.',
+    summary: 'Describes the command table. By itself, it is COMMAND INFO for every command.',
     since: '2.8.13',
-    complexity: 'O(N) where N is the total number of commands',
+    complexity: 'O(N) for N commands',
     arity: -1,
     flags: ['loading', 'stale'],
     categories: ['connection'],
@@ -24,7 +24,7 @@ export const serverCommandCommands = group('server', [
     handler: commandInfoAll,
     subcommands: [
       command('count', {
-        summary: 'Returns a count of commands.',
+        summary: 'Counts the top-level commands.',
         since: '2.8.13',
         complexity: 'O(1)',
         arity: 2,
@@ -34,9 +34,9 @@ export const serverCommandCommands = group('server', [
       }),
 
       command('docs', {
-        summary: 'Returns documentary information about one, multiple or all commands.',
+        summary: 'Gives the summary, history and argument syntax of the named commands, or of all.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of commands to look up',
+        complexity: 'O(N) for N commands',
         arity: -2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
@@ -46,9 +46,9 @@ export const serverCommandCommands = group('server', [
       }),
 
       command('getkeys', {
-        summary: 'Extracts the key names from an arbitrary command.',
+        summary: 'Tells which arguments of a command line are keys.',
         since: '2.8.13',
-        complexity: 'O(N) where N is the number of arguments to the command',
+        complexity: 'O(N) for N arguments',
         arity: -3,
         flags: ['loading', 'stale'],
         categories: ['connection'],
@@ -57,9 +57,9 @@ export const serverCommandCommands = group('server', [
       }),
 
       command('getkeysandflags', {
-        summary: 'Extracts the key names and access flags for an arbitrary command.',
+        summary: 'Tells which arguments of a command line are keys, and how each is used.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of arguments to the command',
+        complexity: 'O(N) for N arguments',
         arity: -3,
         flags: ['loading', 'stale'],
         categories: ['connection'],
@@ -68,32 +68,32 @@ export const serverCommandCommands = group('server', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
-        handler: commandHelp,
+        handler: help,
       }),
 
       command('info', {
-        summary: 'Returns information about one, multiple or all commands.',
+        summary: 'Gives the arity, flags, categories and key positions of the named commands, or of all.',
         since: '2.8.13',
-        complexity: 'O(N) where N is the number of commands to look up',
+        complexity: 'O(N) for N commands',
         arity: -2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
         tips: ['nondeterministic_output_order'],
-        history: [['7.0.0', 'Allowed to be called with no argument to get info on all commands.']],
+        history: [['7.0.0', 'The names are optional.']],
         arguments: [optional(multiple(string('command-name')))],
         handler: commandInfo,
       }),
 
       command('list', {
-        summary: 'Returns a list of command names.',
+        summary: 'Names the commands and subcommands, optionally filtered by category or glob.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the total number of commands',
+        complexity: 'O(N) for N commands',
         arity: -2,
         flags: ['loading', 'stale'],
         categories: ['connection'],

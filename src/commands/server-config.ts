@@ -6,39 +6,39 @@ import {
   configRewriteCommand,
   configSetCommand,
 } from './config-handlers.js';
-import { configHelp, moduleHelp } from './help.js';
+import { help } from './help.js';
 import { moduleListCommand, moduleLoadCommand, moduleUnloadCommand } from './module-handlers.js';
 import { block, command, group, multiple, multipleWithToken, optional, string } from './spec.js';
 
 export const serverConfigCommands = group('server', [
   command('config', {
-    summary: 'A container for server configuration commands.',
+    summary: 'Reads and changes parameters at run time.',
     since: '2.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('get', {
-        summary: 'Returns the effective values of configuration parameters.',
+        summary: 'Reads parameters by name or glob.',
         since: '2.0.0',
-        complexity: 'O(N) when N is the number of configuration parameters provided',
+        complexity: 'O(1) per name; a glob visits every parameter',
         arity: -3,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        history: [['7.0.0', 'Added the ability to pass multiple pattern parameters in one call']],
+        history: [['7.0.0', 'Takes several names or globs.']],
         arguments: [multiple(string('parameter'))],
         handler: configGetCommand,
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: configHelp,
+        handler: help,
       }),
 
       command('resetstat', {
-        summary: "Resets the server's statistics.",
+        summary: 'Zeroes the counters of INFO and the latency histograms.',
         since: '2.0.0',
         complexity: 'O(1)',
         arity: 2,
@@ -48,9 +48,9 @@ export const serverConfigCommands = group('server', [
       }),
 
       command('rewrite', {
-        summary: 'Persists the effective configuration to file.',
+        summary: 'Updates the configuration file to the current values and keeps its comments.',
         since: '2.8.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N lines',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
@@ -58,13 +58,13 @@ export const serverConfigCommands = group('server', [
       }),
 
       command('set', {
-        summary: 'Sets configuration parameters in-flight.',
+        summary: 'Changes parameters. If one is rejected, none changes.',
         since: '2.0.0',
-        complexity: 'O(N) when N is the number of configuration parameters provided',
+        complexity: 'O(N) for N parameters',
         arity: -4,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        history: [['7.0.0', 'Added the ability to set multiple parameters in one call.']],
+        history: [['7.0.0', 'Takes several parameters.']],
         arguments: [multiple(block('data', [string('parameter'), string('value')]))],
         handler: configSetCommand,
       }),
@@ -72,24 +72,24 @@ export const serverConfigCommands = group('server', [
   }),
 
   command('module', {
-    summary: 'A container for module commands.',
+    summary: 'Present for compatibility: Kvasir does not load C modules.',
     since: '4.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: moduleHelp,
+        handler: help,
       }),
 
       command('list', {
-        summary: 'Returns all loaded modules.',
+        summary: 'Always gives an empty list.',
         since: '4.0.0',
-        complexity: 'O(N) where N is the number of loaded modules.',
+        complexity: 'O(1)',
         arity: 2,
         flags: ['admin', 'noscript'],
         tips: ['nondeterministic_output_order'],
@@ -97,7 +97,7 @@ export const serverConfigCommands = group('server', [
       }),
 
       command('load', {
-        summary: 'Loads a module.',
+        summary: 'Always fails: C modules are not supported.',
         since: '4.0.0',
         complexity: 'O(1)',
         arity: -3,
@@ -107,7 +107,7 @@ export const serverConfigCommands = group('server', [
       }),
 
       command('loadex', {
-        summary: 'Loads a module using extended parameters.',
+        summary: 'Always fails: C modules are not supported.',
         since: '7.0.0',
         complexity: 'O(1)',
         arity: -3,
@@ -123,7 +123,7 @@ export const serverConfigCommands = group('server', [
       }),
 
       command('unload', {
-        summary: 'Unloads a module.',
+        summary: 'Always fails: no module is ever loaded.',
         since: '4.0.0',
         complexity: 'O(1)',
         arity: 3,

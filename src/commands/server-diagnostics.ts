@@ -1,6 +1,6 @@
 /** Looking inside a running server: COMMANDLOG, SLOWLOG, LATENCY, MEMORY. */
 
-import { commandlogHelp, latencyHelp, memoryHelp, slowlogHelp } from './help.js';
+import { help } from './help.js';
 import {
   commandlogGet,
   commandlogLen,
@@ -35,15 +35,16 @@ import {
 
 export const serverDiagnosticsCommands = group('server', [
   command('commandlog', {
-    summary: 'A container for command log commands.',
+    summary: 'Inspects the logs of slow commands, large requests and large replies.',
     since: '8.1.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('get', {
-        summary: "Returns the specified command log's entries.",
+        summary:
+          "Reads a log's newest entries (-1 for all): ID, time, microseconds or bytes, arguments, client address and name.",
         since: '8.1.0',
-        complexity: 'O(N) where N is the number of entries returned',
+        complexity: 'O(N) for N entries',
         arity: 4,
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'nondeterministic_output'],
@@ -55,16 +56,16 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('help', {
-        summary: 'Shows helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '8.1.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: commandlogHelp,
+        handler: help,
       }),
 
       command('len', {
-        summary: 'Returns the number of entries in the specified type of command log.',
+        summary: "Counts a log's entries.",
         since: '8.1.0',
         complexity: 'O(1)',
         arity: 3,
@@ -75,9 +76,9 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('reset', {
-        summary: 'Clears all entries from the specified type of command log.',
+        summary: 'Empties a log.',
         since: '8.1.0',
-        complexity: 'O(N) where N is the number of entries in the commandlog',
+        complexity: 'O(N) for N entries',
         arity: 3,
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
@@ -88,13 +89,13 @@ export const serverDiagnosticsCommands = group('server', [
   }),
 
   command('latency', {
-    summary: 'A container for latency diagnostics commands.',
+    summary: 'Inspects latency spikes and per-command latency.',
     since: '2.8.13',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('doctor', {
-        summary: 'Returns a human-readable latency analysis report.',
+        summary: 'Summarises the recorded spikes and suggests remedies.',
         since: '2.8.13',
         complexity: 'O(1)',
         arity: 2,
@@ -104,7 +105,7 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('graph', {
-        summary: 'Returns a latency graph for an event.',
+        summary: "Draws an event's recent spikes as a text chart.",
         since: '2.8.13',
         complexity: 'O(1)',
         arity: 3,
@@ -115,18 +116,19 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '2.8.13',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: latencyHelp,
+        handler: help,
       }),
 
       command('histogram', {
-        summary: 'Returns the cumulative distribution of latencies of a subset or all commands.',
+        summary:
+          'Gives cumulative call counts by duration, in power-of-two microsecond buckets, per command.',
         since: '7.0.0',
-        complexity: 'O(N) where N is the number of commands with latency information being retrieved.',
+        complexity: 'O(N) for N commands',
         arity: -2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
@@ -135,7 +137,7 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('history', {
-        summary: 'Returns timestamp-latency samples for an event.',
+        summary: "Lists an event's recent spikes as Unix time and milliseconds.",
         since: '2.8.13',
         complexity: 'O(1)',
         arity: 3,
@@ -146,7 +148,7 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('latest', {
-        summary: 'Returns the latest latency samples for all events.',
+        summary: 'Gives the newest and the worst spike of each event.',
         since: '2.8.13',
         complexity: 'O(1)',
         arity: 2,
@@ -156,7 +158,7 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('reset', {
-        summary: 'Resets the latency data for one or more events.',
+        summary: 'Forgets the spikes of the named events, or of all.',
         since: '2.8.13',
         complexity: 'O(1)',
         arity: -2,
@@ -169,33 +171,33 @@ export const serverDiagnosticsCommands = group('server', [
   }),
 
   command('memory', {
-    summary: 'A container for memory diagnostics commands.',
+    summary: 'Inspects memory use.',
     since: '4.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('doctor', {
-        summary: 'Outputs a memory problems report.',
+        summary: 'Looks for wasted memory and suggests remedies.',
         since: '4.0.0',
-        complexity: 'O(1)',
+        complexity: 'That of MEMORY STATS',
         arity: 2,
         tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
         handler: memoryDoctor,
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '4.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: memoryHelp,
+        handler: help,
       }),
 
       command('malloc-stats', {
-        summary: 'Returns the allocator statistics.',
+        summary: "Present for compatibility: the allocator's statistics are in MEMORY STATS.",
         since: '4.0.0',
-        complexity: 'Depends on how much memory is allocated, could be slow',
+        complexity: 'O(1)',
         arity: 2,
         flags: ['loading'],
         tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
@@ -203,9 +205,9 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('purge', {
-        summary: 'Asks the allocator to release memory.',
+        summary: "Hands the allocator's unused pages back to the operating system.",
         since: '4.0.0',
-        complexity: 'Depends on how much memory is allocated, could be slow',
+        complexity: 'O(N) for N unused pages',
         arity: 2,
         flags: ['loading'],
         tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
@@ -213,18 +215,18 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('stats', {
-        summary: 'Returns details about memory usage.',
+        summary: 'Breaks memory use down into data, tables, buffers and allocator overhead.',
         since: '4.0.0',
-        complexity: 'O(1)',
+        complexity: 'Grows with clients and databases',
         arity: 2,
         tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
         handler: memoryStats,
       }),
 
       command('usage', {
-        summary: 'Estimates the memory usage of a key.',
+        summary: "Estimates a key's size in bytes from SAMPLES of its elements (5 by default, 0 for all).",
         since: '4.0.0',
-        complexity: 'O(N) where N is the number of samples.',
+        complexity: 'O(N) for N samples',
         arity: -3,
         flags: ['readonly'],
         keys: [keyAt(2, ['RO'])],
@@ -235,34 +237,35 @@ export const serverDiagnosticsCommands = group('server', [
   }),
 
   command('slowlog', {
-    summary: 'A container for slow log commands.',
+    summary: 'Older interface to the `slow` log of COMMANDLOG.',
     since: '2.2.12',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('get', {
-        summary: "Returns the slow log's entries.",
+        summary:
+          'Reads the newest slow commands (10 by default, -1 for all): ID, time, microseconds, arguments, client address and name.',
         since: '2.2.12',
-        complexity: 'O(N) where N is the number of entries returned',
+        complexity: 'O(N) for N entries',
         arity: -2,
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'nondeterministic_output'],
-        history: [['4.0.0', 'Added client IP address, port and name to the reply.']],
+        history: [['4.0.0', 'Entries identify the client.']],
         arguments: [optional(integer('count'))],
         handler: slowlogGet,
       }),
 
       command('help', {
-        summary: 'Shows helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '6.2.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: slowlogHelp,
+        handler: help,
       }),
 
       command('len', {
-        summary: 'Returns the number of entries in the slow log.',
+        summary: 'Counts the logged slow commands.',
         since: '2.2.12',
         complexity: 'O(1)',
         arity: 2,
@@ -272,9 +275,9 @@ export const serverDiagnosticsCommands = group('server', [
       }),
 
       command('reset', {
-        summary: 'Clears all entries from the slow log.',
+        summary: 'Forgets the logged slow commands.',
         since: '2.2.12',
-        complexity: 'O(N) where N is the number of entries in the slowlog',
+        complexity: 'O(N) for N entries',
         arity: 2,
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],

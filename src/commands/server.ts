@@ -23,23 +23,23 @@ import { failover, psync, role, sync } from './sync-handlers.js';
 
 export const serverCommands = group('server', [
   command('bgrewriteaof', {
-    summary: 'Asynchronously rewrites the append-only file to disk.',
+    summary: 'Starts compacting the AOF from a snapshot, without forking.',
     since: '1.0.0',
-    complexity: 'O(1)',
+    complexity: 'O(1) to start; the snapshot runs in slices between commands',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading'],
     handler: bgRewriteAof,
   }),
 
   command('bgsave', {
-    summary: 'Asynchronously saves the database(s) to disk.',
+    summary: 'Starts writing a snapshot to the RDB file while clients are served, without forking.',
     since: '1.0.0',
-    complexity: 'O(1)',
+    complexity: 'O(1) to start; the snapshot runs in slices between commands',
     arity: -1,
     flags: ['admin', 'noscript', 'no_async_loading'],
     history: [
-      ['3.2.2', 'Added the `SCHEDULE` option.'],
-      ['8.1.0', 'Added the `CANCEL` option.'],
+      ['3.2.2', 'New option `SCHEDULE`.'],
+      ['8.1.0', 'New option `CANCEL`.'],
     ],
     arguments: [
       optional(
@@ -50,7 +50,7 @@ export const serverCommands = group('server', [
   }),
 
   command('dbsize', {
-    summary: 'Returns the number of keys in the database.',
+    summary: "Counts the selected database's keys.",
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 1,
@@ -61,9 +61,9 @@ export const serverCommands = group('server', [
   }),
 
   command('debug', {
-    summary: 'A container for debugging commands.',
+    summary: 'For tests: exposes internals and injects faults. Needs `enable-debug-command`.',
     since: '1.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     flags: ['admin', 'noscript', 'loading', 'stale', 'protected'],
     docFlags: ['syscmd'],
@@ -71,7 +71,7 @@ export const serverCommands = group('server', [
   }),
 
   command('failover', {
-    summary: 'Starts a coordinated failover from a server to one of its replicas.',
+    summary: 'Pauses writes until a replica has caught up, then swaps roles with it.',
     since: '6.2.0',
     complexity: 'O(1)',
     arity: -1,
@@ -85,16 +85,16 @@ export const serverCommands = group('server', [
   }),
 
   command('flushall', {
-    summary: 'Removes all keys from all databases.',
+    summary: 'Empties every database.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the total number of keys in all databases',
+    complexity: 'O(N) for N keys, in the background with ASYNC',
     arity: -1,
     flags: ['write', 'all_dbs'],
     categories: ['dangerous', 'keyspace'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     history: [
-      ['4.0.0', 'Added the `ASYNC` flushing mode modifier.'],
-      ['6.2.0', 'Added the `SYNC` flushing mode modifier.'],
+      ['4.0.0', 'New option `ASYNC`.'],
+      ['6.2.0', 'New option `SYNC`.'],
     ],
     arguments: [
       optional(oneof('flush-type', [token('ASYNC', { since: '4.0.0' }), token('SYNC', { since: '6.2.0' })])),
@@ -103,16 +103,16 @@ export const serverCommands = group('server', [
   }),
 
   command('flushdb', {
-    summary: 'Removes all keys from the current database.',
+    summary: 'Empties the selected database.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of keys in the selected database',
+    complexity: 'O(N) for N keys, in the background with ASYNC',
     arity: -1,
     flags: ['write'],
     categories: ['dangerous', 'keyspace'],
     tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
     history: [
-      ['4.0.0', 'Added the `ASYNC` flushing mode modifier.'],
-      ['6.2.0', 'Added the `SYNC` flushing mode modifier.'],
+      ['4.0.0', 'New option `ASYNC`.'],
+      ['6.2.0', 'New option `SYNC`.'],
     ],
     arguments: [
       optional(oneof('flush-type', [token('ASYNC', { since: '4.0.0' }), token('SYNC', { since: '6.2.0' })])),
@@ -121,20 +121,20 @@ export const serverCommands = group('server', [
   }),
 
   command('info', {
-    summary: 'Returns information and statistics about the server.',
+    summary: "Reports the server's state and counters as `name:value` lines, by section.",
     since: '1.0.0',
-    complexity: 'O(1)',
+    complexity: 'Varies with the sections; grows with clients and databases',
     arity: -1,
     flags: ['loading', 'stale'],
     categories: ['dangerous'],
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
-    history: [['7.0.0', 'Added support for taking multiple section arguments.']],
+    history: [['7.0.0', 'Takes several sections.']],
     arguments: [optional(multiple(string('section')))],
     handler: info,
   }),
 
   command('lastsave', {
-    summary: 'Returns the Unix timestamp of the last successful save to disk.',
+    summary: 'Tells when an RDB file was last completed, in Unix seconds.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 1,
@@ -145,7 +145,7 @@ export const serverCommands = group('server', [
   }),
 
   command('lolwut', {
-    summary: 'Displays computer art and the server version.',
+    summary: 'Draws a random picture above the version number.',
     since: '5.0.0',
     arity: -1,
     flags: ['readonly', 'fast'],
@@ -154,7 +154,7 @@ export const serverCommands = group('server', [
   }),
 
   command('monitor', {
-    summary: 'Listens for all requests received by the server in real-time.',
+    summary: 'Turns this connection into a live feed of the commands that the server executes.',
     since: '1.0.0',
     arity: 1,
     flags: ['admin', 'noscript', 'loading', 'stale'],
@@ -162,7 +162,7 @@ export const serverCommands = group('server', [
   }),
 
   command('psync', {
-    summary: 'An internal command used in replication.',
+    summary: 'Internal: a replica asks for the replication log from an offset, or else for a full sync.',
     since: '2.8.0',
     arity: -3,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
@@ -171,7 +171,7 @@ export const serverCommands = group('server', [
   }),
 
   command('replconf', {
-    summary: 'An internal command for configuring the replication stream.',
+    summary: 'Internal: replica and primary exchange capabilities and acknowledged offsets.',
     since: '3.0.0',
     complexity: 'O(1)',
     arity: -1,
@@ -181,7 +181,8 @@ export const serverCommands = group('server', [
   }),
 
   command('replicaof', {
-    summary: 'Configures a server as replica of another, or promotes it to a primary.',
+    summary:
+      'Makes this server follow a primary, whose data replaces its own. NO ONE stops following and keeps the data.',
     since: '5.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -196,19 +197,18 @@ export const serverCommands = group('server', [
   }),
 
   command('restore-asking', {
-    summary: 'An internal command for migrating keys in a cluster.',
+    summary: 'Internal: RESTORE into a slot that is being imported, as MIGRATE sends it.',
     since: '3.0.0',
-    complexity:
-      'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
+    complexity: 'O(N) for a value of size N; O(N log N) for a sorted set',
     arity: -4,
     flags: ['write', 'denyoom', 'asking'],
     categories: ['dangerous', 'keyspace'],
     keys: [keyAt(1, ['OW', 'update'])],
     docFlags: ['syscmd'],
     history: [
-      ['3.0.0', 'Added the `REPLACE` modifier.'],
-      ['5.0.0', 'Added the `ABSTTL` modifier.'],
-      ['5.0.0', 'Added the `IDLETIME` and `FREQ` options.'],
+      ['3.0.0', 'New option `REPLACE`.'],
+      ['5.0.0', 'New option `ABSTTL`.'],
+      ['5.0.0', 'New options `IDLETIME` and `FREQ`.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -223,9 +223,9 @@ export const serverCommands = group('server', [
   }),
 
   command('role', {
-    summary: 'Returns the replication role.',
+    summary: 'Tells whether this server is a primary or a replica, with its peers and offsets.',
     since: '2.8.12',
-    complexity: 'O(1)',
+    complexity: 'O(N) for N replicas',
     arity: 1,
     flags: ['noscript', 'loading', 'stale', 'fast'],
     categories: ['admin', 'dangerous'],
@@ -233,24 +233,23 @@ export const serverCommands = group('server', [
   }),
 
   command('save', {
-    summary: 'Synchronously saves the database(s) to disk.',
+    summary: 'Writes the RDB file while all clients wait. Prefer BGSAVE.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the total number of keys in all databases',
+    complexity: 'O(N) for a data set of size N',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
     handler: save,
   }),
 
   command('shutdown', {
-    summary: 'Synchronously saves the database(s) to disk and shuts down the server.',
+    summary: 'Stops the server, after waiting for lagging replicas and saving as configured.',
     since: '1.0.0',
-    complexity:
-      'O(N) when saving, where N is the total number of keys in all databases when saving data, otherwise O(1)',
+    complexity: 'That of SAVE if it saves',
     arity: -1,
     flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
     history: [
-      ['7.0.0', 'Added the `NOW`, `FORCE` and `ABORT` modifiers.'],
-      ['9.0.0', 'Added the `SAFE` and `FAILOVER` modifiers.'],
+      ['7.0.0', 'New options `NOW`, `FORCE` and `ABORT`.'],
+      ['9.0.0', 'New options `SAFE` and `FAILOVER`.'],
     ],
     arguments: [
       optional(
@@ -270,7 +269,7 @@ export const serverCommands = group('server', [
   }),
 
   command('slaveof', {
-    summary: 'Sets a server as a replica of another, or promotes it to being a primary.',
+    summary: 'Older name of REPLICAOF.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -288,9 +287,9 @@ export const serverCommands = group('server', [
   }),
 
   command('swapdb', {
-    summary: 'Swaps two databases.',
+    summary: 'Exchanges the contents of two numbered databases for all clients.',
     since: '4.0.0',
-    complexity: 'O(N) where N is the count of clients watching or blocking on keys from both databases.',
+    complexity: 'O(N) for N keys that clients watch or wait on',
     arity: 3,
     flags: ['write', 'fast'],
     categories: ['dangerous', 'keyspace'],
@@ -300,7 +299,7 @@ export const serverCommands = group('server', [
   }),
 
   command('sync', {
-    summary: 'An internal command used in replication.',
+    summary: 'Internal: asks for a full sync followed by the replication log. Replicas use PSYNC.',
     since: '1.0.0',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
@@ -308,7 +307,7 @@ export const serverCommands = group('server', [
   }),
 
   command('time', {
-    summary: 'Returns the server time.',
+    summary: "Reads the server's clock as Unix seconds and microseconds.",
     since: '2.6.0',
     complexity: 'O(1)',
     arity: 1,

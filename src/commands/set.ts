@@ -17,21 +17,20 @@ import {
 
 export const setCommands = group('set', [
   command('sadd', {
-    summary: "Adds one or more members to a set. Creates the key if it doesn't exist.",
+    summary: 'Puts members into a set and counts the new ones.',
     since: '1.0.0',
-    complexity:
-      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    complexity: 'O(1) per member',
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['set'],
     keys: [keyAt(1, ['RW', 'insert'])],
-    history: [['2.4.0', 'Accepts multiple `member` arguments.']],
+    history: [['2.4.0', 'Takes several members.']],
     arguments: [key('key', { spec: 0 }), multiple(string('member'))],
     handler: native('sadd', { element: 2 }),
   }),
 
   command('scard', {
-    summary: 'Returns the number of members in a set.',
+    summary: "Counts a set's members.",
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -43,9 +42,9 @@ export const setCommands = group('set', [
   }),
 
   command('sdiff', {
-    summary: 'Returns the difference of multiple sets.',
+    summary: 'Lists the members of the first set that none of the others has.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all inputs',
     arity: -2,
     flags: ['readonly'],
     categories: ['set'],
@@ -56,9 +55,9 @@ export const setCommands = group('set', [
   }),
 
   command('sdiffstore', {
-    summary: 'Stores the difference of multiple sets in a key.',
+    summary: 'Writes the result of SDIFF to a key.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all inputs',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['set'],
@@ -68,10 +67,9 @@ export const setCommands = group('set', [
   }),
 
   command('sinter', {
-    summary: 'Returns the intersect of multiple sets.',
+    summary: 'Lists the members that all the given sets share.',
     since: '1.0.0',
-    complexity:
-      'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.',
+    complexity: 'O(K * N) for K inputs, the smallest with N members',
     arity: -2,
     flags: ['readonly'],
     categories: ['set'],
@@ -82,10 +80,9 @@ export const setCommands = group('set', [
   }),
 
   command('sintercard', {
-    summary: 'Returns the number of members of the intersect of multiple sets.',
+    summary: 'Counts the members that all the given sets share, stopping at LIMIT.',
     since: '7.0.0',
-    complexity:
-      'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.',
+    complexity: 'O(K * N) for K inputs, the smallest with N members',
     arity: -3,
     flags: ['readonly'],
     categories: ['set'],
@@ -100,10 +97,9 @@ export const setCommands = group('set', [
   }),
 
   command('sinterstore', {
-    summary: 'Stores the intersect of multiple sets in a key.',
+    summary: 'Writes the result of SINTER to a key.',
     since: '1.0.0',
-    complexity:
-      'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.',
+    complexity: 'O(K * N) for K inputs, the smallest with N members',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['set'],
@@ -113,7 +109,7 @@ export const setCommands = group('set', [
   }),
 
   command('sismember', {
-    summary: 'Determines whether a member belongs to a set.',
+    summary: 'Tests a set for a member.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -125,9 +121,9 @@ export const setCommands = group('set', [
   }),
 
   command('smembers', {
-    summary: 'Returns all members of a set.',
+    summary: 'Reads a whole set, in no particular order.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the set cardinality.',
+    complexity: 'O(N) for N members',
     arity: 2,
     flags: ['readonly'],
     categories: ['set'],
@@ -138,9 +134,9 @@ export const setCommands = group('set', [
   }),
 
   command('smismember', {
-    summary: 'Determines whether multiple members belong to a set.',
+    summary: 'Tests a set for each of several members.',
     since: '6.2.0',
-    complexity: 'O(N) where N is the number of elements being checked for membership',
+    complexity: 'O(1) per member',
     arity: -3,
     flags: ['readonly', 'fast'],
     categories: ['set'],
@@ -150,7 +146,7 @@ export const setCommands = group('set', [
   }),
 
   command('smove', {
-    summary: 'Moves a member from one set to another.',
+    summary: 'Atomically transfers a member between two sets.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 4,
@@ -162,53 +158,50 @@ export const setCommands = group('set', [
   }),
 
   command('spop', {
-    summary:
-      'Returns one or more random members from a set after removing them. Deletes the set if the last member was popped.',
+    summary: 'Takes random members out of a set.',
     since: '1.0.0',
-    complexity: 'Without the count argument O(1), otherwise O(N) where N is the value of the passed count.',
+    complexity: 'O(N) for N members taken',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['set'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RW', 'access', 'delete'])],
-    history: [['3.2.0', 'Added the `count` argument.']],
+    history: [['3.2.0', 'New option `count`.']],
     arguments: [key('key', { spec: 0 }), optional(integer('count', { since: '3.2.0' }))],
     handler: native('spop'),
   }),
 
   command('srandmember', {
-    summary: 'Gets one or multiple random members from a set.',
+    summary: 'Samples a set at random. A negative count allows repeats.',
     since: '1.0.0',
-    complexity:
-      'Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.',
+    complexity: 'O(N) for N members picked',
     arity: -2,
     flags: ['readonly'],
     categories: ['set'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.6.0', 'Added the optional `count` argument.']],
+    history: [['2.6.0', 'New option `count`.']],
     arguments: [key('key', { spec: 0 }), optional(integer('count', { since: '2.6.0' }))],
     handler: native('srandmember'),
   }),
 
   command('srem', {
-    summary: 'Removes one or more members from a set. Deletes the set if the last member was removed.',
+    summary: 'Deletes set members and counts those that existed.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of members to be removed.',
+    complexity: 'O(1) per member',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['set'],
     keys: [keyAt(1, ['RW', 'delete'])],
-    history: [['2.4.0', 'Accepts multiple `member` arguments.']],
+    history: [['2.4.0', 'Takes several members.']],
     arguments: [key('key', { spec: 0 }), multiple(string('member'))],
     handler: native('srem', { element: 2 }),
   }),
 
   command('sscan', {
-    summary: 'Iterates over members of a set.',
+    summary: 'Pages through a set with a cursor.',
     since: '2.8.0',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) per call',
     arity: -3,
     flags: ['readonly'],
     categories: ['set'],
@@ -224,9 +217,9 @@ export const setCommands = group('set', [
   }),
 
   command('sunion', {
-    summary: 'Returns the union of multiple sets.',
+    summary: 'Lists the members that occur in any of the given sets.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all inputs',
     arity: -2,
     flags: ['readonly'],
     categories: ['set'],
@@ -237,9 +230,9 @@ export const setCommands = group('set', [
   }),
 
   command('sunionstore', {
-    summary: 'Stores the union of multiple sets in a key.',
+    summary: 'Writes the result of SUNION to a key.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the total number of elements in all given sets.',
+    complexity: 'O(N) for N members in all inputs',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['set'],

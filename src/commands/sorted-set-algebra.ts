@@ -19,11 +19,9 @@ import {
 export const sortedSetAlgebraCommands = group('sorted-set', [
   command('bzmpop', {
     handler: native('bzmpop'),
-    summary:
-      'Removes and returns a member by score from one or more sorted sets. Blocks until a member is available otherwise. Deletes the sorted set if the last element was popped.',
+    summary: 'ZMPOP that waits, up to a timeout, while all the sorted sets are empty.',
     since: '7.0.0',
-    complexity:
-      'O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(K + M log N) for K keys and M of N members taken',
     arity: -5,
     flags: ['write', 'blocking'],
     categories: ['sortedset'],
@@ -40,38 +38,35 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('bzpopmax', {
     handler: native('bzpopmax'),
-    summary:
-      'Removes and returns the member with the highest score from one or more sorted sets. Blocks until a member is available otherwise. Deletes the sorted set if the last element was popped.',
+    summary: 'Takes the top member of the first non-empty sorted set, waiting up to a timeout for one.',
     since: '5.0.0',
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
+    complexity: 'O(K + log N) for K keys and N members',
     arity: -3,
     flags: ['write', 'blocking', 'fast'],
     categories: ['sortedset'],
     keys: [keysFrom(1, ['RW', 'access', 'delete'], { last: -2 })],
-    history: [['6.0.0', '`timeout` is interpreted as a double instead of an integer.']],
+    history: [['6.0.0', 'The timeout can have a fraction.']],
     arguments: [multiple(key('key', { spec: 0 })), double('timeout')],
   }),
 
   command('bzpopmin', {
     handler: native('bzpopmin'),
-    summary:
-      'Removes and returns the member with the lowest score from one or more sorted sets. Blocks until a member is available otherwise. Deletes the sorted set if the last element was popped.',
+    summary: 'Takes the bottom member of the first non-empty sorted set, waiting up to a timeout for one.',
     since: '5.0.0',
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
+    complexity: 'O(K + log N) for K keys and N members',
     arity: -3,
     flags: ['write', 'blocking', 'fast'],
     categories: ['sortedset'],
     keys: [keysFrom(1, ['RW', 'access', 'delete'], { last: -2 })],
-    history: [['6.0.0', '`timeout` is interpreted as a double instead of an integer.']],
+    history: [['6.0.0', 'The timeout can have a fraction.']],
     arguments: [multiple(key('key', { spec: 0 })), double('timeout')],
   }),
 
   command('zdiff', {
     handler: native('zdiff'),
-    summary: 'Returns the difference between multiple sorted sets.',
+    summary: 'Lists the members of the first sorted set that none of the others has.',
     since: '6.2.0',
-    complexity:
-      'O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.',
+    complexity: 'O(N + M log M) for N members in all inputs and M in the result',
     arity: -3,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -82,10 +77,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zdiffstore', {
     handler: native('zdiffstore'),
-    summary: 'Stores the difference of multiple sorted sets in a key.',
+    summary: 'Writes the result of ZDIFF to a key.',
     since: '6.2.0',
-    complexity:
-      'O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.',
+    complexity: 'O(N + M log M) for N members in all inputs and M in the result',
     arity: -4,
     flags: ['write', 'denyoom'],
     categories: ['sortedset'],
@@ -96,10 +90,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zinter', {
     handler: native('zinter'),
-    summary: 'Returns the intersect of multiple sorted sets.',
+    summary: 'Lists the members that all the inputs share, with weighted and combined scores.',
     since: '6.2.0',
-    complexity:
-      'O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.',
+    complexity: 'O(K * N) for K inputs, the smallest with N members, plus sorting the result',
     arity: -3,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -116,10 +109,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zintercard', {
     handler: native('zintercard'),
-    summary: 'Returns the number of members of the intersect of multiple sorted sets.',
+    summary: 'Counts the members that all the inputs share, stopping at LIMIT.',
     since: '7.0.0',
-    complexity:
-      'O(N*K) worst case with N being the smallest input sorted set, K being the number of input sorted sets.',
+    complexity: 'O(K * N) for K inputs, the smallest with N members',
     arity: -3,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -134,10 +126,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zinterstore', {
     handler: native('zinterstore'),
-    summary: 'Stores the intersect of multiple sorted sets in a key.',
+    summary: 'Writes the result of ZINTER to a key.',
     since: '2.0.0',
-    complexity:
-      'O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.',
+    complexity: 'O(K * N) for K inputs, the smallest with N members, plus sorting the result',
     arity: -4,
     flags: ['write', 'denyoom'],
     categories: ['sortedset'],
@@ -154,11 +145,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zmpop', {
     handler: native('zmpop'),
-    summary:
-      'Returns the highest- or lowest-scoring members from one or more sorted sets after removing them. Deletes the sorted set if the last member was popped.',
+    summary: 'Takes up to COUNT members from one end of the first non-empty sorted set.',
     since: '7.0.0',
-    complexity:
-      'O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(K + M log N) for K keys and M of N members taken',
     arity: -4,
     flags: ['write'],
     categories: ['sortedset'],
@@ -174,11 +163,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zpopmax', {
     handler: native('zpopmax'),
-    summary:
-      'Returns the highest-scoring members from a sorted set after removing them. Deletes the sorted set if the last member was popped.',
+    summary: 'Takes members off the high end of a sorted set.',
     since: '5.0.0',
-    complexity:
-      'O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(log N) per member, in a set of N',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['sortedset'],
@@ -188,11 +175,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zpopmin', {
     handler: native('zpopmin'),
-    summary:
-      'Returns the lowest-scoring members from a sorted set after removing them. Deletes the sorted set if the last member was popped.',
+    summary: 'Takes members off the low end of a sorted set.',
     since: '5.0.0',
-    complexity:
-      'O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.',
+    complexity: 'O(log N) per member, in a set of N',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['sortedset'],
@@ -202,10 +187,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zunion', {
     handler: native('zunion'),
-    summary: 'Returns the union of multiple sorted sets.',
+    summary: 'Lists the members that occur in any input, with weighted and combined scores.',
     since: '6.2.0',
-    complexity:
-      'O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.',
+    complexity: 'O(N + M log M) for N members in all inputs and M in the result',
     arity: -3,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -222,10 +206,9 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
 
   command('zunionstore', {
     handler: native('zunionstore'),
-    summary: 'Stores the union of multiple sorted sets in a key.',
+    summary: 'Writes the result of ZUNION to a key.',
     since: '2.0.0',
-    complexity:
-      'O(N)+O(M log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.',
+    complexity: 'O(N + M log M) for N members in all inputs and M in the result',
     arity: -4,
     flags: ['write', 'denyoom'],
     categories: ['sortedset'],

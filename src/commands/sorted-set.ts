@@ -20,18 +20,17 @@ import {
 export const sortedSetCommands = group('sorted-set', [
   command('zadd', {
     handler: native('zadd', { element: 3 }),
-    summary:
-      "Adds one or more members to a sorted set, or updates their scores. Creates the key if it doesn't exist.",
+    summary: 'Inserts or rescores sorted set members, optionally under a condition.',
     since: '1.2.0',
-    complexity: 'O(log(N)) for each item added, where N is the number of elements in the sorted set.',
+    complexity: 'O(log N) per member, in a set of N',
     arity: -4,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RW', 'update'])],
     history: [
-      ['2.4.0', 'Accepts multiple elements.'],
-      ['3.0.2', 'Added the `XX`, `NX`, `CH` and `INCR` options.'],
-      ['6.2.0', 'Added the `GT` and `LT` options.'],
+      ['2.4.0', 'Takes several score-member pairs.'],
+      ['3.0.2', 'New options `NX`, `XX`, `CH` and `INCR`.'],
+      ['6.2.0', 'New options `GT` and `LT`.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -45,7 +44,7 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zcard', {
     handler: native('zcard'),
-    summary: 'Returns the number of members in a sorted set.',
+    summary: "Counts a sorted set's members.",
     since: '1.2.0',
     complexity: 'O(1)',
     arity: 2,
@@ -57,9 +56,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zcount', {
     handler: native('zcount'),
-    summary: 'Returns the count of members in a sorted set that have scores within a range.',
+    summary: 'Counts the members between two scores.',
     since: '2.0.0',
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
+    complexity: 'O(log N) for N members',
     arity: 4,
     flags: ['readonly', 'fast'],
     categories: ['sortedset'],
@@ -69,9 +68,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zincrby', {
     handler: native('zincrby', { element: 3 }),
-    summary: 'Increments the score of a member in a sorted set.',
+    summary: "Adds a number to a member's score. A missing member starts at 0.",
     since: '1.2.0',
-    complexity: 'O(log(N)) where N is the number of elements in the sorted set.',
+    complexity: 'O(log N) for N members',
     arity: 4,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['sortedset'],
@@ -81,9 +80,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zlexcount', {
     handler: native('zlexcount'),
-    summary: 'Returns the number of members in a sorted set within a lexicographical range.',
+    summary: 'Counts the members between two strings, where all scores are equal.',
     since: '2.8.9',
-    complexity: 'O(log(N)) with N being the number of elements in the sorted set.',
+    complexity: 'O(log N) for N members',
     arity: 4,
     flags: ['readonly', 'fast'],
     categories: ['sortedset'],
@@ -93,9 +92,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zmscore', {
     handler: native('zmscore', { element: 2 }),
-    summary: 'Returns the score of one or more members in a sorted set.',
+    summary: "Reads several members' scores, with null for each missing one.",
     since: '6.2.0',
-    complexity: 'O(N) where N is the number of members being requested.',
+    complexity: 'O(1) per member',
     arity: -3,
     flags: ['readonly', 'fast'],
     categories: ['sortedset'],
@@ -105,9 +104,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrandmember', {
     handler: native('zrandmember'),
-    summary: 'Returns one or more random members from a sorted set.',
+    summary: 'Samples a sorted set at random. A negative count allows repeats.',
     since: '6.2.0',
-    complexity: 'O(N) where N is the number of members returned',
+    complexity: 'O(N) for N members picked',
     arity: -2,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -121,15 +120,14 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrange', {
     handler: native('zrange'),
-    summary: 'Returns members in a sorted set within a range of indexes.',
+    summary: 'Reads part of a sorted set by rank, score or byte order, in either direction.',
     since: '1.2.0',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.',
+    complexity: 'O(log N + M) for M of N members',
     arity: -4,
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['6.2.0', 'Added the `REV`, `BYSCORE`, `BYLEX` and `LIMIT` options.']],
+    history: [['6.2.0', 'New options `BYSCORE`, `BYLEX`, `REV` and `LIMIT`.']],
     arguments: [
       key('key', { spec: 0 }),
       string('start'),
@@ -143,10 +141,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrangebylex', {
     handler: native('zrangebylex'),
-    summary: 'Returns members in a sorted set within a lexicographical range.',
+    summary: 'Older form of ZRANGE with BYLEX.',
     since: '2.8.9',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) for M of N members',
     arity: -4,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -161,15 +158,14 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrangebyscore', {
     handler: native('zrangebyscore'),
-    summary: 'Returns members in a sorted set within a range of scores.',
+    summary: 'Older form of ZRANGE with BYSCORE.',
     since: '1.0.5',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) for M of N members',
     arity: -4,
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.0.0', 'Added the `WITHSCORES` modifier.']],
+    history: [['2.0.0', 'New option `WITHSCORES`.']],
     arguments: [
       key('key', { spec: 0 }),
       double('min'),
@@ -181,10 +177,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrangestore', {
     handler: native('zrangestore'),
-    summary: 'Stores a range of members from sorted set in a key.',
+    summary: 'Writes the result of ZRANGE to a key.',
     since: '6.2.0',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements stored into the destination key.',
+    complexity: 'O(log N + M log M) for M of N members',
     arity: -5,
     flags: ['write', 'denyoom'],
     categories: ['sortedset'],
@@ -202,39 +197,35 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrank', {
     handler: native('zrank', { element: 2 }),
-    summary: 'Returns the index of a member in a sorted set ordered by ascending scores.',
+    summary: "Gives a member's position, where the lowest score is 0.",
     since: '2.0.0',
-    complexity: 'O(log(N))',
+    complexity: 'O(log N) for N members',
     arity: -3,
     flags: ['readonly', 'fast'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['7.2.0', 'Added the optional `WITHSCORE` argument.']],
+    history: [['7.2.0', 'New option `WITHSCORE`.']],
     arguments: [key('key', { spec: 0 }), string('member'), optional(token('WITHSCORE'))],
   }),
 
   command('zrem', {
     handler: native('zrem', { element: 2 }),
-    summary:
-      'Removes one or more members from a sorted set. Deletes the sorted set if all members were removed.',
+    summary: 'Deletes sorted set members and counts those that existed.',
     since: '1.2.0',
-    complexity:
-      'O(M*log(N)) with N being the number of elements in the sorted set and M the number of elements to be removed.',
+    complexity: 'O(log N) per member, in a set of N',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RW', 'delete'])],
-    history: [['2.4.0', 'Accepts multiple elements.']],
+    history: [['2.4.0', 'Takes several members.']],
     arguments: [key('key', { spec: 0 }), multiple(string('member'))],
   }),
 
   command('zremrangebylex', {
     handler: native('zremrangebylex'),
-    summary:
-      'Removes members in a sorted set within a lexicographical range. Deletes the sorted set if all members were removed.',
+    summary: 'Deletes the members between two strings, where all scores are equal.',
     since: '2.8.9',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.',
+    complexity: 'O(log N + M) for M of N members',
     arity: 4,
     flags: ['write'],
     categories: ['sortedset'],
@@ -244,11 +235,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zremrangebyrank', {
     handler: native('zremrangebyrank'),
-    summary:
-      'Removes members in a sorted set within a range of indexes. Deletes the sorted set if all members were removed.',
+    summary: 'Deletes the members between two positions.',
     since: '2.0.0',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.',
+    complexity: 'O(log N + M) for M of N members',
     arity: 4,
     flags: ['write'],
     categories: ['sortedset'],
@@ -258,11 +247,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zremrangebyscore', {
     handler: native('zremrangebyscore'),
-    summary:
-      'Removes members in a sorted set within a range of scores. Deletes the sorted set if all members were removed.',
+    summary: 'Deletes the members between two scores.',
     since: '1.2.0',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.',
+    complexity: 'O(log N + M) for M of N members',
     arity: 4,
     flags: ['write'],
     categories: ['sortedset'],
@@ -272,10 +259,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrevrange', {
     handler: native('zrevrange'),
-    summary: 'Returns members in a sorted set within a range of indexes in reverse order.',
+    summary: 'Older form of ZRANGE with REV.',
     since: '1.2.0',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.',
+    complexity: 'O(log N + M) for M of N members',
     arity: -4,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -285,10 +271,9 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrevrangebylex', {
     handler: native('zrevrangebylex'),
-    summary: 'Returns members in a sorted set within a lexicographical range in reverse order.',
+    summary: 'Older form of ZRANGE with BYLEX REV.',
     since: '2.8.9',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) for M of N members',
     arity: -4,
     flags: ['readonly'],
     categories: ['sortedset'],
@@ -303,15 +288,14 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrevrangebyscore', {
     handler: native('zrevrangebyscore'),
-    summary: 'Returns members in a sorted set within a range of scores in reverse order.',
+    summary: 'Older form of ZRANGE with BYSCORE REV.',
     since: '2.2.0',
-    complexity:
-      'O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).',
+    complexity: 'O(log N + M) for M of N members',
     arity: -4,
     flags: ['readonly'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['2.1.6', '`min` and `max` can be exclusive.']],
+    history: [['2.1.6', 'A leading `(` excludes a bound.']],
     arguments: [
       key('key', { spec: 0 }),
       double('max'),
@@ -323,29 +307,28 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zrevrank', {
     handler: native('zrevrank', { element: 2 }),
-    summary: 'Returns the index of a member in a sorted set ordered by descending scores.',
+    summary: "Gives a member's position, where the highest score is 0.",
     since: '2.0.0',
-    complexity: 'O(log(N))',
+    complexity: 'O(log N) for N members',
     arity: -3,
     flags: ['readonly', 'fast'],
     categories: ['sortedset'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['7.2.0', 'Added the optional `WITHSCORE` argument.']],
+    history: [['7.2.0', 'New option `WITHSCORE`.']],
     arguments: [key('key', { spec: 0 }), string('member'), optional(token('WITHSCORE'))],
   }),
 
   command('zscan', {
     handler: native('zscan'),
-    summary: 'Iterates over members and scores of a sorted set.',
+    summary: 'Pages through a sorted set with a cursor.',
     since: '2.8.0',
-    complexity:
-      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    complexity: 'O(COUNT) per call',
     arity: -3,
     flags: ['readonly'],
     categories: ['sortedset'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['8.0.0', 'Added noscores option.']],
+    history: [['8.0.0', 'New option `NOSCORES`.']],
     arguments: [
       key('key', { spec: 0 }),
       integer('cursor'),
@@ -357,7 +340,7 @@ export const sortedSetCommands = group('sorted-set', [
 
   command('zscore', {
     handler: native('zscore', { element: 2 }),
-    summary: 'Returns the score of a member in a sorted set.',
+    summary: "Reads one member's score.",
     since: '1.2.0',
     complexity: 'O(1)',
     arity: 3,

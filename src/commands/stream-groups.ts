@@ -1,6 +1,6 @@
 /** Consumer groups of streams. */
 
-import { xgroupHelp, xinfoHelp } from './help.js';
+import { help } from './help.js';
 import {
   block,
   command,
@@ -20,10 +20,9 @@ import {
 
 export const streamGroupsCommands = group('stream', [
   command('xack', {
-    summary:
-      'Returns the number of messages that were successfully acknowledged by the consumer group member of a stream.',
+    summary: 'Marks entries as processed, so that they are no longer pending in a group.',
     since: '5.0.0',
-    complexity: 'O(1) for each message ID processed.',
+    complexity: 'O(log N) per ID, for N pending entries',
     arity: -4,
     flags: ['write', 'fast'],
     categories: ['stream'],
@@ -33,21 +32,15 @@ export const streamGroupsCommands = group('stream', [
   }),
 
   command('xautoclaim', {
-    summary:
-      'Changes, or acquires, ownership of messages in a consumer group, as if the messages were delivered to a consumer group member.',
+    summary: 'Scans a group for entries that have been pending too long and hands them to a consumer.',
     since: '6.2.0',
-    complexity: 'O(1) if COUNT is small.',
+    complexity: 'O(COUNT * log N) for N entries',
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RW', 'delete'])],
-    history: [
-      [
-        '7.0.0',
-        'Added an element to the reply array, containing deleted entries the command cleared from the PEL',
-      ],
-    ],
+    history: [['7.0.0', 'Also lists the pending IDs whose entries no longer exist.']],
     arguments: [
       key('key', { spec: 0 }),
       string('group'),
@@ -61,10 +54,9 @@ export const streamGroupsCommands = group('stream', [
   }),
 
   command('xclaim', {
-    summary:
-      'Changes, or acquires, ownership of a message in a consumer group, as if the message was delivered to a consumer group member.',
+    summary: 'Hands the given pending entries to a consumer if they have been idle long enough.',
     since: '5.0.0',
-    complexity: 'O(log N) with N being the number of messages in the PEL of the consumer group.',
+    complexity: 'O(log N) per ID, for N pending entries',
     arity: -6,
     flags: ['write', 'fast'],
     categories: ['stream'],
@@ -87,20 +79,20 @@ export const streamGroupsCommands = group('stream', [
   }),
 
   command('xgroup', {
-    summary: 'A container for consumer groups commands.',
+    summary: "Manages a stream's consumer groups.",
     since: '5.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('create', {
-        summary: 'Creates a consumer group.',
+        summary: 'Adds a group that reads after the given ID. MKSTREAM creates a missing stream.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: -5,
         flags: ['write', 'denyoom'],
         categories: ['stream'],
         keys: [keyAt(2, ['RW', 'insert'])],
-        history: [['7.0.0', 'Added the `entries_read` named argument.']],
+        history: [['7.0.0', 'New option `ENTRIESREAD`.']],
         arguments: [
           key('key', { spec: 0 }),
           string('group'),
@@ -112,7 +104,7 @@ export const streamGroupsCommands = group('stream', [
       }),
 
       command('createconsumer', {
-        summary: 'Creates a consumer in a consumer group.',
+        summary: 'Registers a consumer before its first read.',
         since: '6.2.0',
         complexity: 'O(1)',
         arity: 5,
@@ -124,9 +116,9 @@ export const streamGroupsCommands = group('stream', [
       }),
 
       command('delconsumer', {
-        summary: 'Deletes a consumer from a consumer group.',
+        summary: 'Drops a consumer and counts the pending entries dropped with it.',
         since: '5.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N pending entries',
         arity: 5,
         flags: ['write'],
         categories: ['stream'],
@@ -136,9 +128,9 @@ export const streamGroupsCommands = group('stream', [
       }),
 
       command('destroy', {
-        summary: 'Destroys a consumer group.',
+        summary: 'Drops a group with its consumers and pending entries.',
         since: '5.0.0',
-        complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
+        complexity: 'O(N) for N pending entries',
         arity: 4,
         flags: ['write'],
         categories: ['stream'],
@@ -148,24 +140,24 @@ export const streamGroupsCommands = group('stream', [
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['stream'],
-        handler: xgroupHelp,
+        handler: help,
       }),
 
       command('setid', {
-        summary: 'Sets the last-delivered ID of a consumer group.',
+        summary: "Moves a group's read position.",
         since: '5.0.0',
         complexity: 'O(1)',
         arity: -5,
         flags: ['write'],
         categories: ['stream'],
         keys: [keyAt(2, ['RW', 'update'])],
-        history: [['7.0.0', 'Added the optional `entries_read` argument.']],
+        history: [['7.0.0', 'New option `ENTRIESREAD`.']],
         arguments: [
           key('key', { spec: 0 }),
           string('group'),
@@ -178,63 +170,65 @@ export const streamGroupsCommands = group('stream', [
   }),
 
   command('xinfo', {
-    summary: 'A container for stream introspection commands.',
+    summary: 'Inspects streams, groups and consumers.',
     since: '5.0.0',
-    complexity: 'Depends on subcommand.',
+    complexity: 'That of the subcommand',
     arity: -2,
     subcommands: [
       command('consumers', {
-        summary: 'Returns a list of the consumers in a consumer group.',
+        summary: "Reports each consumer's pending count and idle times.",
         since: '5.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N consumers',
         arity: 4,
         flags: ['readonly'],
         categories: ['stream'],
         tips: ['nondeterministic_output'],
         keys: [keyAt(2, ['RO', 'access'])],
-        history: [['7.2.0', 'Added the `inactive` field, and changed the meaning of `idle`.']],
+        history: [
+          ['7.2.0', '`idle` counts from the last attempt to read, the new `inactive` from the last success.'],
+        ],
         arguments: [key('key', { spec: 0 }), string('group')],
         handler: native('xinfo|consumers'),
       }),
 
       command('groups', {
-        summary: 'Returns a list of the consumer groups of a stream.',
+        summary: "Reports each group's read position, lag and pending count.",
         since: '5.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(N) for N groups',
         arity: 3,
         flags: ['readonly'],
         categories: ['stream'],
         keys: [keyAt(2, ['RO', 'access'])],
-        history: [['7.0.0', 'Added the `entries-read` and `lag` fields']],
+        history: [['7.0.0', 'Reports `entries-read` and `lag`.']],
         arguments: [key('key', { spec: 0 })],
         handler: native('xinfo|groups'),
       }),
 
       command('help', {
-        summary: 'Returns helpful text about the different subcommands.',
+        summary: 'Lists these subcommands.',
         since: '5.0.0',
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['stream'],
-        handler: xinfoHelp,
+        handler: help,
       }),
 
       command('stream', {
-        summary: 'Returns information about a stream.',
+        summary: "Reports a stream's length, IDs and end entries. FULL adds entries, groups and consumers.",
         since: '5.0.0',
-        complexity: 'O(1)',
+        complexity: 'O(1); with FULL, the size of the reply',
         arity: -3,
         flags: ['readonly'],
         categories: ['stream'],
         keys: [keyAt(2, ['RO', 'access'])],
         history: [
-          ['6.0.0', 'Added the `FULL` modifier.'],
+          ['6.0.0', 'New option `FULL`.'],
           [
             '7.0.0',
-            'Added the `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` and `lag` fields',
+            'Reports `entries-added`, `entries-read`, `lag`, `max-deleted-entry-id` and `recorded-first-entry-id`.',
           ],
-          ['7.2.0', 'Added the `active-time` field, and changed the meaning of `seen-time`.'],
+          ['7.2.0', '`seen-time` is the last attempt to read, the new `active-time` the last success.'],
         ],
         arguments: [
           key('key', { spec: 0 }),
@@ -246,16 +240,15 @@ export const streamGroupsCommands = group('stream', [
   }),
 
   command('xpending', {
-    summary: "Returns the information and entries from a stream consumer group's pending entries list.",
+    summary: 'Summarises or lists what a group has delivered but not had acknowledged.',
     since: '5.0.0',
-    complexity:
-      'O(N) with N being the number of elements returned, so asking for a small fixed number of entries per call is O(1). O(M), where M is the total number of entries scanned when used with the IDLE filter. When the command returns just the summary and the list of consumers is small, it runs in O(1) time; otherwise, an additional O(N) time for iterating every consumer.',
+    complexity: 'O(N) for N pending entries visited, or N consumers in a summary',
     arity: -3,
     flags: ['readonly'],
     categories: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['6.2.0', 'Added the `IDLE` option and exclusive range intervals.']],
+    history: [['6.2.0', 'New option `IDLE`. A leading `(` excludes a bound.']],
     arguments: [
       key('key', { spec: 0 }),
       string('group'),
@@ -274,10 +267,9 @@ export const streamGroupsCommands = group('stream', [
 
   command('xreadgroup', {
     summary:
-      'Returns new or historical messages from a stream for a consumer in a group. Blocks until a message is available otherwise.',
+      "Delivers unread entries to a group's consumer, or repeats its pending ones. BLOCK waits for new ones.",
     since: '5.0.0',
-    complexity:
-      'For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.',
+    complexity: 'O(log N) per entry delivered, for N pending entries',
     arity: -7,
     flags: ['write', 'blocking'],
     categories: ['stream'],

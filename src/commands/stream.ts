@@ -18,18 +18,17 @@ import {
 
 export const streamCommands = group('stream', [
   command('xadd', {
-    summary: "Appends a new message to a stream. Creates the key if it doesn't exist.",
+    summary: 'Writes an entry at the end of a stream and gives its ID. Can trim old entries too.',
     since: '5.0.0',
-    complexity:
-      'O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.',
+    complexity: 'O(1), plus the entries trimmed',
     arity: -5,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['stream'],
     tips: ['nondeterministic_output'],
-    keys: [keyAt(1, ['RW', 'update'], 'UPDATE instead of INSERT because of the optional trimming feature')],
+    keys: [keyAt(1, ['RW', 'update'], 'MAXLEN and MINID can remove existing entries.')],
     history: [
-      ['6.2.0', 'Added the `NOMKSTREAM` option, `MINID` trimming strategy and the `LIMIT` option.'],
-      ['7.0.0', 'Added support for the `<ms>-*` explicit ID form.'],
+      ['6.2.0', 'New options `NOMKSTREAM`, `MINID` and `LIMIT`.'],
+      ['7.0.0', 'An ID of `<ms>-*` leaves the sequence number to the server.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -49,9 +48,9 @@ export const streamCommands = group('stream', [
   }),
 
   command('xdel', {
-    summary: 'Returns the number of messages after removing them from a stream.',
+    summary: 'Deletes stream entries by ID and counts those that existed.',
     since: '5.0.0',
-    complexity: 'O(1) for each single item to delete in the stream, regardless of the stream size.',
+    complexity: 'O(log N) per ID, for N entries',
     arity: -3,
     flags: ['write', 'fast'],
     categories: ['stream'],
@@ -61,7 +60,7 @@ export const streamCommands = group('stream', [
   }),
 
   command('xlen', {
-    summary: 'Returns the number of messages in a stream.',
+    summary: "Counts a stream's entries.",
     since: '5.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -73,15 +72,14 @@ export const streamCommands = group('stream', [
   }),
 
   command('xrange', {
-    summary: 'Returns the messages from a stream within a range of IDs.',
+    summary: 'Reads the entries between two IDs, oldest first.',
     since: '5.0.0',
-    complexity:
-      'O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).',
+    complexity: 'O(log N + M) for M of N entries',
     arity: -4,
     flags: ['readonly'],
     categories: ['stream'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['6.2.0', 'Added exclusive ranges.']],
+    history: [['6.2.0', 'A leading `(` excludes a bound.']],
     arguments: [
       key('key', { spec: 0 }),
       string('start'),
@@ -92,8 +90,7 @@ export const streamCommands = group('stream', [
   }),
 
   command('xread', {
-    summary:
-      'Returns messages from multiple streams with IDs greater than the ones requested. Blocks until a message is available otherwise.',
+    summary: 'Reads the entries that follow a given ID in each stream. BLOCK waits for new ones.',
     since: '5.0.0',
     arity: -4,
     flags: ['readonly', 'blocking'],
@@ -109,15 +106,14 @@ export const streamCommands = group('stream', [
   }),
 
   command('xrevrange', {
-    summary: 'Returns the messages from a stream within a range of IDs in reverse order.',
+    summary: 'Reads the entries between two IDs, newest first.',
     since: '5.0.0',
-    complexity:
-      'O(N) with N being the number of elements returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).',
+    complexity: 'O(log N + M) for M of N entries',
     arity: -4,
     flags: ['readonly'],
     categories: ['stream'],
     keys: [keyAt(1, ['RO', 'access'])],
-    history: [['6.2.0', 'Added exclusive ranges.']],
+    history: [['6.2.0', 'A leading `(` excludes a bound.']],
     arguments: [
       key('key', { spec: 0 }),
       string('end'),
@@ -128,14 +124,14 @@ export const streamCommands = group('stream', [
   }),
 
   command('xsetid', {
-    summary: 'An internal command for replicating stream values.',
+    summary: "Overwrites a stream's last ID and counters, as an AOF does to restore them.",
     since: '5.0.0',
     complexity: 'O(1)',
     arity: -3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['stream'],
     keys: [keyAt(1, ['RW', 'update'])],
-    history: [['7.0.0', 'Added the `entries_added` and `max_deleted_entry_id` arguments.']],
+    history: [['7.0.0', 'New options `ENTRIESADDED` and `MAXDELETEDID`.']],
     arguments: [
       key('key', { spec: 0 }),
       string('last-id'),
@@ -146,16 +142,15 @@ export const streamCommands = group('stream', [
   }),
 
   command('xtrim', {
-    summary: 'Deletes messages from the beginning of a stream.',
+    summary: "Drops a stream's oldest entries, down to a length or up to an ID.",
     since: '5.0.0',
-    complexity:
-      'O(N), with N being the number of evicted entries. Constant times are very small however, since entries are organized in macro nodes containing multiple entries that can be released with a single deallocation.',
+    complexity: 'O(N) for N entries dropped',
     arity: -4,
     flags: ['write'],
     categories: ['stream'],
     tips: ['nondeterministic_output'],
     keys: [keyAt(1, ['RW', 'delete'])],
-    history: [['6.2.0', 'Added the `MINID` trimming strategy and the `LIMIT` option.']],
+    history: [['6.2.0', 'New options `MINID` and `LIMIT`.']],
     arguments: [
       key('key', { spec: 0 }),
       block('trim', [

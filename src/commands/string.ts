@@ -21,10 +21,9 @@ import {
 
 export const stringCommands = group('string', [
   command('append', {
-    summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",
+    summary: 'Extends a string at its end and gives the new length.',
     since: '2.0.0',
-    complexity:
-      'O(1). The amortized time complexity is O(1) assuming the appended value is small and the already present value is of any size, since the dynamic string library used by the server will double the free space available on every reallocation.',
+    complexity: 'Amortised O(N) for N bytes appended',
     arity: 3,
     flags: ['write', 'denyoom', 'fast'],
     categories: ['string'],
@@ -34,8 +33,7 @@ export const stringCommands = group('string', [
   }),
 
   command('decr', {
-    summary:
-      "Decrements the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
+    summary: 'Subtracts 1 from a 64-bit counter. A missing key counts as 0.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -47,8 +45,7 @@ export const stringCommands = group('string', [
   }),
 
   command('decrby', {
-    summary:
-      "Decrements the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+    summary: 'Subtracts an integer from a 64-bit counter. A missing key counts as 0.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -60,7 +57,7 @@ export const stringCommands = group('string', [
   }),
 
   command('delifeq', {
-    summary: 'Delete key if value matches string.',
+    summary: 'Removes a key only if it holds the given string, as when releasing a lock.',
     since: '9.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -72,7 +69,7 @@ export const stringCommands = group('string', [
   }),
 
   command('get', {
-    summary: 'Returns the string value of a key.',
+    summary: 'Reads a string, or null if the key is missing.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -84,7 +81,7 @@ export const stringCommands = group('string', [
   }),
 
   command('getdel', {
-    summary: 'Returns the string value of a key after deleting the key.',
+    summary: 'Reads a string and removes its key in the same step.',
     since: '6.2.0',
     complexity: 'O(1)',
     arity: 2,
@@ -96,13 +93,13 @@ export const stringCommands = group('string', [
   }),
 
   command('getex', {
-    summary: 'Returns the string value of a key after setting its expiration time.',
+    summary: 'Reads a string and changes or cancels its TTL in the same step.',
     since: '6.2.0',
     complexity: 'O(1)',
     arity: -2,
     flags: ['write', 'fast'],
     categories: ['string'],
-    keys: [keyAt(1, ['RW', 'access', 'update'], 'RW and UPDATE because it changes the TTL')],
+    keys: [keyAt(1, ['RW', 'access', 'update'], 'Changing the TTL is a write.')],
     arguments: [
       key('key', { spec: 0 }),
       optional(
@@ -119,10 +116,9 @@ export const stringCommands = group('string', [
   }),
 
   command('getrange', {
-    summary: 'Returns a substring of the string stored at a key.',
+    summary: 'Reads the bytes between two offsets of a string, both included.',
     since: '2.4.0',
-    complexity:
-      'O(N) where N is the length of the returned string. The complexity is ultimately determined by the returned length, but because creating a substring from an existing string is very cheap, it can be considered O(1) for small strings.',
+    complexity: 'O(N) for N bytes read',
     arity: 4,
     flags: ['readonly'],
     categories: ['string'],
@@ -132,7 +128,7 @@ export const stringCommands = group('string', [
   }),
 
   command('getset', {
-    summary: 'Returns the previous string value of a key after setting it to a new value.',
+    summary: 'Older form of SET with GET.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -144,8 +140,7 @@ export const stringCommands = group('string', [
   }),
 
   command('incr', {
-    summary:
-      "Increments the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
+    summary: 'Adds 1 to a 64-bit counter. A missing key counts as 0.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 2,
@@ -157,8 +152,7 @@ export const stringCommands = group('string', [
   }),
 
   command('incrby', {
-    summary:
-      "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+    summary: 'Adds an integer to a 64-bit counter. A missing key counts as 0.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -170,8 +164,7 @@ export const stringCommands = group('string', [
   }),
 
   command('incrbyfloat', {
-    summary:
-      "Increments the floating point value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+    summary: 'Adds a decimal number to a numeric string. A missing key counts as 0.',
     since: '2.6.0',
     complexity: 'O(1)',
     arity: 3,
@@ -183,9 +176,9 @@ export const stringCommands = group('string', [
   }),
 
   command('lcs', {
-    summary: 'Finds the longest common substring.',
+    summary: 'Computes the longest subsequence that two strings share, its length or its positions.',
     since: '7.0.0',
-    complexity: 'O(N*M) where N and M are the lengths of s1 and s2, respectively',
+    complexity: 'O(N * M) for strings of N and M bytes',
     arity: -3,
     flags: ['readonly'],
     categories: ['string'],
@@ -202,9 +195,9 @@ export const stringCommands = group('string', [
   }),
 
   command('mget', {
-    summary: 'Atomically returns the string values of one or more keys.',
+    summary: 'Reads several strings, with null for each key that is missing or of another type.',
     since: '1.0.0',
-    complexity: 'O(N) where N is the number of keys to retrieve.',
+    complexity: 'O(1) per key',
     arity: -2,
     flags: ['readonly', 'fast'],
     categories: ['string'],
@@ -215,9 +208,9 @@ export const stringCommands = group('string', [
   }),
 
   command('mset', {
-    summary: 'Atomically creates or modifies the string values of one or more keys.',
+    summary: 'Writes several strings in one step.',
     since: '1.0.1',
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(1) per key',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['string'],
@@ -228,10 +221,9 @@ export const stringCommands = group('string', [
   }),
 
   command('msetex', {
-    summary:
-      'Atomically creates or modifies the string values of one or more keys, and optionally set their expiration.',
+    summary: 'Writes several strings with one TTL, optionally only if all or none of the keys exist.',
     since: '9.1.0',
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(1) per key',
     arity: -4,
     flags: ['write', 'denyoom'],
     categories: ['string'],
@@ -255,9 +247,9 @@ export const stringCommands = group('string', [
   }),
 
   command('msetnx', {
-    summary: "Atomically modifies the string values of one or more keys only when all keys don't exist.",
+    summary: 'Writes several strings, or nothing if any of the keys exists.',
     since: '1.0.1',
-    complexity: 'O(N) where N is the number of keys to set.',
+    complexity: 'O(1) per key',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['string'],
@@ -267,8 +259,7 @@ export const stringCommands = group('string', [
   }),
 
   command('psetex', {
-    summary:
-      "Sets both string value and expiration time in milliseconds of a key. The key is created if it doesn't exist.",
+    summary: 'Older form of SET with PX.',
     since: '2.6.0',
     complexity: 'O(1)',
     arity: 4,
@@ -280,26 +271,22 @@ export const stringCommands = group('string', [
   }),
 
   command('set', {
-    summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
+    summary: 'Stores a string under a key, replacing any value. Can take a condition and a TTL.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: -3,
     flags: ['write', 'denyoom'],
     categories: ['string'],
     keys: [
-      keyAt(
-        1,
-        ['RW', 'access', 'update', 'variable_flags'],
-        'RW and ACCESS due to the optional `GET` argument',
-      ),
+      keyAt(1, ['RW', 'access', 'update', 'variable_flags'], 'With GET, the old value is read as well.'),
     ],
     getKeys: 'set',
     history: [
-      ['2.6.12', 'Added the `EX`, `PX`, `NX` and `XX` options.'],
-      ['6.0.0', 'Added the `KEEPTTL` option.'],
-      ['6.2.0', 'Added the `GET`, `EXAT` and `PXAT` option.'],
-      ['7.0.0', 'Allowed the `NX` and `GET` options to be used together.'],
-      ['8.1.0', 'Added the `IFEQ` option.'],
+      ['2.6.12', 'New options `EX`, `PX`, `NX` and `XX`.'],
+      ['6.0.0', 'New option `KEEPTTL`.'],
+      ['6.2.0', 'New options `GET`, `EXAT` and `PXAT`.'],
+      ['7.0.0', '`GET` combines with `NX`.'],
+      ['8.1.0', 'New option `IFEQ`.'],
     ],
     arguments: [
       key('key', { spec: 0 }),
@@ -310,7 +297,7 @@ export const stringCommands = group('string', [
           token('XX', { since: '2.6.12' }),
           string('comparison-value', {
             token: 'IFEQ',
-            summary: "Sets the key's value only if the current value matches the specified comparison value.",
+            summary: 'The write happens only if the key holds this string.',
             since: '8.1.0',
           }),
         ]),
@@ -330,7 +317,7 @@ export const stringCommands = group('string', [
   }),
 
   command('setex', {
-    summary: "Sets the string value and expiration time of a key. Creates the key if it doesn't exist.",
+    summary: 'Older form of SET with EX.',
     since: '2.0.0',
     complexity: 'O(1)',
     arity: 4,
@@ -342,7 +329,7 @@ export const stringCommands = group('string', [
   }),
 
   command('setnx', {
-    summary: "Sets the string value of a key only when the key doesn't exist.",
+    summary: 'Older form of SET with NX that replies with 1 or 0.',
     since: '1.0.0',
     complexity: 'O(1)',
     arity: 3,
@@ -354,11 +341,9 @@ export const stringCommands = group('string', [
   }),
 
   command('setrange', {
-    summary:
-      "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.",
+    summary: 'Writes bytes into a string at an offset, padding any gap with zeros.',
     since: '2.2.0',
-    complexity:
-      'O(1), not counting the time taken to copy the new string in place. Usually, this string is very small so the amortized complexity is O(1). Otherwise, complexity is O(M) with M being the length of the value argument.',
+    complexity: 'O(N) for N bytes written or padded',
     arity: 4,
     flags: ['write', 'denyoom'],
     categories: ['string'],
@@ -368,7 +353,7 @@ export const stringCommands = group('string', [
   }),
 
   command('strlen', {
-    summary: 'Returns the length of a string value.',
+    summary: 'Measures a string in bytes.',
     since: '2.2.0',
     complexity: 'O(1)',
     arity: 2,
@@ -380,10 +365,9 @@ export const stringCommands = group('string', [
   }),
 
   command('substr', {
-    summary: 'Returns a substring from a string value.',
+    summary: 'Older name of GETRANGE.',
     since: '1.0.0',
-    complexity:
-      'O(N) where N is the length of the returned string. The complexity is ultimately determined by the returned length, but because creating a substring from an existing string is very cheap, it can be considered O(1) for small strings.',
+    complexity: 'O(N) for N bytes read',
     arity: 4,
     flags: ['readonly'],
     categories: ['string'],

@@ -4,9 +4,9 @@ import { command, group, key, keysFrom, multiple, native } from './spec.js';
 
 export const transactionsCommands = group('transactions', [
   command('discard', {
-    summary: 'Discards a transaction.',
+    summary: 'Drops the commands queued since MULTI and ends all watches.',
     since: '2.0.0',
-    complexity: 'O(N), when N is the number of queued commands',
+    complexity: 'O(N) for N commands',
     arity: 1,
     flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
     categories: ['transaction'],
@@ -14,9 +14,9 @@ export const transactionsCommands = group('transactions', [
   }),
 
   command('exec', {
-    summary: 'Executes all commands in a transaction.',
+    summary: 'Runs the commands queued since MULTI as one step, unless a watched key has changed.',
     since: '1.2.0',
-    complexity: 'Depends on commands in the transaction',
+    complexity: 'The sum of the queued commands',
     arity: 1,
     flags: ['noscript', 'loading', 'stale', 'skip_commandlog'],
     categories: ['transaction'],
@@ -24,7 +24,7 @@ export const transactionsCommands = group('transactions', [
   }),
 
   command('multi', {
-    summary: 'Starts a transaction.',
+    summary: 'Queues the following commands until EXEC or DISCARD.',
     since: '1.2.0',
     complexity: 'O(1)',
     arity: 1,
@@ -34,9 +34,9 @@ export const transactionsCommands = group('transactions', [
   }),
 
   command('unwatch', {
-    summary: 'Forgets about watched keys of a transaction.',
+    summary: "Ends this connection's watches.",
     since: '2.2.0',
-    complexity: 'O(1)',
+    complexity: 'O(1) per watched key',
     arity: 1,
     flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
     categories: ['transaction'],
@@ -44,9 +44,9 @@ export const transactionsCommands = group('transactions', [
   }),
 
   command('watch', {
-    summary: 'Monitors changes to keys to determine the execution of a transaction.',
+    summary: 'Makes the next EXEC fail if one of these keys changes first.',
     since: '2.2.0',
-    complexity: 'O(1) for every key.',
+    complexity: 'O(1) per key',
     arity: -2,
     flags: ['noscript', 'loading', 'stale', 'fast', 'no_multi', 'allow_busy'],
     categories: ['transaction'],

@@ -1,7 +1,7 @@
-// CONFIG GET, SET, REWRITE and HELP. `args` are the arguments behind the subcommand, latin1; the command table has
+// CONFIG GET, SET and REWRITE. `args` are the arguments behind the subcommand, latin1; the command table has
 // checked their number already. RESETSTAT belongs to the statistics.
 
-import { ErrorReply, OK, type Reply, Status, SYNTAX_ERROR } from '../resp/reply.js';
+import { ErrorReply, OK, type Reply, SYNTAX_ERROR } from '../resp/reply.js';
 import type { Config, SetContext } from './config.js';
 import { type RewriteOptions, rewriteConfig } from './rewrite.js';
 
@@ -26,22 +26,4 @@ export function configRewrite(config: Config, options: RewriteOptions): Reply {
   }
   config.log('notice', 'CONFIG REWRITE executed with success.');
   return OK;
-}
-
-const help = [
-  'CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
-  'GET <pattern>',
-  '    Return parameters matching the glob-like <pattern> and their values.',
-  'SET <directive> <value>',
-  '    Set the configuration <directive> to <value>.',
-  'RESETSTAT',
-  '    Reset statistics reported by the INFO command.',
-  'REWRITE',
-  '    Rewrite the configuration file.',
-  'HELP',
-  '    Print this help.',
-];
-
-export function configHelp(): Reply {
-  return help.map((line) => new Status(line));
 }

@@ -4,9 +4,9 @@
 // refused, or a hook that applies one fails, every parameter of the call has its old value again, and the hooks that
 // belong to the call have run once more on the old values. Listeners of onChange hear only of changes that hold.
 
+import { globMatch, hasWildcard } from '../base/glob.js';
 import { asciiLower, cString } from './bytes.js';
 import { ProcessDirectory, type WorkingDirectory } from './directory.js';
-import { globMatch, isPattern } from './glob.js';
 import {
   DENY_LOADING,
   HIDDEN,
@@ -190,14 +190,14 @@ export class Config implements Surroundings {
     const found = new Map<string, string>();
     for (const bytes of patterns) {
       const pattern = cString(bytes);
-      if (!isPattern(pattern)) {
+      if (!hasWildcard(pattern)) {
         const name = asciiLower(bytes);
         if (known.has(name) && !found.has(name)) found.set(name, pattern);
         continue;
       }
       for (const name of sortedNames) {
         if ((known.get(name)!.parameter.flags & HIDDEN) !== 0 || found.has(name)) continue;
-        if (globMatch(pattern, name)) found.set(name, name);
+        if (globMatch(pattern, name, { ignoreCase: true })) found.set(name, name);
       }
     }
     const pairs = [...found].map(([name, shown]): [string, string] => {

@@ -29,3 +29,7 @@ export function safeName(name: string): string {
 export function ratio(part: number, whole: number): number {
   return whole === 0 ? 0 : part / whole;
 }
+
+export function bulletList(items: readonly string[]): string {
+  return items.map((item) => `- ${item}\n`).join('');
+}

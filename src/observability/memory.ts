@@ -1,5 +1,5 @@
 /** The memory figures behind INFO memory, MEMORY STATS and MEMORY DOCTOR, computed as in Valkey. */
-import { ratio } from './format.js';
+import { bulletList, humanBytes, ratio } from './format.js';
 import type { ObservedServer } from './source.js';
 
 export const ALLOCATOR = 'kvasir-slab';
@@ -111,75 +111,35 @@ export function memoryFigures({ native, config, replication }: ObservedServer): 
 
 const MB = 1024 * 1024;
 
-/** What MEMORY DOCTOR has to say; the patient's name and the texts are Valkey's. */
-export function memoryReport(figures: MemoryFigures, clients: number): string {
-  if (figures.used < 5 * MB) {
-    return (
-      "Hi Sam, this instance is empty or is using very little memory, my issues detector can't be used in these " +
-      'conditions. Please, leave for your mission on Earth and fill it with some data. The new Sam and I will be back ' +
-      'to our programming as soon as I finished rebooting.\n'
-    );
-  }
-  const high = ({ ratio: value, bytes }: { ratio: number; bytes: number }, limit: number) =>
-    value > limit && bytes > 10 * MB;
-  const issues: string[] = [];
-  if (figures.peak / figures.used > 1.5) {
-    issues.push(
-      'Peak memory: In the past this instance used more than 150% the memory that is currently using. The allocator is ' +
-        'normally not able to release memory after a peak, so you can expect to see a big fragmentation ratio, however ' +
-        'this is actually harmless and is only due to the memory peak, and if the Valkey instance Resident Set Size ' +
-        '(RSS) is currently bigger than expected, the memory will be used as soon as you fill the Valkey instance with ' +
-        'more data. If the memory peak was only occasional and you want to try to reclaim memory, please try the ' +
-        'MEMORY PURGE command, otherwise the only other option is to shutdown and restart the instance.',
-    );
-  }
-  if (high(figures.fragmentation, 1.4)) {
-    issues.push(
-      'High total RSS: This instance has a memory fragmentation and RSS overhead greater than 1.4 (this means that the ' +
-        'Resident Set Size of the Valkey process is much larger than the sum of the logical allocations Valkey ' +
-        'performed). This problem is usually due either to a large peak memory (check if there is a peak memory entry ' +
-        'above in the report) or may result from a workload that causes the allocator to fragment memory a lot. If the ' +
-        'problem is a large peak memory, then there is no issue. Otherwise, make sure you are using the Jemalloc ' +
-        `allocator and not the default libc malloc. Note: The currently used allocator is "${ALLOCATOR}".`,
-    );
-  }
-  if (high(figures.allocatorFragmentation, 1.1)) {
-    issues.push(
-      'High allocator fragmentation: This instance has an allocator external fragmentation greater than 1.1. This ' +
-        'problem is usually due either to a large peak memory (check if there is a peak memory entry above in the ' +
-        "report) or may result from a workload that causes the allocator to fragment memory a lot. You can try enabling 'activedefrag' config option.",
-    );
-  }
-  if (high(figures.allocatorRss, 1.1)) {
-    issues.push(
-      'High allocator RSS overhead: This instance has an RSS memory overhead is greater than 1.1 (this means that the ' +
-        'Resident Set Size of the allocator is much larger than the sum what the allocator actually holds). This ' +
-        'problem is usually due to a large peak memory (check if there is a peak memory entry above in the report), ' +
-        'you can try the MEMORY PURGE command to reclaim it.',
-    );
-  }
-  if (high(figures.rssOverhead, 1.1)) {
-    issues.push(
-      'High process RSS overhead: This instance has non-allocator RSS memory overhead is greater than 1.1 (this means ' +
-        'that the Resident Set Size of the Valkey process is much larger than the RSS the allocator holds). This ' +
-        'problem may be due to Lua scripts or Modules.',
-    );
-  }
-  if (ratio(figures.clientsNormal, clients) > 200 * 1024) {
-    issues.push(
-      'Big client buffers: The clients output buffers in this instance are greater than 200K per client (on average). ' +
-        'This may result from different causes, like Pub/Sub clients subscribed to channels bot not receiving data ' +
-        'fast enough, so that data piles on the Valkey instance output buffer, or clients sending commands with large ' +
-        'replies or very large sequences of commands in the same pipeline. Please use the CLIENT LIST command in order ' +
-        'to investigate the issue if it causes problems in your instance, or to understand better why certain clients ' +
-        'are using a big amount of memory.',
-    );
-  }
-  if (issues.length === 0) {
-    return "Hi Sam, I can't find any memory issue in your instance. I can only account for what occurs on this base.\n";
-  }
+/** Resident memory that Node.js may need outside the allocator before it is worth a mention. */
+const RUNTIME_ALLOWANCE = 128 * MB;
+
+/** MEMORY DOCTOR: names each overhead that exceeds both 10 MB and a fifth of the memory in use. */
+export function memoryReport(figures: MemoryFigures): string {
+  const { used, peak, rss, allocatorFragmentation, allocatorRss, rssOverhead } = figures;
+  const overheads: [bytes: number, explanation: string][] = [
+    [
+      allocatorFragmentation.bytes,
+      'is free space in partly used slabs, usually left by deleted keys. New values of similar sizes reuse it. ' +
+        'Kvasir does not defragment: to release it, restart or fail over to a replica.',
+    ],
+    [allocatorRss.bytes, 'is in empty pages that the allocator keeps for reuse. MEMORY PURGE releases them.'],
+    [
+      rssOverhead.bytes - RUNTIME_ALLOWANCE,
+      'is resident outside the allocator, beyond the usual needs of Node.js. Scripts, function libraries and a ' +
+        "program that embeds the server use such memory, and 'maxmemory' does not limit it.",
+    ],
+    [
+      figures.clientsNormal,
+      "is in client buffers. Find the clients by tot-mem in CLIENT LIST, and set 'maxmemory-clients' to limit them.",
+    ],
+    [figures.clientsReplica, 'is waiting to be sent to replicas. Compare their offsets in INFO replication.'],
+  ];
+  const findings = overheads
+    .filter(([bytes]) => bytes > Math.max(10 * MB, used / 5))
+    .map(([bytes, explanation]) => `${humanBytes(bytes)} ${explanation}`);
   return (
-    'Sam, I detected a few issues in this Valkey instance memory implants:\n\n' +
-    `${issues.map((issue) => ` * ${issue}\n\n`).join('')}I'm here to keep you safe, Sam. I want to help you.\n`
+    `Memory: ${humanBytes(used)} in use, ${humanBytes(peak)} at the peak, ${humanBytes(rss)} resident.\n` +
+    (findings.length === 0 ? 'No significant overhead found.\n' : bulletList(findings))
   );
 }

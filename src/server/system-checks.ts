@@ -1,7 +1,7 @@
 /**
  * What is wrong with the machine we are about to serve on: the checks behind `--check-system` and the
  * warnings at start-up. Everything is read from /proc and /sys, through `SystemFiles`, so that tests can
- * show any machine. Texts are Valkey's: operators search for them.
+ * show any machine.
  */
 import { readFileSync } from 'node:fs';
 import type { Log } from '../observability/log.js';
@@ -49,24 +49,12 @@ export function checkClocksource(files: SystemFiles, measure = measureClock): Ch
   const available = files(`${CLOCKSOURCE}/available_clocksource`);
   const names = available?.split(/\s+/) ?? [];
   const better = FAST_CLOCKSOURCES.find((name) => name !== current && names.includes(name));
-  let message =
-    'Slow system clocksource detected. This can result in degraded performance. ' +
-    `Current clocksource: ${current ?? ''}. Available clocksources: ${available ?? ''}. `;
-  if (current !== null && better !== undefined) {
-    message +=
-      "Consider changing the system's clocksource. For example: run the command " +
-      `'echo ${better} > ${CLOCKSOURCE}/current_clocksource' as root. To permanently change the system's ` +
-      "clocksource you'll need to set the 'clocksource=' kernel command line parameter.";
-  } else if (current === null || available === null) {
-    message +=
-      'Could not determine the available clocksources from sysfs, so no clocksource change can be recommended.';
-  } else {
-    message +=
-      "No suitable alternative clocksource is available, so changing the system's clocksource is unlikely to help. " +
-      'This may indicate that clock_gettime() is not using the vDSO fast path (for example due to a kernel timer ' +
-      'workaround or virtualization limitation).';
-  }
-  return warning(message);
+  const problem = `Reading the clock costs a system call with clocksource '${current ?? 'unknown'}', which slows down commands.`;
+  if (available === null) return warning(`${problem} The alternatives in ${CLOCKSOURCE} cannot be read.`);
+  if (better === undefined) return warning(`${problem} The kernel offers no faster one (${available}).`);
+  return warning(
+    `${problem} Switch with 'echo ${better} > ${CLOCKSOURCE}/current_clocksource', or boot with clocksource=${better}.`,
+  );
 }
 
 export function checkXenClocksource(files: SystemFiles): CheckResult {
@@ -74,20 +62,18 @@ export function checkXenClocksource(files: SystemFiles): CheckResult {
   if (current === null) return SKIPPED;
   if (current !== 'xen') return OK;
   return warning(
-    "Your system is configured to use the 'xen' clocksource which might lead to degraded performance. " +
-      "Check the result of the [slow-clocksource] system check: run 'kvasir-server --check-system' to check if " +
-      "the system's clocksource isn't degrading performance.",
+    "The 'xen' clocksource can make every clock read a system call. Measure it with 'kvasir-server --check-system'.",
   );
 }
 
 export function checkOvercommit(files: SystemFiles): CheckResult {
   const value = files('/proc/sys/vm/overcommit_memory');
   if (value === null) return SKIPPED;
-  if (Number.parseInt(value, 10) === 1) return OK;
+  // Snapshots do not fork, so the kernel's default heuristic (0) is as good as 1.
+  if (Number.parseInt(value, 10) !== 2) return OK;
   return warning(
-    'Memory overcommit must be enabled! Without it, a background save or replication may fail under low memory ' +
-      "condition. To fix this issue add 'vm.overcommit_memory = 1' to /etc/sysctl.conf and then reboot or run the " +
-      "command 'sysctl vm.overcommit_memory=1' for this to take effect.",
+    'Memory overcommit is off (vm.overcommit_memory=2). An allocation can then fail, and end the server, while ' +
+      "RAM is still free. Keep 'maxmemory' well below the CommitLimit of /proc/meminfo, or set the sysctl to 0.",
   );
 }
 
@@ -96,11 +82,8 @@ export function checkTransparentHugePages(files: SystemFiles): CheckResult {
   if (value === null) return SKIPPED;
   if (!value.includes('[always]')) return OK;
   return warning(
-    'You have Transparent Huge Pages (THP) support enabled in your kernel. This will create latency and memory ' +
-      "usage issues with Valkey. To fix this issue run the command 'echo madvise > " +
-      "/sys/kernel/mm/transparent_hugepage/enabled' as root, and add it to your /etc/rc.local in order to retain " +
-      'the setting after a reboot. Valkey must be restarted after THP is disabled (set to ' +
-      "'madvise' or 'never').",
+    "Transparent huge pages are set to 'always', which can inflate resident memory. Kvasir requests them where " +
+      "they help, so 'madvise' in /sys/kernel/mm/transparent_hugepage/enabled suits it best.",
   );
 }
 
@@ -149,8 +132,7 @@ export function logBacklogWarning(log: Log, tcpBacklog: number, files: SystemFil
   const limit = Number.parseInt(files('/proc/sys/net/core/somaxconn') ?? '', 10);
   if (limit > 0 && limit < tcpBacklog) {
     log.warning(
-      `WARNING: The TCP backlog setting of ${tcpBacklog} cannot be enforced because /proc/sys/net/core/somaxconn ` +
-        `is set to the lower value of ${limit}.`,
+      `WARNING: tcp-backlog is ${tcpBacklog}, but the kernel caps it at ${limit}. Raise the sysctl net.core.somaxconn.`,
     );
   }
 }

@@ -122,7 +122,7 @@ describe('LATENCY', () => {
   });
 
   test('DOCTOR before and after it is switched on', async () => {
-    expect(await client.send('LATENCY', 'DOCTOR')).toMatch(/^I'm sorry, Dave/);
+    expect(await client.send('LATENCY', 'DOCTOR')).toMatch(/^The latency monitor is off/);
     expect(await client.send('LATENCY', 'GRAPH', 'none\0hidden')).toMatchObject({
       message: "ERR No samples available for event 'none'",
     });
@@ -147,7 +147,7 @@ describe('LATENCY', () => {
     expect(max).toBeGreaterThanOrEqual(latest);
     expect((await client.send('LATENCY', 'HISTORY', name)) as unknown[]).toContainEqual([time, latest]);
     expect(await client.send('LATENCY', 'GRAPH', name)).toContain(`${name} - high `);
-    expect(await client.send('LATENCY', 'DOCTOR')).toMatch(/Here is some advice for you/);
+    expect(await client.send('LATENCY', 'DOCTOR')).toMatch(/Advice:\n- /);
     expect(await client.send('LATENCY', 'RESET', name.toUpperCase())).toBe(1);
     await config('latency-monitor-threshold', 0);
   });

@@ -154,9 +154,9 @@ describe('INFO', () => {
     const stats = (await client.send('MEMORY', 'STATS')) as unknown[];
     expect(stats[stats.indexOf('keys.count') + 1]).toBe(0);
     expect(await client.send('MEMORY', 'PURGE')).toBe('OK');
-    expect(await client.send('MEMORY', 'DOCTOR')).toMatch(/^Hi Sam, this instance is empty/);
+    expect(await client.send('MEMORY', 'DOCTOR')).toMatch(/^Memory: \S+ in use/);
     await client.send('SET', 'key', Buffer.alloc(8 << 20, 'x'));
-    expect(await client.send('MEMORY', 'DOCTOR')).not.toMatch(/is empty/);
+    expect(await client.send('MEMORY', 'DOCTOR')).toMatch(/^Memory: [\d.]+M in use/);
     // What the first answer takes is not in the second.
     const exec = (await client.pipeline([['MULTI'], ['INFO', 'memory'], ['MEMORY', 'STATS'], ['EXEC']])).at(
       -1,

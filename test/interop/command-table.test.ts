@@ -1,6 +1,7 @@
 /**
- * The command table against a real Valkey: COMMAND INFO and COMMAND DOCS of every command and subcommand, lists, keys
- * and help, in both protocols. Both sides' replies go through the same parser, so types count as well as contents;
+ * The command table against a real Valkey: COMMAND INFO and COMMAND DOCS of every command and subcommand, lists and
+ * keys, in both protocols. Prose is our own and is blanked first.
+ * Both sides' replies go through the same parser, so types count as well as contents;
  * only what Valkey itself keeps in hash order is sorted first.
  */
 
@@ -10,6 +11,7 @@ import { ALL_GROUPS, type Command, CommandTable } from '../../src/commands/regis
 import { encodeReply, type Reply } from '../../src/resp/reply.js';
 import { parseReply, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
+import { withoutProse } from './prose.js';
 
 const binary = findValkeyServer();
 if (binary === undefined) {
@@ -63,7 +65,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
 
     /** Asks both for the same and returns both answers. */
     async function both(...args: string[]): Promise<{ ours: Buffer; theirs: Buffer }> {
-      return { ours: answer(resp, args), theirs: await client.raw(...args) };
+      return { ours: withoutProse(answer(resp, args)), theirs: withoutProse(await client.raw(...args)) };
     }
 
     const parse = (bytes: Buffer) => parseReply(bytes, { statuses: true });
@@ -153,11 +155,11 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
       expect(sortedLines(ours)).toEqual(sortedLines(theirs));
     });
 
-    test('HELP of every container', async () => {
+    test('the heading of every HELP', async () => {
       for (const command of table.all) {
         if (command.name !== 'help' || table.handler(command.id) === undefined) continue;
         const name = command.parent!.name;
-        if (name === 'cluster') continue; // answers only where the cluster is enabled; below
+        if (name === 'cluster') continue; // answers only where the cluster is enabled
         const { ours, theirs } = await both(name, 'help');
         expect(ours.toString(), name).toBe(theirs.toString());
       }
@@ -178,20 +180,6 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
       const sample = calls.map((call) => parse(answer(resp, ['COMMAND', 'GETKEYS', ...call])));
       expect(sample.filter((reply) => !(reply instanceof RespError)).length).toBeGreaterThan(1000);
     });
-  });
-});
-
-describe.skipIf(binary === undefined)('a Valkey with cluster enabled', () => {
-  test('CLUSTER HELP', async () => {
-    const server = await startValkey(binary!, ['--cluster-enabled', 'yes']);
-    const client = await server.connect();
-    try {
-      const theirs = await client.raw('CLUSTER', 'HELP');
-      expect(answer(2, ['CLUSTER', 'HELP']).toString()).toBe(theirs.toString());
-    } finally {
-      client.close();
-      await server.stop();
-    }
   });
 });
 

@@ -3,7 +3,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { configGet, configHelp, configRewrite, configSet } from '../../src/config/commands.js';
+import { configGet, configRewrite, configSet } from '../../src/config/commands.js';
 import type { Config } from '../../src/config/config.js';
 import { HIDDEN, type Parameter } from '../../src/config/parameter.js';
 import { type ParameterName, parameters } from '../../src/config/parameters.js';
@@ -337,10 +337,6 @@ describe.skipIf(peer === undefined)('beside Valkey 9.1.2', () => {
       [''],
     ])('CONFIG GET %j %j', async (...patterns) => {
       expect(resp2(configGet(config, patterns))).toBe(await server.send('CONFIG', 'GET', ...patterns));
-    });
-
-    it('CONFIG HELP', async () => {
-      expect(resp2(configHelp())).toBe(await server.send('CONFIG', 'HELP'));
     });
 
     it('gives the same answer to every single value', async () => {

@@ -105,5 +105,6 @@ test('GETKEYS and its errors', () => {
 test('HELP is headed by the name that was called', () => {
   const help = parsed('command', 'HELP') as string[];
   expect(help[0]).toBe('COMMAND <subcommand> [<arg> [value] [opt] ...]. Subcommands are:');
-  expect(help.slice(-2)).toEqual(['HELP', '    Print this help.']);
+  expect(help).toContain('GETKEYS <command> [<arg> [<arg> ...]]');
+  expect(help[help.indexOf('COUNT') + 1]).toBe('    Counts the top-level commands.');
 });

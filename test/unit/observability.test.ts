@@ -64,24 +64,23 @@ describe('LATENCY DOCTOR', () => {
 
   test('the figures of an event', () => {
     expect(latencyReport([ROW], config(), 1200)).toContain(
-      '1. command: 3 latency spikes (average 300ms, mean deviation 133ms, period 66.67 sec). Worst all time event 500ms.\n',
+      '- command: 3 on record, mean 300 ms, worst 500 ms, latest 10s ago.\n',
     );
   });
 
   test('advice depends on the configuration', () => {
-    const tuning = "Please use 'CONFIG SET slowlog-log-slower-than 5000'";
-    const enabling = "'CONFIG SET slowlog-log-slower-than 5000'. If the Slow log is disabled";
+    const tuning = "'CONFIG SET commandlog-execution-slower-than 5000'";
     const threshold: [string, string] = ['latency-monitor-threshold', '5'];
     expect(latencyReport([ROW], config(threshold), 1200)).toContain(tuning);
     const off = config(threshold, ['slowlog-log-slower-than', '-1']);
-    expect(latencyReport([ROW], off, 1200)).toContain(enabling);
+    expect(latencyReport([ROW], off, 1200)).toContain(tuning);
     const fine = latencyReport([ROW], config(threshold, ['slowlog-log-slower-than', '5000']), 1200);
     expect(fine).not.toContain(tuning);
-    expect(fine).toContain('- Check your Slow Log');
+    expect(fine).toContain('COMMANDLOG GET');
   });
 
   test('an event nobody has advice for', () => {
-    expect(latencyReport([['something', 1, 1, 1, [[1, 1]]]], config(), 2)).toContain('not easy to fix');
+    expect(latencyReport([['something', 1, 1, 1, [[1, 1]]]], config(), 2)).not.toContain('Advice');
   });
 });
 
@@ -90,19 +89,19 @@ test('MEMORY DOCTOR', () => {
   const figures = {
     used: 100e6,
     peak: 110e6,
+    rss: 160e6,
     clientsNormal: 0,
-    fragmentation: calm,
+    clientsReplica: 0,
     allocatorFragmentation: calm,
     allocatorRss: calm,
     rssOverhead: calm,
   } as MemoryFigures;
-  expect(memoryReport({ ...figures, used: 1e6 }, 1)).toContain('is empty');
-  expect(memoryReport(figures, 1)).toContain("can't find any memory issue");
-  expect(memoryReport({ ...figures, peak: 160e6 }, 1)).toContain(' * Peak memory: ');
-  expect(memoryReport({ ...figures, fragmentation: { ratio: 2, bytes: 100e6 } }, 1)).toContain(
-    ' * High total RSS: ',
-  );
-  expect(memoryReport({ ...figures, clientsNormal: 1e6 }, 2)).toContain(' * Big client buffers: ');
+  const excess = { ratio: 2, bytes: 100 * 2 ** 20 };
+  expect(memoryReport(figures)).toContain('No significant overhead');
+  expect(memoryReport({ ...figures, rssOverhead: excess })).toContain('No significant overhead');
+  expect(memoryReport({ ...figures, allocatorFragmentation: excess })).toContain('- 100.00M is free space');
+  expect(memoryReport({ ...figures, allocatorRss: excess })).toContain('MEMORY PURGE');
+  expect(memoryReport({ ...figures, clientsNormal: 50e6 })).toContain('client buffers');
 });
 
 test('the picture of LOLWUT has its size and depends on chance only', () => {

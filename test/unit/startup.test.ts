@@ -219,11 +219,11 @@ describe('system checks', () => {
       message: expect.stringContaining(`'echo tsc > ${clock}/current_clocksource'`),
     });
     expect(checkClocksource(machine({}), slow)).toMatchObject({
-      message: expect.stringContaining('Could not determine the available clocksources'),
+      message: expect.stringContaining('cannot be read'),
     });
     expect(
       checkClocksource(machine({ ...files, [`${clock}/available_clocksource`]: 'xen' }), slow),
-    ).toMatchObject({ message: expect.stringContaining('No suitable alternative clocksource') });
+    ).toMatchObject({ message: expect.stringContaining('no faster one') });
     expect(checkClocksource(machine({}), () => ({ user: 0.05, system: 0.001 }))).toEqual({ state: 'ok' });
   });
 
@@ -237,14 +237,19 @@ describe('system checks', () => {
 
   test('warnings at start-up', () => {
     const files = machine({
-      '/proc/sys/vm/overcommit_memory': '0',
+      '/proc/sys/vm/overcommit_memory': '2',
       '/sys/kernel/mm/transparent_hugepage/enabled': '[always] madvise never',
     });
     logSystemWarnings(log, () => true, files);
     expect(lines).toHaveLength(1);
-    expect(lines[0]).toContain('# WARNING Memory overcommit must be enabled!');
+    expect(lines[0]).toContain('# WARNING Memory overcommit is off');
     logSystemWarnings(log, null, files);
-    expect(lines[2]).toContain('# WARNING You have Transparent Huge Pages (THP) support enabled');
+    expect(lines[2]).toContain('# WARNING Transparent huge pages');
+  });
+
+  test('the default overcommit policy is fine without fork', () => {
+    logSystemWarnings(log, null, machine({ '/proc/sys/vm/overcommit_memory': '0' }));
+    expect(lines).toEqual([]);
   });
 
   test('the backlog is compared with somaxconn', () => {
@@ -252,8 +257,8 @@ describe('system checks', () => {
     logBacklogWarning(log, 128, files);
     expect(lines).toHaveLength(0);
     logBacklogWarning(log, 511, files);
-    expect(lines[0]).toContain('The TCP backlog setting of 511 cannot be enforced');
-    expect(lines[0]).toContain('lower value of 128.');
+    expect(lines[0]).toContain('tcp-backlog is 511');
+    expect(lines[0]).toContain('caps it at 128.');
   });
 
   test('--check-system prints each', () => {

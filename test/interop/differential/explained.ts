@@ -3,6 +3,7 @@
  * itself would not answer the same bytes twice (or, for a subject under construction, why the difference is
  * meant). A command asks for a rule by name; without one its replies are compared byte for byte.
  */
+import { withoutProse } from '../prose.js';
 import { items, type Reply, text } from './resp.js';
 
 export interface Rule {
@@ -10,6 +11,9 @@ export interface Rule {
   /** Called only when the bytes differ. */
   same(subject: Reply, reference: Reply): boolean;
 }
+
+/** Applies to every reply: HELP and the command documentation are in each server's own words. */
+export const sameButProse = (a: Buffer, b: Buffer): boolean => withoutProse(a).equals(withoutProse(b));
 
 /** Two servers read their clocks at different moments; busy machines stretch the gap. */
 const CLOCK_TOLERANCE_MS = 3000;

@@ -3,7 +3,7 @@
  * to both, and nothing else is sent anywhere until both have answered, so that both servers see one order.
  */
 import { Connection, type Endpoint } from './connection.js';
-import { type RuleName, rules } from './explained.js';
+import { type RuleName, rules, sameButProse } from './explained.js';
 import type { Note } from './grammar/pattern.js';
 import { encode, formatBytes, parseReply, type Reply } from './resp.js';
 
@@ -127,7 +127,7 @@ export class Pair {
       const a = subject.frame(reply);
       const b = reference.frame(reply);
       reply++;
-      if (a.equals(b)) continue;
+      if (a.equals(b) || sameButProse(a, b)) continue;
       if (command.rule !== undefined && rules[command.rule].same(parseReply(a), parseReply(b))) continue;
       return { index, subject: formatBytes(a), reference: formatBytes(b) };
     }

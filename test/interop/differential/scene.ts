@@ -10,7 +10,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { Connection, type Endpoint } from './connection.js';
-import { clientLineFields, type RuleName, rules } from './explained.js';
+import { clientLineFields, type RuleName, rules, sameButProse } from './explained.js';
 import type { Episode } from './grammar/pattern.js';
 import type { Command, Mismatch, Sides } from './pair.js';
 import { encode, FrameScanner, formatBytes, formatCommand, parseReply, type Reply, text } from './resp.js';
@@ -278,7 +278,7 @@ function masked(reply: Reply, ids: ReadonlyMap<string, number>): Reply {
 
 /** What explains a difference is not known by frame: any rule of the step may. */
 function alike(a: Buffer, b: Buffer, stages: Sided<Stage>, allowed: ReadonlySet<RuleName>): boolean {
-  if (a.equals(b)) return true;
+  if (a.equals(b) || sameButProse(a, b)) return true;
   const [x, y] = [masked(parseReply(a), stages.subject.ids), masked(parseReply(b), stages.reference.ids)];
   if (JSON.stringify(x) === JSON.stringify(y)) return true;
   for (const name of allowed) if (rules[name].same(x, y)) return true;

@@ -2,12 +2,12 @@ import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { configGet, configHelp, configRewrite, configSet } from '../../../src/config/commands.js';
+import { configGet, configRewrite, configSet } from '../../../src/config/commands.js';
 import { Config, findParameter, isSensitive } from '../../../src/config/config.js';
 import { PrivateDirectory } from '../../../src/config/directory.js';
 import { HIDDEN, type Parameter } from '../../../src/config/parameter.js';
 import { parameters } from '../../../src/config/parameters.js';
-import { ErrorReply, OK, Status } from '../../../src/resp/reply.js';
+import { ErrorReply, OK } from '../../../src/resp/reply.js';
 
 const context = { loading: false, local: false };
 let root: string;
@@ -232,7 +232,7 @@ describe('CONFIG SET', () => {
   });
 });
 
-describe('CONFIG GET and HELP', () => {
+describe('CONFIG GET', () => {
   it('shows hidden parameters only by name', () => {
     expect(configGet(config, ['key-load-*'])).toEqual(new Map());
     expect(configGet(config, ['KEY-load-delay'])).toEqual(new Map([['KEY-load-delay', '0']]));
@@ -243,12 +243,6 @@ describe('CONFIG GET and HELP', () => {
     expect(names[0]).toBe('bind');
     expect(names.at(-1)).toBe('slaveof');
     expect(names.filter((name) => name.toLowerCase() === 'maxmemory')).toEqual(['maxmemory']);
-  });
-
-  it('has a help text', () => {
-    const lines = configHelp() as Status[];
-    expect(lines).toHaveLength(11);
-    expect(lines[0]).toEqual(new Status('CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:'));
   });
 
   it('cannot rewrite without a file', () => {

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { globMatch } from '../../../src/base/glob.js';
 import { absolutePath } from '../../../src/config/directory.js';
-import { globMatch } from '../../../src/config/glob.js';
 import { expandWildcard } from '../../../src/config/include.js';
 import {
   formatDouble,
@@ -138,7 +138,7 @@ describe('glob', () => {
     ['', '', true],
     ['?', '', false],
   ])('%j on %j', (pattern, text, matches) => {
-    expect(globMatch(pattern, text)).toBe(matches);
+    expect(globMatch(pattern, text, { ignoreCase: true })).toBe(matches);
   });
 
   it('is not exponential in the number of stars', () => {
