@@ -1,7 +1,9 @@
 /**
  * Builds what is out of date: build/Release/kvasir.node from native/, dist/ from src/.
  *
- *   node scripts/build.mjs [--native] [--ts] [--force]      (neither: both)
+ *   node scripts/build.mjs [--native] [--ts] [--force] [--install]
+ *
+ * Without --native or --ts it builds both. --install first installs missing dependencies.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
@@ -18,7 +20,7 @@ import {
   tryAddon,
   withProgress,
 } from './native.mjs';
-import { main } from './setup.mjs';
+import { checkNodeVersion, installDependencies, main } from './setup.mjs';
 
 const ADDON = join(root, 'build/Release/kvasir.node');
 /** Written last, so that its time is the time of a complete dist/. */
@@ -91,7 +93,13 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     const force = args.delete('--force');
     const native = args.delete('--native');
     const ts = args.delete('--ts');
-    if (args.size > 0) throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force`);
+    const install = args.delete('--install');
+    if (args.size > 0)
+      throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force --install`);
+    if (install) {
+      checkNodeVersion();
+      await installDependencies();
+    }
     if (native || !ts) await buildNative(force);
     if (ts || !native) await buildTypeScript(force);
   });

@@ -1,6 +1,5 @@
 /** `npm test`: sets up, builds, and runs the tests. Arguments are vitest's (`npm test -- test/unit/log.test.ts`). */
 import { spawn } from 'node:child_process';
-import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { buildNative, buildTypeScript } from './build.mjs';
 import { findTool, root } from './native.mjs';
@@ -13,9 +12,6 @@ await main(async () => {
   await buildTypeScript();
   const vitest = join(findTool('vitest/package.json'), '../vitest.mjs');
   const args = process.argv.slice(2);
-  // Tests of clusters wait more than they work. test/support/kvasir-process.ts has ports for four workers.
-  if (!args.some((arg) => arg.startsWith('--maxWorkers')))
-    args.unshift(`--maxWorkers=${Math.min(4, availableParallelism() + 1)}`);
   const child = spawn(process.execPath, [vitest, 'run', ...args], {
     cwd: root,
     stdio: 'inherit',

@@ -21,6 +21,7 @@ export function runTypeScript(program, args, nodeOptions = []) {
       compilerOptions: {
         outDir: out,
         rootDir: root,
+        noCheck: true,
         declaration: false,
         sourceMap: false,
         typeRoots: [join(root, 'node_modules/@types')],

@@ -1,0 +1,110 @@
+/** `npm run test:valkey`: Valkey's own test suite against Kvasir. Runs in the package root. */
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { constants, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { Command, InvalidArgumentError } from 'commander';
+import { Harness, type HarnessOptions, installHarnessTools, linkPrograms, MAX_JOBS } from './harness.js';
+import { installPeer, PEER } from './peer.js';
+import type { UnitResult } from './results.js';
+import { selectUnits, type Unit } from './units.js';
+
+const SKIP_LIST = resolve('test/valkey-suite.skip');
+
+interface Options {
+  quick?: true;
+  tls?: true;
+  reference?: true;
+  install?: true;
+  only?: string;
+  arg?: string[];
+  jobs: number;
+  limit: number;
+}
+
+function integerUpTo(max: number): (text: string) => number {
+  return (text) => {
+    if (/^[1-9]\d*$/.test(text) && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`Expected an integer from 1 to ${max}.`);
+  };
+}
+
+async function runUnits(units: readonly Unit[], jobs: number, options: HarnessOptions): Promise<UnitResult> {
+  const total: UnitResult = { passed: 0, failures: [], excluded: [] };
+  const queue = units.values();
+  const runJob = async (job: number): Promise<void> => {
+    const harness = new Harness(job, options);
+    for (const unit of queue) {
+      const started = performance.now();
+      const { passed, failures, excluded } = await harness.run(unit);
+      const seconds = Math.round((performance.now() - started) / 1000);
+      const label = unit.tls ? `${unit.name} (TLS)` : unit.name;
+      console.log(
+        `${label}: ${passed} passed, ${failures.length} failed, ${excluded.length} excluded, ${seconds} s`,
+      );
+      total.passed += passed;
+      total.failures.push(...failures.map((failure) => `FAIL ${label} ${failure}`));
+      total.excluded.push(...excluded);
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, (_, job) => runJob(job)));
+  return total;
+}
+
+function reportUnusedSkips(excluded: readonly string[]): void {
+  for (const line of readFileSync(SKIP_LIST, 'utf8').split('\n')) {
+    if (/^[^#]/.test(line) && !excluded.includes(line))
+      console.log(`note: no case matches "${line}" of the skip list`);
+  }
+}
+
+async function runSuite(names: string[], options: Options): Promise<void> {
+  installHarnessTools();
+  installPeer();
+  if (options.install) return;
+  const units = selectUnits(join(PEER, 'src/tests'), names, options);
+  const logs = mkdtempSync(join(tmpdir(), 'kvasir-suite-logs-'));
+  const programs = join(options.reference ? PEER : logs, 'bin');
+  const args = [...(options.arg ?? [])];
+  if (options.only !== undefined) args.push('--only', `/${options.only}`);
+  if (!options.reference) {
+    linkPrograms(programs, resolve('bin/kvasir-server'));
+    args.push('--skipfile', SKIP_LIST);
+  }
+  const { passed, failures, excluded } = await runUnits(units, options.jobs, {
+    programs,
+    logs,
+    limitSeconds: options.limit,
+    args,
+  });
+  if (names.length === 0 && !options.quick && !options.reference) reportUnusedSkips(excluded);
+  if (passed === 0 && failures.length === 0) failures.push('FAIL no case ran');
+  for (const failure of failures) console.log(failure);
+  console.log(
+    `note: ${excluded.length} cases or groups excluded by the skip list, tags or filters; logs in ${logs}`,
+  );
+  console.log(`${passed} passed, ${failures.length} failed`);
+  if (failures.length > 0) process.exitCode = 1;
+}
+
+// An orderly exit lets each harness stop its servers.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.on(signal, () => process.exit(128 + constants.signals[signal]));
+}
+
+const program: Command = new Command('npm run test:valkey --')
+  .description("Runs Valkey's test suite against Kvasir. Installs Valkey first if it is missing.")
+  .argument('[units...]', 'test files or folders, such as unit/dump or unit/cluster (default: all)')
+  .option('--quick', 'select from the short units that .ci/run uses')
+  .option('--tls', 'run every selected unit over TLS')
+  .option('--only <regex>', 'run only the cases whose name matches')
+  .option('--reference', 'test Valkey itself, without the skip list')
+  .option('--jobs <count>', 'units to run at once', integerUpTo(MAX_JOBS), 2)
+  .option('--limit <seconds>', 'time limit for one unit', integerUpTo(86_400), 900)
+  .option(
+    '--arg <argument>',
+    'pass an argument to the Tcl harness; repeatable',
+    (arg: string, all: string[] = []) => [...all, arg],
+  )
+  .option('--install', 'install Valkey and run nothing')
+  .action(runSuite);
+await program.parseAsync().catch((error: Error) => program.error(error.message));

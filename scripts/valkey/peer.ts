@@ -1,0 +1,91 @@
+/**
+ * Installs the Valkey that tests compare with: programs in `bin`, the source tree with its tests in `src`.
+ * Stable Debian has no Valkey 9.1, so the programs come from a newer suite together with that suite's libraries.
+ * They refer to those by absolute path, so the directory cannot be moved.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { execute, PrivateApt } from './apt.js';
+
+const VERSION = '9.1';
+const DEBIAN_SUITES = ['sid', 'forky'];
+const PACKAGES = ['valkey-server', 'valkey-tools', 'patchelf'];
+/** Libraries that only the packages' installation scripts need. */
+const UNUSED_LIBRARIES = /^lib(pam|perl|audit|semanage|debconf)|-(dev|bin|common|data)$/;
+
+export const PEER = resolve(process.env.VALKEY_PEER || join(homedir(), '.cache/valkey-peer'));
+
+const hasPrograms = (): boolean => existsSync(join(PEER, 'bin/valkey-server'));
+const hasSource = (): boolean => existsSync(join(PEER, 'src/tests'));
+
+function installSource(apt: PrivateApt, version: string): void {
+  // A binary rebuild (+b1) has no source version of its own.
+  apt.get('source', '--download-only', `valkey=${version.replace(/\+b\d+$/, '')}`);
+  const tarball = readdirSync(apt.directory).find((name) => /\.orig\.tar\.\w+$/.test(name));
+  if (tarball === undefined) throw new Error('the source package has no upstream tarball');
+  const staged = join(apt.directory, 'src');
+  mkdirSync(staged);
+  execute('tar', ['-xf', join(apt.directory, tarball), '--strip-components=1'], staged);
+  renameSync(staged, join(PEER, 'src'));
+}
+
+function installPrograms(apt: PrivateApt, dependencies: readonly string[]): void {
+  const root = join(PEER, 'root');
+  apt.get(
+    'download',
+    ...PACKAGES,
+    ...dependencies.filter((name) => /^z?lib/.test(name) && !UNUSED_LIBRARIES.test(name)),
+  );
+  for (const name of readdirSync(apt.directory)) {
+    if (name.endsWith('.deb')) execute('dpkg', ['-x', name, root], apt.directory);
+  }
+  const loader = execute('find', [root, '-type', 'f', '-name', 'ld-linux*.so.*', '-print', '-quit']).trim();
+  const libraries = dirname(loader);
+  const programs = join(root, 'usr/bin');
+  const staged = join(apt.directory, 'bin');
+  mkdirSync(staged);
+  for (const entry of readdirSync(programs, { withFileTypes: true })) {
+    if (!entry.name.startsWith('valkey-')) continue;
+    const program = join(programs, entry.name);
+    // A wrapper script around the loader would change the process title, which tests read.
+    if (entry.isFile()) {
+      execute(loader, [
+        ...['--library-path', libraries, join(programs, 'patchelf')],
+        ...['--set-interpreter', loader, '--force-rpath', '--set-rpath', libraries, program],
+      ]);
+    }
+    symlinkSync(program, join(staged, entry.name));
+  }
+  symlinkSync('valkey-server', join(staged, 'valkey-sentinel'));
+  execute(join(staged, 'valkey-server'), ['--version']);
+  renameSync(staged, join(PEER, 'bin'));
+}
+
+/** Installs the missing parts. Each appears by a rename, so an interrupted installation can be repeated. */
+export function installPeer(): void {
+  if (hasPrograms() && hasSource()) return;
+  console.log(`Installing Valkey ${VERSION} in ${PEER} ...`);
+  mkdirSync(PEER, { recursive: true });
+  const failures: string[] = [];
+  for (const suite of DEBIAN_SUITES) {
+    const directory = mkdtempSync(join(PEER, '.apt-'));
+    try {
+      const apt = new PrivateApt(directory, suite);
+      const packages = apt.resolve(...PACKAGES);
+      const version = packages.get('valkey-server');
+      if (!version?.startsWith(`${VERSION}.`)) throw new Error(`it has Valkey ${version}`);
+      if (!hasPrograms()) installPrograms(apt, [...packages.keys()]);
+      if (!hasSource()) installSource(apt, version);
+      return;
+    } catch (error) {
+      failures.push(`Debian ${suite}: ${(error as Error).message}`);
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  }
+  throw new Error(
+    `Cannot install Valkey ${VERSION}.\n${failures.join('\n')}\n` +
+      'Set VALKEY_PEER to a directory with its programs in bin/ and its source tree in src/.',
+  );
+}
