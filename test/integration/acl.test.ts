@@ -3,12 +3,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RunningKvasir, runKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError, type RespValue } from '../support/resp-client.js';
-
-// Some start servers of their own, one after the other.
-vi.setConfig({ testTimeout: 30_000 });
 
 let server: RunningKvasir;
 let admin: RespClient;
@@ -258,7 +255,7 @@ test('what a primary or a file brings is nobody’s to refuse', async () => {
   const reader = await replica.connect();
   await reader.send('REPLICAOF', '127.0.0.1', `${server.port}`);
   await admin.send('SET', 'brought', 'by the primary');
-  await expect.poll(() => reader.send('GET', 'brought'), { timeout: 20_000 }).toBe('by the primary');
+  await expect.poll(() => reader.send('GET', 'brought')).toBe('by the primary');
   expect(await reader.send('CLIENT', 'LIST', 'TYPE', 'PRIMARY')).toMatch(/ user=\(superuser\) /);
   await reader.send('REPLICAOF', 'NO', 'ONE');
   reader.close();

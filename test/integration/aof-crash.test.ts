@@ -14,6 +14,7 @@ import { openAddon } from '../../src/native/addon.js';
 import { Random } from '../interop/differential/random.js';
 import { KvasirProcess } from '../support/kvasir-process.js';
 import type { RespClient } from '../support/resp-client.js';
+import { TEST_MS } from '../support/timeouts.js';
 
 const ROUNDS = Number(process.env.KVASIR_CRASH_ROUNDS ?? 12);
 const SEED = Number(process.env.KVASIR_CRASH_SEED ?? Math.floor(Math.random() * 2 ** 31));
@@ -21,8 +22,6 @@ const CLIENTS = 4;
 const LONGEST_ROUND_MS = 300;
 const FILLERS = 20_000;
 const FIELDS = 50;
-// Of what has to be answered, on a machine that has other things to do.
-const REPLY_MS = 60_000;
 
 let directory = '';
 let server: KvasirProcess | undefined;
@@ -95,7 +94,7 @@ async function bring(
 ): Promise<void> {
   await sleep(random.unit() * LONGEST_ROUND_MS);
   if (moment === 'load') return;
-  const client = await running.connect({ timeoutMs: REPLY_MS });
+  const client = await running.connect();
   try {
     if (moment !== 'switch') {
       await client.send(moment === 'rewrite' ? 'BGREWRITEAOF' : 'BGSAVE');
@@ -127,10 +126,10 @@ async function start(random: Random, ...options: string[]): Promise<RespClient> 
     ...['--rdb-key-save-delay', random.chance(0.5) ? '0' : '10'],
     ...options,
   ]);
-  return server.connect({ timeoutMs: REPLY_MS });
+  return server.connect();
 }
 
-test(`no acknowledged write is lost, seed ${SEED}`, { timeout: 60_000 + ROUNDS * 10_000 }, async () => {
+test(`no acknowledged write is lost, seed ${SEED}`, { timeout: TEST_MS + ROUNDS * 10_000 }, async () => {
   const random = new Random(SEED);
   directory = mkdtempSync(join(tmpdir(), 'kvasir-crash-'));
   const options = ['--appendfsync', 'always'];
@@ -155,7 +154,7 @@ test(`no acknowledged write is lost, seed ${SEED}`, { timeout: 60_000 + ROUNDS *
   }
 });
 
-test(`everysec loses two seconds at most, seed ${SEED}`, { timeout: 60_000 + ROUNDS * 10_000 }, async () => {
+test(`everysec loses two seconds at most, seed ${SEED}`, { timeout: TEST_MS + ROUNDS * 10_000 }, async () => {
   const random = new Random(SEED, 1);
   directory = mkdtempSync(join(tmpdir(), 'kvasir-crash-'));
   const options = ['--appendfsync', 'everysec'];

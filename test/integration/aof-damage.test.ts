@@ -10,10 +10,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Random } from '../interop/differential/random.js';
 import { KvasirProcess } from '../support/kvasir-process.js';
+import { TEST_MS } from '../support/timeouts.js';
 
 const ROUNDS = Number(process.env.KVASIR_CRASH_ROUNDS ?? 12);
 const SEED = Number(process.env.KVASIR_CRASH_SEED ?? Math.floor(Math.random() * 2 ** 31));
-const TIMEOUT_MS = 60_000 + ROUNDS * 10_000;
+const TIMEOUT_MS = TEST_MS + ROUNDS * 10_000;
 const KEYS = 200;
 
 let root: string;

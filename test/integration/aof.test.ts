@@ -76,7 +76,7 @@ async function field(client: RespClient, name: string): Promise<string> {
 test('the numbers of the files, from rewrite to rewrite', async () => {
   const directory = newDirectory();
   const server = await start(directory, '--enable-debug-command', 'yes');
-  const client = await server.connect({ timeoutMs: 30_000 });
+  const client = await server.connect();
   const inside = join(directory, 'appendonlydir');
   /** Waits for the manifest to say this: [base or incr, number, type]. */
   const manifest = async (...files: [string, number, string][]) => {
@@ -88,11 +88,9 @@ test('the numbers of the files, from rewrite to rewrite', async () => {
       readFileSync(join(inside, 'appendonly.aof.manifest'), 'latin1')
         .trim()
         .replaceAll(/ start.*$/gm, '');
-    await expect.poll(read, { timeout: 20_000 }).toBe(lines.join('\n'));
+    await expect.poll(read).toBe(lines.join('\n'));
     const there = files.map(([kind, n]) => `appendonly.aof.${n}.${kind}.${kind === 'base' ? 'rdb' : 'aof'}`);
-    await expect
-      .poll(() => readdirSync(inside).sort(), { timeout: 20_000 })
-      .toEqual([...there, 'appendonly.aof.manifest'].sort());
+    await expect.poll(() => readdirSync(inside).sort()).toEqual([...there, 'appendonly.aof.manifest'].sort());
   };
   const rewrite = () => client.send('BGREWRITEAOF');
   await client.send('SET', 'key', 'value');
@@ -173,7 +171,7 @@ describe('increments', () => {
     const server = await start(directory);
     const client = await server.connect();
     await client.send('SET', 'k', 'v', 'PX', '1');
-    await expect.poll(() => increment(directory), { timeout: 5000 }).toContain(command('UNLINK', 'k'));
+    await expect.poll(() => increment(directory)).toContain(command('UNLINK', 'k'));
     await client.send('PING');
   });
 

@@ -12,6 +12,7 @@ import session from 'express-session';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { expectTtl } from '../support/time.js';
 
 declare module 'express-session' {
   interface SessionData {
@@ -20,7 +21,7 @@ declare module 'express-session' {
   }
 }
 
-const CACHE_SECONDS = 1;
+const CACHE_SECONDS = 600;
 
 let server: RunningKvasir;
 let http: HttpServer;
@@ -135,7 +136,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-test('sessions of many users at once count exactly', { timeout: 30_000 }, async () => {
+test('sessions of many users at once count exactly', async () => {
   const users = 50;
   const visits = 20;
   const browsers = Array.from({ length: users }, () => new Browser());
@@ -163,7 +164,7 @@ test('sessions of many users at once count exactly', { timeout: 30_000 }, async 
   expect((await browsers[0]!.fetch('GET', '/visit')).status).toBe(401);
 });
 
-test('the cache answers until its entries expire', { timeout: 30_000 }, async () => {
+test('the cache answers until its entries expire', async () => {
   const items = 20;
   const browser = new Browser();
   // Every item once, then under load: all but the first answer of each item come from the cache.
@@ -173,7 +174,6 @@ test('the cache answers until its entries expire', { timeout: 30_000 }, async ()
     expect(headers['x-cache']).toBe('miss');
     answers.set(`${i}`, body);
   }
-  const before = Date.now();
   const hot = await Promise.all(
     Array.from({ length: 400 }, async (_, n) => {
       const id = `${n % items}`;
@@ -182,10 +182,11 @@ test('the cache answers until its entries expire', { timeout: 30_000 }, async ()
       return headers['x-cache'];
     }),
   );
-  // On a machine so slow that entries expired meanwhile, some may have been computed again.
-  if (Date.now() - before < (CACHE_SECONDS * 1000) / 2) expect(new Set(hot)).toEqual(new Set(['hit']));
+  expect(new Set(hot)).toEqual(new Set(['hit']));
+  expectTtl(await store.ttl('cache:/item/0'), CACHE_SECONDS);
+  for (let i = 0; i < items; i++) await store.pExpire(`cache:/item/${i}`, 1);
   const gone = () => store.exists(Array.from({ length: items }, (_, i) => `cache:/item/${i}`));
-  await expect.poll(gone, { timeout: 10_000, interval: 20 }).toBe(0);
+  await expect.poll(gone, { interval: 20 }).toBe(0);
   const computedBefore = computed.get('7')!;
   const { headers, body } = await browser.fetch('GET', '/item/7');
   expect(headers['x-cache']).toBe('miss');

@@ -25,9 +25,7 @@ async function info(client: RespClient): Promise<Map<string, string>> {
 
 /** Asks until the field has the value. */
 async function until(client: RespClient, field: string, value: string): Promise<void> {
-  for (const end = Date.now() + 20_000; (await info(client)).get(field) !== value; ) {
-    if (Date.now() > end) throw new Error(`${field} does not become ${value}`);
-  }
+  await expect.poll(async () => (await info(client)).get(field), { message: field }).toBe(value);
 }
 
 /** Why a write is refused. */
@@ -101,13 +99,15 @@ describe('BGSAVE', () => {
     await fill(client, 1500);
     const writers = await Promise.all([server.connect(), server.connect()]);
     // One turn: nothing comes between the digest and the beginning of the save.
-    const [digest, begun] = await Promise.all([client.send('DEBUG', 'DIGEST'), client.send('BGSAVE')]);
+    const [digest, begun, ...refused] = await client.pipeline([
+      ['DEBUG', 'DIGEST'],
+      ['BGSAVE'],
+      ['BGSAVE'],
+      ['SAVE'],
+    ]);
     expect(begun).toBe('Background saving started');
     const stop = disturb(writers, 1500);
-    await expect(client.send('BGSAVE')).resolves.toEqual(
-      new RespError('ERR Background save already in progress'),
-    );
-    expect(await client.send('SAVE')).toEqual(new RespError('ERR Background save already in progress'));
+    expect(refused).toEqual(Array(2).fill(new RespError('ERR Background save already in progress')));
     await until(client, 'rdb_bgsave_in_progress', '0');
     await stop();
     expect((await info(client)).get('rdb_last_bgsave_status')).toBe('ok');
@@ -124,9 +124,7 @@ describe('BGSAVE', () => {
     await client.send('BGSAVE');
     expect((await info(client)).get('current_save_keys_total')).toBe('400');
     // What the walk has handed over; the thread that writes it may be far behind.
-    await expect
-      .poll(async () => (await info(client)).get('current_save_keys_processed'), { timeout: 20000 })
-      .toBe('400');
+    await expect.poll(async () => (await info(client)).get('current_save_keys_processed')).toBe('400');
     expect((await info(client)).get('current_fork_perc')).toBe('100.00');
     expect(await client.send('BGSAVE', 'CANCEL')).toBe('Background saving cancelled');
     expect(await client.send('BGSAVE', 'CANCEL')).toEqual(
@@ -208,8 +206,9 @@ describe('BGREWRITEAOF', () => {
       await fill(client, 300);
       const writers = await Promise.all([server.connect(), server.connect()]);
       const stop = disturb(writers, 300);
-      expect(await client.send('BGREWRITEAOF')).toBe('Background append only file rewriting started');
-      expect(await client.send('BGSAVE')).toEqual(
+      const [begun, refused] = await client.pipeline([['BGREWRITEAOF'], ['BGSAVE']]);
+      expect(begun).toBe('Background append only file rewriting started');
+      expect(refused).toEqual(
         new RespError(
           "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to schedule " +
             'a BGSAVE whenever possible.',

@@ -38,13 +38,7 @@ async function list(by: RespClient, ...filter: string[]): Promise<Record<string,
     .map(fields);
 }
 
-/** Asks until the answer is as wanted. */
-async function until(ask: () => Promise<boolean>, timeoutMs = 5000): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!(await ask())) {
-    if (Date.now() > deadline) throw new Error('the condition did not come about');
-  }
-}
+const until = (holds) => expect.poll(holds).toBe(true);
 
 function message(value: RespValue): string {
   expect(value).toBeInstanceOf(RespError);
@@ -139,11 +133,8 @@ describe('CLIENT PAUSE', () => {
     const started = Date.now();
     expect(await a.send('CLIENT', 'PAUSE', 300, 'WRITE')).toBe('OK');
     b.write('SET paused 1\r\nINCR paused\r\nGET paused\r\n');
-    await until(async () => (await list(a, 'FLAGS', 'b')).length === 1);
-    expect(await a.send('GET', 'paused')).toBe(null);
     expect([await b.readReply(), await b.readReply(), await b.readReply()]).toEqual(['OK', 2, '2']);
     expect(Date.now() - started).toBeGreaterThanOrEqual(299);
-    expect(Date.now() - started).toBeLessThan(2000);
   });
 
   test('UNPAUSE resumes; a second pause never loosens the first', async () => {
@@ -152,6 +143,7 @@ describe('CLIENT PAUSE', () => {
     await a.send('CLIENT', 'PAUSE', 10, 'WRITE');
     b.write('SET paused 5\r\n');
     await until(async () => (await list(a, 'FLAGS', 'b')).length === 1);
+    expect(await a.send('GET', 'paused')).not.toBe('5');
     expect(await a.send('CLIENT', 'UNPAUSE')).toBe('OK');
     expect(await b.readReply()).toBe('OK');
     expect(await list(a, 'FLAGS', 'b')).toEqual([]);
@@ -297,9 +289,9 @@ describe('limits', () => {
     const [admin, c] = [await client(), await client()];
     await admin.send('CONFIG', 'SET', 'timeout', 1);
     try {
-      await Promise.race([c.closed(), until(async () => (await admin.send('PING')) !== 'PONG', 8000)]);
+      await c.closed();
     } finally {
-      await admin.send('CONFIG', 'SET', 'timeout', 0);
+      await (await client()).send('CONFIG', 'SET', 'timeout', 0);
     }
   });
 

@@ -108,7 +108,7 @@ async function filled(some: readonly CliNode[], count: number): Promise<void> {
 
 const sends = (client: RespClient, text: string) => client.send(...(text.split(' ') as [string]));
 
-describe.each(kinds)('on nodes of %s', { timeout: 120_000 }, (_kind, kind) => {
+describe.each(kinds)('on nodes of %s', (_kind, kind) => {
   test('create: a plan, a question, a cluster with replicas that serves', async () => {
     const started = await start(kind, 6);
     const args = ['create', ...addresses(started), '--replicas', '1'];
@@ -408,11 +408,8 @@ describe.each(kinds)('on nodes of %s', { timeout: 120_000 }, (_kind, kind) => {
     const library = "#!lua name=lib\nserver.register_function('f', function() return 1 end)";
     const loaded = await a.client.send('FUNCTION', 'LOAD', library);
     await cli(['add-node', f.address, a.address]);
-    if (loaded === 'lib') expect(await f.client.send('FCALL', 'f', 0)).toBe(1);
-    else
-      console.warn(
-        `cluster-cli: no functions that could be copied: ${loaded instanceof RespError ? loaded.message : loaded}`,
-      );
+    expect(loaded).toBe('lib');
+    expect(await f.client.send('FCALL', 'f', 0)).toBe(1);
     await cli(['add-node', g.address, a.address, '--replica-of', f.address]);
     await cli(['reshard', a.address, '--from', a.id, '--to', f.id, '--slots', '2', '--yes', '--legacy']);
     expect(await refused(['del-node', a.address, f.id])).toContain(`${f.address} has 2 slots`);
@@ -453,19 +450,10 @@ describe.each(kinds)('on nodes of %s', { timeout: 120_000 }, (_kind, kind) => {
   });
 });
 
-describe('atomic migration', { timeout: 120_000 }, () => {
-  /** Whether its nodes have CLUSTER MIGRATESLOTS. */
-  async function able(name: string, started: readonly CliNode[]): Promise<boolean> {
-    const reply = await started[0]!.client.send('CLUSTER', 'GETSLOTMIGRATIONS');
-    if (Array.isArray(reply)) return true;
-    console.warn(`cluster-cli: ${name} nodes have no CLUSTER MIGRATESLOTS`);
-    return false;
-  }
-
-  test.for(kinds)('of %s: reshard and rebalance move slots as a whole', async ([name, kind], { skip }) => {
+describe('atomic migration', () => {
+  test.for(kinds)('of %s: reshard and rebalance move slots as a whole', async ([, kind]) => {
     const started = await cluster(kind, 3);
     const [a, b, c] = started as [CliNode, CliNode, CliNode];
-    if (!(await able(name, started))) skip();
     const count = await fill(started);
     const output = await cli([
       'reshard',
@@ -493,35 +481,31 @@ describe('atomic migration', { timeout: 120_000 }, () => {
     await cli(['check', b.address]);
   });
 
-  test.for(kinds)(
-    'of %s: one that fails says why, and leaves everything where it was',
-    async ([name, kind], { skip }) => {
-      const started = await cluster(kind, 3);
-      const [a, b, c] = started as [CliNode, CliNode, CliNode];
-      if (!(await able(name, started))) skip();
-      // The source has no password for the target.
-      await c.client.send('CONFIG', 'SET', 'requirepass', 'geheim');
-      await c.client.send('AUTH', 'geheim');
-      for (const { client } of [a, b]) await client.send('CONFIG', 'SET', 'requirepass', 'geheim');
-      for (const { client } of [a, b]) await client.send('AUTH', 'geheim');
-      const output = await refused([
-        'reshard',
-        a.address,
-        '--from',
-        a.id,
-        '--to',
-        c.id,
-        '--slots',
-        '10',
-        '--yes',
-        '--password',
-        'geheim',
-      ]);
-      expect(output).toContain(`${a.address}: the migration of slots 0-9 to ${c.address} has failed: `);
-      expect(await Promise.all(started.map(slotsOf))).toEqual([5461, 5462, 5461]);
-      await cli(['check', b.address, '--password', 'geheim']);
-    },
-  );
+  test.for(kinds)('of %s: one that fails says why, and leaves everything where it was', async ([, kind]) => {
+    const started = await cluster(kind, 3);
+    const [a, b, c] = started as [CliNode, CliNode, CliNode];
+    // The source has no password for the target.
+    await c.client.send('CONFIG', 'SET', 'requirepass', 'geheim');
+    await c.client.send('AUTH', 'geheim');
+    for (const { client } of [a, b]) await client.send('CONFIG', 'SET', 'requirepass', 'geheim');
+    for (const { client } of [a, b]) await client.send('AUTH', 'geheim');
+    const output = await refused([
+      'reshard',
+      a.address,
+      '--from',
+      a.id,
+      '--to',
+      c.id,
+      '--slots',
+      '10',
+      '--yes',
+      '--password',
+      'geheim',
+    ]);
+    expect(output).toContain(`${a.address}: the migration of slots 0-9 to ${c.address} has failed: `);
+    expect(await Promise.all(started.map(slotsOf))).toEqual([5461, 5462, 5461]);
+    await cli(['check', b.address, '--password', 'geheim']);
+  });
 
   test('falls back, and says so, where a node does not know it', async () => {
     const [, kind] = kinds.at(-1)!;
@@ -556,7 +540,7 @@ describe('atomic migration', { timeout: 120_000 }, () => {
   });
 });
 
-test.skipIf(valkey === undefined)('nodes of both in one cluster', { timeout: 120_000 }, async () => {
+test.skipIf(valkey === undefined)('nodes of both in one cluster', async () => {
   const [a] = (await start(kvasirNode, 1)) as [CliNode];
   const [b, c] = (await start(kinds[1]![1], 2)) as [CliNode, CliNode];
   await cli(['create', ...addresses([a, b]), '--yes']);

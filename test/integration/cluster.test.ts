@@ -17,7 +17,7 @@ import { RespError } from '../support/resp-client.js';
 
 const SLOT_OF_FOO = 12182;
 
-describe('cluster mode', { timeout: 60_000 }, () => {
+describe('cluster mode', () => {
   const members: Member[] = [];
   afterEach(async () => {
     for (const { server } of members.splice(0)) await server.kill();
@@ -201,7 +201,6 @@ describe('cluster mode', { timeout: 60_000 }, () => {
       'the new primary',
       () => nodesOf(replica),
       (nodes) => /myself,master/.test(nodes),
-      30_000,
     );
     await up(members);
     expect(await clusterFigure(started[1]!, 'cluster_slots_ok')).toBe('16384');

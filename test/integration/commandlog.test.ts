@@ -3,6 +3,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
+import { expectTimeSince } from '../support/time.js';
+import { WAIT_MS } from '../support/timeouts.js';
 
 type Entry = [number, number, number, string[], string, string];
 
@@ -30,12 +32,13 @@ describe('COMMANDLOG', () => {
   });
 
   test('an entry names command, client and time; the newest comes first', async () => {
+    const before = Date.now();
     await client.send('CLIENT', 'SETNAME', 'somebody');
     await client.send('PING');
     const [newest, older] = await log('slow');
     expect(newest![3]).toEqual(['PING']);
     expect(newest![0]).toBe(older![0] + 1);
-    expect(Math.abs(newest![1] - Date.now() / 1000)).toBeLessThan(5);
+    expectTimeSince(before, newest![1]);
     expect(newest![4]).toMatch(/^127\.0\.0\.1:\d+$/);
     expect(newest![5]).toBe('somebody');
     expect(await client.send('SLOWLOG', 'GET', 1)).toHaveLength(1);
@@ -133,17 +136,17 @@ describe('LATENCY', () => {
 
   test('a slow command is an event', async () => {
     await config('latency-monitor-threshold', 1);
-    // Formatting the documentation of all commands for the first time takes some milliseconds.
-    await client.send('COMMAND', 'DOCS');
-    const deadline = Date.now() + 5000;
-    let events: unknown[][] = [];
-    for (let i = 0; events.length === 0 && Date.now() < deadline; i++) {
-      await client.send('SET', 'big', Buffer.alloc(16 << 20, 'x'));
-      await client.send('SETRANGE', `copy${i}`, 64 << 20, 'x');
-      events = (await client.send('LATENCY', 'LATEST')) as unknown[][];
-    }
-    const [name, time, latest, max] = events[0] as [string, number, number, number];
-    expect(['command', 'fast-command']).toContain(name);
+    await client.send('DEBUG', 'SLEEP', 0.01);
+    // Later commands must not add samples.
+    await config('latency-monitor-threshold', WAIT_MS);
+    const events = (await client.send('LATENCY', 'LATEST')) as unknown[][];
+    const [name, time, latest, max] = events.find(([event]) => event === 'command') as [
+      string,
+      number,
+      number,
+      number,
+    ];
+    expect(max).toBeGreaterThanOrEqual(9);
     expect(max).toBeGreaterThanOrEqual(latest);
     expect((await client.send('LATENCY', 'HISTORY', name)) as unknown[]).toContainEqual([time, latest]);
     expect(await client.send('LATENCY', 'GRAPH', name)).toContain(`${name} - high `);
@@ -164,11 +167,12 @@ describe('LATENCY', () => {
       await client.send('SADD', 'big', ...Array.from({ length: 10_000 }, (_, i) => `member:${from + i}`));
     }
     await client.send('PEXPIRE', 'big', 1);
-    const deadline = Date.now() + 5000;
-    while ((await client.send('DBSIZE')) !== 0) {
-      expect(Date.now()).toBeLessThan(deadline);
-      if (event === 'expire-del') await client.send('TTL', 'big');
-    }
+    await expect
+      .poll(async () => {
+        if (event === 'expire-del') await client.send('TTL', 'big');
+        return client.send('DBSIZE');
+      })
+      .toBe(0);
     const events = (await client.send('LATENCY', 'LATEST')) as unknown[][];
     expect(events.map(([name]) => name)).toEqual(expect.arrayContaining([event, 'expire-del']));
     expect(await client.send('LATENCY', 'GRAPH', event)).toContain(`${event} - high `);

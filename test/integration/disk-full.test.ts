@@ -13,7 +13,6 @@ import { type RespClient, RespError } from '../support/resp-client.js';
 
 const MEGABYTE = 1 << 20;
 const DISK_MB = 16;
-const TIMEOUT_MS = 60_000;
 
 const mount = mkdtempSync(join(tmpdir(), 'kvasir-full-'));
 const mounted =
@@ -21,7 +20,7 @@ const mounted =
     .status === 0;
 if (!mounted) console.warn('disk-full.test.ts is skipped: a tmpfs cannot be mounted here');
 
-describe.skipIf(!mounted)('a full disk', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(!mounted)('a full disk', () => {
   let directory: string;
   let server: KvasirProcess;
   let client: RespClient;

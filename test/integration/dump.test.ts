@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
+import { expectTtl } from '../support/time.js';
 
 let server: RunningKvasir;
 let client: RespClient;
@@ -63,7 +64,7 @@ test('RESTORE sets a deadline, relative or absolute', async () => {
   await client.send('SET', 'k', 'v');
   const payload = await dump('k');
   await client.send('RESTORE', 'relative', 100_000, payload);
-  expect(await client.send('PTTL', 'relative')).toBeGreaterThan(90_000);
+  expectTtl(await client.send('TTL', 'relative'), 100);
   const at = 4_000_000_000_000;
   await client.send('RESTORE', 'absolute', at, payload, 'ABSTTL');
   expect(await client.send('PEXPIRETIME', 'absolute')).toBe(at);

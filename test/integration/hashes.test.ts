@@ -3,6 +3,8 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
+import { passMilliseconds } from '../support/time.js';
+import { TEST_MS } from '../support/timeouts.js';
 
 let server: RunningKvasir;
 let client: RespClient;
@@ -23,13 +25,7 @@ beforeEach(async () => {
 const encoding = (key: string) => client.send('OBJECT', 'ENCODING', key);
 const info = async (field: string) =>
   new RegExp(`^${field}:(.*)\r$`, 'm').exec(String(await client.send('INFO', 'everything')))?.[1];
-async function until(holds: () => Promise<boolean>, timeoutMs = 5000): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!(await holds())) {
-    if (Date.now() > deadline) throw new Error('it did not happen in time');
-    await new Promise((next) => setTimeout(next, 5));
-  }
-}
+const until = (holds) => expect.poll(holds).toBe(true);
 const pairs = (reply: unknown): Map<string, string> => {
   const list = reply as string[];
   return new Map(Array.from({ length: list.length / 2 }, (_, i) => [list[2 * i]!, list[2 * i + 1]!]));
@@ -223,21 +219,26 @@ test('a restored field whose deadline is past is hidden, then removed', async ()
 test('a hundred thousand fields expire while other clients are served', async () => {
   const fields = 100_000;
   const batch = 1000;
+  await client.send('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
   for (let i = 0; i < fields; i += batch) {
     const args = Array.from({ length: batch }, (_, j) => [`field:${i + j}`, 'value']).flat();
     await client.send('HSETEX', 'big', 'PX', String(1 + ((i / batch) % 5)), 'FIELDS', String(batch), ...args);
   }
   await client.send('HSET', 'big', 'stays', '1');
-  let longest = 0;
-  await until(async () => {
-    const from = performance.now();
-    const left = await client.send('HLEN', 'big');
-    longest = Math.max(longest, performance.now() - from);
-    return left === 1;
-  }, 20_000);
+  await passMilliseconds(5);
+  // All fields are due, so a length in between shows a request served between two slices of the expiry.
+  // Expiry is on only within a pipeline of several reads, so it cannot finish unobserved.
+  const requests = [
+    ['DEBUG', 'SET-ACTIVE-EXPIRE', '1'],
+    ...Array(3000).fill(['HLEN', 'big']),
+    ['DEBUG', 'SET-ACTIVE-EXPIRE', '0'],
+  ];
+  let left: unknown;
+  while (left === undefined) left = (await client.pipeline(requests)).find((length) => length <= fields);
+  expect(left).toBeGreaterThan(1);
+  await client.send('DEBUG', 'SET-ACTIVE-EXPIRE', '1');
+  await expect.poll(() => client.send('HLEN', 'big')).toBe(1);
   expect(await info('expired_fields')).toBe(String(fields));
-  // A slice is a millisecond; what is above that is the machine's.
-  expect(longest).toBeLessThan(250);
 });
 
 test('an importing server keeps what is past its deadline for the import source', async () => {
@@ -258,14 +259,26 @@ test('an importing server keeps what is past its deadline for the import source'
 });
 
 test('a paused server hides fields and removes none', async () => {
-  await client.send('HSETEX', 'h', 'PX', '1', 'FIELDS', '1', 'a', '1');
-  await client.send('CLIENT', 'PAUSE', '100000', 'WRITE');
+  // One transaction, so that the field cannot expire before the pause begins.
+  await client.pipeline([
+    ['MULTI'],
+    ['HSETEX', 'h', 'PX', '1', 'FIELDS', '1', 'a', '1'],
+    ['CLIENT', 'PAUSE', TEST_MS, 'WRITE'],
+    ['EXEC'],
+  ]);
   try {
-    await until(async () => (await client.send('HEXISTS', 'h', 'a')) !== 1);
+    await expect.poll(() => client.send('HEXISTS', 'h', 'a')).toBe(0);
+    // Each round makes an expiry cycle due.
+    for (let round = 0; round < 3; round++) {
+      await passMilliseconds(1000 / Number(await info('hz')));
+      expect(await client.send('HLEN', 'h')).toBe(1);
+    }
+    expect(await info('expired_fields')).toBe('0');
   } finally {
     await client.send('CLIENT', 'UNPAUSE');
   }
   await until(async () => (await client.send('EXISTS', 'h')) === 0);
+  expect(await info('expired_fields')).toBe('1');
 });
 
 test('wrong types and arguments', async () => {

@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
+import { expectTimeSince } from '../support/time.js';
 
 let server: RunningKvasir;
 let client: RespClient;
@@ -29,17 +30,12 @@ async function number(section: string, field: string): Promise<number> {
 
 /** Asks until the answer satisfies. */
 async function eventually(section: string, field: string, holds: (value: number) => boolean): Promise<void> {
-  const deadline = Date.now() + 5000;
-  for (;;) {
-    const value = await number(section, field);
-    if (holds(value)) return;
-    if (Date.now() > deadline) throw new Error(`${field} is ${value}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await expect.poll(() => number(section, field), { message: field }).toSatisfy(holds);
 }
 
 describe('INFO', () => {
   test('server', async () => {
+    const before = Date.now();
     const fields = await info('server');
     expect(fields.get('process_id')).toBe(`${server.pid}`);
     expect(fields.get('tcp_port')).toBe(`${server.port}`);
@@ -47,7 +43,7 @@ describe('INFO', () => {
     expect(fields.get('hz')).toBe('100');
     expect(fields.get('run_id')).toMatch(/^[0-9a-f]{40}$/);
     expect(fields.get('executable')).toMatch(/^\/.*kvasir-server$/);
-    expect(Math.abs(Number(fields.get('server_time_usec')) / 1000 - Date.now())).toBeLessThan(5000);
+    expectTimeSince(before, Number(fields.get('server_time_usec')) / 1e6);
   });
 
   test('clients come and go', async () => {

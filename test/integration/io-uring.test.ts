@@ -28,7 +28,7 @@ test('all get their answers with it, without it and while it changes', async () 
   server = await startKvasir(['--io-uring', 'no']);
   const admin = await server.connect();
   const before = rings(server.pid);
-  const clients = await Promise.all(Array.from({ length: 40 }, () => server.connect({ timeoutMs: 30_000 })));
+  const clients = await Promise.all(Array.from({ length: 40 }, () => server.connect()));
   let working = true;
   const all = Promise.all(clients.map((client, who) => work(client, who, 25))).finally(() => {
     working = false;
@@ -41,11 +41,11 @@ test('all get their answers with it, without it and while it changes', async () 
   await admin.send('CONFIG', 'SET', 'io-uring', 'no');
   await admin.send('PING');
   expect(rings(server.pid)).toBe(before);
-}, 60_000);
+});
 
 /** A client that the ring receives for, where there is one. */
 async function steady(port: number): Promise<RespClient> {
-  const client = await RespClient.connect({ port, timeoutMs: 20_000 });
+  const client = await RespClient.connect({ port });
   for (let i = 0; i < 40; i++) expect(await client.send('ECHO', String(i))).toBe(String(i));
   return client;
 }
@@ -84,7 +84,7 @@ describe('a client that was steady', () => {
     }
     for (const byte of '*2\r\n$4\r\nECHO\r\n$5\r\nbytes\r\n') client.write(byte);
     expect(await client.readReply()).toBe('bytes');
-  }, 30_000);
+  });
 
   // A turn for each buffer that the ring had filled meanwhile kept it waiting behind everybody else's.
   test('sends a long value to a busy server, which takes what there is at once', async () => {

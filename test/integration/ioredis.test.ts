@@ -4,6 +4,7 @@ import { Redis as IoRedis, type RedisOptions } from 'ioredis';
 import { Redis as IoValkey } from 'iovalkey';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { expectTtl } from '../support/time.js';
 
 type Client = IoRedis;
 
@@ -55,7 +56,7 @@ describe.each(CLIENTS)('%s', (_name, create) => {
     expect(await client.set('k', 'x', 'XX')).toBe('OK');
     expect(await client.set('k', 'y', 'EX', 100)).toBe('OK');
     expect(await client.set('k', 'z', 'KEEPTTL')).toBe('OK');
-    expect(await client.ttl('k')).toBe(100);
+    expectTtl(await client.ttl('k'), 100);
     expect(await client.call('SET', 'k', 'a', 'IFEQ', 'z')).toBe('OK');
     expect(await client.call('SET', 'k', 'b', 'IFEQ', 'z')).toBeNull();
     expect(await client.setnx('k', 'b')).toBe(0);
@@ -81,7 +82,7 @@ describe.each(CLIENTS)('%s', (_name, create) => {
     expect(await client.msetnx('c', '4', 'd', '4')).toBe(0);
     expect(await client.mget('a', 'b', 'c', 'd')).toEqual(['1', '2', '3', null]);
     expect(await client.call('MSETEX', '2', 'a', '5', 'b', '6', 'EX', '100')).toBe(1);
-    expect(await client.ttl('b')).toBe(100);
+    expectTtl(await client.ttl('b'), 100);
     expect(await client.call('DELIFEQ', 'a', '0')).toBe(0);
     expect(await client.call('DELIFEQ', 'a', '5')).toBe(1);
     await client.mset('x', 'ohmytext', 'y', 'mynewtext');
@@ -101,7 +102,7 @@ describe.each(CLIENTS)('%s', (_name, create) => {
     expect(await client.expire('c', 100)).toBe(1);
     expect(await client.expire('c', 50, 'GT')).toBe(0);
     expect(await client.pexpire('c', 50_000, 'LT')).toBe(1);
-    expect(await client.pttl('c')).toBeGreaterThan(49_000);
+    expectTtl((await client.pttl('c')) / 1000, 50);
     expect(await client.expireat('c', 4_000_000_000)).toBe(1);
     expect(await client.expiretime('c')).toBe(4_000_000_000);
     expect(await client.pexpireat('c', 4_000_000_000_123)).toBe(1);
@@ -131,9 +132,10 @@ describe.each(CLIENTS)('%s', (_name, create) => {
   });
 
   test('a key is gone when its time is over', async () => {
-    await client.psetex('k', 30, 'v');
-    expect(await client.get('k')).toBe('v');
-    await expect.poll(() => client.exists('k'), { timeout: 2000, interval: 5 }).toBe(0);
+    // The clock stands still within a transaction.
+    const replies = await client.multi().psetex('k', 30, 'v').get('k').exec();
+    expect(replies![1]).toEqual([null, 'v']);
+    await expect.poll(() => client.exists('k'), { interval: 5 }).toBe(0);
     expect(await client.get('k')).toBeNull();
   });
 

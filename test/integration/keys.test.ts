@@ -20,13 +20,7 @@ beforeEach(async () => {
 const error = (message: string) => new RespError(message);
 
 /** Asks until `check` holds: for what the server does in its own time. */
-async function eventually(check: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + 10_000;
-  while (!(await check())) {
-    if (Date.now() > deadline) throw new Error('not in ten seconds');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
+const eventually = (check) => expect.poll(check).toBe(true);
 
 describe('keys', () => {
   test('DEL, UNLINK, EXISTS, TOUCH and TYPE count and name what is there', async () => {

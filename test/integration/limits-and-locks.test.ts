@@ -10,6 +10,8 @@ import { createClient } from 'redis';
 import Redlock, { ExecutionError } from 'redlock';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { expectTtl } from '../support/time.js';
+import { WAIT_MS } from '../support/timeouts.js';
 
 let server: RunningKvasir;
 let clients: Redis[];
@@ -35,14 +37,15 @@ describe('a rate limiter', () => {
 
   test('allows exactly its points, whoever asks, and again when the window is over', async () => {
     const limiters = clients.map((storeClient) => {
-      return new RateLimiterRedis({ storeClient, points: 20, duration: 2 });
+      return new RateLimiterRedis({ storeClient, points: 20, duration: 600 });
     });
     expect(await allowed(limiters, 100)).toBe(20);
     const refusal: RateLimiterRes = await limiters[0]!.consume('10.0.0.1').catch((result) => result);
     expect(refusal).toMatchObject({ remainingPoints: 0, consumedPoints: 101, isFirstInDuration: false });
     expect(refusal.msBeforeNext).toBeGreaterThan(0);
-    expect(refusal.msBeforeNext).toBeLessThanOrEqual(2000);
-    await expect.poll(() => limiters[0]!.get('10.0.0.1'), { timeout: 4000 }).toBeNull();
+    expect(refusal.msBeforeNext).toBeLessThanOrEqual(600_000);
+    expect(await clients[0]!.pexpire(limiters[0]!.getKey('10.0.0.1'), 1)).toBe(1);
+    await expect.poll(() => limiters[0]!.get('10.0.0.1')).toBeNull();
     expect(await allowed(limiters, 30)).toBe(20);
   });
 
@@ -76,7 +79,7 @@ describe('a lock', () => {
     let most = 0;
     await Promise.all(
       Array.from({ length: 30 }, (_, n) =>
-        locks[n % 3]!.using(['seats', 'tickets'], 5000, async () => {
+        locks[n % 3]!.using(['seats', 'tickets'], WAIT_MS, async () => {
           most = Math.max(most, ++inside);
           // Not atomic: an update would be lost if two were here at once.
           const sold = Number(await clients[n % 3]!.get('sold'));
@@ -92,10 +95,10 @@ describe('a lock', () => {
 
   test('is extended by its holder only, and runs out', async () => {
     const [mine, other] = clients.map((client) => new Redlock([client], { retryCount: 0 }));
-    const lock = await mine!.acquire(['door'], 5000);
-    await expect(other!.acquire(['door'], 5000)).rejects.toThrow(ExecutionError);
-    const extended = await lock.extend(60_000);
-    expect(await clients[0]!.pttl('door')).toBeGreaterThan(50_000);
+    const lock = await mine!.acquire(['door'], WAIT_MS);
+    await expect(other!.acquire(['door'], WAIT_MS)).rejects.toThrow(ExecutionError);
+    const extended = await lock.extend(600_000);
+    expectTtl(await clients[0]!.ttl('door'), 600);
     await extended.release();
 
     const late = await mine!.acquire(['door'], 200);

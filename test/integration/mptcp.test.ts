@@ -70,7 +70,7 @@ function obstacle(): string {
 const reason = obstacle();
 if (reason !== '') console.log(`Multipath TCP is not tested: ${reason}`);
 
-describe.skipIf(reason !== '')('Multipath TCP', { timeout: 60_000 }, () => {
+describe.skipIf(reason !== '')('Multipath TCP', () => {
   let server: RunningKvasir | undefined;
 
   beforeEach(() => {

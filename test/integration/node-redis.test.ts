@@ -3,6 +3,7 @@
 import { createClient, RESP_TYPES } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { expectTtl } from '../support/time.js';
 
 let server: RunningKvasir;
 
@@ -39,7 +40,7 @@ describe.each([2, 3] as const)('node-redis, RESP%i', (RESP) => {
     expect(await client.set('k', 'w', { GET: true })).toBe('v');
     expect(await client.set('k', 'x', { condition: 'NX' })).toBeNull();
     expect(await client.set('k', 'x', { expiration: { type: 'EX', value: 100 } })).toBe('OK');
-    expect(await client.ttl('k')).toBe(100);
+    expectTtl(await client.ttl('k'), 100);
     expect(await client.setNX('k', 'y')).toBe(0);
     expect(await client.setEx('e', 100, 'v')).toBe('OK');
     expect(await client.pSetEx('e', 100_000, 'v')).toBe('OK');
@@ -156,7 +157,7 @@ describe.each([2, 3] as const)('node-redis, RESP%i', (RESP) => {
     expect(await other.clientInfo()).toMatchObject({ db: 2, name: 'back', resp: RESP });
     expect(await other.set('k', 'w')).toBe('OK');
     await other.close();
-    await expect.poll(() => client.isReady, { timeout: 5000, interval: 10 }).toBe(true);
+    await expect.poll(() => client.isReady, { interval: 10 }).toBe(true);
   });
 
   test('passwords', async () => {

@@ -129,7 +129,7 @@ describe('signals and files', () => {
     await expect.poll(() => server?.log).toContain('ready to exit, bye bye...');
   });
 
-  test('a signal right after the line of readiness is not too early', { timeout: 30_000 }, async () => {
+  test('a signal right after the line of readiness is not too early', async () => {
     for (let i = 0; i < 5; i++) await (await startKvasir()).stop('SIGINT');
   });
 
@@ -250,7 +250,7 @@ describe('signals and files', () => {
       process.kill(pid, 'SIGTERM');
       await client.closed();
       // The parent of a daemon is somebody else: its end shows in its pid file, the last thing but the exit.
-      await expect.poll(() => existsSync(pidfile), { timeout: 5000 }).toBe(false);
+      await expect.poll(() => existsSync(pidfile)).toBe(false);
       expect(readFileSync(logfile, 'utf8')).toContain('bye bye');
     } finally {
       try {
@@ -322,7 +322,7 @@ describe('log', () => {
     child.stdout.on('data', (chunk) => {
       log += chunk;
     });
-    await expect.poll(() => existsSync(path), { timeout: 10_000, interval: 10 }).toBe(true);
+    await expect.poll(() => existsSync(path), { interval: 10 }).toBe(true);
     child.kill('SIGTERM');
     expect((await once(child, 'exit'))[0]).toBe(0);
     expect(log).not.toContain('Ready to accept');
@@ -351,7 +351,7 @@ describe.skipIf(!python)('supervised by systemd', () => {
       receiver.stdout.on('data', (chunk) => {
         received += chunk;
       });
-      await expect.poll(() => received, { timeout: 10_000, interval: 10 }).toContain('bound\n');
+      await expect.poll(() => received, { interval: 10 }).toContain('bound\n');
       server = await startKvasir(['--supervised', mode], { env: { NOTIFY_SOCKET: socket } });
       await expect.poll(() => received).toContain('READY=1\n');
       expect(received).toContain(`MAINPID=${server.pid}\n`);

@@ -99,7 +99,7 @@ test('what a client publishes to itself comes after the reply, of a whole transa
 
 test.each([10, 16384, 100_000, 3_000_000])('a message of %d bytes reaches many subscribers', async (size) => {
   const message = Buffer.alloc(size, 'x').toString();
-  const many = await Promise.all(Array.from({ length: 20 }, () => server.connect({ timeoutMs: 20_000 })));
+  const many = await Promise.all(Array.from({ length: 20 }, () => server.connect()));
   await Promise.all(many.map((c, i) => (i % 2 === 0 ? c.send('HELLO', '3') : null)));
   await Promise.all(
     many.map((c, i) => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
+import { expectTimeSince } from '../support/time.js';
 
 let server: RunningKvasir | undefined;
 
@@ -47,9 +48,9 @@ describe('SAVE', () => {
     await fill(client);
     const digest = await client.send('DEBUG', 'DIGEST');
     expect((await info(client)).get('rdb_changes_since_last_save')).not.toBe('0');
+    const before = Date.now();
     expect(await client.send('SAVE')).toBe('OK');
-    const now = Math.floor(Date.now() / 1000);
-    expect(Math.abs(((await client.send('LASTSAVE')) as number) - now)).toBeLessThan(5);
+    expectTimeSince(before, await client.send('LASTSAVE'));
     const fields = await info(client);
     expect(fields.get('rdb_changes_since_last_save')).toBe('0');
     expect(fields.get('rdb_saves')).toBe('1');

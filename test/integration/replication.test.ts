@@ -14,7 +14,7 @@ interface Member {
 
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
 
-describe('a replica of Kvasir', { timeout: 60_000 }, () => {
+describe('a replica of Kvasir', () => {
   const ends: (() => Promise<void>)[] = [];
   afterEach(async () => {
     for (const end of ends.splice(0).reverse()) await end();
@@ -23,7 +23,7 @@ describe('a replica of Kvasir', { timeout: 60_000 }, () => {
   async function start(...options: string[]): Promise<Member> {
     const server = await startKvasir([...OPTIONS, ...options]);
     ends.push(() => server.kill());
-    return { server, client: await server.connect({ timeoutMs: 60_000 }) };
+    return { server, client: await server.connect() };
   }
 
   const follow = (replica: Member, primary: Member) =>
@@ -372,7 +372,7 @@ class Impostor {
   }
 }
 
-describe('a replica of something else', { timeout: 30_000 }, () => {
+describe('a replica of something else', () => {
   const ends: (() => Promise<void>)[] = [];
   afterEach(async () => {
     for (const end of ends.splice(0).reverse()) await end();

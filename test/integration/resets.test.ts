@@ -29,7 +29,7 @@ test.each([
     client.write(bytes);
     client.socket.resetAndDestroy();
   }
-  await expect.poll(descriptors, { timeout: 5000, interval: 10 }).toBe(before);
+  await expect.poll(descriptors, { interval: 10 }).toBe(before);
 });
 
 test('a Unix connection closed with replies unread and half a request behind', async () => {
@@ -44,5 +44,5 @@ test('a Unix connection closed with replies unread and half a request behind', a
   await control.send('PING');
   control.close();
   for (const client of clients) client.close();
-  await expect.poll(descriptors, { timeout: 5000, interval: 10 }).toBe(before);
+  await expect.poll(descriptors, { interval: 10 }).toBe(before);
 });

@@ -200,7 +200,7 @@ describe.each([0, 1024, 16384])('a reply in flight, referenced from %i bytes on'
         ['SET', 'k', old],
         ['SET', 'marker', 0],
       ]);
-      const reader = await server.connect({ timeoutMs: 20_000 });
+      const reader = await server.connect();
       try {
         reader.socket.pause();
         const gets = Math.ceil(IN_FLIGHT / size);

@@ -318,7 +318,7 @@ describe('replication', () => {
 });
 
 describe('a cluster', () => {
-  test('bus, slots that move and the tool over TLS', { timeout: 60_000 }, async () => {
+  test('bus, slots that move and the tool over TLS', async () => {
     const ports = [await freePort(), await freePort(), await freePort()];
     const members = await Promise.all(
       ports.map((port) =>

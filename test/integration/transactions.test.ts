@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
+import { passMilliseconds } from '../support/time.js';
 
 let server: RunningKvasir;
 let a: RespClient;
@@ -193,8 +194,7 @@ test.each([
 test('a key that was due when it was watched may be removed', async () => {
   await a.send('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
   await a.send('SET', 'k', '1', 'PX', '1');
-  await expect.poll(async () => await b.send('PTTL', 'nothing')).toBe(-2);
-  await new Promise((resolve) => setTimeout(resolve, 5)); // the deadline has to pass
+  await passMilliseconds(1);
   await a.send('WATCH', 'k');
   expect(await b.send('EXISTS', 'k')).toBe(0);
   expect((await a.pipeline([['MULTI'], ['PING'], ['EXEC']]))[2]).toEqual(['PONG']);

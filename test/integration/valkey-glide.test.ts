@@ -3,6 +3,8 @@
 import { Batch, Decoder, ExpireOptions, GlideClient, ProtocolVersion, TimeUnit } from '@valkey/valkey-glide';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { expectTtl } from '../support/time.js';
+import { WAIT_MS } from '../support/timeouts.js';
 
 let server: RunningKvasir;
 
@@ -21,7 +23,7 @@ describe.each([
     return GlideClient.createClient({
       addresses: [{ host: '127.0.0.1', port: at.port }],
       protocol,
-      requestTimeout: 5000,
+      requestTimeout: WAIT_MS,
       ...options,
     });
   }
@@ -44,7 +46,7 @@ describe.each([
         expiry: { type: TimeUnit.Seconds, count: 100 },
       }),
     ).toBe('OK');
-    expect(await client.ttl('k')).toBe(100);
+    expectTtl(await client.ttl('k'), 100);
     expect(await client.getex('k', { expiry: 'persist' })).toBe('x');
     expect(await client.append('k', 'yz')).toBe(3);
     expect(await client.strlen('k')).toBe(3);
@@ -134,11 +136,11 @@ describe.each([
     await other.set('k', 'v');
     await server.restart();
     const ping = () => other.ping().then(String, (error: Error) => error.message);
-    await expect.poll(ping, { timeout: 10_000, interval: 50 }).toBe('PONG');
+    await expect.poll(ping, { interval: 50 }).toBe('PONG');
     expect(await other.clientGetName()).toBe('back');
     other.close();
     const mine = () => client.ping().then(String, (error: Error) => error.message);
-    await expect.poll(mine, { timeout: 10_000, interval: 50 }).toBe('PONG');
+    await expect.poll(mine, { interval: 50 }).toBe('PONG');
   });
 
   test('passwords', async () => {

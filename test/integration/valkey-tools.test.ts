@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { WAIT_MS } from '../support/timeouts.js';
 import { findValkeyServer } from '../support/valkey.js';
 
 const found = findValkeyServer();
@@ -13,7 +14,7 @@ if (found === undefined) {
   );
 }
 
-describe.skipIf(found === undefined)('the tools of Valkey', { timeout: 60_000 }, () => {
+describe.skipIf(found === undefined)('the tools of Valkey', () => {
   let server: RunningKvasir;
 
   beforeAll(async () => {
@@ -26,7 +27,7 @@ describe.skipIf(found === undefined)('the tools of Valkey', { timeout: 60_000 },
     const { status, stdout, stderr } = spawnSync(program, args, {
       input,
       encoding: 'latin1',
-      timeout: 50_000,
+      timeout: WAIT_MS,
     });
     if (status !== 0) throw new Error(`${tool} ${args.join(' ')} ended with ${status}:\n${stdout}${stderr}`);
     return stdout;

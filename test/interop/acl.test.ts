@@ -250,31 +250,27 @@ afterAll(async () => {
   await valkey?.stop();
 });
 
-test.skipIf(binary === undefined)(
-  'random rules mean the same to both',
-  async () => {
-    const random = new Random(SEED);
-    const built = ((await ours.send('COMMAND', 'LIST')) as string[]).sort();
-    const rules = new Rules(random, built);
-    const known = new Set(built.map((name) => name.split('|')[0]));
-    for (let step = 0; step < STEPS; step++) {
-      const setuser = ['ACL', 'SETUSER', 'u'];
-      for (let i = random.int(1, 5); i > 0; i--) setuser.push(...rules.rule());
-      const commands: string[][] = random.chance(0.1) ? [['ACL', 'DELUSER', 'u']] : [];
-      commands.push(['SELECT', `${random.int(0, 2)}`], setuser, ['ACL', 'LIST'], ['ACL', 'GETUSER', 'u']);
-      for (let i = 0; i < DRY_RUNS; i++) {
-        const call = rules.call();
-        if (known.has(call[0]!)) commands.push(['ACL', 'DRYRUN', 'u', ...call]);
-      }
-      const [got, expected] = await Promise.all([ours.pipeline(commands), theirs.pipeline(commands)]);
-      for (const [i, command] of commands.entries()) {
-        const context = `step ${step}: ${JSON.stringify(command)} after ${JSON.stringify(setuser)} for ${shown(expected[commands.indexOf(setuser) + 1])}`;
-        expect(got[i], context).toEqual(expected[i]);
-      }
+test.skipIf(binary === undefined)('random rules mean the same to both', async () => {
+  const random = new Random(SEED);
+  const built = ((await ours.send('COMMAND', 'LIST')) as string[]).sort();
+  const rules = new Rules(random, built);
+  const known = new Set(built.map((name) => name.split('|')[0]));
+  for (let step = 0; step < STEPS; step++) {
+    const setuser = ['ACL', 'SETUSER', 'u'];
+    for (let i = random.int(1, 5); i > 0; i--) setuser.push(...rules.rule());
+    const commands: string[][] = random.chance(0.1) ? [['ACL', 'DELUSER', 'u']] : [];
+    commands.push(['SELECT', `${random.int(0, 2)}`], setuser, ['ACL', 'LIST'], ['ACL', 'GETUSER', 'u']);
+    for (let i = 0; i < DRY_RUNS; i++) {
+      const call = rules.call();
+      if (known.has(call[0]!)) commands.push(['ACL', 'DRYRUN', 'u', ...call]);
     }
-  },
-  300_000,
-);
+    const [got, expected] = await Promise.all([ours.pipeline(commands), theirs.pipeline(commands)]);
+    for (const [i, command] of commands.entries()) {
+      const context = `step ${step}: ${JSON.stringify(command)} after ${JSON.stringify(setuser)} for ${shown(expected[commands.indexOf(setuser) + 1])}`;
+      expect(got[i], context).toEqual(expected[i]);
+    }
+  }
+});
 
 function shown(list: RespValue | undefined): string {
   return JSON.stringify((list as string[])?.find((line) => String(line).startsWith('user u ')) ?? null);

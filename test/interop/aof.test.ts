@@ -15,9 +15,7 @@ const binary = findValkeyServer();
 if (binary === undefined) console.warn('aof.test.ts is skipped: there is no valkey-server here');
 
 const COMMON = ['--enable-debug-command', 'yes', '--appendonly', 'yes', '--appendfsync', 'always'];
-const TIMEOUT_MS = 60_000;
 const MILLION = 1_000_000;
-const MILLION_MS = 180_000;
 
 interface Running {
   client: RespClient;
@@ -28,12 +26,12 @@ type Start = (directory: string, options: readonly string[]) => Promise<Running>
 
 const kvasir: Start = async (directory, options) => {
   const server = await KvasirProcess.start(directory, [...COMMON, ...options]);
-  const client = await server.connect({ timeoutMs: MILLION_MS });
+  const client = await server.connect();
   return { client, kill: () => server.kill() };
 };
 const valkey: Start = async (directory, options) => {
   const server = await startValkey(binary!, [...COMMON, '--dir', directory, ...options]);
-  const client = await server.connect({ timeoutMs: MILLION_MS });
+  const client = await server.connect();
   return { client, kill: () => server.stop() };
 };
 
@@ -65,7 +63,7 @@ async function rewrite(client: RespClient): Promise<void> {
   await client.send('BGREWRITEAOF');
   const state = async () =>
     /aof_rewrite_in_progress:(\d)/.exec(String(await client.send('INFO', 'persistence')))?.[1];
-  await expect.poll(state, { timeout: MILLION_MS, interval: 50 }).toBe('0');
+  await expect.poll(state, { interval: 50 }).toBe('0');
   expect(String(await client.send('INFO', 'persistence'))).toContain('aof_last_bgrewrite_status:ok');
 }
 
@@ -100,9 +98,7 @@ describe.skipIf(binary === undefined)('append-only files', () => {
       ['no', 'no'],
       ['no', 'yes'],
     ] as const) {
-      test(`${direction}, aof-use-rdb-preamble ${preamble}, aof-timestamp-enabled ${timestamps}`, {
-        timeout: TIMEOUT_MS,
-      }, async () => {
+      test(`${direction}, aof-use-rdb-preamble ${preamble}, aof-timestamp-enabled ${timestamps}`, async () => {
         const [left, taken] = [newDirectory(), newDirectory()];
         const options = ['--aof-use-rdb-preamble', preamble, '--aof-timestamp-enabled', timestamps];
         const writer = await started(from, left, ...options);
@@ -135,7 +131,7 @@ describe.skipIf(binary === undefined)('append-only files', () => {
       });
     }
 
-    test(`${direction}, a million keys`, { timeout: MILLION_MS }, async () => {
+    test(`${direction}, a million keys`, async () => {
       const left = newDirectory();
       const options = ['--appendfsync', 'no', '--aof-use-rdb-preamble', 'yes'];
       const writer = await started(from, left, ...options);

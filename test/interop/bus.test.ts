@@ -15,7 +15,7 @@ if (binary === undefined) console.warn('bus.test.ts is skipped: there is no valk
 
 const TIMEOUT = 1000;
 
-describe.skipIf(binary === undefined)('the cluster bus among Valkeys', { timeout: 60_000 }, () => {
+describe.skipIf(binary === undefined)('the cluster bus among Valkeys', () => {
   const running: { stop(): Promise<void> }[] = [];
   afterEach(async () => {
     for (const server of running.splice(0)) await server.stop();
@@ -35,7 +35,7 @@ describe.skipIf(binary === undefined)('the cluster bus among Valkeys', { timeout
     ];
     const server = await startValkey(binary!, [...cluster, ...options]);
     running.push(server);
-    return { server, client: await server.connect({ timeoutMs: 10_000 }), bus };
+    return { server, client: await server.connect(), bus };
   }
 
   async function ours(): Promise<BusNode> {
@@ -115,7 +115,7 @@ describe.skipIf(binary === undefined)('the cluster bus among Valkeys', { timeout
       },
       (published) => published.includes('news rain'),
     );
-    const subscriber = await a.server.connect({ timeoutMs: 10_000 });
+    const subscriber = await a.server.connect();
     await subscriber.send('SUBSCRIBE', 'news');
     node.order((bus) => bus.publish(Buffer.from('news'), Buffer.from('sun'), false));
     await until(

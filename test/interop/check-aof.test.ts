@@ -23,10 +23,7 @@ interface Outcome {
   files: Record<string, string>;
 }
 
-// Two programs a case.
-const TIMEOUT_MS = 60_000;
-
-describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', () => {
   let root: string;
   beforeAll(() => {
     root = mkdtempSync(join(tmpdir(), 'check-aof-'));

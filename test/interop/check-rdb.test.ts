@@ -21,13 +21,12 @@ import { openAddon } from '../../src/native/addon.js';
 import { checkRdb } from '../../src/persistence/check-rdb.js';
 import { dataset, send } from '../support/dataset.js';
 import type { RespArgument } from '../support/resp-client.js';
+import { WAIT_MS } from '../support/timeouts.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
 const assets = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache', 'valkey-peer'), 'src/tests/assets');
 const BIN = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'bin');
-const TIMEOUT_MS = 120_000;
-const TOOL_MS = 10_000;
 // Every so many cuts and bits: each takes a process.
 const CUT_STEP = 3;
 const BIT_STEP = 29;
@@ -44,7 +43,7 @@ const comparable = (output: string) =>
     .replace(/^\d+:\S+ \d+ \w+ \d+ [\d:.]+ .*\n/gm, '')
     .replace(/(Internal error in RDB reading) offset \d+(, function at rdb\.c:\d+)? ->/g, '$1');
 
-describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', { timeout: TIMEOUT_MS }, () => {
+describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
   let root: string;
   let path: string;
   beforeAll(() => {
@@ -56,7 +55,7 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', { timeou
   function theirs(args: readonly string[]): Outcome {
     const { stdout, stderr, status } = spawnSync(join(dirname(binary!), 'valkey-check-rdb'), args, {
       encoding: 'latin1',
-      timeout: TOOL_MS,
+      timeout: WAIT_MS,
     });
     return { output: comparable(stdout), error: stderr, code: status };
   }
@@ -118,7 +117,7 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', { timeou
       ...Array.from({ length: 8 }, (_, i) => ['RPUSH', `l${i}`, ...Array(i + 1).fill('x'.repeat(i * 300))]),
       ['SET', 'huge', 'x'.repeat(3_000_000)],
     ]);
-    await new Promise((resolve) => setTimeout(resolve, past - Date.now() + 10));
+    await expect.poll(Date.now).toBeGreaterThan(past);
     writeFileSync(path, bytes);
     expect(same(path).output).toMatch(/\[info\] 1 functions\n/);
     for (const format of ['table', 'csv', 'info']) same(path, '--stats', '--format', format);

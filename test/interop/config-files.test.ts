@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { configGet } from '../../src/config/commands.js';
 import { ConfigError } from '../../src/config/file.js';
 import { load, Peer, peer, resp2, scratch, words } from '../support/config-peer.js';
+import { WAIT_MS } from '../support/timeouts.js';
 
 /** Both servers on the same file, arguments and input. `accepted`: compare all values; else the printed error. */
 describe.skipIf(peer === undefined)('configuration files beside Valkey 9.1.2', () => {
@@ -154,7 +155,7 @@ describe.skipIf(peer === undefined)('configuration files beside Valkey 9.1.2', (
     // Should the real server accept what it ought to refuse, it must not listen on a port.
     writeFileSync(join(cwd, 'r.conf'), Buffer.from(`port 0\n${text}`, 'latin1'));
     const all = ['r.conf', ...args];
-    const theirs = spawnSync(peer!, all, { cwd, encoding: 'latin1', timeout: 10_000 });
+    const theirs = spawnSync(peer!, all, { cwd, encoding: 'latin1', timeout: WAIT_MS });
     expect(theirs.status).toBe(1);
     let error: unknown;
     try {
@@ -170,7 +171,7 @@ describe.skipIf(peer === undefined)('configuration files beside Valkey 9.1.2', (
     writeFileSync(join(cwd, 'i.conf'), 'port 0\ntimeout 1\nhz 20\nmaxmemory 1mb\n');
     const args = ['i.conf', '--maxmemory', '3mb', '-'];
     const input = 'hz 30\nmaxmemory 2mb\nbogus\n';
-    const theirs = spawnSync(peer!, args, { cwd, encoding: 'latin1', input, timeout: 10_000 });
+    const theirs = spawnSync(peer!, args, { cwd, encoding: 'latin1', input, timeout: WAIT_MS });
     let error: unknown;
     try {
       load(cwd, args, input);

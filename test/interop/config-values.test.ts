@@ -365,7 +365,7 @@ describe.skipIf(peer === undefined)('beside Valkey 9.1.2', () => {
       expect(differences).toEqual([]);
       expect(count).toBeGreaterThan(5000);
       expect(resp2(configGet(config, ['*']))).toBe(await server.send('CONFIG', 'GET', '*'));
-    }, 120_000);
+    });
 
     it('agrees on random patterns', async () => {
       const random = generator(1);

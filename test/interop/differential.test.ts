@@ -27,7 +27,6 @@ else if (!kvasirBuilt) console.warn('differential tests of Kvasir skipped: it is
 const SEEDS = [1, 2, 3];
 const COMMANDS = 10_000;
 const SESSIONS = 100;
-const LONG = 120_000;
 
 const findings = (differences: readonly Difference[]): string =>
   differences.map(describeDifference).join('\n\n');
@@ -40,20 +39,20 @@ describe.skipIf(valkey === null)('the differential tester', () => {
   beforeAll(async () => {
     [reference, twin] = await Promise.all([Server.start(valkey!), Server.start(valkey!)]);
     sides = { subject: twin.endpoint, reference: reference.endpoint };
-  }, LONG);
+  });
   afterAll(async () => {
     await twin?.stop();
     await reference?.stop();
   });
 
-  it('finds no difference between two Valkeys', { timeout: LONG }, async () => {
+  it('finds no difference between two Valkeys', async () => {
     const result = await run(sides, { seed: 1, commands: COMMANDS, groups });
     expect(findings(result.differences)).toBe('');
     expect(result.commands).toBeGreaterThanOrEqual(COMMANDS);
     expect([...result.notBuilt.keys()]).toEqual([]);
   });
 
-  it('finds no difference between the protocols of two Valkeys', { timeout: LONG }, async () => {
+  it('finds no difference between the protocols of two Valkeys', async () => {
     const result = await fuzzProtocol(sides, 1, SESSIONS);
     expect(result.differences).toEqual([]);
     expect(result.sessions).toBe(SESSIONS);
@@ -90,7 +89,7 @@ describe.skipIf(valkey === null)('the differential tester', () => {
         Buffer.from(chunk.toString('latin1').replace('$17\r\nseventeen letters\r\n', ''), 'latin1'),
     ],
     ['closes the connection', (chunk: Buffer) => (chunk.includes('seventeen') ? null : chunk)],
-  ])('catches a server that %s, and shrinks it', { timeout: LONG }, async (_what, alter) => {
+  ])('catches a server that %s, and shrinks it', async (_what, alter) => {
     const proxy = await CorruptingProxy.start(twin.endpoint, alter);
     try {
       const damaged = { subject: proxy.endpoint, reference: reference.endpoint };
@@ -105,7 +104,7 @@ describe.skipIf(valkey === null)('the differential tester', () => {
     }
   });
 
-  it('catches a protocol error with another text', { timeout: LONG }, async () => {
+  it('catches a protocol error with another text', async () => {
     const proxy = await CorruptingProxy.start(twin.endpoint, (chunk) =>
       Buffer.from(chunk.toString('latin1').replace('unbalanced', 'UNBALANCED'), 'latin1'),
     );
@@ -127,18 +126,18 @@ describe.skipIf(valkey === null || !kvasirBuilt)('Kvasir beside Valkey', () => {
   beforeAll(async () => {
     [reference, subject] = await Promise.all([Server.start(valkey!), Server.start(kvasir)]);
     sides = { subject: subject.endpoint, reference: reference.endpoint };
-  }, LONG);
+  });
   afterAll(async () => {
     await subject?.stop();
     await reference?.stop();
   });
 
-  it.each(SEEDS)('answers random commands alike, seed %i', { timeout: LONG }, async (seed) => {
+  it.each(SEEDS)('answers random commands alike, seed %i', async (seed) => {
     const result = await run(sides, { seed, commands: COMMANDS, groups });
     expect(findings(result.differences)).toBe('');
   });
 
-  it.each(SEEDS)('answers broken protocol alike, seed %i', { timeout: LONG }, async (seed) => {
+  it.each(SEEDS)('answers broken protocol alike, seed %i', async (seed) => {
     const result = await fuzzProtocol(sides, seed, SESSIONS);
     expect(result.differences.join('\n\n')).toBe('');
   });

@@ -30,7 +30,7 @@ interface KvasirNode extends Node {
   startAgain(): Promise<void>;
 }
 
-describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', { timeout: 120_000 }, () => {
+describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => {
   /** Those that are in the cluster. */
   const nodes: Node[] = [];
   const ends: (() => unknown)[] = [];
@@ -63,7 +63,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', { time
       ends.push(() => client.close());
       loads.push(new ClusterLoad(client));
     }
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await Promise.all(loads.map((load) => load.end()));
@@ -76,7 +76,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', { time
     const bus = await freePort();
     const server = await startValkey(binary!, memberOptions(bus));
     ends.push(() => server.stop());
-    const client = await server.connect({ timeoutMs: 20_000 });
+    const client = await server.connect();
     const id = String(await client.send('CLUSTER', 'MYID'));
     const node = { name, id, port: server.port, bus, client, kill: () => server.stop() };
     nodes.push(node);
@@ -96,7 +96,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', { time
       await process.kill();
       rmSync(directory, { recursive: true, force: true });
     });
-    const connect = () => process.connect({ timeoutMs: 20_000 });
+    const connect = () => process.connect();
     const client = await connect();
     const node: KvasirNode = {
       ...{ name, port, bus, client, id: String(await client.send('CLUSTER', 'MYID')) },
@@ -170,7 +170,6 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', { time
         seenBy.name,
         () => Promise.all(nodes.map(seenBy)),
         (views) => new Set(views).size === 1 && !/handshake|fail|loading/.test(views[0]!),
-        30_000,
       );
     }
     for (const { name, client } of nodes) {

@@ -27,7 +27,7 @@ interface Member {
 
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
 
-describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', { timeout: 120_000 }, () => {
+describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
   const ends: (() => Promise<void>)[] = [];
   afterEach(async () => {
     for (const end of ends.splice(0).reverse()) await end();
@@ -42,7 +42,7 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', { timeout:
       await ('kill' in server ? server.kill() : server.stop());
     };
     ends.push(kill);
-    return { kind, port: server.port, client: await server.connect({ timeoutMs: 60_000 }), kill };
+    return { kind, port: server.port, client: await server.connect(), kill };
   }
 
   const following = (of: Member) => ['--replicaof', '127.0.0.1', `${of.port}`];
@@ -189,13 +189,12 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', { timeout:
           return Number(now);
         },
         (now) => now !== primary.port,
-        40_000,
       );
       // A Sentinel closes the connections of clients to whom it gives another role.
       const fresh = (r: Member): Promise<RespClient> =>
         until(
           'connection',
-          () => RespClient.connect({ port: r.port, timeoutMs: 60_000 }).catch(() => null),
+          () => RespClient.connect({ port: r.port }).catch(() => null),
           (c) => c !== null,
         ) as Promise<RespClient>;
       const ask = async (r: Member, name: string): Promise<string | undefined> => {

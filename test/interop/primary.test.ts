@@ -80,7 +80,7 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
         expect.any(Number),
         [['127.0.0.1', expect.any(String), expect.any(String)]],
       ]);
-    }, 60_000);
+    });
   }
 
   test('goes on where it was after its connection was lost', async () => {
@@ -98,7 +98,7 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     );
     await same(client, follower);
     expect(await figure(client, 'sync_full')).toBe('1');
-  }, 60_000);
+  });
 
   test('gets the data set again when the backlog no longer has what it misses', async () => {
     const { server, client } = await primary('--repl-backlog-size', '16kb');
@@ -115,7 +115,7 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     await linked(follower);
     await same(client, follower);
     expect(await figure(client, 'sync_partial_err')).toBe('1');
-  }, 60_000);
+  });
 
   test('is waited for by WAIT', async () => {
     const { server, client } = await primary();
@@ -125,7 +125,7 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     expect(await client.send('WAIT', '1', '5000')).toBe(1);
     expect(await client.send('WAIT', '2', '100')).toBe(1);
     expect(await follower.send('GET', 'a')).toBe('1');
-  }, 60_000);
+  });
 
   test('several at once share one save, and chains follow', async () => {
     const { server, client } = await primary('--repl-diskless-sync-delay', '1');
@@ -136,5 +136,5 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     for (const { client: follower } of [first, second, third]) await linked(follower);
     await fill(client, 1000, 1500);
     for (const { client: follower } of [first, second, third]) await same(client, follower);
-  }, 60_000);
+  });
 });

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { encodeCommand } from '../support/resp-client.js';
+import { WAIT_MS } from '../support/timeouts.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const CLIENTS = 4;
@@ -52,7 +53,7 @@ class Ear {
       ['marker-2', () => this.#bytes.endsWith('marker-2\r\n')],
     ] as const) {
       this.write([['PING', marker]]);
-      const deadline = Date.now() + 5000;
+      const deadline = Date.now() + WAIT_MS;
       while (!done()) {
         if (Date.now() > deadline) throw new Error(`no answer: ${JSON.stringify(this.#bytes)}`);
         await new Promise<void>((resolve) => {

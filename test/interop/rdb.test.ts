@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dataset, send } from '../support/dataset.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import type { RespClient } from '../support/resp-client.js';
+import { TEST_MS } from '../support/timeouts.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
@@ -46,9 +47,9 @@ describe.skipIf(binary === undefined)('RDB files', () => {
   beforeAll(async () => {
     valkey = await startValkey(binary!, ['--enable-debug-command', 'yes']);
     kvasir = await startKvasir(['--enable-debug-command', 'yes']);
-    ours = await side(await kvasir.connect({ timeoutMs: 60_000 }));
-    theirs = await side(await valkey.connect({ timeoutMs: 60_000 }));
-  }, 60_000);
+    ours = await side(await kvasir.connect());
+    theirs = await side(await valkey.connect());
+  });
   afterAll(async () => {
     await kvasir?.kill();
     await valkey?.stop();
@@ -62,7 +63,7 @@ describe.skipIf(binary === undefined)('RDB files', () => {
   }
 
   for (const compression of ['yes', 'no']) {
-    test(`both ways, rdbcompression ${compression}`, { timeout: 60_000 }, async () => {
+    test(`both ways, rdbcompression ${compression}`, async () => {
       for (const [from, to] of [
         [ours, theirs],
         [theirs, ours],
@@ -123,9 +124,9 @@ describe.skipIf(binary === undefined)('RDB files', () => {
       await client.send('RESTORE', 'k', '0', Buffer.from(dump, 'latin1'), 'REPLACE', ...option);
       await hand(from, to);
       if (policy.endsWith('lru')) {
-        expect(Math.abs(((await to.client.send('OBJECT', 'IDLETIME', 'k')) as number) - 5000)).toBeLessThan(
-          5,
-        );
+        const idle = (await to.client.send('OBJECT', 'IDLETIME', 'k')) as number;
+        expect(idle).toBeGreaterThan(4995);
+        expect(idle).toBeLessThan(5000 + TEST_MS / 1000);
       } else {
         expect(await to.client.send('OBJECT', 'FREQ', 'k')).toBe(77);
       }

@@ -11,7 +11,7 @@ if (binary === undefined) console.warn('replica.test.ts is skipped: there is no 
 
 const DEBUG = ['--enable-debug-command', 'yes'];
 
-describe.skipIf(binary === undefined)('a replica of Valkey', { timeout: 60_000 }, () => {
+describe.skipIf(binary === undefined)('a replica of Valkey', () => {
   const running: { stop(): Promise<void> }[] = [];
   afterEach(async () => {
     for (const server of running.splice(0)) await server.stop();
@@ -20,13 +20,13 @@ describe.skipIf(binary === undefined)('a replica of Valkey', { timeout: 60_000 }
   async function valkey(...options: string[]): Promise<{ server: RunningValkey; client: RespClient }> {
     const server = await startValkey(binary!, [...DEBUG, '--repl-diskless-sync-delay', '0', ...options]);
     running.push(server);
-    return { server, client: await server.connect({ timeoutMs: 60_000 }) };
+    return { server, client: await server.connect() };
   }
 
   async function kvasir(...options: string[]): Promise<{ server: RunningKvasir; client: RespClient }> {
     const server = await startKvasir([...DEBUG, ...options]);
     running.push({ stop: () => server.kill() });
-    return { server, client: await server.connect({ timeoutMs: 60_000 }) };
+    return { server, client: await server.connect() };
   }
 
   const partial = (primary: RespClient) => figure(primary, 'sync_partial_ok').then(Number);
@@ -130,7 +130,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', { timeout: 60_000 }
     await linked(replica.client);
     await primary.server.restart();
     await linked(replica.client);
-    let client = await primary.server.connect({ timeoutMs: 60_000 });
+    let client = await primary.server.connect();
     expect(await partial(client)).toBe(1);
     await client.send('SET', 'after', 'restart');
     await same(client, replica.client);
@@ -140,7 +140,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', { timeout: 60_000 }
       async () => replica.server.log.split('Finished with success').length,
       (n) => n >= 3,
     );
-    client = await primary.server.connect({ timeoutMs: 60_000 });
+    client = await primary.server.connect();
     await same(client, replica.client);
   });
 
@@ -151,7 +151,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', { timeout: 60_000 }
     await primary.client.pipeline([...dataset(), ['SELECT', '3'], ['SET', 'in three', '1']]);
     await same(primary.client, replica.client);
     await replica.server.restart();
-    const client = await replica.server.connect({ timeoutMs: 60_000 });
+    const client = await replica.server.connect();
     await linked(client);
     expect(await partial(primary.client)).toBe(1);
     await primary.client.send('SET', 'still in three', '1');

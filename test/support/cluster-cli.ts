@@ -8,10 +8,10 @@ import { addClusterCommand } from '../../src/cli/cluster/command.js';
 import { type Member, NODE_TIMEOUT, startMember } from './cluster.js';
 import { type Finished, freePort } from './kvasir.js';
 import type { RespClient } from './resp-client.js';
+import { TEST_MS } from './timeouts.js';
 import { startValkey } from './valkey.js';
 
 const KVASIR = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'bin/kvasir');
-const LONGEST_MS = 90_000;
 
 export interface CliNode {
   readonly address: string;
@@ -38,7 +38,7 @@ export async function valkeyNode(binary: string, ...options: string[]): Promise<
     ...['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes', '--daemonize', 'no'],
     ...options,
   ]);
-  const client = await server.connect({ timeoutMs: 20_000 });
+  const client = await server.connect();
   const id = String(await client.send('CLUSTER', 'MYID'));
   return {
     address: `127.0.0.1:${server.port}`,
@@ -93,7 +93,7 @@ async function runHere(args: readonly string[]): Promise<Finished> {
 
 async function runProgram(
   args: readonly string[],
-  { stdin = '', env, killAt, timeoutMs = LONGEST_MS }: CliSettings,
+  { stdin = '', env, killAt, timeoutMs = TEST_MS }: CliSettings,
 ): Promise<Finished> {
   const child = spawn(process.execPath, [KVASIR, 'cluster', ...args], {
     stdio: ['pipe', 'pipe', 'pipe'],

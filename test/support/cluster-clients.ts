@@ -3,6 +3,7 @@ import { GlideClusterClient } from '@valkey/valkey-glide';
 import { Cluster as IoCluster } from 'ioredis';
 import { createCluster, DisconnectsClientError } from 'redis';
 import { History } from './history.js';
+import { WAIT_MS } from './timeouts.js';
 
 export interface ClusterClient {
   readonly name: string;
@@ -45,7 +46,7 @@ export async function nodeRedisClient(ports: readonly number[]): Promise<Cluster
 export async function glideClient(ports: readonly number[]): Promise<ClusterClient> {
   const client = await GlideClusterClient.createClient({
     addresses: ports.map((port) => ({ host: HOST, port })),
-    requestTimeout: 10_000,
+    requestTimeout: WAIT_MS,
   });
   return {
     name: 'valkey-glide',

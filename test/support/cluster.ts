@@ -20,7 +20,7 @@ export const memberOptions = (bus: number): string[] => [
 export async function startMember(...options: string[]): Promise<Member> {
   const bus = await freePort();
   const server = await startKvasir([...memberOptions(bus), ...options]);
-  const client = await server.connect({ timeoutMs: 20_000 });
+  const client = await server.connect();
   return { server, client, id: String(await client.send('CLUSTER', 'MYID')), bus };
 }
 

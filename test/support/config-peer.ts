@@ -59,7 +59,7 @@ export class Peer {
       });
       child.once('exit', () => reject(new Error(`valkey-server did not start: ${output}`)));
     });
-    return new Peer(child, path, await RespClient.connect({ path, timeoutMs: 20_000 }));
+    return new Peer(child, path, await RespClient.connect({ path }));
   }
 
   /** The encoded RESP2 reply. */

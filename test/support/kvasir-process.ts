@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { portsOf } from '../../bench/lib/ports.js';
 import { RespClient, type RespClientOptions } from './resp-client.js';
+import { WAIT_MS } from './timeouts.js';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
@@ -15,7 +16,6 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const KVASIR_SERVER = join(root, 'bin/kvasir-server');
 
 const READY = 'Ready to accept connections';
-export const START_MS = 60_000;
 /** Below the ephemeral ports of any usual system. */
 const PORTS = { first: 24_000, workers: 4, each: 2_100 };
 const WORKER = Number(process.env.VITEST_POOL_ID ?? 0);
@@ -110,7 +110,7 @@ export class KvasirProcess {
   }
 
   /** Resolves when the log, from character `from` on, matches. @throws when it has not in time, or has ended. */
-  async logged(pattern: RegExp, from = 0, timeoutMs = START_MS): Promise<RegExpExecArray> {
+  async logged(pattern: RegExp, from = 0, timeoutMs = WAIT_MS): Promise<RegExpExecArray> {
     const deadline = Date.now() + timeoutMs;
     for (;;) {
       const match = pattern.exec(this.#log.slice(from));

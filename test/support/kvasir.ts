@@ -14,14 +14,13 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort, KVASIR_SERVER, KvasirProcess, type ProcessSettings, START_MS } from './kvasir-process.js';
+import { freePort, KVASIR_SERVER, KvasirProcess, type ProcessSettings } from './kvasir-process.js';
 import type { RespClient, RespClientOptions } from './resp-client.js';
+import { WAIT_MS } from './timeouts.js';
 
 export { freePort, KVASIR_SERVER } from './kvasir-process.js';
 
 const PORT_TAKEN = 'Failed listening on port';
-const STOP_MS = 10_000;
-const LOGGED_MS = 10_000;
 
 export interface KvasirSettings extends Omit<ProcessSettings, 'path'> {
   /** Listen on a Unix socket (`path`) as well. */
@@ -83,7 +82,7 @@ export class RunningKvasir {
   }
 
   /** Resolves when the log, from character `from` on, matches; a restart that is under way is waited for. */
-  async logged(pattern: RegExp, from = 0, timeoutMs = LOGGED_MS): Promise<RegExpExecArray> {
+  async logged(pattern: RegExp, from = 0, timeoutMs = WAIT_MS): Promise<RegExpExecArray> {
     const deadline = Date.now() + timeoutMs;
     for (;;) {
       const process = this.#process;
@@ -129,7 +128,7 @@ export class RunningKvasir {
 
   async #end(signal: NodeJS.Signals): Promise<void> {
     const process = this.#process;
-    const timer = setTimeout(() => void process.kill(), STOP_MS);
+    const timer = setTimeout(() => void process.kill(), WAIT_MS);
     await process.kill(signal);
     clearTimeout(timer);
     const code = await process.exited;
@@ -167,7 +166,7 @@ export async function runKvasir(
     env: { ...process.env, ...env },
     cwd,
   });
-  const timer = setTimeout(() => child.kill('SIGKILL'), START_MS);
+  const timer = setTimeout(() => child.kill('SIGKILL'), WAIT_MS);
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk: Buffer) => {

@@ -1,5 +1,6 @@
 /** What tests of replication ask servers for, and load that goes on meanwhile. */
 import type { RespArgument, RespClient } from './resp-client.js';
+import { WAIT_MS } from './timeouts.js';
 
 /** One figure of INFO. */
 export async function figure(
@@ -15,7 +16,7 @@ export async function until<T>(
   what: string,
   read: () => Promise<T>,
   good: (value: T) => boolean,
-  timeoutMs = 20_000,
+  timeoutMs = WAIT_MS,
 ): Promise<T> {
   const deadline = Date.now() + timeoutMs;
   for (;;) {

@@ -22,6 +22,7 @@
 
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
+import { WAIT_MS } from './timeouts.js';
 
 export type RespValue =
   | string
@@ -127,7 +128,7 @@ export class RespClient {
     readonly socket: Socket,
     options: RespClientOptions,
   ) {
-    this.timeoutMs = options.timeoutMs ?? 5000;
+    this.timeoutMs = options.timeoutMs ?? WAIT_MS;
     this.statuses = options.statuses ?? false;
     socket.setNoDelay(true);
     socket.on('data', (chunk) => this.receive(chunk));
@@ -142,7 +143,7 @@ export class RespClient {
   }
 
   static connect(options: RespClientOptions): Promise<RespClient> {
-    const { path, port, host = '127.0.0.1', tls, timeoutMs = 5000 } = options;
+    const { path, port, host = '127.0.0.1', tls, timeoutMs = WAIT_MS } = options;
     return new Promise((resolve, reject) => {
       const target = path === undefined ? { port: port!, host } : { path };
       const how = { ...target, allowHalfOpen: true };

@@ -6,6 +6,7 @@ import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { freePort } from './kvasir.js';
 import { RespClient } from './resp-client.js';
+import { WAIT_MS } from './timeouts.js';
 
 /** The path of valkey-server: in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH. */
 export function findValkeyServer(): string | undefined {
@@ -73,7 +74,7 @@ export async function startValkey(binary: string, options: readonly string[] = [
 function ready(child: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
     let output = '';
-    const timer = setTimeout(() => reject(new Error(`valkey-server does not serve:\n${output}`)), 10_000);
+    const timer = setTimeout(() => reject(new Error(`valkey-server does not serve:\n${output}`)), WAIT_MS);
     const settle = (settled: () => void) => {
       clearTimeout(timer);
       settled();

@@ -13,7 +13,7 @@ const cleanups: (() => void)[] = [];
 
 beforeAll(() => {
   load = findOrBuildOwnLoad(root);
-}, 120_000);
+});
 afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });

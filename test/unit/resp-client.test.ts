@@ -1,5 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import {
   encodeCommand,
   parseReply,
@@ -8,6 +8,7 @@ import {
   SimpleString,
   VerbatimString,
 } from '../support/resp-client.js';
+import { WAIT_MS } from '../support/timeouts.js';
 
 let server: Server;
 let client: RespClient;
@@ -18,7 +19,7 @@ beforeEach(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const accepted = new Promise<Socket>((resolve) => server.once('connection', resolve));
   const { port } = server.address() as { port: number };
-  client = await RespClient.connect({ port, timeoutMs: 200 });
+  client = await RespClient.connect({ port });
   peer = await accepted;
 });
 
@@ -95,7 +96,11 @@ test('what nobody asked for can be read later', async () => {
 });
 
 test('a reply that does not come is an error, and the connection ends', async () => {
-  await expect(client.send('PING')).rejects.toThrow('no reply in 200 ms');
+  vi.useFakeTimers();
+  const reply = client.send('PING');
+  vi.advanceTimersByTime(WAIT_MS);
+  vi.useRealTimers();
+  await expect(reply).rejects.toThrow(`no reply in ${WAIT_MS} ms`);
   await client.closed();
   await expect(client.send('PING')).rejects.toThrow();
 });

@@ -4,6 +4,7 @@
  * the peer has closed, or time is up; the caller compares buffers.
  */
 import { connect, type Socket } from 'node:net';
+import { WAIT_MS } from '../../support/timeouts.js';
 import { encode, FrameScanner, ProtocolViolation, parseReply, type Reply } from './resp.js';
 
 export interface Endpoint {
@@ -32,7 +33,7 @@ export class Connection {
 
   private constructor(private readonly patience: number) {}
 
-  static open(endpoint: Endpoint, patience = 15_000): Promise<Connection> {
+  static open(endpoint: Endpoint, patience = WAIT_MS): Promise<Connection> {
     const connection = new Connection(patience);
     return new Promise((resolve, reject) => {
       const socket = connect({

@@ -4,6 +4,7 @@ import { accessSync, constants, existsSync, mkdtempSync, readFileSync, rmSync } 
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { freePort } from '../../support/kvasir-process.js';
+import { WAIT_MS } from '../../support/timeouts.js';
 import { Connection, type Endpoint } from './connection.js';
 
 /** Both servers get exactly these, so that no reply can differ for the sake of the configuration. */
@@ -11,8 +12,6 @@ const OPTIONS = [
   ...['--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--databases', '16'],
   ...['--enable-debug-command', 'yes', '--enable-protected-configs', 'yes', '--loglevel', 'notice'],
 ];
-
-const START_PATIENCE_MS = 20_000;
 
 /** The real server's binary: $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin, then PATH; null when there is none. */
 export function findValkey(): string | null {
@@ -60,7 +59,7 @@ export class Server {
       failure = `exited with ${code ?? signal}`;
     });
     const server = new Server(endpoint, child, folder);
-    const deadline = Date.now() + START_PATIENCE_MS;
+    const deadline = Date.now() + WAIT_MS;
     for (;;) {
       try {
         const probe = await Connection.open(endpoint);

@@ -5,8 +5,9 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { type Access, Connection } from '../../../src/cli/cluster/connection.js';
 import { NodeError } from '../../../src/cli/cluster/errors.js';
 import { ReplyError } from '../../../src/cli/cluster/resp-reader.js';
+import { WAIT_MS } from '../../support/timeouts.js';
 
-const ACCESS: Access = { user: null, password: null, timeoutMs: 5000 };
+const ACCESS: Access = { user: null, password: null, timeoutMs: WAIT_MS };
 
 let server: Server | undefined;
 const sockets: Socket[] = [];

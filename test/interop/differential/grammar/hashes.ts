@@ -1,4 +1,6 @@
 /** Hashes: every command, hashes around the size at which they change their encoding, and fields that expire. */
+
+import { WAIT_MS } from '../../../support/timeouts.js';
 import type { Mismatch, Pair } from '../pair.js';
 import { formatCommand, items, quote, type Reply, text } from '../resp.js';
 import {
@@ -145,12 +147,10 @@ function exchangeDumps(name: string): Episode {
   };
 }
 
-const HIDDEN_DEADLINE_MS = 10_000;
-
 /** Waits until the field is hidden on both sides. */
 async function hidden(pair: Pair, name: string, expiring: string): Promise<Mismatch | null> {
   const waits = [pair.subject, pair.reference].map(async (connection) => {
-    const deadline = Date.now() + HIDDEN_DEADLINE_MS;
+    const deadline = Date.now() + WAIT_MS;
     while (text(await connection.call('HEXISTS', name, expiring)) !== '0') {
       if (Date.now() > deadline) return 'still visible';
     }
@@ -246,7 +246,7 @@ function activeExpiry({ random }: Context): Step[] {
       ]);
       if (first !== null) return first;
       const waits = [pair.subject, pair.reference].map(async (connection) => {
-        const deadline = Date.now() + HIDDEN_DEADLINE_MS;
+        const deadline = Date.now() + WAIT_MS;
         for (;;) {
           const size = text(await connection.call('HLEN', 'hae'));
           if (size === String(left) || Date.now() > deadline) return `HLEN ${size}`;

@@ -1,4 +1,6 @@
 /** Keys, expiry and databases. */
+
+import { WAIT_MS } from '../../../support/timeouts.js';
 import type { Mismatch, Pair } from '../pair.js';
 import { formatCommand, items, quote, text } from '../resp.js';
 import {
@@ -17,8 +19,6 @@ import { database, instantMilliseconds, instantSeconds, integer, key, pattern, s
 
 const condition: Part = options(['NX'], ['XX'], ['GT'], ['LT'], ['BOGUS']);
 const type: Part = oneOf('string', 'STRING', 'list', 'hash', 'zset', 'set', 'stream', 'nosuchtype', '');
-
-const SHORT_EXPIRY_DEADLINE_MS = 10_000;
 
 /** A complete SCAN loop on both sides; what was yielded must be the same set. */
 function scanLoop(args: readonly string[]): Episode {
@@ -78,7 +78,7 @@ function shortExpiry(name: string, set: readonly string[], probe: readonly strin
       const first = await pair.exchange([{ args: ['SET', name, 'value'] }, { args: set, rule: 'shape' }]);
       if (first !== null) return first;
       const waits = [pair.subject, pair.reference].map(async (connection) => {
-        const deadline = Date.now() + SHORT_EXPIRY_DEADLINE_MS;
+        const deadline = Date.now() + WAIT_MS;
         while (text(await connection.call('EXISTS', name)) !== '0') {
           if (Date.now() > deadline) return `${quote(name)} still exists`;
         }
@@ -107,7 +107,7 @@ const activeExpiry: Episode = {
     const first = await pair.exchange([{ args: ['SELECT', '9'] }, { args: ['FLUSHDB'] }, ...sets]);
     if (first !== null) return first;
     const waits = [pair.subject, pair.reference].map(async (connection) => {
-      const deadline = Date.now() + SHORT_EXPIRY_DEADLINE_MS;
+      const deadline = Date.now() + WAIT_MS;
       for (;;) {
         const size = text(await connection.call('DBSIZE'));
         if (size === '0' || Date.now() > deadline) return `DBSIZE ${size}`;

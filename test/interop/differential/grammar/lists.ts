@@ -1,4 +1,6 @@
 /** Lists: every command, lists around the size at which they change their encoding, and clients that wait for them. */
+
+import { WAIT_MS } from '../../../support/timeouts.js';
 import { type Command, type Mismatch, Pair } from '../pair.js';
 import { formatCommand } from '../resp.js';
 import {
@@ -82,11 +84,9 @@ function transaction(context: Context): Command[] {
   return commands;
 }
 
-const SETTLE_MS = 10_000;
-
 /** Waits until that many clients are blocked on both sides. */
 async function blocked(pair: Pair, clients: number): Promise<void> {
-  const deadline = Date.now() + SETTLE_MS;
+  const deadline = Date.now() + WAIT_MS;
   for (;;) {
     const infos = await pair.call('INFO', 'clients');
     if (infos.every((info) => String(info.value).includes(`blocked_clients:${clients}\r\n`))) return;

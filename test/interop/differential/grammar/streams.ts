@@ -6,6 +6,8 @@
  * stream-node-max-bytes stays above the size of nearly all entries: where one does not fit into what a new node has
  * room for, the node moves, and Valkey 9.1.2 loses it if it moves to where the node before it was.
  */
+
+import { WAIT_MS } from '../../../support/timeouts.js';
 import { type Command, type Mismatch, Pair } from '../pair.js';
 import { formatCommand, text } from '../resp.js';
 import {
@@ -190,11 +192,9 @@ function transaction(context: Context): Command[] {
   return commands;
 }
 
-const SETTLE_MS = 10_000;
-
 /** Waits until that many clients are blocked on both sides. */
 async function blocked(pair: Pair, clients: number): Promise<void> {
-  const deadline = Date.now() + SETTLE_MS;
+  const deadline = Date.now() + WAIT_MS;
   for (;;) {
     const infos = await pair.call('INFO', 'clients');
     if (infos.every((info) => String(info.value).includes(`blocked_clients:${clients}\r\n`))) return;

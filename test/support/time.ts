@@ -1,0 +1,20 @@
+/** Assertions about times that hold on a slow machine too. */
+import { expect } from 'vitest';
+import { WAIT_MS } from './timeouts.js';
+
+/** Waits until a deadline that was set `ms` ahead before this call has passed. */
+export async function passMilliseconds(ms: number): Promise<void> {
+  await expect.poll(Date.now).toBeGreaterThan(Date.now() + ms + 1);
+}
+
+/** The server's Unix time `seconds` lies between `beforeMs` and now, allowing for rounding and its cached clock. */
+export function expectTimeSince(beforeMs: number, seconds: unknown): void {
+  expect(seconds).toBeGreaterThanOrEqual(Math.floor(beforeMs / 1000) - 1);
+  expect(seconds).toBeLessThanOrEqual(Date.now() / 1000 + 1);
+}
+
+/** `ttl` is the remainder of `seconds` that were set a few requests ago. */
+export function expectTtl(ttl: unknown, seconds: number): void {
+  expect(ttl).toBeGreaterThan(Math.max(0, seconds - WAIT_MS / 1000));
+  expect(ttl).toBeLessThanOrEqual(seconds);
+}
