@@ -233,7 +233,8 @@ Napi::Value close_client(const Door& d) {
 // ("last-heard", client): Unix time in s; 0: it is gone.
 Napi::Value last_heard(const Door& d) {
   const Client* const c = client_of(d, 1);
-  return Napi::Number::New(d.env(), c == nullptr ? 0 : static_cast<double>(c->last_interaction_s));
+  const int64_t heard_s = c == nullptr ? 0 : wall_ms() / 1000 - seconds_since(c->last_interaction_s);
+  return Napi::Number::New(d.env(), static_cast<double>(heard_s));
 }
 
 const std::unordered_map<std::string, std::function<Napi::Value(const Door&)>>& calls() {

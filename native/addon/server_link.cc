@@ -111,7 +111,7 @@ Napi::Value progress(const LinkDoor& d) {
   const OutboundLink* link = d.link();
   if (link == nullptr) return d.undefined();
   Fields f(d.env());
-  f("received", link->received())("buffered", link->buffered())("lastRead", link->last_read_s());
+  f("received", link->received())("buffered", link->buffered())("idle", seconds_since(link->last_read_s()));
   return f.object();
 }
 
@@ -127,7 +127,7 @@ Napi::Value primary(const LinkDoor& d) {
   const Client* c = d.engine.core.replication.primary;
   if (c == nullptr) return d.undefined();
   Fields f(d.env());
-  f("id", c->id)("lastInteraction", c->last_interaction_s)("ahead", d.engine.ahead_of_primary());
+  f("id", c->id)("idle", seconds_since(c->last_interaction_s))("ahead", d.engine.ahead_of_primary());
   return f.object();
 }
 

@@ -46,8 +46,9 @@ Napi::Object link_object(Napi::Env env, const Client& c) {
   const ReplicaLink& link = c.replica == nullptr ? none : *c.replica;
   Fields f(env);
   f("id", c.id)("port", link.listening_port)("version", link.version)("rdbClientId", link.rdb_client_id)(
-      "ackOffset", link.ack_offset)("ackTime", link.ack_s)("behind", link.behind())(
-      "initialOffset", link.initial_offset)("stuckSince", link.stuck_since_s);
+      "ackOffset", link.ack_offset)("ackAge", seconds_since(link.ack_s))("behind", link.behind())(
+      "initialOffset", link.initial_offset)("stuckFor",
+                                            link.stuck_since_s == 0 ? 0 : seconds_since(link.stuck_since_s));
   Napi::Object o = f.object();
   o.Set("stage", Napi::String::New(env, stage_name(link.stage)));
   o.Set("nodeId", latin1(env, link.node_id));
@@ -124,7 +125,7 @@ Napi::Value attach(const ReplicationDoor& d) {
   c->reply.muted = false;
   c->replica->old_protocol = d.info[2].ToBoolean().Value();
   c->replica->stage = ReplicaStage::kWaitSave;
-  c->replica->ack_s = d.engine.core.wall_s;
+  c->replica->ack_s = d.engine.core.mono_s;
   d.repl().add(c);
   return d.undefined();
 }
@@ -140,7 +141,7 @@ Napi::Value set_stage(const ReplicationDoor& d) {
   }
   link.held = d.info[3].ToBoolean().Value();
   link.stuck_since_s = 0;
-  if (link.stage == ReplicaStage::kOnline) link.ack_s = d.engine.core.wall_s;
+  if (link.stage == ReplicaStage::kOnline) link.ack_s = d.engine.core.mono_s;
   if (link.streams()) d.reactor.queue_flush(*c);
   return d.undefined();
 }

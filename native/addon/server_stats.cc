@@ -79,6 +79,7 @@ Napi::Value ServerObject::stats(const Napi::CallbackInfo& info) {
     pair.Set(1U, Napi::Number::New(info.Env(), static_cast<double>(count)));
     errors.Set(e++, pair);
   }
+  f("lru_clock", core.keyspace.lru_clock);
   const IoThreads& threads = reactor(info).io_threads();
   f("io_threads_active", threads.active() ? 1 : 0)("io_threaded_reads_processed", n.threaded_reads)(
       "io_threaded_writes_processed", n.threaded_writes);
@@ -91,7 +92,7 @@ Napi::Value ServerObject::stats(const Napi::CallbackInfo& info) {
   o.Set("errors", errors);
   o.Set("io_threads_active_us", active);
   int64_t left_ms = 0;
-  const char* reason = core.pauses.longest(core.wall_ms, &left_ms);
+  const char* reason = core.pauses.longest(core.mono_ms, &left_ms);
   static constexpr const char* kScopes[] = {"none", "write", "all"};
   Napi::Object paused = Napi::Object::New(info.Env());
   paused.Set("reason", Napi::String::New(info.Env(), reason));

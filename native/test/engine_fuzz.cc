@@ -298,6 +298,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   int64_t later_ms = 0;
   for (int step = 0; step < 200 && !p.over(); step++) {
     engine.core.wall_ms += later_ms;
+    engine.core.mono_ms += later_ms;
     engine.core.keyspace.now_ms = engine.core.wall_ms;
     auto& session = sessions[p.below(3)];
     switch (p.below(16)) {

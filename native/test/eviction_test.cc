@@ -28,6 +28,7 @@ struct Fixture {
   explicit Fixture(bool clustered = false) : ks(3, clustered, &signals), sampler(&ks) {
     ks.now_ms = 60000LL * 1000;
     ks.lru_clock = 1000000;
+    ks.lfu_clock = 1000;
   }
   Entry* add(int db, const std::string& key, int64_t deadline = kNoExpiry) {
     Entry* e = Entry::make_string(key, "v", deadline);
@@ -122,7 +123,7 @@ TEST(the_least_frequently_used_go_first) {
   Fixture f;
   f.ks.lfu = true;
   const int n = 20000;
-  const uint32_t minute = static_cast<uint32_t>(f.ks.now_ms / 60000) & 0xffff;
+  const uint32_t minute = f.ks.lfu_clock;
   for (int i = 0; i < n; i++) {
     f.add(0, std::to_string(i))->set_lru(minute << 8 | static_cast<uint32_t>(i * 255 / n));
   }

@@ -188,7 +188,7 @@ TEST(wait_ends_when_enough_replicas_have_acknowledged) {
   c->run({"SET", "a", "2"});
   c->replies();
   CHECK(c->run({"WAIT", "1", "1"}) == Executed::kBlocked);
-  f.engine.core.wall_ms += 2;
+  f.engine.core.mono_ms += 2;
   f.engine.end_overdue_waits();
   CHECK_EQ(c->replies(), ":0\r\n");
 }

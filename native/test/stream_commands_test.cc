@@ -162,7 +162,7 @@ TEST(a_reader_that_finds_nothing_waits) {
   CHECK_EQ(b.run("XREAD STREAMS s $"), "*-1");
   CHECK_EQ(b.run("XREAD BLOCK 100 STREAMS s none $ 0"), "");
   CHECK(b.client->blocked == Blocked::kKeys);
-  CHECK_EQ(b.client->waits->deadline_ms, b.core.wall_ms + 100);
+  CHECK_EQ(b.client->waits->deadline_ms, b.core.mono_ms + 100);
   CHECK(!b.client->waits->unblock_on_gone);
   CHECK_EQ(b.client->waits->places.size(), size_t{2});
   // "$" means what it meant when the client began to wait.

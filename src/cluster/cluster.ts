@@ -399,7 +399,7 @@ export class Cluster {
       close: (link) => this.#sockets.close(link),
       buffered: (link) => this.#sockets.buffered(link),
       offset: () => replication.clusterOffset,
-      dataAge: () => Date.now() - replication.replicaSide.heardOfPrimary,
+      dataAge: () => replication.replicaSide.dataAge,
       replicates: () => replication.following,
       keysInSlot: (slot) => native.cluster('keys', slot),
       slotsWithKeys: (slots) => native.cluster('with-keys', slots.flat()),

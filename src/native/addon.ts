@@ -321,10 +321,10 @@ export interface ReplicaFigures {
   version: number;
   rdbClientId: number;
   ackOffset: number;
-  /** Unix time. */
-  ackTime: number;
-  /** Since when the data set does not get on; 0: it does. */
-  stuckSince: number;
+  /** Seconds since its last ACK. */
+  ackAge: number;
+  /** Seconds for which the transfer of the data set has made no progress. */
+  stuckFor: number;
   /** Bytes of the stream that wait for it. */
   behind: number;
   initialOffset: number;
@@ -493,12 +493,12 @@ export interface NativeServer {
   link(what: 'cancel-load' | 'take-aside' | 'drop-aside' | 'acknowledge'): void;
   /** What arrives is kept here, up to so many bytes. */
   link(what: 'buffer', link: number, limit: number): void;
-  /** Bytes read, those that are kept, and when it was read last (Unix time). undefined: it is closed. */
-  link(what: 'progress', link: number): { received: number; buffered: number; lastRead: number } | undefined;
+  /** Bytes read, those that are kept, and seconds since the last read. undefined: it is closed. */
+  link(what: 'progress', link: number): { received: number; buffered: number; idle: number } | undefined;
   /** Who is there is our primary from now on. The client that it is; 0: it has gone. */
   link(what: 'obey', link: number, db: number): number;
-  /** That client; ahead: bytes that it has sent and that are not executed. undefined: it is not connected. */
-  link(what: 'primary'): { id: number; lastInteraction: number; ahead: number } | undefined;
+  /** That client; idle: seconds; ahead: bytes that it has sent and that are not executed. undefined: it is not connected. */
+  link(what: 'primary'): { id: number; idle: number; ahead: number } | undefined;
   link(what: 'empty', lazily: boolean): void;
   // native/addon/server_cluster.cc
   cluster(what: 'map', state: ClusterMapState): void;

@@ -47,6 +47,7 @@ const ARCH_BITS = /64|s390x/.test(arch()) ? 64 : 32;
 
 function serverFields(server: ObservedServer): InfoField[] {
   const { config } = server;
+  const stats = server.native.stats();
   const addon = openAddon();
   const now = Date.now();
   const uptime = Math.floor(now / 1000) - Math.floor(server.startedAt / 1000);
@@ -72,13 +73,13 @@ function serverFields(server: ObservedServer): InfoField[] {
     ['process_supervised', server.supervised],
     ['run_id', server.runId],
     ['tcp_port', server.port !== 0 ? server.port : config.int('tls-port')],
-    ['server_time_usec', server.native.stats().server_time_usec!],
+    ['server_time_usec', stats.server_time_usec!],
     ['uptime_in_seconds', uptime],
     ['uptime_in_days', Math.floor(uptime / 86400)],
     ['hz', hz],
     ['configured_hz', hz],
     ['clients_hz', hz],
-    ['lru_clock', Math.floor(now / 1000) & 0xffffff],
+    ['lru_clock', stats.lru_clock!],
     ['executable', server.executable],
     ['config_file', config.file ?? ''],
     ['io_threads_active', server.native.stats().io_threads_active!],
@@ -279,7 +280,7 @@ function loadingFields(load: LoadFigures): InfoField[] {
     remaining = Math.max(remaining, 1);
   }
   const elapsed = Math.floor(Date.now() / 1000) - load.startTime;
-  const eta = elapsed === 0 ? 1 : Math.floor((elapsed * remaining) / (load.loadedBytes + 1));
+  const eta = elapsed <= 0 ? 1 : Math.floor((elapsed * remaining) / (load.loadedBytes + 1));
   return [
     ['loading_start_time', load.startTime],
     ['loading_total_bytes', load.totalBytes],

@@ -1,5 +1,6 @@
 /** Runs the state machine of a primary's replicas (primary-core.ts) on the core's connections and saves. */
 import { randomBytes } from 'node:crypto';
+import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer, ReplicaFigures, SaveFileOptions } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
@@ -50,7 +51,7 @@ export interface SyncFigures {
 export class PrimarySide {
   #state: PrimaryState = NO_REPLICAS;
   #transfer: { write: RunningWrite; mark: string; read: boolean; ended: boolean } | null = null;
-  #idleSince = Date.now();
+  #idleSince = monotonicMs();
   // At the start nobody is there to be pinged.
   #seconds = 1;
   figures: SyncFigures = { full: 0, partialOk: 0, partialFailed: 0 };
@@ -122,7 +123,7 @@ export class PrimarySide {
     };
     // Without the capability the file on disk is sent as it is.
     if (!link.eof && !config.bool('repl-diskless-sync')) wishes.rdbVersion = RDB_VERSION;
-    this.#step({ type: 'sync', client, now: Date.now(), wishes, busy: this.#busy });
+    this.#step({ type: 'sync', client, now: monotonicMs(), wishes, busy: this.#busy });
   }
 
   /** The backlog exists from the first replica on. */
@@ -212,8 +213,8 @@ export class PrimarySide {
   }
 
   gone(client: number): void {
-    this.waitingForPsync.lost(client, Date.now());
-    if (this.replicas.length === 0) this.#idleSince = Date.now();
+    this.waitingForPsync.lost(client, monotonicMs());
+    if (this.replicas.length === 0) this.#idleSince = monotonicMs();
     this.#step({ type: 'gone', client });
     this.#judgeReplicas();
   }
@@ -244,14 +245,14 @@ export class PrimarySide {
   /** Once a second. */
   tick(): void {
     const { native, config } = this.#around;
-    const now = Date.now();
+    const now = monotonicMs();
     const replicas = this.replicas;
     const pings = this.#seconds++ % config.int('repl-ping-replica-period') === 0;
     if (pings && replicas.length > 0) this.#ping();
     for (const replica of replicas) {
       const onDisk = replica.stage === 'saving' && this.#state.save?.target === 'disk';
       if (replica.stage === 'wait-save' || onDisk) native.replication('send', replica.id, '\n');
-      this.#closeIfLost(replica, now);
+      this.#closeIfLost(replica);
     }
     this.waitingForPsync.tick(now, Number(config.value('client-output-buffer-limit').replica.hard));
     this.#freeBacklog(now, replicas.length + this.waitingForPsync.size);
@@ -266,21 +267,16 @@ export class PrimarySide {
     this.#around.native.replication('ping');
   }
 
-  #closeIfLost(replica: ReplicaFigures, now: number): void {
+  #closeIfLost(replica: ReplicaFigures): void {
     const { native, config, log } = this.#around;
     const timeout = config.int('repl-timeout');
-    const second = Math.floor(now / 1000);
     const lost = (kind: string) => {
       log.warning(`Disconnecting timedout replica (${kind}): ${replicaName(replica)}`);
       native.replication('close', replica.id);
     };
-    if (replica.stage === 'online' && !replica.oldProtocol && second - replica.ackTime > timeout) {
+    if (replica.stage === 'online' && !replica.oldProtocol && replica.ackAge > timeout) {
       lost('streaming sync');
-    } else if (
-      replica.stage === 'saving' &&
-      replica.stuckSince > 0 &&
-      second - replica.stuckSince > timeout
-    ) {
+    } else if (replica.stage === 'saving' && replica.stuckFor > timeout) {
       lost('full sync');
     }
   }
@@ -303,8 +299,7 @@ export class PrimarySide {
   }
 
   goodReplicas(lag: number): number {
-    const second = Math.floor(Date.now() / 1000);
-    return this.replicas.filter((r) => r.stage === 'online' && second - r.ackTime <= lag).length;
+    return this.replicas.filter((r) => r.stage === 'online' && r.ackAge <= lag).length;
   }
 
   #removeFile(): void {
@@ -487,7 +482,7 @@ export class PrimarySide {
     this.#step({ type: 'saved', ok });
     this.#transfer = null;
     this.#around.native.replication('close-pipe');
-    this.#step({ type: 'tick', now: Date.now(), busy: this.#busy });
+    this.#step({ type: 'tick', now: monotonicMs(), busy: this.#busy });
     this.#stop();
   }
 

@@ -39,7 +39,8 @@ export const NOT_A_REPLICA: ReplicaState = {
   start: null,
   lastHeard: 0,
   downSince: 0,
-  second: 0,
+  second: -Infinity,
+  retriedAt: -Infinity,
   aofStopped: false,
   data: null,
 };
@@ -366,9 +367,7 @@ class Step extends DataSetStep {
     if (this.state.phase !== 'connected') return;
     this.#noteLost(broken);
     this.state.downSince = this.now;
-    const { host, port } = this.state.primary!;
-    this.log(`Reconnecting to PRIMARY ${host}:${port}`);
-    this.connect();
+    this.reconnect();
   }
 
   // ------------------------------------------------------------------ once a second
@@ -403,6 +402,7 @@ class Step extends DataSetStep {
         this.do({ type: 'acknowledge' });
       }
     } else if (phase === 'connect') {
+      this.state.retriedAt = this.now;
       const { host, port } = this.state.primary!;
       this.log(`Connecting to PRIMARY ${host}:${port}`);
       this.connect();

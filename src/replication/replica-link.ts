@@ -41,6 +41,8 @@ export interface ReplicaState {
   readonly downSince: number;
   /** ms; when the work of the present second was done. */
   readonly second: number;
+  /** ms; when the last automatic attempt to connect began. */
+  readonly retriedAt: number;
   /** The append-only file was stopped for a data set that has not arrived yet. */
   readonly aofStopped: boolean;
   /** The second connection, on which a data set comes; null: there is none. */

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns';
 import { openSync, unlink } from 'node:fs';
 import { isIP } from 'node:net';
+import { monotonicMs } from '../base/clock.js';
 import { toPath } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
@@ -101,9 +102,11 @@ export class ReplicaSide implements ReplicaWorld {
     return present || this.#state.cached ? this.place.offset : 0;
   }
 
-  /** When the primary was heard of last, or the connection with it ended; 0: there never was one. Unix time in ms. */
-  get heardOfPrimary(): number {
-    return this.#state.phase === 'connected' ? this.heard : this.#state.downSince;
+  /** Milliseconds since the primary last sent something or the link was lost. Infinity: there never was a link. */
+  get dataAge(): number {
+    const { phase, downSince } = this.#state;
+    if (phase === 'connected') return this.#idleSeconds * 1000;
+    return downSince === 0 ? Infinity : monotonicMs() - downSince;
   }
 
   // ------------------------------------------------------------------ what is asked of it
@@ -133,7 +136,7 @@ export class ReplicaSide implements ReplicaWorld {
 
   /** Ten times a second or so. */
   tick(): void {
-    if (!tickIsDue(this.#state, Date.now())) return;
+    if (!tickIsDue(this.#state, monotonicMs())) return;
     // Nobody is connected to before our own data are there.
     if (this.#state.phase === 'connect' && this.#around.native.loading().active) return;
     this.#event({ type: 'tick' });
@@ -227,15 +230,18 @@ export class ReplicaSide implements ReplicaWorld {
   }
 
   get heard(): number {
-    const { native } = this.#around;
-    if (this.#state.phase === 'connected') return (native.link('primary')?.lastInteraction ?? 0) * 1000;
-    return Math.max(this.#progress('main').lastRead, this.#progress('data').lastRead) * 1000;
+    return monotonicMs() - this.#idleSeconds * 1000;
   }
 
-  #progress(channel: Channel): { received: number; buffered: number; lastRead: number } {
+  get #idleSeconds(): number {
+    if (this.#state.phase === 'connected') return this.#around.native.link('primary')?.idle ?? Infinity;
+    return Math.min(this.#progress('main').idle, this.#progress('data').idle);
+  }
+
+  #progress(channel: Channel): { received: number; buffered: number; idle: number } {
     const link = this.#links[channel];
     const progress = link === null ? undefined : this.#around.native.link('progress', link);
-    return progress ?? { received: 0, buffered: 0, lastRead: 0 };
+    return progress ?? { received: 0, buffered: 0, idle: Infinity };
   }
 
   // ------------------------------------------------------------------ steps
@@ -248,7 +254,7 @@ export class ReplicaSide implements ReplicaWorld {
     this.#running = true;
     try {
       for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
-        const { state, effects } = replicaStep(this.#state, next, Date.now(), this);
+        const { state, effects } = replicaStep(this.#state, next, monotonicMs(), this);
         this.#state = state;
         for (const effect of effects) this.#apply(effect);
       }
@@ -565,7 +571,7 @@ export class ReplicaSide implements ReplicaWorld {
       ['master_host', primary?.host ?? ''],
       ['master_port', primary?.port ?? 0],
       ['master_link_status', phase === 'connected' ? 'up' : 'down'],
-      ['master_last_io_seconds_ago', present === undefined ? -1 : unixTime() - present.lastInteraction],
+      ['master_last_io_seconds_ago', present === undefined ? -1 : present.idle],
       ['master_sync_in_progress', phase === 'transfer' ? 1 : 0],
       ['slave_read_repl_offset', offset + (present?.ahead ?? 0)],
       ['slave_repl_offset', offset],
@@ -575,7 +581,7 @@ export class ReplicaSide implements ReplicaWorld {
     if (phase === 'transfer') fields.push(...this.#transferFields());
     if (phase !== 'connected') {
       const { downSince } = this.#state;
-      const seconds = downSince === 0 ? -1 : unixTime() - Math.floor(downSince / 1000);
+      const seconds = downSince === 0 ? -1 : Math.floor(this.dataAge / 1000);
       fields.push(['master_link_down_since_seconds', seconds]);
     }
     fields.push(
@@ -597,7 +603,7 @@ export class ReplicaSide implements ReplicaWorld {
       ['master_sync_read_bytes', read],
       ['master_sync_left_bytes', total - read],
       ['master_sync_perc', (total === 0 ? 0 : (read / total) * 100).toFixed(2)],
-      ['master_sync_last_io_seconds_ago', Math.max(0, unixTime() - Math.floor(heard / 1000))],
+      ['master_sync_last_io_seconds_ago', Math.floor((monotonicMs() - heard) / 1000)],
     ];
   }
 

@@ -1,6 +1,8 @@
 /** What every part of the state machine of a replica's link is made of: connecting, asking, giving up, saying so. */
 import type { Channel, Question, ReplicaEffect, ReplicaState, ReplicaWorld } from './replica-link.js';
 
+const RETRY_INTERVAL_MS = 1000;
+
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** One step: a state that becomes the next one, and what is to be done. */
@@ -78,11 +80,22 @@ export class LinkStep {
     this.state.phase = 'connect';
   }
 
-  /** At once: the primary may still keep what we need. */
+  /** Abandons the synchronization and starts again. */
   protected giveUp(): void {
     this.retryLater();
+    this.reconnect(' after failure');
+  }
+
+  /**
+   * Reconnects at once, while the primary's backlog may still hold what we need. Soon after another attempt it leaves
+   * that to the next tick, so that a lasting failure costs one attempt a second.
+   */
+  protected reconnect(logSuffix = ''): void {
+    this.state.phase = 'connect';
+    if (this.now - this.state.retriedAt < RETRY_INTERVAL_MS) return;
+    this.state.retriedAt = this.now;
     const { host, port } = this.state.primary!;
-    this.log(`Reconnecting to PRIMARY ${host}:${port} after failure`);
+    this.log(`Reconnecting to PRIMARY ${host}:${port}${logSuffix}`);
     this.connect();
   }
 

@@ -2,6 +2,7 @@
  * Replication of a server: its place in a history of changes, those who follow it, and whom it follows. This joins the
  * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
  */
+import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer, ReplicaFigures, ReplicationFields } from '../native/addon.js';
 import type { InfoField } from '../observability/info-fields.js';
@@ -157,7 +158,7 @@ export class Replication {
 
   /** At least once a second. True: the next one is awaited. */
   tick(): boolean {
-    const now = Date.now();
+    const now = monotonicMs();
     const second = Math.floor(now / 1000);
     if (second !== this.#second) this.primarySide.tick();
     this.#second = second;
@@ -179,7 +180,7 @@ export class Replication {
   requestFailover(target: FailoverTarget): Reply {
     const replicas = this.#failoverReplicas();
     const { following } = this;
-    return this.#stepFailover({ type: 'request', now: Date.now(), following, replicas, ...target });
+    return this.#stepFailover({ type: 'request', now: monotonicMs(), following, replicas, ...target });
   }
 
   abortFailover(): Reply {
@@ -334,8 +335,8 @@ export class Replication {
 }
 
 /** Seconds since it was heard of. */
-function lagOf({ stage, ackTime }: ReplicaFigures): number {
-  return stage === 'online' ? Math.floor(Date.now() / 1000) - ackTime : 0;
+function lagOf({ stage, ackAge }: ReplicaFigures): number {
+  return stage === 'online' ? ackAge : 0;
 }
 
 /** As INFO describes a replica; nothing of one that it does not show. */

@@ -62,11 +62,14 @@ inline uint64_t ticks_to_us(uint64_t n) { return ticks_to_ns(n) / 1000; }
 
 // Microseconds since some fixed point, never going back.
 inline uint64_t mono_us() { return clock_detail::read_ns(CLOCK_MONOTONIC) / 1000; }
+inline int64_t mono_ms() { return static_cast<int64_t>(mono_us() / 1000); }
+// Seconds since a reading of the monotonic clock in seconds.
+inline int64_t seconds_since(int64_t mono_s) { return mono_ms() / 1000 - mono_s; }
 
 // That the calling thread has used; a system call.
 inline uint64_t thread_cpu_us() { return clock_detail::read_ns(CLOCK_THREAD_CPUTIME_ID) / 1000; }
 
-// Since 1970.
+// Since 1970. For key expiry and timestamps only: this clock can be set, so it cannot measure an interval.
 inline int64_t wall_us() { return static_cast<int64_t>(clock_detail::read_ns(CLOCK_REALTIME) / 1000); }
 inline int64_t wall_ms() { return static_cast<int64_t>(clock_detail::read_ns(CLOCK_REALTIME) / 1000000); }
 

@@ -14,12 +14,11 @@ bool deadline_in(const Call& call, int64_t ms, int64_t* deadline_ms) {
     call.reply().error("ERR timeout is negative");
     return false;
   }
-  if (ms == 0) {
-    *deadline_ms = kNoDeadline;
-  } else if (__builtin_add_overflow(ms, call.core.wall_ms, deadline_ms)) {
+  if (ms > call.core.max_timeout_ms()) {
     call.reply().error("ERR timeout is out of range");
     return false;
   }
+  *deadline_ms = ms == 0 ? kNoDeadline : call.core.mono_ms + ms;
   return true;
 }
 

@@ -30,7 +30,7 @@ inline constexpr int64_t kNoDeadline = 0;
 struct BlockedOnKeys {
   Type type;             // of the value that would serve it
   bool unblock_on_gone;  // also when the key is deleted or gets another type (XREADGROUP)
-  int64_t deadline_ms;   // wall clock; kNoDeadline: for ever
+  int64_t deadline_ms;   // monotonic clock; kNoDeadline: for ever
   uint64_t order = 0;    // of blocking; 0: it blocks for the first time
   std::vector<std::pair<size_t, std::string>> new_args;  // arguments that the second run gets instead
   uint64_t run_ns = 0;                                   // time spent in the command so far

@@ -69,7 +69,7 @@ std::string client_info(const Core& core, const Client& c, bool hide_user_data) 
   Line line;
   line("id", c.id)("addr", c.peer_address())("laddr", c.local_address())("fd", c.descriptor());
   line("name", hide_user_data ? Slice("*redacted*") : shown(c.name));
-  line("age", core.wall_s - c.created_ms / 1000)("idle", core.wall_s - c.last_interaction_s)("flags",
+  line("age", core.mono_s - c.created_ms / 1000)("idle", core.mono_s - c.last_interaction_s)("flags",
                                                                                              client_flags(c));
   line("capa", c.flags.capa_redirect ? "r" : "")("db", c.db);
   const Subscriptions none;

@@ -54,13 +54,13 @@ void pause_command(Call& call) {
     call.reply().error("ERR timeout is not an integer or out of range");
   } else if (ms < 0) {
     call.reply().error("ERR timeout is negative");
-  } else if (ms > std::numeric_limits<int64_t>::max() - call.core.wall_ms) {
+  } else if (ms > call.core.max_timeout_ms()) {
     call.reply().error("ERR timeout is out of range");
   } else {
     Pauses& pauses = call.core.pauses;
     // A second pause never loosens or shortens the first.
     const bool all = !writes_only || pauses.scope_of(PauseReason::kClient) == PauseScope::kAll;
-    pauses.pause(PauseReason::kClient, ms == 0 ? 0 : call.core.wall_ms + ms,
+    pauses.pause(PauseReason::kClient, ms == 0 ? 0 : call.core.mono_ms + ms,
                  all ? PauseScope::kAll : PauseScope::kWrites);
     call.core.update_pauses();
     call.reply().ok();

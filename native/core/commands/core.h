@@ -366,12 +366,17 @@ class Core {
   int64_t wall_s = 0;
   int64_t wall_ms = 0;
   int64_t wall_us = 0;
+  // Intervals and timeouts use these.
+  int64_t mono_s = 0;
+  int64_t mono_ms = 0;
   uint64_t mono_us = 0;
+  // The longest timeout that a command accepts. As in Valkey, its end must fit a Unix time too.
+  [[nodiscard]] int64_t max_timeout_ms() const { return INT64_MAX - std::max(wall_ms, mono_ms); }
 
   Pauses pauses;
   // To be called after changing pauses, and by the engine as time goes by.
   void update_pauses() {
-    pauses.update(wall_ms);
+    pauses.update(mono_ms);
     keyspace.expire_paused = pauses.scope() != PauseScope::kNone;
   }
 

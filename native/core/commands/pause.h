@@ -16,8 +16,8 @@ enum class PauseScope : uint8_t { kNone, kWrites, kAll };
 
 class Pauses {
  public:
-  // Pauses until end_ms (wall clock). The scope replaces that of an earlier pause for this reason, its end
-  // only moves back.
+  // Pauses until end_ms (monotonic clock). The scope replaces that of an earlier pause for this reason, its
+  // end only moves back.
   void pause(PauseReason reason, int64_t end_ms, PauseScope scope) {
     One& one = at(reason);
     one.scope = scope;

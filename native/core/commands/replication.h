@@ -29,7 +29,7 @@ struct WaitsForReplicas {
   int64_t replicas = 0;     // by how many
   bool aof = false;         // and be on their disks
   bool local = false;       // and on ours
-  int64_t deadline_ms = 0;  // wall clock; kNoDeadline: for ever
+  int64_t deadline_ms = 0;  // monotonic clock; kNoDeadline: for ever
   uint64_t run_ns = 0;      // time spent in the command so far
 };
 

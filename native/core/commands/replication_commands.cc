@@ -74,7 +74,7 @@ void note_ack(const Call& call, int at) {
   if (call.argc() > at + 3 && equals_nocase(call.arg(at + 2), "fack")) {
     if (!parse_i64(call.arg(at + 3), &synced)) return;
   }
-  call.core.replication.acknowledged(c, offset, synced, call.core.wall_s);
+  call.core.replication.acknowledged(c, offset, synced, call.core.mono_s);
   if (c.replica->held || c.replica->stage == ReplicaStage::kLoadsApart) {
     call.core.hooks->control("replica-ack", std::to_string(c.id));
   }

@@ -43,8 +43,11 @@ void Engine::update_clock() {
   core.wall_ms = core.wall_us / 1000;
   core.wall_s = core.wall_ms / 1000;
   core.mono_us = mono_us();
+  core.mono_ms = static_cast<int64_t>(core.mono_us / 1000);
+  core.mono_s = core.mono_ms / 1000;
   core.keyspace.now_ms = core.wall_ms;
-  core.keyspace.lru_clock = static_cast<uint32_t>(core.wall_ms / 1000) & 0xffffff;
+  core.keyspace.lru_clock = static_cast<uint32_t>(core.mono_s) & 0xffffff;
+  core.keyspace.lfu_clock = static_cast<uint32_t>(core.mono_s / 60);
   last_ticks_ = ticks();
   // Several servers may share the thread; each reads the clocks at the start of its turn.
   table_growth_limit = static_cast<size_t>(core.settings.maxmemory);
@@ -656,7 +659,7 @@ bool Engine::enforce_output_limit(Client& c) {
   bool over = core.settings.auth_required && !c.flags.ever_authenticated && used > kUnauthenticatedOutput;
   if (limit.hard_bytes != 0 && used >= limit.hard_bytes) over = true;
   if (limit.soft_bytes != 0 && used >= limit.soft_bytes) {
-    const int64_t now = core.wall_ms / 1000;
+    const int64_t now = core.mono_s;
     if (c.soft_limit_since_s == 0) {
       c.soft_limit_since_s = now;
     } else if (now - c.soft_limit_since_s > limit.soft_seconds) {

@@ -123,6 +123,7 @@ void Loading::begin_pushed(const Pushed& how) {
     aside_->loading = aside_->is_replica = true;
     aside_->now_ms = into->now_ms;
     aside_->lru_clock = into->lru_clock;
+    aside_->lfu_clock = into->lfu_clock;
     aside_->lfu = into->lfu;
     libraries_aside_.clear();
     into = aside_.get();

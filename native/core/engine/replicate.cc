@@ -181,7 +181,7 @@ void Engine::serve_waiting_for_replicas() {
         client.reply.error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
       });
     } else if (reached(what, &replicas, &synced) ||
-               (what.deadline_ms != kNoDeadline && what.deadline_ms <= core.wall_ms)) {
+               (what.deadline_ms != kNoDeadline && what.deadline_ms <= core.mono_ms)) {
       finish_wait(*c, nullptr);
     }
   }

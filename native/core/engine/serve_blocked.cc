@@ -72,7 +72,7 @@ void Engine::serve(const DbKey& key) {
 }
 
 void Engine::end_overdue_waits() {
-  while (Client* c = core.waiting.overdue(core.wall_ms)) end_wait(*c, WaitEnd::kTimeout);
+  while (Client* c = core.waiting.overdue(core.mono_ms)) end_wait(*c, WaitEnd::kTimeout);
   if (!core.replication.waiting().empty()) serve_waiting_for_replicas();
 }
 

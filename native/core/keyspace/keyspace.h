@@ -291,6 +291,7 @@ class Keyspace {
 
   // --- settings and state others keep up to date ---
   uint32_t lru_clock = 0;  // seconds, 24 bits
+  uint32_t lfu_clock = 0;  // minutes
   bool lfu = false;        // maxmemory-policy is an LFU one
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
@@ -333,7 +334,7 @@ class Keyspace {
   void added(Database& db, const KeyRef& k, Entry* e);
   void touch_lfu(Entry* e);
   [[nodiscard]] uint32_t lfu_decayed(uint32_t lru) const;
-  [[nodiscard]] uint32_t lfu_minutes() const { return static_cast<uint32_t>((now_ms / 60000) & 0xffff); }
+  [[nodiscard]] uint32_t lfu_minutes() const { return lfu_clock & 0xffff; }
 
   std::vector<std::unique_ptr<Database>> dbs_;
   Snapshots snapshots_;

@@ -44,6 +44,18 @@ bool Reactor::Listener::start() {
   return handle_ != nullptr;
 }
 
+void Reactor::Listener::suspend(int error) {
+  suspended_ = true;
+  reactor_->poller().ignore(handle_);
+  Core& core = reactor_->engine().core;
+  if (std::exchange(error_logged_s_, core.mono_s) == core.mono_s) return;
+  core.log(LogLevel::kWarning, "Accepting client connection: %s", strerror(error));
+}
+
+void Reactor::Listener::resume() {
+  if (std::exchange(suspended_, false)) reactor_->poller().watch(handle_, true, false);
+}
+
 void Reactor::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*ended*/) {
   if (!is_readable) return;
   const Settings& settings = reactor_->engine().core.settings;
@@ -54,9 +66,7 @@ void Reactor::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*end
     const int fd = accept4(fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) {
       if (errno == EINTR || errno == ECONNABORTED) continue;
-      if (errno != EAGAIN && errno != EWOULDBLOCK) {
-        reactor_->engine().core.log(LogLevel::kWarning, "Accepting client connection: %s", strerror(errno));
-      }
+      if (errno != EAGAIN && errno != EWOULDBLOCK) suspend(errno);
       return;
     }
     reactor_->accepted(fd, kind_);

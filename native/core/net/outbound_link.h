@@ -99,7 +99,7 @@ class OutboundLink final : public Pollable {
   // Gives the socket away, and with it the bytes that were read and not used, in pieces.
   Socket release(std::deque<std::string>* rest);
 
-  // The piece of work that belongs to a turn. now_s: wall clock. True: the loop should turn again soon.
+  // The piece of work that belongs to a turn. now_s: monotonic clock. True: the loop should turn again soon.
   bool turn(int64_t now_s);
   // It waits for a sink, which does not tell when it has got on.
   [[nodiscard]] bool waits_for_sink() const { return waits_for_sink_; }

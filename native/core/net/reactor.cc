@@ -386,7 +386,7 @@ void Reactor::wake_for_deadlines() {
   for (const uint64_t due :
        {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(), link_due}) {
     if (due == 0) continue;
-    const int64_t at = wall_ms() + static_cast<int64_t>((due - std::min(due, mono_us())) / 1000) + 1;
+    const int64_t at = static_cast<int64_t>(due / 1000) + 1;
     if (next == 0 || at < next) next = at;
   }
   for (const int64_t wait :
@@ -397,7 +397,7 @@ void Reactor::wake_for_deadlines() {
   // us for.
   const bool soon = engine_->core.mono_us + 2 * kPollerErrorUs >= next_cron_us_;
   if (next == 0 && (cron_hz_ == 0 || (cron_wakes_ && !soon))) return;
-  int64_t ms = next == 0 ? kLongestWaitMs : std::clamp<int64_t>(next - wall_ms(), 1, kLongestWaitMs);
+  int64_t ms = next == 0 ? kLongestWaitMs : std::clamp<int64_t>(next - mono_ms(), 1, kLongestWaitMs);
   cron_wakes_ = false;
   if (cron_hz_ > 0) {
     const uint64_t now = mono_us();
@@ -438,7 +438,7 @@ void Reactor::count_turn(uint64_t commands_before) {
 bool Reactor::may_execute(Connection& c, Pending& p) {
   touch(c);
   // The clock at the time of reading was that of an earlier turn.
-  c.last_interaction_s = engine_->core.wall_s;
+  c.last_interaction_s = engine_->core.mono_s;
   if (!halted_ && !c.closing && !c.flags.close_after_reply) return true;
   p.request.release_buffers();
   return false;
@@ -606,7 +606,7 @@ bool Reactor::sent(Connection& c, ssize_t n) {
     return false;
   }
   // Who sends us its data is alive if we hear of it: our ACKs may fill the socket's buffer for long.
-  if (!c.flags.slot_import && c.client_class() != ClientClass::kPrimary) c.last_interaction_s = core.wall_s;
+  if (!c.flags.slot_import && c.client_class() != ClientClass::kPrimary) c.last_interaction_s = core.mono_s;
   c.net_out += static_cast<uint64_t>(n);
   Counters& count = core.counters;
   (c.flags.replica       ? count.net_repl_output
@@ -630,7 +630,7 @@ bool Reactor::flush(Connection& c) {
     more = c.socket.send(nullptr, 0) < 0;
   if (c.replica != nullptr) [[unlikely]] {
     if (dataset_ != nullptr) dataset_->relieved();
-    c.replica->stuck_since_s = !more ? 0 : c.out.bytes() < had ? core.wall_s : c.replica->stuck_since_s;
+    c.replica->stuck_since_s = !more ? 0 : c.out.bytes() < had ? core.mono_s : c.replica->stuck_since_s;
     if (!more && !send_to_replica(c, &more)) return false;
     more |= c.socket.unsent();
     // It may have been cut short with room left in the socket, of which nobody would tell again.
@@ -707,10 +707,11 @@ void Reactor::run_cron() {
   next_cron_us_ += period;
   if (next_cron_us_ <= began) next_cron_us_ = began + period;
   cron_wakes_ = false;
+  for (const auto& listener : listeners_) listener->resume();
   if (core.debug.cron_paused) return;
   engine_->cron(cron_hz_);
   engine_->load.cron(core.counters, cron_hz_);
-  core.client_peaks.advance(core.wall_s);
+  core.client_peaks.advance(core.mono_s);
   if (engine_->pause_loosened()) resume_postponed();
   // Every client is looked at about once a second.
   size_t n = std::max<size_t>(5, core.clients.size() / static_cast<size_t>(cron_hz_));
@@ -722,20 +723,20 @@ void Reactor::run_cron() {
     cron_cursor_ = it->first;
     ++it;
     if (c.closing) continue;
-    if (c.shaking && core.wall_s - c.last_interaction_s > kHandshakeSeconds) {
+    if (c.shaking && core.mono_s - c.last_interaction_s > kHandshakeSeconds) {
       core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");
       close(c);
       continue;
     }
     if (core.settings.timeout_s > 0 && c.blocked == Blocked::kNo &&
         c.client_class() == ClientClass::kNormal && !c.flags.monitor &&
-        core.wall_s - c.last_interaction_s > core.settings.timeout_s) {
+        core.mono_s - c.last_interaction_s > core.settings.timeout_s) {
       core.log(LogLevel::kVerbose, "Closing idle client");
       close(c);
       continue;
     }
     touch(c);
-    c.parser.trim(core.wall_s - c.last_interaction_s > 2);
+    c.parser.trim(core.mono_s - c.last_interaction_s > 2);
     if (c.turn_bytes < c.read_room / 4) c.read_room = std::max(Connection::kReadRoom, c.read_room / 2);
     core.client_peaks.note(c.query_size() + c.query_free() + c.argv_memory(), c.limited_output());
     // The size a fixed reply buffer would have: halves for a client whose replies are small, doubles when
@@ -751,15 +752,15 @@ void Reactor::run_cron() {
       core.counters.reply_buffer_expands++;
     }
     const int64_t reset_ms = core.settings.reply_peak_reset_ms;
-    if (reset_ms >= 0 && core.wall_ms - c.output_peak_reset_ms >= reset_ms) {
+    if (reset_ms >= 0 && core.mono_ms - c.output_peak_reset_ms >= reset_ms) {
       c.output_peak = std::min(c.out.bytes(), c.reply_buffer);
-      c.output_peak_reset_ms = core.wall_ms;
+      c.output_peak_reset_ms = core.mono_ms;
     }
     engine_->enforce_output_limit(c);
   }
   mem_upkeep(began);
-  if (core.wall_s != trimmed_s_) {
-    trimmed_s_ = core.wall_s;
+  if (core.mono_s != trimmed_s_) {
+    trimmed_s_ = core.mono_s;
     input_.trim();
     if (ring_.is_open()) ring_.trim();
   }

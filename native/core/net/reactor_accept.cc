@@ -58,9 +58,9 @@ void Reactor::accepted(int fd, ListenerKind kind) {
   c->shaking = kind == ListenerKind::kTls;
   set_default_user(core, *c);
   c->reply.resp = static_cast<uint8_t>(core.settings.client_default_resp);
-  c->created_ms = core.wall_ms;
-  c->last_interaction_s = core.wall_s;
-  c->output_peak_reset_ms = core.wall_ms;
+  c->created_ms = core.mono_ms;
+  c->last_interaction_s = core.mono_s;
+  c->output_peak_reset_ms = core.mono_ms;
   core.counters.connections_received++;
   if (!c->shaking && protected_from(*c)) return;
   c->handle = poller_->add(fd, c.get(), true);

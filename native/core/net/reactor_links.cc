@@ -32,7 +32,7 @@ void Reactor::run_links() {
   // What a link tells may open others.
   for (size_t i = 0; i < links_.size(); i++) {
     OutboundLink& link = *links_[i];
-    if (!link.closed() && link.turn(core.wall_s)) poller_->wake();
+    if (!link.closed() && link.turn(core.mono_s)) poller_->wake();
     core.counters.net_repl_input += link.take_received();
   }
   std::erase_if(links_, [](const auto& link) { return link->closed(); });
@@ -65,8 +65,8 @@ uint64_t Reactor::take_link(int id, const std::function<void(Client&)>& prepare)
   // Nobody's: it may do everything.
   c.flags.authenticated = c.flags.ever_authenticated = true;
   prepare(c);
-  c.created_ms = c.output_peak_reset_ms = core.wall_ms;
-  c.last_interaction_s = core.wall_s;
+  c.created_ms = c.output_peak_reset_ms = core.mono_ms;
+  c.last_interaction_s = core.mono_s;
   c.handle = poller_->add(c.socket.fd(), &c, true);
   if (c.handle == nullptr) {
     core.log(LogLevel::kWarning, "Error registering fd event for the new client connection: %s",

@@ -200,7 +200,7 @@ bool Reactor::received(Connection& c, ssize_t n, size_t asked) {
 
 void Reactor::count_received(Connection& c, size_t n) {
   Core& core = engine_->core;
-  c.last_interaction_s = core.wall_s;
+  c.last_interaction_s = core.mono_s;
   c.net_in += n;
   c.turn_bytes = static_cast<uint32_t>(std::min<size_t>(n, kReadSize));
   input_of(core, c) += n;

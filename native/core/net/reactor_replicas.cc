@@ -83,7 +83,7 @@ bool Reactor::send_to_replica(Connection& c, bool* more) {
 
 void Reactor::note_sent_to_replica(Connection& c, uint64_t n) {
   Core& core = engine_->core;
-  c.last_interaction_s = core.wall_s;
+  c.last_interaction_s = core.mono_s;
   c.net_out += n;
   core.counters.net_repl_output += n;
 }
