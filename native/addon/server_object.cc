@@ -23,7 +23,7 @@ Program program_of(const std::string& command) {
 void run_upcall(Call& call) {
   if (call.client.task == nullptr) return call.core.hooks->upcall(call);
   const std::unique_ptr<Task> task = std::move(call.client.task);
-  write_reply(call.reply(), task->answer.lines.empty() ? std::string() : task->answer.lines[0]);
+  write_reply(call.reply(), task->answer);
 }
 
 }  // namespace
@@ -167,7 +167,7 @@ void ServerObject::enter_handler(Call& call) {
   napi_valuetype type;
   napi_typeof(env, result, &type);
   // Nothing: the reply comes later, as the answer to a task.
-  if (type != napi_string) return call.start_task("reply", std::make_unique<Task>(), {});
+  if (type != napi_string) return await_reply(call);
   write_reply(call.reply(), latin1_bytes(Napi::Value(env, result)));
 }
 
@@ -227,17 +227,14 @@ void ServerObject::log(LogLevel level, Slice message) {
   on_log_.Call({Napi::Number::New(env, static_cast<int>(level)), latin1(env, message)});
 }
 
-void ServerObject::start_task(const Client& c, const char* what, std::span<const Slice> args) {
+void ServerObject::await_reply(const Call& call) {
+  call.start_task();
+  const Client& c = call.client;
   enter_js();
   const Napi::Env env = Env();
   const Napi::HandleScope inner(env);
-  Napi::Array bytes = Napi::Array::New(env, args.size());
-  for (uint32_t i = 0; i < args.size(); i++) {
-    bytes.Set(i, Napi::Buffer<char>::Copy(env, args[i].data, args[i].size));
-  }
   on_task_.Call({Napi::Number::New(env, static_cast<double>(c.id)),
-                 Napi::Number::New(env, static_cast<double>(c.task->id)), Napi::String::New(env, what),
-                 bytes});
+                 Napi::Number::New(env, static_cast<double>(c.task->id))});
 }
 
 void ServerObject::close(Client& c) { reactor_->close(static_cast<Connection&>(c)); }
@@ -367,14 +364,10 @@ Napi::Value ServerObject::changes(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), static_cast<double>(core.keyspace.dirty));
 }
 
-// answerTask(client, task, failure, lines): see Engine::answer().
+// answerTask(client, task, reply): see Engine::answer().
 Napi::Value ServerObject::answer_task(const Napi::CallbackInfo& info) {
-  TaskAnswer answer;
-  answer.failure = latin1_bytes(info[2]);
-  const Napi::Array lines = info[3].As<Napi::Array>();
-  for (uint32_t i = 0; i < lines.Length(); i++) answer.lines.push_back(latin1_bytes(lines.Get(i)));
   engine(info).answer(static_cast<uint64_t>(info[0].ToNumber().Int64Value()),
-                      static_cast<uint64_t>(info[1].ToNumber().Int64Value()), std::move(answer));
+                      static_cast<uint64_t>(info[1].ToNumber().Int64Value()), latin1_bytes(info[2]));
   poller_->wake();
   return info.Env().Undefined();
 }

@@ -28,7 +28,6 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   // Hooks
   void upcall(Call& call) override;
   void log(LogLevel level, Slice message) override;
-  void start_task(const Client& c, const char* what, std::span<const Slice> args) override;
   void close(Client& c) override;
   void control(const char* event, Slice detail) override;
 
@@ -107,6 +106,8 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   // that promise reactions run outside of it. Outside a turn there is nothing to open: we were called from
   // JavaScript.
   void enter_js();
+  // Lets the client wait for the reply that an upcall has promised.
+  void await_reply(const Call& call);
 
   HeapScope heap_;
   std::unique_ptr<Engine> engine_;

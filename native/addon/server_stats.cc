@@ -79,7 +79,7 @@ Napi::Value ServerObject::stats(const Napi::CallbackInfo& info) {
     pair.Set(1U, Napi::Number::New(info.Env(), static_cast<double>(count)));
     errors.Set(e++, pair);
   }
-  f("lru_clock", core.keyspace.lru_clock);
+  f("lru_clock", core.keyspace.lru_clock)("migrate_cached_sockets", reactor(info).migrate_links().size());
   const IoThreads& threads = reactor(info).io_threads();
   f("io_threads_active", threads.active() ? 1 : 0)("io_threaded_reads_processed", n.threaded_reads)(
       "io_threaded_writes_processed", n.threaded_writes);

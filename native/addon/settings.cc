@@ -101,6 +101,7 @@ const std::unordered_map<std::string, Apply>& table() {
       {"client-default-resp", number(&Settings::client_default_resp)},
       {"min-replicas-to-write", number(&Settings::min_replicas_to_write)},
       {"min-replicas-max-lag", number(&Settings::min_replicas_max_lag_s)},
+      {"tls-cluster", flag(&Settings::tls_cluster)},
       {"protected-mode", flag(&Settings::protected_mode)},
       {"latency-tracking", flag(&Settings::latency_tracking)},
       {"activerehashing", flag(&Settings::activerehashing)},

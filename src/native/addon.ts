@@ -42,11 +42,8 @@ export interface NativeCallbacks {
     count: number,
     joined: string,
   ): ProgramReply;
-  /**
-   * Something to be done for a client that waits: `answerTask` says that it is. `reply` follows an upcall that returned
-   * undefined, and is answered with one line, the encoded reply.
-   */
-  task(clientId: number, taskId: number, what: string, args: Buffer[]): void;
+  /** Follows an upcall that returned undefined: the client waits for `answerTask`. */
+  task(clientId: number, taskId: number): void;
   /** 0 debug, 1 verbose, 2 notice, 3 warning. */
   log(level: number, message: string): void;
   /** Something the control plane has to act on. */
@@ -589,8 +586,8 @@ export interface NativeServer {
   acl(what: 'remove', name: string): void;
   /** Hides argument i of the running command from logs. */
   redact(argument: number): void;
-  /** The task of a client is done, or `failure` says what could not be. Nothing happens if the client has gone. */
-  answerTask(clientId: number, taskId: number, failure: string, lines: readonly string[]): void;
+  /** Gives a waiting client its encoded reply. Nothing happens if the client has gone. */
+  answerTask(clientId: number, taskId: number, reply: string): void;
   /** Stops accepting, reading and executing, beginning with the request after the running one. */
   halt(): void;
   stop(): void;

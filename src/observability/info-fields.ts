@@ -291,13 +291,7 @@ function loadingFields(load: LoadFigures): InfoField[] {
   ];
 }
 
-function statsFields({
-  native,
-  cachedMigrateSockets,
-  rdb,
-  replication,
-  programs,
-}: ObservedServer): InfoField[] {
+function statsFields({ native, rdb, replication, programs }: ObservedServer): InfoField[] {
   const syncs = replication.primarySide.figures;
   const s = native.stats();
   const kbps = (bytes: number) => (bytes / 1024).toFixed(2);
@@ -339,7 +333,7 @@ function statsFields({
     ['latest_fork_usec', 0],
     // What others fork for; here it is a walk over the keyspace.
     ['total_forks', rdb.figures.walks],
-    ['migrate_cached_sockets', cachedMigrateSockets],
+    counter('migrate_cached_sockets'),
     ['slave_expires_tracked_keys', s.replica_keys_with_expiry!],
     ['active_defrag_hits', 0],
     ['active_defrag_misses', 0],

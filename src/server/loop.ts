@@ -32,8 +32,6 @@ export interface LoopOptions {
   log: Log;
   /** The server that handlers see; called once per upcall, so that the loop can be made before the server. */
   context: () => CommandCall['server'];
-  /** A command waits for something to be done; see NativeServer.answerTask. */
-  onTask: (clientId: number, taskId: number, what: string, args: Buffer[]) => void;
   onControl: (event: string, detail: string) => void;
   /**
    * Periodic work of TypeScript; changes: as of NativeServer.changes. True: something is under way, and the next round
@@ -74,11 +72,7 @@ export class Loop {
           this.stir();
           return options.context().programs.run(number, clientId, resp, keys, count, joined, this.#offsets);
         },
-        task: (clientId, taskId, what, args) => {
-          this.stir();
-          if (what === 'reply') this.#replyLater(clientId, taskId);
-          else options.onTask(clientId, taskId, what, args);
-        },
+        task: (clientId, taskId) => this.#replyLater(clientId, taskId),
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
         control: (event, detail) => {
           this.stir();
@@ -150,7 +144,7 @@ export class Loop {
     const promised = this.#promised!;
     this.#promised = undefined;
     void promised.then((reply) => {
-      if (!this.#stopped) this.native.answerTask(clientId, taskId, '', [reply]);
+      if (!this.#stopped) this.native.answerTask(clientId, taskId, reply);
     });
   }
 

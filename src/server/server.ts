@@ -6,7 +6,6 @@ import { randomBytes } from 'node:crypto';
 import { Acl } from '../acl/acl.js';
 import type { UserDeclaration } from '../acl/declarations.js';
 import { Cluster } from '../cluster/cluster.js';
-import { MigrateLinks, migrateExchange } from '../cluster/migrate-links.js';
 import type { CommandCall, ServerContext, ShutdownControl } from '../commands/context.js';
 import { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
@@ -30,6 +29,7 @@ import { Tls } from './tls.js';
 const NATIVE_PARAMETERS: readonly ParameterName[] = [
   'maxclients',
   'proto-max-bulk-len',
+  'tls-cluster',
   'hash-max-listpack-entries',
   'hash-max-listpack-value',
   'list-max-listpack-size',
@@ -160,8 +160,6 @@ export class Server implements ServerContext {
   readonly programs: Programs;
   readonly cluster: Cluster | null;
   readonly tls: Tls;
-  readonly #migrateLinks = new MigrateLinks(() => this.tls.peer?.client ?? null);
-  #closed = false;
   readonly ephemeral: boolean;
   readonly executable: string;
   readonly supervised: ServerContext['supervised'];
@@ -188,7 +186,6 @@ export class Server implements ServerContext {
       commands: this.commands,
       log,
       context: (): CommandCall['server'] => this,
-      onTask: (client, task, what, args) => this.#runTask(client, task, what, args),
       onControl: (event, detail) => {
         if (event === 'loaded') this.rdb.loadEnded(detail);
         else if (event === 'saved') snapshots.report(detail);
@@ -318,10 +315,6 @@ export class Server implements ServerContext {
     return this.native.loading().active;
   }
 
-  get cachedMigrateSockets(): number {
-    return this.#migrateLinks.size;
-  }
-
   get native(): NativeServer {
     return this.loop.native;
   }
@@ -350,19 +343,10 @@ export class Server implements ServerContext {
   }
 
   close(): void {
-    this.#closed = true;
     this.cluster?.close();
     this.replication.replicaSide.close();
     this.aof.close();
-    this.#migrateLinks.close();
     this.loop.stop();
-  }
-
-  #runTask(client: number, task: number, what: string, args: Buffer[]): void {
-    if (what !== 'migrate') throw new Error(`no task is called '${what}'`);
-    void this.#migrateLinks.run(migrateExchange(args)).then(({ failure, lines }) => {
-      if (!this.#closed) this.native.answerTask(client, task, failure, lines);
-    });
   }
 
   /** The new limit is below what is in use already. */

@@ -32,7 +32,7 @@ enum class Blocked : uint8_t {
   kNo,
   kPostponed,  // paused: the request waits for CLIENT UNPAUSE
   kKeys,       // waits for a key (blocking.h)
-  kTask,       // waits for the control plane (task.h)
+  kTask,       // waits for the result of its command (task.h)
   kReplicas,   // waits for replicas, or for our own disk (replication.h)
 };
 

@@ -26,6 +26,7 @@
 #include "commands/cluster_map.h"
 #include "commands/command.h"
 #include "commands/error_stats.h"
+#include "commands/migrate.h"
 #include "commands/monitors.h"
 #include "commands/pause.h"
 #include "commands/pending.h"
@@ -80,6 +81,7 @@ struct Settings {
   bool replica_ignore_maxmemory = true;
   int64_t min_replicas_to_write = 0;    // writes are refused with fewer good replicas; 0: never
   int64_t min_replicas_max_lag_s = 10;  // a replica that was heard of since then is a good one; 0: as above
+  bool tls_cluster = false;
   bool protected_mode = true;
   bool lazyfree_lazy_expire = true;
   bool lazyfree_lazy_user_del = true;
@@ -186,8 +188,6 @@ class Hooks {
   // Runs a command that is implemented in TypeScript; its reply is written to the call's client.
   virtual void upcall(Call& call) = 0;
   virtual void log(LogLevel level, Slice message) = 0;
-  // Has the control plane do something, and Engine::answer() called when that is done (task.h).
-  virtual void start_task(const Client& c, const char* what, std::span<const Slice> args) = 0;
   // Closes a client at the end of the turn (at once means: unsent output is dropped).
   virtual void close(Client& c) = 0;
   // Asks the loop to shut down etc.: an event for the control plane, delivered after this turn.
@@ -305,9 +305,9 @@ struct Call {
   BlockedOnKeys& block(Type type, std::vector<std::string> keys, int64_t deadline_ms,
                        bool unblock_on_gone = false) const;
 
-  // Ends the command without a reply and lets the client wait until the control plane has done `what`; see
-  // task.h. Precondition: may_block().
-  void start_task(const char* what, std::unique_ptr<Task> task, std::span<const Slice> args) const;
+  // Ends the command without a reply and lets the client wait for Engine::answer(); see task.h. Precondition:
+  // may_block().
+  void start_task() const;
 
   // Asked between the elements of a reply that may have any length: false when the client is not to get more.
   [[nodiscard]] bool goes_on() const;
@@ -383,6 +383,9 @@ class Core {
   DebugSwitches debug;
   ClusterMap cluster;  // of cluster mode
   SlotStats slot_stats;
+
+  std::unique_ptr<KeyMigration> migration;  // the MIGRATE in flight
+  MigrateTransport* migrate_transport = nullptr;
 
   Propagation propagation;
   bool stream_active = false;  // somebody reads the propagation stream

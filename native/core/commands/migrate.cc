@@ -1,14 +1,9 @@
-// MIGRATE: moves keys to another server by RESTORE, key by key.
-//
-// While the payloads are on their way the source goes on serving, and the keys stay where they are. Each is
-// watched as by WATCH: one that changed after it was sent is sent again instead of being deleted, and then
-// nobody may write until it has arrived, so that no more than two rounds are needed. What its sender was told
-// to have written is therefore never lost.
+#include "commands/migrate.h"
+
 #include "base/numbers.h"
 #include "commands/core.h"
 #include "commands/dump.h"
-#include "commands/task.h"
-#include "commands/transaction.h"
+#include "persist/aof_object.h"
 
 namespace kvasir {
 
@@ -16,48 +11,11 @@ namespace {
 
 constexpr int64_t kDefaultTimeoutMs = 1000;
 
-// Watches one key for as long as it lives.
-class KeyWatch {
- public:
-  KeyWatch(Core* core, int db, Slice key) : core_(core), client_(std::make_unique<Client>(0, nullptr)) {
-    core_->watched.watch(client_.get(), db, key);
-  }
-  ~KeyWatch() {
-    if (client_ != nullptr) core_->watched.unwatch(client_.get());
-  }
-  KeyWatch(KeyWatch&&) noexcept = default;
-  KeyWatch(const KeyWatch&) = delete;
-  KeyWatch& operator=(const KeyWatch&) = delete;
-  KeyWatch& operator=(KeyWatch&&) = delete;
-  [[nodiscard]] bool changed() const { return core_->watched.broken(*client_); }
-
- private:
-  Core* core_;
-  std::unique_ptr<Client> client_;
-};
-
 struct Options {
   bool copy = false, replace = false;
   std::vector<Slice> auth;  // [user,] password
   int first_key = 3, keys = 1;
   int64_t timeout_ms = kDefaultTimeoutMs, db = 0;
-};
-
-struct MigrateTask final : Task {
-  explicit MigrateTask(Core* c) : core(c) {}
-  ~MigrateTask() override { end_pause(); }
-  void end_pause() {
-    if (std::exchange(paused, false)) core->pauses.end(PauseReason::kKeyMigration);
-  }
-  struct Sent {
-    std::string key;
-    KeyWatch watch;
-    size_t lines;  // of the answer
-  };
-  Core* core;
-  std::vector<Sent> sent;  // in the order of the answer's lines
-  bool paused = false;     // this is the second round
-  std::string error;       // of the target, in the first round
 };
 
 bool parse_options(const Call& call, Options* o) {
@@ -101,148 +59,87 @@ bool parse_options(const Call& call, Options* o) {
   return true;
 }
 
-void append_command(std::string* out, std::initializer_list<Slice> argv) {
-  char digits[kInt64Chars];
-  const auto header = [&](char kind, size_t n) {
-    out->push_back(kind);
-    out->append(digits, format_u64(digits, n));
-    out->append("\r\n");
-  };
-  header('*', argv.size());
-  for (const Slice& s : argv) {
-    header('$', s.size);
-    out->append(s.data, s.size);
-    out->append("\r\n");
-  }
-}
-
-// The commands that give the target the key as it is now: the entry, or nothing. Returns how many they are.
-size_t append_key(const Call& call, Slice key, const Entry* e, bool replace, std::string* out) {
+void append_restore(const Call& call, const Entry& e, bool replace, std::string* commands) {
   const Keyspace& ks = call.ks();
-  if (e == nullptr) {
-    if (ks.clustered()) append_command(out, {"ASKING"});
-    append_command(out, {"DEL", key});
-    return ks.clustered() ? 2 : 1;
-  }
-  char digits[kInt64Chars];
-  int64_t ttl_ms = 0;
-  if (e->expire_ms() != kNoExpiry) ttl_ms = std::max<int64_t>(1, e->expire_ms() - ks.now_ms);
-  const Slice ttl(digits, format_i64(digits, ttl_ms));
   std::string payload;
-  append_dump(call.core, *e, &payload);
-  const Slice name = ks.clustered() ? "RESTORE-ASKING" : "RESTORE";
-  if (replace) {
-    append_command(out, {name, key, ttl, payload, "REPLACE"});
-  } else {
-    append_command(out, {name, key, ttl, payload});
-  }
-  return 1;
+  append_dump(call.core, e, &payload);
+  AofCommands out(commands);
+  out.begin(replace ? 5 : 4);
+  out.arg(Slice(ks.clustered() ? "RESTORE-ASKING" : "RESTORE"));
+  out.arg(e.key());
+  out.arg(e.expire_ms() == kNoExpiry ? 0 : std::max<int64_t>(1, e.expire_ms() - ks.now_ms));
+  // With room for the framing, a large payload is not copied a second time.
+  commands->reserve(commands->size() + payload.size() + 64);
+  out.arg(Slice(payload));
+  if (replace) out.arg(Slice("REPLACE"));
 }
 
-// Sends what stands in `requests` for the keys of the task.
-void send(Call& call, const Options& o, std::unique_ptr<MigrateTask> task, const std::string& requests) {
-  char db[kInt64Chars], timeout[kInt64Chars], replies[kInt64Chars];
-  size_t lines = 0;
-  for (const MigrateTask::Sent& sent : task->sent) lines += sent.lines;
-  std::vector<Slice> argv{call.arg(1),
-                          call.arg(2),
-                          {db, format_i64(db, o.db)},
-                          {timeout, format_i64(timeout, o.timeout_ms)},
-                          {replies, format_u64(replies, lines)},
-                          requests};
-  argv.insert(argv.end(), o.auth.begin(), o.auth.end());
-  call.start_task("migrate", std::move(task), argv);
-}
-
-void begin(Call& call, const Options& o) {
-  auto task = std::make_unique<MigrateTask>(&call.core);
-  std::string requests;
+std::unique_ptr<KeyMigration> prepare_migration(const Call& call, const Options& o) {
+  auto migration = std::make_unique<KeyMigration>();
+  migration->host = call.arg(1).str();
+  if (!parse_i64(call.arg(2), &migration->port)) migration->port = -1;
+  migration->target_db = o.db;
+  migration->tls = call.core.settings.tls_cluster;
+  migration->copy = o.copy;
+  migration->timeout_ms = std::min<int64_t>(o.timeout_ms, INT32_MAX);
+  for (const Slice word : o.auth) migration->auth.push_back(word.str());
+  migration->source_db = call.client.db;
   for (int i = o.first_key; i < o.first_key + o.keys; i++) {
-    const Slice key = call.arg(i);
     const Entry* e = call.ks().lookup_read(call.db(), call.key(i));
     if (e == nullptr) continue;
-    if (!call.may_block()) {
-      return call.reply().error(
-          "ERR MIGRATE cannot wait for another server inside a transaction or a script");
-    }
-    const size_t lines = append_key(call, key, e, o.replace, &requests);
-    task->sent.push_back({key.str(), KeyWatch(&call.core, call.client.db, key), lines});
+    migration->keys.push_back(call.arg(i).str());
+    append_restore(call, *e, o.replace, &migration->commands);
   }
-  if (task->sent.empty()) return call.reply().status("NOKEY");
-  send(call, o, std::move(task), requests);
+  return migration;
 }
 
-void remove_keys(Call& call, const std::vector<std::string>& keys) {
-  Keyspace& ks = call.ks();
-  std::vector<Slice> gone{"DEL"};
-  for (const std::string& key : keys) {
-    const EntrySlot slot = call.db().find(ks.ref(key));
-    if (!slot) continue;
-    ks.remove_at(call.db(), ks.ref(key), slot, ks.lazyfree_server_del);
-    ks.modified(call.db(), key);
-    ks.notify(kNotifyGeneric, "del", key, call.db());
-    ks.dirty++;
-    gone.emplace_back(key);
-  }
-  if (gone.size() == 1 || !call.propagating()) return;
-  call.propagation().suppress();
-  call.propagation().also(std::span<const Slice>(gone));
-}
-
-// Takes in the answer: deletes what has arrived unchanged, sends again what has changed, or replies.
-void go_on(Call& call, const Options& o, std::unique_ptr<MigrateTask> task) {
-  const TaskAnswer answer = std::move(task->answer);
-  std::vector<std::string> arrived, changed;
-  size_t at = 0;
-  for (const MigrateTask::Sent& sent : task->sent) {
-    if (at + sent.lines > answer.lines.size()) break;
-    bool refused = false;
-    for (const size_t end = at + sent.lines; at < end; at++) {
-      const std::string& line = answer.lines[at];
-      if (line.empty() || line[0] != '-') continue;
-      refused = true;
-      if (task->error.empty()) task->error = line.substr(1);
-    }
-    // A copy leaves the key, whatever became of it meanwhile.
-    if (!refused && !o.copy) (sent.watch.changed() ? changed : arrived).push_back(sent.key);
-  }
-  task->sent.clear();
-  remove_keys(call, arrived);
-  if (!changed.empty() && answer.failure.empty() && !task->paused) {
-    task->paused = true;
-    call.core.pauses.pause(PauseReason::kKeyMigration, call.core.wall_ms + 2 * o.timeout_ms,
-                           PauseScope::kWrites);
-    call.core.update_pauses();
-    std::string requests;
-    for (const std::string& key : changed) {
-      const EntrySlot slot = call.db().find(call.ks().ref(key));
-      const bool there = slot && !call.ks().expired(*slot.get());
-      const size_t lines = append_key(call, key, there ? slot.get() : nullptr, true, &requests);
-      task->sent.push_back({key, KeyWatch(&call.core, call.client.db, key), lines});
-    }
-    return send(call, o, std::move(task), requests);
-  }
-  task->end_pause();
-  if (!task->error.empty()) {
-    call.reply().error("ERR Target instance replied with error: " + task->error);
-  } else if (!answer.failure.empty()) {
-    call.reply().error("IOERR error or timeout " + answer.failure);
-  } else if (!changed.empty()) {
-    call.reply().error("ERR the keys went on changing and were not deleted");
-  } else {
-    call.reply().ok();
-  }
+void reply_to_migrate(const Call& call, const std::string& error) {
+  error.empty() ? call.reply().ok() : call.reply().error(error);
 }
 
 // MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH password | AUTH2 user password] [KEYS key ...]
 void migrate_command(Call& call) {
+  Core& core = call.core;
   Options o;
+  // The second run parses too: that redacts the passwords in the command log.
   if (!parse_options(call, &o)) return;
-  if (call.client.task == nullptr) return begin(call, o);
-  go_on(call, o, std::unique_ptr<MigrateTask>(static_cast<MigrateTask*>(call.client.task.release())));
+  if (call.client.task != nullptr) return reply_to_migrate(call, std::exchange(call.client.task, {})->answer);
+  // Only a hand-written AOF gets here, as its commands are not postponed.
+  if (core.migration != nullptr) return call.reply().error("ERR another MIGRATE is in progress");
+
+  std::unique_ptr<KeyMigration> migration = prepare_migration(call, o);
+  if (migration->keys.empty()) return call.reply().status("NOKEY");
+  core.migrate_transport->start(migration.get());
+  if (!migration->done && call.may_block()) {
+    migration->locked.insert(migration->keys.begin(), migration->keys.end());
+    migration->client_id = call.client.id;
+    migration->on_replica = core.replica;
+    core.migration = std::move(migration);
+    return call.start_task();
+  }
+  core.migrate_transport->wait();
+  const std::vector<Slice> del = delete_migrated_keys(call.ks(), *migration);
+  if (!del.empty() && call.propagating()) call.propagation().rewrite(std::span<const Slice>(del));
+  reply_to_migrate(call, migration->error);
 }
 
 }  // namespace
+
+std::vector<Slice> delete_migrated_keys(Keyspace& ks, const KeyMigration& migration) {
+  if (migration.copy) return {};
+  Database& db = ks.db(migration.source_db);
+  std::vector<Slice> del;
+  for (size_t i = 0; i < migration.accepted.size(); i++) {
+    const Slice key = migration.keys[i];
+    if (!migration.accepted[i] || !ks.remove(db, ks.ref(key), ks.lazyfree_server_del)) continue;
+    ks.modified(db, key);
+    ks.notify(kNotifyGeneric, "del", key, db);
+    ks.dirty++;
+    if (del.empty()) del.emplace_back("DEL");
+    del.push_back(key);
+  }
+  return del;
+}
 
 void register_migrate_command(HandlerMap& map) { map["migrate"] = migrate_command; }
 

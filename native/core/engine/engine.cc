@@ -191,6 +191,9 @@ Executed Engine::judge(Client& c, Pending& p) {
   judged_ = {r.argv, r.argc};
   reply.muted = c.flags.reply_off || c.flags.reply_skip || obeying_;
   core.redacted_args = 0;
+  // The work of an answered task is done, so nothing may refuse or delay its reply.
+  if (c.flags.rerunning && c.task != nullptr) [[unlikely]]
+    return dispatch(c, p);
 
   if (cmd == nullptr || (cmd->is_container && r.argc > 1)) {
     c.last_command = nullptr;
@@ -230,6 +233,11 @@ Executed Engine::judge(Client& c, Pending& p) {
     return Executed::kDone;
   }
   if (c.user != nullptr && c.user->restricted && !obeying_ && refuse_by_acl(c, p)) return Executed::kDone;
+  // Before the redirect: ASK for a key that expired in flight would let a write overtake its RESTORE.
+  if (core.migration != nullptr && waits_for_migration(c, p)) [[unlikely]] {
+    c.blocked = Blocked::kPostponed;
+    return Executed::kPostponed;
+  }
   if (core.keyspace.clustered() && !obeying_ && !c.flags.fake && redirect(c, p)) return Executed::kDone;
   // EXEC is judged by what it will run, and so is who calls a program.
   uint64_t flags = cmd->flags;
@@ -313,12 +321,10 @@ Executed Engine::judge(Client& c, Pending& p) {
     if (c.flags.replica && !c.flags.monitor) report_unexpected_error(c, error);
     return Executed::kDone;
   }
-  // Nothing is exempt, not even CLIENT UNPAUSE; only replicas must get on, for a failover to succeed, and who
-  // has its task answered: it may be the one that paused.
+  // Nothing is exempt, not even CLIENT UNPAUSE; only replicas must get on, for a failover to succeed.
   const PauseScope pause = core.pauses.scope();
   if (pause != PauseScope::kNone && !c.flags.fake && !c.flags.replica && !c.flags.slot_import &&
-      !c.flags.slot_export && c.task == nullptr &&
-      (pause == PauseScope::kAll || (flags & (kCmdWrite | kCmdMayReplicate)) != 0)) {
+      !c.flags.slot_export && (pause == PauseScope::kAll || (flags & (kCmdWrite | kCmdMayReplicate)) != 0)) {
     c.blocked = Blocked::kPostponed;
     return Executed::kPostponed;
   }
@@ -329,9 +335,14 @@ Executed Engine::judge(Client& c, Pending& p) {
       return Executed::kPostponed;
     }
   }
+  return dispatch(c, p);
+}
+
+inline Executed Engine::dispatch(Client& c, Pending& p) {
+  const Command* cmd = p.command;
   if (core.slot_stats.on()) [[unlikely]]
     core.slot_stats.slot = std::max(slot_of_request(c, p), SlotStats::kNoSlot);
-  const uint64_t wire_bytes = r.wire_bytes;
+  const uint64_t wire_bytes = p.request.wire_bytes;
   const bool queued = c.transaction != nullptr && !cmd->ends_transaction;
   if (queued) {
     queue(c, p);
@@ -347,8 +358,6 @@ Executed Engine::judge(Client& c, Pending& p) {
 }
 
 bool Engine::refuse_by_acl(Client& c, const Pending& p) {
-  // What the control plane has done for it cannot be undone.
-  if (c.task != nullptr) return false;
   const bool queueing = c.transaction != nullptr;
   const AclVerdict verdict =
       check_acl(core, c.user, *p.command, judged_, queueing ? c.transaction->db : c.db);

@@ -114,15 +114,20 @@ class Engine final : public Signals, public Executor, private AofListener {
   [[nodiscard]] bool wants_turn() const { return core.tracking.to_broadcast(); }
 
   // --- blocked clients (serve_blocked.cc) ---
-  // The control plane's answer to the task of a client (task.h), which is given it by the next
+  // The answer to the task of a client (task.h), which is given it by the next
   // run_answered(). Nothing happens if the client has gone.
-  void answer(uint64_t client_id, uint64_t task_id, TaskAnswer answer);
+  void answer(uint64_t client_id, uint64_t task_id, std::string answer);
   [[nodiscard]] bool has_answers() const { return !answered_.empty(); }
   void run_answered();
   // Has clients wait no longer whose time is over.
   void end_overdue_waits();
   // The client is being closed: it waits, watches and queues no more.
   void forget(Client& c);
+  // --- the MIGRATE in flight, while there is one (key_migration.cc) ---
+  // Whether the request could touch its keys.
+  [[nodiscard]] bool waits_for_migration(const Client& c, const Pending& p) const;
+  // Commits or aborts it, if that is due. True: postponed requests may run.
+  bool finish_migration();
   // --- cluster mode (redirect.cc) ---
   // Another view of the cluster: who waits here for what is elsewhere now is sent there.
   void cluster_changed(ClusterMap::State state);
@@ -236,6 +241,8 @@ class Engine final : public Signals, public Executor, private AofListener {
   void finish_wait(Client& c, const std::function<void(Client&)>& reply);
   // execute() without what follows every request, refused or not.
   Executed judge(Client& c, Pending& p);
+  // Queues or runs a request that has passed the checks.
+  Executed dispatch(Client& c, Pending& p);
   // True: the client's user may not do that, and has been told so.
   bool refuse_by_acl(Client& c, const Pending& p);
   void run(Client& c, Pending& p);

@@ -127,7 +127,7 @@ void Engine::wait_ended(Client& c, uint64_t run_ns) {
   c.unblocked();
 }
 
-void Engine::answer(uint64_t client_id, uint64_t task_id, TaskAnswer answer) {
+void Engine::answer(uint64_t client_id, uint64_t task_id, std::string answer) {
   const auto it = core.clients.find(client_id);
   if (it == core.clients.end() || it->second->blocked != Blocked::kTask) return;
   Task& task = *it->second->task;
@@ -146,7 +146,7 @@ void Engine::run_answered() {
     c.blocked = Blocked::kNo;
     c.rerun();
     c.flags.rerunning = false;
-    // Where the second run was refused, nobody has taken the answer.
+    // Where the second run was dropped, nobody has taken the answer.
     if (c.blocked != Blocked::kTask) c.task.reset();
   }
 }

@@ -1,6 +1,7 @@
 #include "net/outbound_link.h"
 
 #include <netdb.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,6 +18,8 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kReadBytes = 128 * 1024;
+// Lines are short, and the room for a read is zeroed first.
+constexpr size_t kLineReadBytes = 4096;
 // What one link contributes to a turn.
 constexpr size_t kReadAtOnce = 1 << 20;
 
@@ -132,6 +135,13 @@ void OutboundLink::on_ready(bool readable, bool writable, bool /*ended*/) {
   writable_ |= writable;
 }
 
+void OutboundLink::wait(int ms) {
+  pollfd ready{socket_.fd(), POLLIN, 0};
+  if (phase_ == Phase::kConnecting || !out_.empty() || socket_.unsent()) ready.events |= POLLOUT;
+  if (::poll(&ready, 1, ms) > 0)
+    on_ready((ready.revents & ~POLLOUT) != 0, (ready.revents & POLLOUT) != 0, false);
+}
+
 void OutboundLink::drop_socket() {
   if (handle_ != nullptr) poller_.remove(std::exchange(handle_, nullptr));
   socket_.close();
@@ -194,8 +204,8 @@ bool OutboundLink::read(int64_t now_s) {
     at_ = 0;
   }
   const size_t had = in_.size();
-  const bool limited = phase_ == Phase::kBuffering;
-  const size_t most = limited ? std::min<uint64_t>(kReadBytes, buffer_limit_ - buffered_ + 1) : kReadBytes;
+  size_t most = phase_ == Phase::kLine ? kLineReadBytes : kReadBytes;
+  if (phase_ == Phase::kBuffering) most = std::min<uint64_t>(most, buffer_limit_ - buffered_ + 1);
   in_.resize(had + most);
   const ssize_t n = socket_.receive(in_.data() + had, most);
   in_.resize(had + static_cast<size_t>(n > 0 ? n : 0));

@@ -92,6 +92,10 @@ class OutboundLink final : public Pollable {
 
   // Queued behind what was written before; leaves when the socket takes it.
   void write(Slice bytes);
+  // Bytes given to write() that the socket has not taken.
+  [[nodiscard]] size_t unsent() const { return out_.size(); }
+  // Blocks until turn() has work, for at most ms: for a caller that cannot return to the event loop.
+  void wait(int ms);
   // The next line is wanted.
   void read_line() { phase_ = Phase::kLine; }
   void receive(PayloadFrame frame, std::unique_ptr<PayloadSink> sink);

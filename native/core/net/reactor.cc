@@ -63,6 +63,7 @@ void for_all_but(const Connection* one, std::vector<Connection*>* list, const Do
 }  // namespace
 
 Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poller) {
+  engine_->core.migrate_transport = &migrate_links_;
   // Made by the first message that needs it, it would add to used_memory at a time when eviction makes room,
   // and telling of evicted keys would have more of them go.
   replies_.shared();
@@ -132,6 +133,10 @@ void Reactor::turn() {
   turn_began_us_ = core.mono_us;
   const uint64_t commands_before = core.counters.commands_processed;
   if (engine_->pause_loosened()) resume_postponed();
+  if (core.migration != nullptr && !halted_) {
+    if (migrate_links_.run()) poller_->wake();
+    if (engine_->finish_migration()) resume_postponed();
+  }
   engine_->end_overdue_waits();
   if (engine_->has_answers()) engine_->run_answered();
   // Executing may add items (the rest of a connection that authenticated), and so may the end of a wait for
@@ -383,8 +388,8 @@ void Reactor::wake_for_deadlines() {
   const bool link_waits =
       std::any_of(links_.begin(), links_.end(), [](const auto& l) { return l->waits_for_sink(); });
   const uint64_t link_due = link_waits ? mono_us() + kSinkPauseUs : 0;
-  for (const uint64_t due :
-       {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(), link_due}) {
+  for (const uint64_t due : {engine_->loading.due_us(), engine_->saves.due_us(), engine_->exports.due_us(),
+                             link_due, migrate_links_.due_us()}) {
     if (due == 0) continue;
     const int64_t at = static_cast<int64_t>(due / 1000) + 1;
     if (next == 0 || at < next) next = at;
@@ -566,9 +571,13 @@ void Reactor::go_on(Connection& c) {
 void Reactor::resume_postponed() {
   std::vector<Connection*> list;
   list.swap(postponed_);
+  // MIGRATEs go last, in their order: the first one would postpone the other requests again.
+  const auto migrates = std::stable_partition(list.begin(), list.end(), [](const Connection* c) {
+    return c->last_command == nullptr || c->last_command->key_rule != KeyRule::kMigrate;
+  });
   // Where only a few writes get through at a time (SlotExports), they are not always those of the same
   // client.
-  if (list.size() > 1) std::rotate(list.begin(), list.begin() + 1, list.end());
+  if (migrates != list.begin()) std::rotate(list.begin(), list.begin() + 1, migrates);
   for (Connection* c : list) go_on(*c);
 }
 
@@ -762,6 +771,7 @@ void Reactor::run_cron() {
   if (core.mono_s != trimmed_s_) {
     trimmed_s_ = core.mono_s;
     input_.trim();
+    migrate_links_.close_idle();
     if (ring_.is_open()) ring_.trim();
   }
   if (core.tracking.clients() > 0) core.tracking.limit_keys();

@@ -21,6 +21,7 @@
 #include "net/gathering.h"
 #include "net/input_arena.h"
 #include "net/io_threads.h"
+#include "net/migrate_links.h"
 #include "net/outbound_link.h"
 #include "net/poller.h"
 #include "net/ring.h"
@@ -54,7 +55,10 @@ class Reactor : private LinkOwner, private Waiter {
   void close_listeners();
   void close_listeners(ListenerKind kind);
   // Where the transports of encrypted connections come from; it outlives the reactor.
-  void secure(TransportSource* transports) { transports_ = transports; }
+  void secure(TransportSource* transports) {
+    transports_ = transports;
+    migrate_links_.secure(transports);
+  }
   [[nodiscard]] TransportSource* transports() const { return transports_; }
   [[nodiscard]] size_t listeners() const { return listeners_.size(); }
 
@@ -115,6 +119,7 @@ class Reactor : private LinkOwner, private Waiter {
   // Who is at the other end is our primary from now on, and speaks of database db. The id of the client that
   // it is; 0: it could not become one, and is gone.
   uint64_t obey_link(int id, int db);
+  [[nodiscard]] const MigrateLinks& migrate_links() const { return migrate_links_; }
 
   // How many there are follows Settings::io_threads with the next turn.
   [[nodiscard]] const IoThreads& io_threads() const { return io_threads_; }
@@ -271,6 +276,7 @@ class Reactor : private LinkOwner, private Waiter {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<std::unique_ptr<OutboundLink>> links_;
   int next_link_id_ = 1;
+  MigrateLinks migrate_links_{poller_};
   std::unique_ptr<DatasetPipe> dataset_;  // of the full synchronisation under way
   int64_t cron_hz_ = 0;                   // 0: it has not begun
   uint64_t next_cron_us_ = 0;             // mono_us()
