@@ -1,9 +1,11 @@
 /** MIGRATE: keys on their way to another server, which is a real one or one that answers as the test wants. */
 
-import { createServer, type Server, type Socket } from 'node:net';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
-import { type RespClient, RespError } from '../support/resp-client.js';
+import { randomBytes } from 'node:crypto';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../support/certificates.js';
+import { freePort, type RunningKvasir, startKvasir } from '../support/kvasir.js';
+import { Puppet, withPuppet } from '../support/puppet.js';
+import { encodeCommand, type RespClient, RespError } from '../support/resp-client.js';
 
 let source: RunningKvasir;
 let target: RunningKvasir;
@@ -20,7 +22,7 @@ afterAll(async () => {
   await target.stop();
 });
 beforeEach(async () => {
-  a = await source.connect();
+  a = await source.connect({ timeoutMs: 60_000 });
   b = await source.connect();
   far = await target.connect();
   await a.send('FLUSHALL');
@@ -32,6 +34,9 @@ beforeEach(async () => {
 });
 
 const migrate = (...rest: string[]) => a.send('MIGRATE', '127.0.0.1', String(target.port), ...rest);
+
+/** More than the socket buffers hold. */
+const LARGE = randomBytes(12 << 20);
 
 const VALUES: [string, ...string[]][] = [
   ['SET', 'text', 'x'.repeat(100_000)],
@@ -102,19 +107,17 @@ test('options that make no sense are refused', async () => {
   expect(await migrate('k', '0', 'x')).toEqual(number);
 });
 
-test('nobody waits inside a transaction', async () => {
-  await a.send('SET', 'k', 'v');
-  await a.pipeline([
-    ['MULTI'],
-    ['MIGRATE', '127.0.0.1', String(target.port), 'none', '3', '1000'],
-    ['MIGRATE', '127.0.0.1', String(target.port), 'k', '3', '1000'],
-  ]);
-  expect(await a.send('EXEC')).toEqual([
-    'NOKEY',
-    new RespError('ERR MIGRATE cannot wait for another server inside a transaction or a script'),
-  ]);
-  expect(await a.send('GET', 'k')).toBe('v');
-});
+test('a large value moves to a named host from a transaction, from a script and by itself', async () => {
+  await a.send('MSET', 'a', LARGE, 'b', LARGE, 'c', LARGE);
+  const move = (key: string) => ['MIGRATE', 'localhost', target.port, key, 3, 60_000];
+  await a.pipeline([['MULTI'], move('none'), move('a'), ['EXISTS', 'a']]);
+  expect(await a.send('EXEC')).toEqual(['NOKEY', 'OK', 0]);
+  expect(await a.send('EVAL', 'return server.call(unpack(ARGV))', 0, ...move('b'))).toBe('OK');
+  await far.send('CLIENT', 'KILL', 'TYPE', 'normal');
+  expect(await a.send(...move('c'))).toBe('OK');
+  expect(await a.send('DBSIZE')).toBe(0);
+  for (const key of ['a', 'b', 'c']) expect(await far.send('STRLEN', key)).toBe(LARGE.length);
+}, 60_000);
 
 test('a password is used, and shown to nobody', async () => {
   await far.send('CONFIG', 'SET', 'requirepass', 'secret-word');
@@ -130,129 +133,6 @@ test('a password is used, and shown to nobody', async () => {
   const log = JSON.stringify(await a.send('SLOWLOG', 'GET', '10'));
   expect(log).toContain('(redacted)');
   expect(log).not.toContain('-word');
-});
-
-/** A target that answers when the test says so. `next` gives the words of the next command. */
-class Puppet {
-  readonly #server: Server;
-  readonly #commands: string[][] = [];
-  readonly #wanted: ((words: string[]) => void)[] = [];
-  readonly sockets: Socket[] = [];
-  #rest = '';
-
-  constructor(connected?: (socket: Socket) => void) {
-    this.#server = createServer((socket) => {
-      this.sockets.push(socket);
-      socket.on('error', () => {});
-      connected?.(socket);
-      socket.on('data', (data) => {
-        this.#rest += data.toString('latin1');
-        this.#parse();
-      });
-    });
-  }
-
-  async listen(): Promise<string> {
-    await new Promise<void>((done) => this.#server.listen(0, '127.0.0.1', done));
-    return String((this.#server.address() as { port: number }).port);
-  }
-
-  next(): Promise<string[]> {
-    const words = this.#commands.shift();
-    return words === undefined ? new Promise((done) => this.#wanted.push(done)) : Promise.resolve(words);
-  }
-
-  answer(line: string): void {
-    this.sockets.at(-1)!.write(`${line}\r\n`);
-  }
-
-  close(): void {
-    for (const socket of this.sockets) socket.destroy();
-    this.#server.close();
-  }
-
-  #parse(): void {
-    for (;;) {
-      const head = /^\*(\d+)\r\n/.exec(this.#rest);
-      if (head === null) return;
-      let at = head[0].length;
-      const words: string[] = [];
-      for (let i = 0; i < Number(head[1]); i++) {
-        const size = /^\$(\d+)\r\n/.exec(this.#rest.slice(at, at + 20));
-        if (size === null) return;
-        at += size[0].length;
-        if (this.#rest.length < at + Number(size[1]) + 2) return;
-        words.push(this.#rest.slice(at, at + Number(size[1])));
-        at += Number(size[1]) + 2;
-      }
-      this.#rest = this.#rest.slice(at);
-      const wanted = this.#wanted.shift();
-      if (wanted === undefined) this.#commands.push(words);
-      else wanted(words);
-    }
-  }
-}
-
-async function withPuppet(work: (puppet: Puppet, port: string) => Promise<void>): Promise<void> {
-  const puppet = new Puppet();
-  const port = await puppet.listen();
-  try {
-    await work(puppet, port);
-  } finally {
-    puppet.close();
-  }
-}
-
-test('others are served meanwhile; a key that changed on its way is sent again, and nobody changes it then', async () => {
-  await withPuppet(async (puppet, port) => {
-    await a.send('SET', 'k', 'old');
-    await a.send('SET', 'still', 'same');
-    const moved = a.send('MIGRATE', '127.0.0.1', port, '', '0', '5000', 'KEYS', 'k', 'still');
-    expect(await puppet.next()).toEqual(['SELECT', '0']);
-    puppet.answer('+OK');
-    const [, , , old] = await puppet.next();
-    expect((await puppet.next()).slice(0, 3)).toEqual(['RESTORE', 'still', '0']);
-    expect(await b.send('GET', 'k')).toBe('old');
-    expect(await b.send('SET', 'k', 'new')).toBe('OK');
-    for (let i = 0; i < 2; i++) puppet.answer('+OK');
-    const again = await puppet.next();
-    expect(again.slice(0, 3)).toEqual(['RESTORE', 'k', '0']);
-    expect(again[4]).toBe('REPLACE');
-    expect(again[3]).not.toBe(old);
-    // The one that did not change is gone already; writing has to wait, reading has not.
-    expect(
-      await b.pipeline([
-        ['EXISTS', 'still'],
-        ['GET', 'k'],
-      ]),
-    ).toEqual([0, 'new']);
-    expect(await b.send('INFO', 'clients')).toContain('paused_reason:slot_migration_in_progress');
-    const c = await source.connect();
-    const late = c.send('APPEND', 'k', '!');
-    await b.send('PING');
-    puppet.answer('+OK');
-    expect(await moved).toBe('OK');
-    // It finds nothing there any more.
-    expect(await late).toBe(1);
-    expect(await b.send('GET', 'k')).toBe('!');
-    c.close();
-    expect(await b.send('INFO', 'clients')).toContain('paused_reason:none');
-  });
-});
-
-test('a key that was deleted on its way is deleted there', async () => {
-  await withPuppet(async (puppet, port) => {
-    await a.send('SET', 'k', 'v');
-    const moved = a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '5000');
-    await puppet.next();
-    puppet.answer('+OK');
-    await puppet.next();
-    await b.send('DEL', 'k');
-    puppet.answer('+OK');
-    expect(await puppet.next()).toEqual(['DEL', 'k']);
-    puppet.answer(':1');
-    expect(await moved).toBe('OK');
-  });
 });
 
 test('a target that says nothing costs the timeout and no key', async () => {
@@ -293,7 +173,7 @@ test('a target that hangs up twice is given up', async () => {
   expect(puppet.sockets.length).toBe(2);
   puppet.close();
   expect(await a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '5000')).toEqual(
-    new RespError('IOERR error or timeout connecting to the client'),
+    new RespError('IOERR error or timeout writing to target instance'),
   );
   expect(await a.send('MIGRATE', '127.0.0.1', 'no-port', 'k', '0', '5000')).toEqual(
     new RespError('IOERR error or timeout connecting to the client'),
@@ -301,22 +181,56 @@ test('a target that hangs up twice is given up', async () => {
   expect(await a.send('GET', 'k')).toBe('v');
 });
 
-test('a client that goes away leaves its keys where they are', async () => {
-  await withPuppet(async (puppet, port) => {
-    await a.send('SET', 'k', 'v');
-    const id = String(await a.send('CLIENT', 'ID'));
-    const moved = a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '5000').catch(() => 'gone');
-    await puppet.next();
-    expect(await b.send('INFO', 'clients')).toContain('blocked_clients:1');
-    expect(await b.send('CLIENT', 'KILL', 'ID', id)).toBe(1);
-    expect(await moved).toBe('gone');
-    puppet.answer('+OK');
-    await puppet.next();
-    puppet.answer('+OK');
-    expect(await b.send('GET', 'k')).toBe('v');
-    expect(await b.send('INFO', 'clients')).toContain('blocked_clients:0');
-  });
+test('a peer that does not speak RESP costs no key', async () => {
+  const puppet = new Puppet((socket) => socket.write('HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n'));
+  onTestFinished(() => puppet.close());
+  await a.send('SET', 'k', 'v');
+  expect(await a.send('MIGRATE', '127.0.0.1', await puppet.listen(), 'k', 0, 5000)).toBeInstanceOf(RespError);
+  expect(await a.send('GET', 'k')).toBe('v');
 });
+
+test('a very long list of keys is refused whole, or moved whole', async () => {
+  const keys = Array.from({ length: 200_000 }, (_, i) => `key:${i}`);
+  await a.send('DEBUG', 'POPULATE', keys.length);
+  const move = (db: number) => {
+    a.write(encodeCommand(['MIGRATE', '127.0.0.1', target.port, '', db, 60_000, 'KEYS', ...keys]));
+    return a.readReply();
+  };
+  expect(await move(99)).toEqual(
+    new RespError('ERR Target instance replied with error: ERR DB index is out of range'),
+  );
+  expect(await far.send('INFO', 'keyspace')).not.toContain('keys=');
+  expect(await move(3)).toBe('OK');
+  expect([await a.send('DBSIZE'), await far.send('DBSIZE')]).toEqual([0, keys.length]);
+}, 60_000);
+
+test('with tls-cluster the target must be trusted, whatever NODE_TLS_REJECT_UNAUTHORIZED says', async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  const start = async (port: number) => {
+    const server = await startKvasir([...certificates.serverOptions(port), '--tls-cluster', 'yes'], {
+      env: { NODE_TLS_REJECT_UNAUTHORIZED: '0' },
+    });
+    onTestFinished(() => server.kill());
+    return server.connect({ timeoutMs: 60_000 });
+  };
+  const port = await freePort();
+  const [from, to] = await Promise.all([start(await freePort()), start(port)]);
+  const move = (key: string) => ['MIGRATE', '127.0.0.1', port, key, 0, 60_000];
+  await from.send('MSET', 'a', LARGE, 'b', LARGE);
+  await from.send('CONFIG', 'SET', 'tls-ca-cert-file', certificates.path('stranger.crt'));
+  expect(await from.send(...move('a'))).toEqual(
+    new RespError('IOERR error or timeout connecting to the client'),
+  );
+  await from.send('CONFIG', 'SET', 'tls-ca-cert-file', certificates.ca);
+  expect(await from.pipeline([['MULTI'], move('a'), ['EXEC'], move('b')])).toEqual([
+    'OK',
+    'QUEUED',
+    ['OK'],
+    'OK',
+  ]);
+  for (const key of ['a', 'b']) expect(await to.send('STRLEN', key)).toBe(LARGE.length);
+}, 60_000);
 
 test('READONLY and READWRITE show in the flags of a client', async () => {
   const flags = async () => /flags=(\S+)/.exec(String(await a.send('CLIENT', 'INFO')))![1];

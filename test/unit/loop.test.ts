@@ -19,7 +19,6 @@ beforeEach(() => {
     context: () => {
       throw new Error('no command runs here');
     },
-    onTask: () => {},
     onControl: () => {},
     onCron: () => {
       rounds++;
