@@ -6,6 +6,7 @@ using namespace kvasir;
 
 TEST(ticks_agree_with_the_monotonic_clock) {
   ticks_to_ns(1);  // measure the rate before
+  const uint64_t before = mono_us();
   const uint64_t t0 = ticks();
   const uint64_t m0 = mono_us();
   while (mono_us() - m0 < 20000) {
@@ -14,7 +15,7 @@ TEST(ticks_agree_with_the_monotonic_clock) {
   const uint64_t us = ticks_to_us(ticks() - t0);
   // The reading may be interrupted between the two clocks; the rate may not be wrong.
   CHECK(us + us / 50 >= m1 - m0);
-  CHECK(us <= (m1 - m0) * 2);
+  CHECK(us - us / 50 <= mono_us() - before);
   CHECK_EQ(ticks_to_us(0), 0u);
 }
 
@@ -33,8 +34,9 @@ TEST(clocks_do_not_go_back) {
 
 TEST(wall_clock_is_unix_time) {
   const auto s = static_cast<int64_t>(time(nullptr));
-  CHECK(wall_ms() / 1000 >= s - 1 && wall_ms() / 1000 <= s + 5);
-  CHECK(wall_us() / 1000000 >= s - 1 && wall_us() / 1000000 <= s + 5);
+  for (const int64_t seconds : {wall_ms() / 1000, wall_us() / 1000000}) {
+    CHECK(seconds >= s - 1 && seconds <= time(nullptr) + 1);
+  }
 }
 
 TEST_MAIN()

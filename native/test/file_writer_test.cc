@@ -183,11 +183,13 @@ TEST(abandoned_takes_no_place) {
 
 TEST(abandoned) {
   const std::string path = temporary_path();
+  const int fd = open(path.c_str(), O_WRONLY | O_CLOEXEC);
   {
-    FileWriter writer(open(path.c_str(), O_WRONLY | O_CLOEXEC), {});
+    FileWriter writer(fd, {});
     Sink sink(&writer);
     for (int i = 0; i < 1000; i++) RdbWriter(&sink, false).string(words(500));
   }
+  CHECK(fcntl(fd, F_GETFD) == -1 && errno == EBADF);
   unlink(path.c_str());
 }
 

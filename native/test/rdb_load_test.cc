@@ -234,7 +234,7 @@ TEST(versions) {
   const auto yes = RdbLoadResult::kOk, no = RdbLoadResult::kIncompatible;
   for (const bool strict : {true, false}) {
     CHECK(result("REDIS0011", strict) == yes);
-    CHECK(result("REDIS0001", strict) == yes || true);
+    CHECK(result("REDIS0001", strict) == yes);
     CHECK(result("VALKEY080", strict) == yes);
     CHECK(result("REDIS0012", strict) == (strict ? no : yes));
     CHECK(result("REDIS0079", strict) == (strict ? no : yes));

@@ -118,6 +118,8 @@ TEST(random_damage) {
       bytes[rng.below(bytes.size())] = static_cast<char>(rng.next());
     bool valid;
     read(bytes, &valid);
+    if (bytes == good) CHECK(valid);
+    if (bytes.size() < good.size()) CHECK(!valid);
   }
 }
 
