@@ -306,7 +306,7 @@ TEST(alloc_large_objects_come_back) {
   CHECK(c != a && c != b);
   void* const d = mem_alloc(16410);
   void* const e = mem_alloc(65562);
-#ifdef KVASIR_SLABS
+#if defined(KVASIR_SLABS) && !defined(KVASIR_TSAN)  // reuse relies on how glibc rounds sizes
   CHECK(d == a);
   CHECK(e == b);
 #endif
