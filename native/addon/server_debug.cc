@@ -35,11 +35,10 @@ std::string hex(const Sha1::Digest& d) {
   return s;
 }
 
-Entry* find(Engine& engine, const Info& info) {
+const Entry* find(Engine& engine, const Info& info) {
   Keyspace& ks = engine.core.keyspace;
   const std::string key = latin1_bytes(info[2]);
-  const EntrySlot slot = ks.db(info[1].ToNumber().Int32Value()).find(ks.ref(key));
-  return slot ? slot.get() : nullptr;
+  return ks.db(info[1].ToNumber().Int32Value()).find(ks.ref(key));
 }
 
 // ("object", db, key, fast): what there is to say of how a key is stored; undefined if it does not exist.
@@ -92,7 +91,7 @@ Napi::Value populate(Engine& engine, const Info& info) {
   const auto count = static_cast<size_t>(info[2].ToNumber().Int64Value());
   const std::string prefix = latin1_bytes(info[3]) + ':';
   const auto size = static_cast<size_t>(info[4].ToNumber().Int64Value());
-  if (!ks.clustered()) db.slot(0)->keys.try_expand(db.size() + count);
+  if (!ks.clustered()) db.reserve(KeyIndex::kAll, 0, db.size() + count);
   std::string value;
   for (size_t i = 0; i < count; i++) {
     const std::string number = std::to_string(i);
@@ -118,7 +117,7 @@ Napi::Value table_stats(Engine& engine, const Info& info) {
     dict::TableStats sum[2];
     bool rehashing = false;
     for (int s = 0; s < db.slot_count(); s++) {
-      SlotDicts* d = db.slot(s);
+      const SlotDicts* d = db.slot(s);
       if (d == nullptr) continue;
       const EntryDict& one = d->dict(index);
       sum[0].add(one.table_stats(0, full));

@@ -87,7 +87,7 @@ class Server {
       Database& db = ks.db(i);
       aof_write_select(out, i);
       for (int s = db.next_slot(KeyIndex::kAll, 0); s >= 0; s = db.next_slot(KeyIndex::kAll, s + 1)) {
-        EntryDict::Iterator it(db.slot(s)->keys);
+        EntryDict::ConstIterator it(db.slot(s)->keys);
         while (const Entry* e = it.next()) aof_write_entry(out, *e);
       }
     }

@@ -44,7 +44,7 @@ struct Node {
     size_t n = 0;
     uint64_t cursor = 0;
     do {
-      cursor = db.scan(KeyIndex::kAll, cursor, 0, Database::kSlots - 1, false, [&](Entry*) { n++; });
+      cursor = db.scan(KeyIndex::kAll, cursor, 0, Database::kSlots - 1, false, [&](const Entry*) { n++; });
     } while (cursor != 0);
     return n;
   }
@@ -130,7 +130,8 @@ TEST(hidden_slots_are_there_for_who_names_them) {
   CHECK(node.ks.remove(node.ks.db(1), node.ks.ref(key_of(1)), false));
   const std::string more = key_of(1001);
   node.ks.add(node.ks.db(1), node.ks.ref(more), Entry::make_string(more, "v"));
-  node.ks.set_expire(node.ks.db(1), node.ks.ref(more), node.ks.db(1).find(node.ks.ref(more)), 1LL << 50);
+  node.ks.set_expire(node.ks.db(1), node.ks.ref(more),
+                     node.ks.writable_slot(node.ks.db(1), node.ks.ref(more)), 1LL << 50);
   CHECK_EQ(node.ks.db(1).size(), 0U);
   CHECK_EQ(node.ks.db(1).expires_size(), 0U);
   for (int i = 0; i < 2; i++) node.ks.db(i).hide(node.slot, false);
@@ -164,7 +165,7 @@ TEST(fields_of_hidden_slots_wait_for_their_owner) {
   ks.now_ms += 500;
   CHECK_EQ(expire(), size_t{1});
   CHECK_EQ(ks.keys_in_slot(node.slot), 0U);
-  CHECK(db.hash_deadlines.empty());
+  CHECK(db.hash_deadlines().empty());
 }
 
 TEST(keys_of_a_slot_are_deleted_step_by_step) {

@@ -41,7 +41,7 @@ inline std::string field_text(const Slice& field, const HashValue& value) {
 inline std::string scored_text(const Slice& member, double score) {
   return member.str() + ":" + std::to_string(score);
 }
-inline std::string node_text(const StreamId& id, const Listpack& lp) {
+inline std::string node_text(const StreamId& id, const ListpackView& lp) {
   return std::to_string(id.ms) + "-" + std::to_string(id.seq) + " " + lp.image().str();
 }
 // The numbers of a stream.
@@ -136,7 +136,7 @@ inline Images images_of(Keyspace& ks) {
   for (int i = 0; i < ks.databases(); i++) {
     Database& db = ks.db(i);
     for (int s = db.next_slot(KeyIndex::kAll, 0); s >= 0; s = db.next_slot(KeyIndex::kAll, s + 1)) {
-      EntryDict::Iterator it(db.slot(s)->keys);
+      EntryDict::ConstIterator it(db.slot(s)->keys);
       while (const Entry* e = it.next()) images[{i, e->key().str()}] = image_of(*e);
     }
   }
@@ -187,7 +187,9 @@ class Gathered final : public SnapshotTarget {
         image_.elements.push_back(lp.get(at).str(tmp).str());
       }
     }
-    void stream_node(const StreamId& id, const Listpack& entries) override { add(node_text(id, entries)); }
+    void stream_node(const StreamId& id, const ListpackView& entries) override {
+      add(node_text(id, entries));
+    }
     void groups(size_t n) override { groups_ = n; }
     void group(Slice name, const StreamId& last_id, int64_t entries_read, size_t pending) override {
       CHECK(groups_-- > 0);

@@ -106,10 +106,7 @@ class CommandBench {
     if (!shown.empty()) shown.pop_back();
     return shown;
   }
-  const Entry* entry(const char* key) {
-    const EntrySlot slot = core.keyspace.db(0).find(core.keyspace.ref(key));
-    return slot ? slot.get() : nullptr;
-  }
+  const Entry* entry(const char* key) { return core.keyspace.db(0).find(core.keyspace.ref(key)); }
   std::string encoding(const char* key) { return encoding_name(entry(key)->encoding()); }
 
   RecordedSignals signals;

@@ -171,7 +171,7 @@ void run(size_t n) {
   best("find miss", kQueries, [&] { found += find_all(d, misses); });
   best("find miss, batch", kQueries, [&] { found += find_batched(d, misses); });
   if (found != 10 * kQueries) abort();
-  Item* out[16];
+  const Item* out[16];
   {
     const Timer t;
     for (size_t i = 0; i < 1000000; i++) found += d.random(rng)->size;

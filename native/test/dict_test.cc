@@ -82,7 +82,7 @@ void insert(Dict<T>& d, Item* i) {
   d.insert_new(i, T::hash(T::key(i)));
 }
 template <class T>
-Item* find(const Dict<T>& d, Item* i) {
+const Item* find(const Dict<T>& d, Item* i) {
   return d.find(T::key(i), T::hash(T::key(i)));
 }
 template <class T>
@@ -123,7 +123,7 @@ TEST(empty_dict_costs_nothing) {
   Items items;
   Rng rng(1);
   Dict<Traits> d;
-  Item* out[4];
+  const Item* out[4];
   CHECK_EQ(d.mem_bytes(), size_t{0});
   CHECK_EQ(d.buckets(0), size_t{0});
   CHECK(find(d, items.at(1)) == nullptr);
@@ -613,13 +613,13 @@ TEST(sample_is_distinct_complete_and_even) {
       for (uint32_t i = 0; i < count; i++) insert(d, items.at(i));
       if (moved != 0) d.try_expand(count * 2);
       d.rehash_step(moved);
-      std::vector<Item*> out(count + 10);
+      std::vector<const Item*> out(count + 10);
       for (int round = 0; round < 50; round++) {
         CHECK_EQ(d.sample(rng, out.data(), count + 10), size_t{count});
-        CHECK_EQ((std::set<Item*>(out.begin(), out.begin() + count).size()), size_t{count});
+        CHECK_EQ((std::set<const Item*>(out.begin(), out.begin() + count).size()), size_t{count});
         const size_t some = 1 + rng.below(count);
         CHECK_EQ(d.sample(rng, out.data(), some), some);
-        CHECK_EQ((std::set<Item*>(out.begin(), out.begin() + static_cast<long>(some)).size()), some);
+        CHECK_EQ((std::set<const Item*>(out.begin(), out.begin() + static_cast<long>(some)).size()), some);
       }
       std::vector<int> counts(count, 0);
       const size_t want = std::min<size_t>(5, count);

@@ -242,7 +242,7 @@ std::string argument(Choices& p, const Declared& d) {
 void check_values(Engine* engine) {
   Keyspace& ks = engine->core.keyspace;
   for (int i = 0; i < ks.databases(); i++) {
-    EntryDict::Iterator it(ks.db(i).slot(0)->keys);
+    EntryDict::ConstIterator it(ks.db(i).slot(0)->keys);
     while (Entry* e = it.next()) {
       std::string bytes;
       RdbWriter out(&bytes, false);

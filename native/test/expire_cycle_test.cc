@@ -236,7 +236,8 @@ TEST(keys_of_a_writable_replica) {
   expiry.run();
   CHECK_EQ(f.ks.db(0).size(), 11U);
   CHECK_EQ(f.ks.replica_keys.size(), 1U);
-  f.ks.set_expire(f.ks.db(0), f.ks.ref("own-later"), f.ks.db(0).find(f.ks.ref("own-later")), kNoExpiry);
+  f.ks.set_expire(f.ks.db(0), f.ks.ref("own-later"), f.ks.writable_slot(f.ks.db(0), f.ks.ref("own-later")),
+                  kNoExpiry);
   expiry.run();
   CHECK_EQ(f.ks.replica_keys.size(), 0U);
 }

@@ -231,7 +231,7 @@ TEST(due_fields_are_found_and_removed) {
   CHECK_EQ(b.db().dated_hashes(), size_t{1});
   b.run("HDEL h c");
   CHECK_EQ(b.db().dated_hashes(), size_t{0});
-  CHECK(b.db().hash_deadlines.empty());
+  CHECK(b.db().hash_deadlines().empty());
   CHECK_EQ(b.expired(), uint64_t{3});
 }
 
@@ -281,7 +281,7 @@ TEST(the_database_knows_its_dated_hashes) {
     const std::string key = name();
     const std::string field = "f" + std::to_string(rng.below(6));
     const KeyRef k = ks.ref(key);
-    const EntrySlot slot = db.find(k);
+    const EntrySlot slot = ks.writable_slot(db, k);
     switch (rng.below(12)) {
       case 0:
         b.run("HDEL " + key + " " + field + " f0 f1");
@@ -305,7 +305,7 @@ TEST(the_database_knows_its_dated_hashes) {
         const std::string to = name();
         if (!slot || to == key) break;
         ks.remove(db, ks.ref(to), false);
-        Entry* shell = ks.take(db, k, db.find(k));
+        Entry* shell = ks.take(db, k, ks.writable_slot(db, k));
         Entry* e = shell->rebuild(to, shell->expire_ms());
         Entry::free_shell(shell);
         ks.add(db, ks.ref(to), e);
@@ -318,12 +318,12 @@ TEST(the_database_knows_its_dated_hashes) {
       default:
         b.run("HSETEX " + key + " PX " + std::to_string(1 + rng.below(300)) + " FIELDS 1 " + field + " v");
     }
-    if (slot && rng.below(50) == 0 && db.find(k) && db.find(k).get()->type() == Type::kString) {
+    if (slot && rng.below(50) == 0 && db.find(k) && db.find(k)->type() == Type::kString) {
       ks.remove(db, k, false);
     }
     if (step % 20 != 0) continue;
     size_t dated = 0;
-    EntryDict::Iterator it(db.slot(0)->keys);
+    EntryDict::ConstIterator it(db.slot(0)->keys);
     while (const Entry* e = it.next()) {
       if (e->type() != Type::kHash || !hash_has_deadlines(e->collection())) continue;
       dated++;
@@ -333,7 +333,7 @@ TEST(the_database_knows_its_dated_hashes) {
     }
     CHECK_EQ(db.dated_hashes(), dated);
     CHECK_EQ(db.slot(0)->dated_hashes, dated);
-    CHECK_EQ(db.hash_deadlines.empty(), dated == 0);
+    CHECK_EQ(db.hash_deadlines().empty(), dated == 0);
   }
 }
 

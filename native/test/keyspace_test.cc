@@ -50,8 +50,8 @@ std::set<std::string> scan_all(Database& db, int first, int last, size_t* steps 
   std::set<std::string> found;
   uint64_t cursor = 0;
   do {
-    cursor =
-        db.scan(KeyIndex::kAll, cursor, first, last, false, [&](Entry* e) { found.insert(e->key().str()); });
+    cursor = db.scan(KeyIndex::kAll, cursor, first, last, false,
+                     [&](const Entry* e) { found.insert(e->key().str()); });
     if (steps != nullptr) ++*steps;
   } while (cursor != 0);
   return found;
@@ -102,7 +102,7 @@ TEST(who_deletes_a_due_key) {
     f.ks.expire_paused = true;
     f.add("k", 999);
     CHECK(!f.reads("k"));
-    CHECK(f.ks.expire_if_due(f.db, f.ks.ref("k"), *f.db.find(f.ks.ref("k")).get()) == Expiry::kHidden);
+    CHECK(f.ks.expire_if_due(f.db, f.ks.ref("k"), *f.db.find(f.ks.ref("k"))) == Expiry::kHidden);
     CHECK_EQ(f.db.size(), 1U);
     f.ks.expire_paused = false;
     CHECK(f.ks.lookup_read(f.db, f.ks.ref("k"), Keyspace::kNoExpire) == nullptr);
@@ -138,8 +138,8 @@ TEST(scan_keeps_its_promise_through_growth_and_shrinking) {
     uint64_t cursor = 0;
     int n = 0;
     do {
-      cursor =
-          f.db.scan(KeyIndex::kAll, cursor, 0, last, false, [&](Entry* e) { found.insert(e->key().str()); });
+      cursor = f.db.scan(KeyIndex::kAll, cursor, 0, last, false,
+                         [&](const Entry* e) { found.insert(e->key().str()); });
       // Grows for a while, then shrinks.
       for (int i = 0; i < 40; i++, n++) {
         const std::string key = "temp" + std::to_string(n < 4000 ? n : n - 4000);
@@ -164,7 +164,8 @@ TEST(scan_of_slots) {
   const int slot = static_cast<int>(key_slot("{tag1}"));
   CHECK_EQ(scan_all(f.db, slot, slot).size(), 100U);
   // A cursor beyond the range is at its end.
-  CHECK_EQ(f.db.scan(KeyIndex::kAll, static_cast<uint64_t>(slot) + 1, slot, slot, false, [](Entry*) {}), 0U);
+  CHECK_EQ(f.db.scan(KeyIndex::kAll, static_cast<uint64_t>(slot) + 1, slot, slot, false, [](const Entry*) {}),
+           0U);
   for (int i = 0; i < 300; i++) {
     f.ks.remove(f.db, f.ks.ref("k" + std::to_string(i) + "{tag" + std::to_string(i % 3) + "}"), false);
   }
@@ -176,7 +177,7 @@ TEST(take_and_swap_and_flush) {
   f.add("a", 5000);
   f.add("b");
   const KeyRef a = f.ks.ref("a");
-  Entry* e = f.ks.take(f.db, a, f.db.find(a));
+  Entry* e = f.ks.take(f.db, a, f.ks.writable_slot(f.db, a));
   CHECK_EQ(f.db.expires_size(), 0U);
   f.ks.add(f.ks.db(1), a, e);
   CHECK_EQ(f.ks.db(1).expires_size(), 1U);
@@ -230,7 +231,7 @@ TEST(digest_is_valkeys) {
   f.ks.add(f.ks.db(1), f.ks.ref("n"), Entry::make_int("n", 12345, 99999));
   CHECK_EQ(hex(digest_dataset(f.ks)), std::string("7bbbbac18ecab02935387339f887d21d86292faa"));
   Sha1::Digest one{};
-  digest_entry(&one, *f.db.find(f.ks.ref("a")).get());
+  digest_entry(&one, *f.db.find(f.ks.ref("a")));
   CHECK_EQ(hex(one), std::string("d79ee9fe5d5ad902d7f6620efc3b07b75ddd742f"));
 }
 

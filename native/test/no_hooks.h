@@ -8,6 +8,7 @@ namespace kvasir {
 class NoHooks : public Hooks {
  public:
   void upcall(Call&) override {}
+  void log(LogLevel, Slice) override {}
   void close(Client&) override {}
   void control(const char*, Slice) override {}
 };

@@ -57,7 +57,7 @@ TEST(against_the_standard_library) {
       const size_t size = rng.below(10) == 0 ? rng.below(900) : rng.below(60);
       samples.push_back(make(rng, size, size * 3 + 1, static_cast<int>(rng.below(3))));
     }
-    std::vector<Collection> sets;
+    std::vector<CollectionView> sets;
     Model all, common = samples[0].model, left = samples[0].model;
     for (const Sample& s : samples) {
       sets.push_back(s.set);
@@ -66,7 +66,7 @@ TEST(against_the_standard_library) {
       if (&s != samples.data())
         std::erase_if(left, [&](const std::string& m) { return s.model.count(m) > 0; });
     }
-    const std::span<const Collection> others = std::span<const Collection>(sets).subspan(1);
+    const std::span<const CollectionView> others = std::span<const CollectionView>(sets).subspan(1);
     Found inter, diff, tabled, united;
     set_select(sets[0], others, true, [&](const SetCandidate& c) { return inter(c); });
     set_select(sets[0], others, false, [&](const SetCandidate& c) { return diff(c); });
@@ -83,7 +83,7 @@ TEST(against_the_standard_library) {
 TEST(many_large_sets) {
   Rng rng(2);
   std::vector<Sample> samples;
-  std::vector<Collection> sets;
+  std::vector<CollectionView> sets;
   Model all;
   for (int i = 0; i < 8; i++) {
     samples.push_back(make(rng, 3000, 12000, i % 2 == 0 ? 2 : 0));
@@ -101,7 +101,8 @@ TEST(a_visitor_may_end_it) {
   const Sample a = make(rng, 500, 600, 2);
   const Sample b = make(rng, 600, 700, 2);
   size_t seen = 0;
-  set_select(a.set, std::span(&b.set, 1), true, [&](const SetCandidate&) { return ++seen < 20; });
+  const CollectionView others[] = {b.set};
+  set_select(a.set, others, true, [&](const SetCandidate&) { return ++seen < 20; });
   CHECK_EQ(seen, size_t{20});
   set_destroy(a.set);
   set_destroy(b.set);

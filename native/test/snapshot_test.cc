@@ -38,7 +38,7 @@ Image image_of(Keyspace& ks) {
   for (int i = 0; i < ks.databases(); i++) {
     Database& db = ks.db(i);
     for (int s = db.next_slot(KeyIndex::kAll, 0); s >= 0; s = db.next_slot(KeyIndex::kAll, s + 1)) {
-      EntryDict::Iterator it(db.slot(s)->keys);
+      EntryDict::ConstIterator it(db.slot(s)->keys);
       while (const Entry* e = it.next()) image[{i, e->key().str()}] = fingerprint(*e);
     }
   }
@@ -94,6 +94,25 @@ struct Bench : CommandBench {
   ExpireCycle cycle;
   DictUpkeep upkeep;
 };
+
+TEST(commands_that_count_as_reads_notify_snapshots) {
+  for (const char* command :
+       {"XACK x g 1-1", "XCLAIM x g d 0 1-1", "XAUTOCLAIM x g d 0 0", "XREADGROUP GROUP g c STREAMS x 0",
+        "XREADGROUP GROUP g d STREAMS x >", "SORT_RO z", "PFCOUNT p", "GETEX p EX 100", "GETDEL p",
+        "HGETEX h EX 100 FIELDS 1 f"}) {
+    Bench b;
+    for (const char* setup : {"XADD x 1-1 f v", "XGROUP CREATE x g 0", "XREADGROUP GROUP g c STREAMS x >",
+                              "ZADD z 1 1", "PFADD p a", "HSET h f v"}) {
+      b.run(setup);
+    }
+    Watched walk(b.ks());
+    const uint64_t hits = b.ks().stats.hits;
+    b.run(command);
+    CHECK(b.ks().stats.hits > hits);
+    walk.finish();
+    CHECK(image_of(b.ks()) != walk.seen());
+  }
+}
 
 // Commands of every kind that change data, on few keys so that they meet.
 class Writer {

@@ -204,7 +204,7 @@ TEST(a_referenced_buffer_is_left_alone) {
   for (const char* change :
        {"APPEND k tail", "SETRANGE k 5 abc", "SET k ", "GETSET k ", "SETRANGE k 30000 end"}) {
     b.run("SET k " + x);
-    StrBuf* held = b.entry("k")->buffer()->retain();
+    const StrBuf* held = b.entry("k")->buffer()->retain();
     const std::string line = change;
     b.run(line.back() == ' ' ? line + std::string(20000, 'z') : line);
     CHECK_EQ(held->slice().str(), x);

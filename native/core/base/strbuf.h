@@ -60,13 +60,13 @@ class StrBuf {
   // The whole as a bulk reply, "$<length>CRLF<bytes>CRLF", in one piece: the length line is written before
   // the bytes and the line end behind them, unless they stand there already (from an earlier reply, or from
   // the request that brought the bytes). False: there is no room, or others hold the buffer.
-  bool frame(Slice* out) {
+  bool frame(Slice* out) const {
     if (cap_ - len_ < 2) return false;
     char line[kInt64Chars + 3];
     const size_t n = format_length_line(line, '$', len_);
     if (n > sizeof head_) return false;
-    char* const begin = data() - n;
-    char* const end = data() + len_;
+    char* const begin = const_cast<char*>(data()) - n;  // the frame lies outside the value
+    char* const end = begin + n + len_;
     if (memcmp(begin, line, n) != 0 || memcmp(end, "\r\n", 2) != 0) {
       if (!unique()) return false;
       memcpy(begin, line, n);
@@ -78,13 +78,14 @@ class StrBuf {
 
   [[nodiscard]] uint32_t refs() const { return __atomic_load_n(&refs_, __ATOMIC_ACQUIRE); }
   [[nodiscard]] bool unique() const { return refs() == 1; }
-  StrBuf* retain() {
+  StrBuf* retain() { return const_cast<StrBuf*>(std::as_const(*this).retain()); }
+  const StrBuf* retain() const {
     __atomic_fetch_add(&refs_, 1, __ATOMIC_RELAXED);
     return this;
   }
-  void release() {
+  void release() const {
     // The only holder cannot be joined by another, so that the common case needs no locked instruction.
-    if (unique() || __atomic_sub_fetch(&refs_, 1, __ATOMIC_ACQ_REL) == 0) mem_free(this);
+    if (unique() || __atomic_sub_fetch(&refs_, 1, __ATOMIC_ACQ_REL) == 0) mem_free(const_cast<StrBuf*>(this));
   }
 
   // Takes the caller's reference and returns one to a unique buffer with the same bytes and room for `want`:
@@ -120,7 +121,7 @@ class StrBuf {
     return b;
   }
 
-  uint32_t refs_;
+  mutable uint32_t refs_;
   size_t len_;
   size_t cap_;
   char head_[16];  // room for the length line of a reply, right before the bytes
@@ -129,29 +130,32 @@ class StrBuf {
 static_assert(sizeof(StrBuf) == 40);
 
 // One reference, held for a scope or inside another object.
-class StrRef {
+template <class Buf>
+class BasicStrRef {
  public:
-  StrRef() = default;
+  BasicStrRef() = default;
   // Adopts a reference that the caller owns.
-  explicit StrRef(StrBuf* owned) : buf_(owned) {}
-  StrRef(const StrRef& o) : buf_(o.buf_ == nullptr ? nullptr : o.buf_->retain()) {}
-  StrRef(StrRef&& o) noexcept : buf_(std::exchange(o.buf_, nullptr)) {}
-  StrRef& operator=(StrRef o) noexcept {
+  explicit BasicStrRef(Buf* owned) : buf_(owned) {}
+  BasicStrRef(const BasicStrRef& o) : buf_(o.buf_ == nullptr ? nullptr : o.buf_->retain()) {}
+  BasicStrRef(BasicStrRef&& o) noexcept : buf_(std::exchange(o.buf_, nullptr)) {}
+  BasicStrRef& operator=(BasicStrRef o) noexcept {
     std::swap(buf_, o.buf_);
     return *this;
   }
-  ~StrRef() {
+  ~BasicStrRef() {
     if (buf_ != nullptr) buf_->release();
   }
-  [[nodiscard]] StrBuf* get() const { return buf_; }
+  [[nodiscard]] Buf* get() const { return buf_; }
   // Hands the reference to the caller.
-  [[nodiscard]] StrBuf* take() { return std::exchange(buf_, nullptr); }
-  StrBuf* operator->() const { return buf_; }
+  [[nodiscard]] Buf* take() { return std::exchange(buf_, nullptr); }
+  Buf* operator->() const { return buf_; }
   explicit operator bool() const { return buf_ != nullptr; }
 
  private:
-  StrBuf* buf_ = nullptr;
+  Buf* buf_ = nullptr;
 };
+using StrRef = BasicStrRef<StrBuf>;
+using ConstStrRef = BasicStrRef<const StrBuf>;
 
 // References that are given up a little later. The header of a long value that is overwritten is seldom in
 // cache: it is sent for here and looked at when other work was done, at the end of the turn or when a few

@@ -51,7 +51,7 @@ void getkeysinslot_command(Call& call) {
   const size_t n = std::min(static_cast<size_t>(most), keys_of(call.db(), slot));
   call.reply().array(static_cast<int64_t>(n));
   if (n == 0) return;
-  EntryDict::Iterator it(call.db().slot(static_cast<int>(slot))->keys);
+  EntryDict::ConstIterator it(call.db().slot(static_cast<int>(slot))->keys);
   for (size_t i = 0; i < n; i++) call.reply().bulk(it.next()->key());
 }
 

@@ -196,7 +196,7 @@ bool consistent(const Call& call, const Search& s) {
   return true;
 }
 
-std::vector<Found> find_in(const Collection& c, Search* s) {
+std::vector<Found> find_in(CollectionView c, Search* s) {
   std::vector<Found> found;
   const size_t enough = s->any ? static_cast<size_t>(s->count) : std::numeric_limits<size_t>::max();
   geo::Cell last;

@@ -106,18 +106,17 @@ void hget_command(Call& call) {
   const FoundHash found = read_hash(call, 1);
   if (found.wrong) return;
   if (!found) return call.reply().null();
-  const Collection c = found.collection();
-  reply_field(call, &c, call.arg(2), call.ks().field_clock(), call.known_hash(2));
+  reply_field(call, found.collection(), call.arg(2), call.ks().field_clock(), call.known_hash(2));
 }
 
 void hmget_command(Call& call) {
   const FoundHash found = read_hash(call, 1);
   if (found.wrong) return;
   const FieldClock clock = call.ks().field_clock();
-  const Collection c = found ? found.collection() : Collection{};
+  const CollectionView c = found ? found.collection() : CollectionView{};
   call.reply().array(call.argc() - 2);
   for (int i = 2; i < call.argc(); i++) {
-    reply_field(call, found ? &c : nullptr, call.arg(i), clock, call.known_hash(i));
+    reply_field(call, c, call.arg(i), clock, call.known_hash(i));
   }
 }
 
@@ -132,7 +131,7 @@ void reply_all(const Call& call, unsigned parts) {
     map ? reply.map(0) : reply.array(0);
     return;
   }
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   // How many are hidden shows as they are visited.
   const bool counted = !hash_has_deadlines(c);
   Output::Mark mark{};
@@ -194,7 +193,7 @@ void hscan_command(Call& call) {
   }
   if (!parse_scan_options(call, ScanOf::kHash, 3, &options)) return;
 
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   const FieldClock clock = call.ks().field_clock();
   const auto matches = [&](const Slice& field) {
     return !options.filtered || glob_match(options.pattern, field);
@@ -223,7 +222,7 @@ void hscan_command(Call& call) {
     for (const HashField* f : fields) {
       reply.bulk(f->field());
       if (options.names_only) continue;
-      StrBuf* const buffer = f->buffer();
+      const StrBuf* const buffer = f->buffer();
       buffer != nullptr ? reply.bulk(buffer, buffer->slice()) : reply.bulk(f->value());
     }
     return;

@@ -167,7 +167,7 @@ class GetWithDeadline {
     uint64_t changes = 0;
     for (int i = list_.first; i < call_.argc(); i++) {
       const Slice field = call_.arg(i);
-      reply_field(call_, edit_.exists() ? &edit_.c : nullptr, field, edit_.clock());
+      reply_field(call_, edit_.c, field, edit_.clock());
       if (!change(field)) continue;
       changes++;
       if (propagating) changed.push_back(field);
@@ -260,7 +260,7 @@ void hgetdel_command(Call& call) {
   call.reply().array(call.argc() - list.first);
   uint64_t deleted = 0;
   for (int i = list.first; i < call.argc(); i++) {
-    reply_field(call, edit.exists() ? &edit.c : nullptr, call.arg(i), edit.clock());
+    reply_field(call, edit.c, call.arg(i), edit.clock());
     if (edit.exists() && hash_remove(&edit.c, call.arg(i), edit.clock())) deleted++;
   }
   if (deleted == 0) return;

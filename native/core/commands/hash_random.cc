@@ -18,7 +18,7 @@ constexpr int kTries = 100;
 constexpr size_t kFewTimes = 3;
 
 // As the original does, a random field is never one that is past its deadline, whoever asks.
-const HashField* random_field(const Call& call, BigHash& h) {
+const HashField* random_field(const Call& call, const BigHash& h) {
   const int64_t now = call.ks().now_ms;
   for (int i = 0; i < kTries; i++) {
     const HashField* f = h.dict.random(call.core.rng);
@@ -55,7 +55,7 @@ class FieldReply {
   int64_t n_ = 0;
 };
 
-void emit_at(const Listpack& lp, Listpack::Pos at, FieldReply* out) {
+void emit_at(const ListpackView& lp, Listpack::Pos at, FieldReply* out) {
   char tmp[kInt64Chars + 1];
   HashValue value;
   static_cast<ListpackItem&>(value) = lp.get(lp.next(at));
@@ -63,16 +63,16 @@ void emit_at(const Listpack& lp, Listpack::Pos at, FieldReply* out) {
 }
 
 // `count` times any field.
-void emit_any(const Call& call, const Collection& c, size_t count, FieldReply* out) {
+void emit_any(const Call& call, CollectionView c, size_t count, FieldReply* out) {
   if (c.encoding == Encoding::kHashtable) {
     for (; count > 0 && call.goes_on(); count--) {
-      const HashField* f = random_field(call, *static_cast<BigHash*>(c.data));
+      const HashField* f = random_field(call, *static_cast<const BigHash*>(c.data));
       if (f == nullptr) return;
       out->emit(f);
     }
     return;
   }
-  const Listpack lp(c.data);
+  const ListpackView lp(c.data);
   std::vector<Listpack::Pos> fields;
   for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(lp.next(at))) fields.push_back(at);
   for (; count > 0 && call.goes_on(); count--) {
@@ -82,7 +82,8 @@ void emit_any(const Call& call, const Collection& c, size_t count, FieldReply* o
 
 // `count` different fields of `size`, which is more, in the order of the listpack (Knuth's algorithm S:
 // each is taken with the chance that as many as are still wanted have among those that are left).
-void emit_from_listpack(const Call& call, const Listpack& lp, size_t count, size_t size, FieldReply* out) {
+void emit_from_listpack(const Call& call, const ListpackView& lp, size_t count, size_t size,
+                        FieldReply* out) {
   Listpack::Pos at = lp.first();
   for (size_t left = size; count > 0; left--, at = lp.next(lp.next(at))) {
     if (call.core.rng.below(left) >= count) continue;
@@ -92,13 +93,13 @@ void emit_from_listpack(const Call& call, const Listpack& lp, size_t count, size
 }
 
 // The same of a hashtable; fewer if fields are past their deadlines.
-void emit_from_dict(const Call& call, const Collection& c, size_t count, size_t size, FieldReply* out) {
-  BigHash& h = *static_cast<BigHash*>(c.data);
+void emit_from_dict(const Call& call, CollectionView c, size_t count, size_t size, FieldReply* out) {
+  const BigHash& h = *static_cast<const BigHash*>(c.data);
   if (count * kFewTimes > size) {
     std::vector<const HashField*> all;
     all.reserve(size);
     const FieldClock clock = call.ks().field_clock();
-    Dict<HashFieldTraits>::Iterator it(h.dict);
+    Dict<HashFieldTraits>::ConstIterator it(h.dict);
     while (const HashField* f = it.next()) {
       if (!clock.hides(f->deadline())) all.push_back(f);
     }
@@ -121,7 +122,7 @@ void random_fields(const Call& call, int64_t count, bool values) {
   const FoundHash found = read_hash(call, 1);
   if (found.wrong) return;
   if (!found || count == 0) return call.reply().array(0);
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   const size_t size = hash_size(c);
   FieldReply out(call, values);
   if (count < 0 || count == 1) {
@@ -130,7 +131,7 @@ void random_fields(const Call& call, int64_t count, bool values) {
     hash_for_each(c, call.ks().field_clock(),
                   [&](const Slice& field, const HashValue& value) { out.emit(field, value); });
   } else if (c.encoding == Encoding::kListpack) {
-    emit_from_listpack(call, Listpack(c.data), static_cast<size_t>(count), size, &out);
+    emit_from_listpack(call, ListpackView(c.data), static_cast<size_t>(count), size, &out);
   } else {
     emit_from_dict(call, c, static_cast<size_t>(count), size, &out);
   }
@@ -142,13 +143,13 @@ void random_one(const Call& call) {
   if (found.wrong) return;
   Reply& reply = call.reply();
   if (!found) return reply.null();
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   if (c.encoding == Encoding::kHashtable) {
-    const HashField* f = random_field(call, *static_cast<BigHash*>(c.data));
+    const HashField* f = random_field(call, *static_cast<const BigHash*>(c.data));
     f == nullptr ? reply.null() : reply.bulk(f->field());
     return;
   }
-  const Listpack lp(c.data);
+  const ListpackView lp(c.data);
   char tmp[kInt64Chars + 1];
   reply.bulk(lp.get(lp.at(static_cast<int64_t>(2 * call.core.rng.below(lp.size() / 2)))).str(tmp));
 }

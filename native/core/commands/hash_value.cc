@@ -6,13 +6,6 @@
 
 namespace kvasir {
 
-FoundHash read_hash(const Call& call, int key_arg) {
-  const Entry* e = call.ks().lookup_read(call.db(), call.key(key_arg));
-  if (e == nullptr || e->type() == Type::kHash) return {e, false};
-  call.wrong_type();
-  return {nullptr, true};
-}
-
 bool HashEdit::found(Entry* e) {
   if (e == nullptr) return true;
   if (e->type() != Type::kHash) {
@@ -26,11 +19,7 @@ bool HashEdit::found(Entry* e) {
 }
 
 bool HashEdit::find() { return found(ks_.lookup_write(db_, key_)); }
-bool HashEdit::find_to_read() {
-  Entry* e = ks_.lookup_read(db_, key_);
-  if (e != nullptr) ks_.changing(db_, key_, e);
-  return found(e);
-}
+bool HashEdit::find_to_read() { return found(ks_.lookup_read_write(db_, key_)); }
 bool HashEdit::find_or_prepare() {
   const EntrySlot slot = ks_.find_or_prepare(db_, key_, &room_);
   return found(slot ? slot.get() : nullptr);
@@ -63,9 +52,9 @@ void reply_value(const Call& call, const HashValue& value) {
   }
 }
 
-void reply_field(const Call& call, const Collection* c, Slice field, const FieldClock& clock, uint64_t hash) {
+void reply_field(const Call& call, CollectionView c, Slice field, const FieldClock& clock, uint64_t hash) {
   HashValue value;
-  if (c != nullptr && hash_get(*c, field, clock, &value, hash)) {
+  if (c.data != nullptr && hash_get(c, field, clock, &value, hash)) {
     reply_value(call, value);
   } else {
     call.reply().null();

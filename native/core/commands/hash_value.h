@@ -4,19 +4,15 @@
 
 #include <cstdint>
 
-#include "commands/core.h"
+#include "commands/found_value.h"
 #include "types/hash.h"
 
 namespace kvasir {
 
-// A hash to be read.
-struct FoundHash {
-  const Entry* entry = nullptr;
-  bool wrong = false;  // of another type: the error was replied
-  explicit operator bool() const { return entry != nullptr; }
-  [[nodiscard]] Collection collection() const { return entry->collection(); }
-};
-FoundHash read_hash(const Call& call, int key_arg);
+using FoundHash = FoundValue<const Entry>;
+inline FoundHash read_hash(const Call& call, int key_arg) {
+  return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kHash);
+}
 
 // The hash under argument 1 while it is changed: `c` may move and change its encoding, and goes back into its
 // entry by store().
@@ -78,9 +74,8 @@ class HashEdit {
 };
 
 void reply_value(const Call& call, const HashValue& value);
-// The value of a field, or null. The hash may be absent.
-void reply_field(const Call& call, const Collection* c, Slice field, const FieldClock& clock,
-                 uint64_t hash = 0);
+// The value of a field, or null. An absent hash has no data.
+void reply_field(const Call& call, CollectionView c, Slice field, const FieldClock& clock, uint64_t hash = 0);
 
 // The list FIELDS numfields field ... at the end of a command's arguments.
 struct FieldList {

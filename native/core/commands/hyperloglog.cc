@@ -23,7 +23,7 @@ void corrupt_hll(const Call& call) { call.reply().error("INVALIDOBJ Corrupted HL
 
 HllValue HllValue::add(const Call& call, const KeyRef& k) {
   add_raw_string(call.ks(), call.db(), k, hll::kEmptySize);
-  HllValue v(call, k, call.db().find(k));
+  HllValue v(call, k, call.ks().writable_slot(call.db(), k));
   hll::write_empty(v.data);
   return v;
 }

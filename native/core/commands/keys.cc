@@ -42,7 +42,7 @@ void delete_keys(Call& call, bool lazy) {
   Database& db = call.db();
   int64_t deleted = 0;
   for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {
-    const EntrySlot slot = db.find(k);
+    const EntrySlot slot = ks.writable_slot(db, k);
     // A due key that may not be expired here can still be deleted.
     if (!slot || ks.expire_if_due(db, k, *slot.get()) == Expiry::kDeleted) return true;
     ks.remove_at(db, k, slot, lazy);
@@ -102,7 +102,7 @@ void rename(Call& call, bool only_if_new) {
     if (only_if_new) return done(false);
     ks.remove_at(db, to, old, ks.lazyfree_server_del);
   }
-  Entry* shell = ks.take(db, from, db.find(from));
+  Entry* shell = ks.take(db, from, ks.writable_slot(db, from));
   Entry* e = shell->rebuild(to.key, shell->expire_ms());
   Entry::free_shell(shell);
   ks.add(db, to, e);

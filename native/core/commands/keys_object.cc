@@ -56,9 +56,9 @@ void memory_usage_command(Call& call) {
     if (samples < 0) return call.syntax_error();
     if (samples == 0) samples = std::numeric_limits<int64_t>::max();
   }
-  const EntrySlot slot = call.db().find(call.key(2));
-  if (!slot) return call.reply().null();
-  call.reply().integer(static_cast<int64_t>(value_bytes(*slot.get(), static_cast<size_t>(samples))));
+  const Entry* e = call.db().find(call.key(2));
+  if (e == nullptr) return call.reply().null();
+  call.reply().integer(static_cast<int64_t>(value_bytes(*e, static_cast<size_t>(samples))));
 }
 
 }  // namespace

@@ -107,9 +107,9 @@ void keys_command(Call& call) {
   int64_t n = 0;
   for (int s = only >= 0 ? only : db.next_slot(KeyIndex::kAll, 0); s >= 0;
        s = only >= 0 ? -1 : db.next_slot(KeyIndex::kAll, s + 1)) {
-    SlotDicts* d = db.slot(s);
+    const SlotDicts* d = db.slot(s);
     if (d == nullptr || db.hidden(s)) continue;
-    EntryDict::Iterator it(d->keys);
+    EntryDict::ConstIterator it(d->keys);
     for (const Entry* e = it.next(); e != nullptr && call.goes_on(); e = it.next()) {
       if (ks.expired(*e) || (!all && !glob_match(pattern, e->key()))) continue;
       reply.bulk(e->key());

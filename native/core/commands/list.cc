@@ -7,7 +7,7 @@
 
 namespace kvasir {
 
-void reply_items(const Call& call, const Collection& list, size_t start, size_t count, ListEnd towards) {
+void reply_items(const Call& call, CollectionView list, size_t start, size_t count, ListEnd towards) {
   call.reply().array(static_cast<int64_t>(count));
   ListReader reader(list, start, towards);
   if (towards == ListEnd::kTail) {
@@ -121,7 +121,7 @@ void llen_command(Call& call) {
 }
 
 // An index that counts from the end when negative; false: it is not there.
-bool resolve_index(const Collection& c, int64_t index, size_t* at) {
+bool resolve_index(CollectionView c, int64_t index, size_t* at) {
   const auto size = static_cast<int64_t>(list_size(c));
   if (index < 0) index += size;
   *at = static_cast<size_t>(index);
@@ -137,7 +137,7 @@ void lindex_command(Call& call) {
   if (e->type() != Type::kList) return call.wrong_type();
   int64_t index;
   if (!parse_i64(call.arg(2), &index)) return call.not_an_integer();
-  const Collection c = e->collection();
+  const CollectionView c = e->collection();
   size_t at;
   if (!resolve_index(c, index, &at)) {
     call.reply().null();
@@ -168,7 +168,7 @@ void lrange_command(Call& call) {
     return;
   }
   if (e->type() != Type::kList) return call.wrong_type();
-  const Collection c = e->collection();
+  const CollectionView c = e->collection();
   size_t start, count;
   resolve_range(first, last, list_size(c), &start, &count);
   reply_items(call, c, start, count, ListEnd::kTail);
@@ -220,7 +220,7 @@ void lpos_command(Call& call) {
   if (e->type() != Type::kList) return call.wrong_type();
   const bool forward = o.rank > 0;
   const int64_t rank = forward ? o.rank : -o.rank;
-  const Collection c = e->collection();
+  const CollectionView c = e->collection();
   const auto size = static_cast<int64_t>(list_size(c));
   ListReader reader(c, forward ? 0 : static_cast<size_t>(size - 1),
                     forward ? ListEnd::kTail : ListEnd::kHead);

@@ -106,7 +106,7 @@ void rotate(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd fr
   Collection c = slot.get()->collection();
   const size_t at = from == ListEnd::kHead ? 0 : list_size(c) - 1;
   std::string text;
-  StrRef buffer;
+  ConstStrRef buffer;
   size_t counted;
   {
     ListReader reader(c, at, ListEnd::kTail);
@@ -114,7 +114,7 @@ void rotate(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd fr
     const ListItem item = reader.item();
     char tmp[kInt64Chars + 1];
     if (item.buffer != nullptr) {
-      buffer = StrRef(item.buffer->retain());
+      buffer = ConstStrRef(item.buffer->retain());
     } else {
       text = item.str(tmp).str();
     }
@@ -146,7 +146,7 @@ void move_element(Call& call, ListEnd from, ListEnd to) {
   Entry* destination = ks.lookup_write(db, target);
   if (destination != nullptr && destination->type() != Type::kList) return call.wrong_type();
   // Looking for the target may have deleted it because of its deadline.
-  slot = db.find(source);
+  slot = ks.writable_slot(db, source);
   Collection c = slot.get()->collection();
   const size_t at = from == ListEnd::kHead ? 0 : list_size(c) - 1;
   {
@@ -166,7 +166,7 @@ void move_element(Call& call, ListEnd from, ListEnd to) {
       destination->set_collection(to_list);
     } else {
       ks.add(db, target, Entry::make_collection(target.key, Type::kList, to_list));
-      slot = db.find(source);
+      slot = ks.writable_slot(db, source);
     }
   }
   pushed(call, target, to);

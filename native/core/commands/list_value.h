@@ -19,7 +19,7 @@ inline void reply_item(const Call& call, const ListItem& item) {
 }
 
 // An array of `count` elements from `start` on, towards an end. Precondition: they are there.
-void reply_items(const Call& call, const Collection& list, size_t start, size_t count, ListEnd towards);
+void reply_items(const Call& call, CollectionView list, size_t start, size_t count, ListEnd towards);
 
 // After elements were removed from the list at slot, which now is c: the key goes if nothing is left.
 void list_after_removal(const Call& call, const KeyRef& k, const EntrySlot& slot, Collection c);

@@ -8,7 +8,7 @@
 
 namespace kvasir {
 
-void reply_members(const Call& call, const Collection& c, bool as_set) {
+void reply_members(const Call& call, CollectionView c, bool as_set) {
   const auto n = static_cast<int64_t>(set_size(c));
   as_set ? call.reply().set(n) : call.reply().array(n);
   set_for_each(c, [&](const SetItem& item) {
@@ -55,7 +55,7 @@ void srem_command(Call& call) {
   Keyspace& ks = call.ks();
   Database& db = call.db();
   const KeyRef k = call.key(1);
-  const FoundSet found = write_set(call, k);
+  const WritableSet found = write_set(call, k);
   if (found.wrong) return;
   if (!found) return call.reply().integer(0);
   Collection c = found.collection();
@@ -166,7 +166,7 @@ void sscan_command(Call& call) {
   if (!parse_scan_options(call, ScanOf::kSet, 3, &options)) return;
 
   // The cursor stands before the members, which are gathered meanwhile: pointers, since nothing changes.
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   const bool table = c.encoding == Encoding::kHashtable;
   std::vector<Slice> members;
   uint64_t cursor = 0;

@@ -14,27 +14,27 @@ namespace kvasir {
 
 namespace {
 
-using Sets = std::vector<Collection>;
+using Sets = std::vector<CollectionView>;
 
-bool smaller(const Collection& a, const Collection& b) { return set_size(a) < set_size(b); }
-bool larger(const Collection& a, const Collection& b) { return set_size(a) > set_size(b); }
+bool smaller(CollectionView a, CollectionView b) { return set_size(a) < set_size(b); }
+bool larger(CollectionView a, CollectionView b) { return set_size(a) > set_size(b); }
 
 // The sets under the keys in the arguments [first, end), in their order; of a key that is not there an entry
 // without data. False: an error was replied.
 bool read_sets(const Call& call, int first, int end, Sets* sets) {
   sets->reserve(static_cast<size_t>(end - first));
   return for_each_key(call, first, end, 1, [&](int /*arg*/, const KeyRef& k) {
-    const FoundSet found = found_set(call, call.ks().lookup_read(call.db(), k));
+    const FoundSet found = expect_type(call, call.ks().lookup_read(call.db(), k), Type::kSet);
     if (found.wrong) return false;
-    sets->push_back(found ? found.collection() : Collection{Encoding::kIntset, nullptr});
+    sets->push_back(found ? found.collection() : CollectionView{Encoding::kIntset, nullptr});
     return true;
   });
 }
 
-bool missing(const Collection& c) { return c.data == nullptr; }
+bool missing(CollectionView c) { return c.data == nullptr; }
 bool all_integers(const Sets& sets) {
   return std::all_of(sets.begin(), sets.end(),
-                     [](const Collection& c) { return c.encoding == Encoding::kIntset; });
+                     [](CollectionView c) { return c.encoding == Encoding::kIntset; });
 }
 
 // Puts a set under the key in argument 1, or deletes that if the set is empty, and replies its size.
@@ -82,10 +82,10 @@ template <class F>
 void intersect(Sets* sets, F&& visit) {
   if (std::any_of(sets->begin(), sets->end(), missing)) return;
   std::stable_sort(sets->begin(), sets->end(), smaller);
-  const Collection smallest = sets->front();
+  const CollectionView smallest = sets->front();
   Sets others;
   others.reserve(sets->size());
-  for (const Collection& c : *sets) {
+  for (CollectionView c : *sets) {
     if (c.data != smallest.data) others.push_back(c);
   }
   set_select(smallest, others, true, visit);
@@ -105,9 +105,10 @@ void sinter_command(Call& call) {
 void sinterstore_command(Call& call) {
   Sets sets;
   if (!read_sets(call, 2, call.argc(), &sets)) return;
-  const Collection& smallest = *std::min_element(sets.begin(), sets.end(), [](const auto& a, const auto& b) {
-    return (missing(a) ? 0 : set_size(a)) < (missing(b) ? 0 : set_size(b));
-  });
+  const CollectionView smallest =
+      *std::min_element(sets.begin(), sets.end(), [](const auto& a, const auto& b) {
+        return (missing(a) ? 0 : set_size(a)) < (missing(b) ? 0 : set_size(b));
+      });
   const bool integers = smallest.encoding == Encoding::kIntset;
   SetBuilder result(call.core.settings.encodings, integers ? Encoding::kIntset : Encoding::kListpack, 0);
   intersect(&sets, [&](const SetCandidate& c) {
@@ -149,7 +150,7 @@ struct Difference {
 // As the original, which may be seen in the encoding of what is stored: the table is for many small sets.
 Difference plan(const Sets& sets) {
   Difference d;
-  const Collection& first = sets.front();
+  CollectionView first = sets.front();
   if (missing(first)) {
     d.empty = true;
     return d;
@@ -157,7 +158,7 @@ Difference plan(const Sets& sets) {
   const size_t size = set_size(first);
   size_t lookups = size, removals = size;
   for (size_t i = 1; i < sets.size(); i++) {
-    const Collection& c = sets[i];
+    CollectionView c = sets[i];
     if (missing(c)) continue;
     if (c.data == first.data) d.empty = true;
     lookups += size;
@@ -170,7 +171,7 @@ Difference plan(const Sets& sets) {
 }
 
 template <class F>
-void subtract(const Collection& first, const Difference& d, F&& visit) {
+void subtract(CollectionView first, const Difference& d, F&& visit) {
   if (d.tabled) {
     set_subtract_all(first, d.others, visit);
   } else {
@@ -220,7 +221,7 @@ void sunion_command(Call& call) {
   if (integers) {
     // In order, as an intset of them all would be.
     std::vector<int64_t> all;
-    for (const Collection& c : sets) {
+    for (CollectionView c : sets) {
       set_for_each(c, [&](const SetItem& item) {
         all.push_back(item.number);
         return true;
@@ -239,7 +240,7 @@ void sunion_command(Call& call) {
 }
 
 // Adds all members of a set to another, whose encoding goes its way.
-void add_set(Collection* to, const EncodingLimits& limits, const Collection& from) {
+void add_set(Collection* to, const EncodingLimits& limits, CollectionView from) {
   set_algebra_detail::for_each_batch(from, false, [&](SetBatch* batch) {
     size_t i = 0;
     for (; i < batch->size() && to->encoding != Encoding::kHashtable; i++) {
@@ -273,7 +274,7 @@ void sunionstore_command(Call& call) {
     });
     sets.erase(sets.begin());
   }
-  for (const Collection& c : sets) add_set(&result, limits, c);
+  for (CollectionView c : sets) add_set(&result, limits, c);
   store_set(call, result, "sunionstore");
 }
 

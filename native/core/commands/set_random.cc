@@ -58,7 +58,7 @@ void spop_count(const Call& call) {
   int64_t count;
   if (!parse_positive(call, 2, &count)) return;
   const KeyRef k = call.key(1);
-  const FoundSet found = write_set(call, k);
+  const WritableSet found = write_set(call, k);
   if (found.wrong) return;
   if (!found || count == 0) return call.reply().set(0);
   Collection c = found.collection();
@@ -91,7 +91,7 @@ void spop_command(Call& call) {
   if (call.argc() > 3) return call.syntax_error();
   Keyspace& ks = call.ks();
   const KeyRef k = call.key(1);
-  const FoundSet found = write_set(call, k);
+  const WritableSet found = write_set(call, k);
   if (found.wrong) return;
   if (!found) return call.reply().null();
   Collection c = found.collection();
@@ -124,7 +124,7 @@ void srandmember_command(Call& call) {
   const FoundSet found = read_set(call, 1);
   if (found.wrong) return;
   if (!found || count == 0) return reply.array(0);
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   if (count < 0) {
     // With repetition: as many as are asked for, or as the client's output limit lets through.
     reply.array(-count);

@@ -131,7 +131,7 @@ class Sort {
   Sort(const Call& call, const SortOptions& options) : call_(call), o_(options), lookup_(call) {}
 
   // The elements of the value (nullptr: of none), in the order asked for, cut to the LIMIT.
-  void load(Entry* e);
+  void load(const Entry* e);
   // False: an element has no score.
   bool order();
   void reply();
@@ -140,9 +140,9 @@ class Sort {
 
  private:
   void window(size_t elements);
-  void load_list(const Collection& c);
-  void load_set(const Collection& c);
-  void load_zset(Entry* e);
+  void load_list(CollectionView c);
+  void load_set(CollectionView c);
+  void load_zset(CollectionView c);
   void add(Slice text) { elements_.push_back({text, {}, 0, elements_.size()}); }
   void weigh(Sortable* s, const SortValue& v);
   [[nodiscard]] size_t size() const { return static_cast<size_t>(end_ - first_); }
@@ -166,19 +166,19 @@ void Sort::window(size_t elements) {
   end_ = o_.count < 0 ? n : first_ + std::min(o_.count, n - first_);
 }
 
-void Sort::load(Entry* e) {
+void Sort::load(const Entry* e) {
   if (e == nullptr) return;
-  const Collection c = e->collection();
+  const CollectionView c = e->collection();
   if (e->type() == Type::kList) {
     load_list(c);
   } else if (e->type() == Type::kSet) {
     load_set(c);
   } else {
-    load_zset(e);
+    load_zset(c);
   }
 }
 
-void Sort::load_list(const Collection& c) {
+void Sort::load_list(CollectionView c) {
   const size_t n = list_size(c);
   window(n);
   size_t from = 0;
@@ -198,7 +198,7 @@ void Sort::load_list(const Collection& c) {
   while (elements_.size() < count && reader.next()) add(texts_.keep(reader.item().str(tmp)));
 }
 
-void Sort::load_set(const Collection& c) {
+void Sort::load_set(CollectionView c) {
   window(set_size(c));
   elements_.reserve(set_size(c));
   char tmp[kInt64Chars + 1];
@@ -208,11 +208,15 @@ void Sort::load_set(const Collection& c) {
   });
 }
 
-void Sort::load_zset(Entry* e) {
+void Sort::load_zset(CollectionView c) {
   // The original sorts no listpack and leaves the set as it then is, which OBJECT ENCODING shows.
-  Collection c = e->collection();
-  zset_make_skiplist(&c);
-  e->set_collection(c);
+  if (c.encoding == Encoding::kListpack) {
+    Entry* e = call_.ks().writable_slot(call_.db(), call_.key(1)).get();
+    Collection converted = e->collection();
+    zset_make_skiplist(&converted);
+    e->set_collection(converted);
+    c = converted;
+  }
   const size_t n = zset_size(c);
   window(n);
   size_t rank = 0;
@@ -361,7 +365,7 @@ void Sort::store() {
 void sort_generic(const Call& call, bool may_store) {
   SortOptions options;
   if (!parse_sort_options(call, may_store, &options)) return;
-  Entry* e = call.ks().lookup_read(call.db(), call.key(1));
+  const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
   if (e != nullptr && e->type() != Type::kSet && e->type() != Type::kList && e->type() != Type::kZset) {
     return call.wrong_type();
   }

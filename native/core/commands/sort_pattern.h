@@ -36,7 +36,7 @@ class SortPattern {
 struct SortValue {
   bool found = false;
   Slice text;
-  StrBuf* buffer = nullptr;  // holds the text, if that is a long string
+  const StrBuf* buffer = nullptr;  // holds the text, if that is a long string
 };
 
 // Looks values up, a batch at a time: the buckets and the entries of all its keys are sent for before the

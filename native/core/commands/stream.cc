@@ -219,7 +219,7 @@ void xtrim_command(Call& call) {
     if (!taken) return call.syntax_error();
   }
   if (!settle_limit(call, true, &a)) return;
-  const FoundStream s = write_stream(call, 1);
+  const WritableStream s = write_stream(call, 1);
   if (s.wrong) return;
   if (!s) return call.reply().integer(0);
   Keyspace& ks = call.ks();
@@ -239,7 +239,7 @@ void xtrim_command(Call& call) {
 }
 
 void xdel_command(Call& call) {
-  const FoundStream s = write_stream(call, 1);
+  const WritableStream s = write_stream(call, 1);
   if (s.wrong) return;
   if (!s) return call.reply().integer(0);
   StreamIds ids(static_cast<size_t>(call.argc() - 2));
@@ -275,7 +275,7 @@ void xsetid_command(Call& call) {
       return call.syntax_error();
     }
   }
-  const FoundStream s = write_stream(call, 1);
+  const WritableStream s = write_stream(call, 1);
   if (s.wrong) return;
   if (!s) return reply.error("ERR no such key");
   if (id < s->max_deleted_id) {

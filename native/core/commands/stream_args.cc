@@ -107,40 +107,22 @@ bool parse_stream_ids(const Call& call, int first, StreamIds* ids) {
 
 // ------------------------------------------------------------------ streams
 
-namespace {
-
-FoundStream as_stream(const Call& call, const Entry* e) {
-  if (e == nullptr) return {};
-  if (e->type() == Type::kStream) return {&Stream::of(e->collection()), false};
-  call.wrong_type();
-  return {nullptr, true};
+WritableStream as_stream(const Call& call, Entry* e) {
+  const auto found = expect_type(call, e, Type::kStream);
+  return {found ? &Stream::of(found.collection()) : nullptr, found.wrong};
 }
-
-}  // namespace
 
 FoundStream read_stream(const Call& call, int key_arg) {
-  return as_stream(call, call.ks().lookup_read(call.db(), call.key(key_arg)));
+  const auto found = expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kStream);
+  return {found ? &Stream::of(found.collection()) : nullptr, found.wrong};
 }
 
-FoundStream write_stream(const Call& call, int key_arg) {
+WritableStream write_stream(const Call& call, int key_arg) {
   return as_stream(call, call.ks().lookup_write(call.db(), call.key(key_arg)));
 }
 
-StreamGroup* read_group(const Call& call, int key_arg, int group_arg, Stream** stream) {
-  const Entry* e = call.ks().lookup_read(call.db(), call.key(key_arg));
-  return find_group(call, e, key_arg, group_arg, stream);
-}
-
-StreamGroup* find_group(const Call& call, const Entry* e, int key_arg, int group_arg, Stream** stream) {
-  const FoundStream found = as_stream(call, e);
-  if (found.wrong) return nullptr;
-  StreamGroup* g = found ? found->group(call.arg(group_arg)) : nullptr;
-  if (g == nullptr) {
-    call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s'", call.arg(key_arg).str().c_str(),
-                        call.arg(group_arg).str().c_str());
-  }
-  *stream = found.stream;
-  return g;
+WritableStream read_write_stream(const Call& call, int key_arg) {
+  return as_stream(call, call.ks().lookup_read_write(call.db(), call.key(key_arg)));
 }
 
 // ------------------------------------------------------------------ replies
@@ -181,8 +163,6 @@ void subcommand_syntax_error(const Call& call, const char* container) {
 // ------------------------------------------------------------------ consumers
 
 Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool* created) {
-  // The stream was looked up for reading, as far as statistics go.
-  call.ks().changing(call.db(), key);
   Consumer* c = g->consumer(name);
   if (created != nullptr) *created = c == nullptr;
   if (c == nullptr) {

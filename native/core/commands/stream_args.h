@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "commands/core.h"
+#include "commands/found_value.h"
 #include "types/stream.h"
 
 namespace kvasir {
@@ -49,17 +49,20 @@ using StreamIds = FewOrMany<StreamId>;
 bool parse_stream_ids(const Call& call, int first, StreamIds* ids);
 
 // --- streams ---
-struct FoundStream {
-  Stream* stream = nullptr;
+template <class S>
+struct StreamLookup {
+  S* stream = nullptr;
   bool wrong = false;  // of another type: the error was replied
   explicit operator bool() const { return stream != nullptr; }
-  Stream* operator->() const { return stream; }
+  S* operator->() const { return stream; }
 };
+using FoundStream = StreamLookup<const Stream>;
+using WritableStream = StreamLookup<Stream>;
+WritableStream as_stream(const Call& call, Entry* e);
 FoundStream read_stream(const Call& call, int key_arg);
-FoundStream write_stream(const Call& call, int key_arg);
-// The group that arguments name, of a stream that is read or was found; nullptr: an error was replied.
-StreamGroup* read_group(const Call& call, int key_arg, int group_arg, Stream** stream);
-StreamGroup* find_group(const Call& call, const Entry* e, int key_arg, int group_arg, Stream** stream);
+WritableStream write_stream(const Call& call, int key_arg);
+// See Keyspace::lookup_read_write().
+WritableStream read_write_stream(const Call& call, int key_arg);
 
 // --- replies ---
 void reply_id(const Call& call, const StreamId& id);

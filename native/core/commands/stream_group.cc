@@ -37,7 +37,7 @@ bool parse_group(const Call& call, bool creates, bool sets, bool needs_group, Gr
       return false;
     }
   }
-  const FoundStream found = write_stream(call, 2);
+  const WritableStream found = write_stream(call, 2);
   if (found.wrong) return false;
   a->stream = found.stream;
   if (a->mkstream) return true;
@@ -139,8 +139,19 @@ void delconsumer_command(Call& call) {
 
 // ------------------------------------------------------------------ XACK, XPENDING
 
+// The group named by argument 2, as writable as its stream. nullptr: an error was replied.
+template <class S>
+auto* find_group(const Call& call, const StreamLookup<S>& found) {
+  auto* g = found ? found->group(call.arg(2)) : nullptr;
+  if (g == nullptr && !found.wrong) {
+    call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s'", call.arg(1).str().c_str(),
+                        call.arg(2).str().c_str());
+  }
+  return g;
+}
+
 void xack_command(Call& call) {
-  const FoundStream s = read_stream(call, 1);
+  const WritableStream s = read_write_stream(call, 1);
   if (s.wrong) return;
   StreamGroup* g = s ? s->group(call.arg(2)) : nullptr;
   if (g == nullptr) return call.reply().integer(0);
@@ -252,8 +263,7 @@ void xpending_command(Call& call) {
   if (!summary && (call.argc() < 6 || call.argc() > 9)) return call.syntax_error();
   PendingRange r;
   if (!summary && !parse_pending_range(call, &r)) return;
-  Stream* s;
-  const StreamGroup* g = read_group(call, 1, 2, &s);
+  const StreamGroup* g = find_group(call, read_stream(call, 1));
   if (g == nullptr) return;
   summary ? reply_pending_summary(call, *g) : reply_pending_entries(call, *g, r);
 }
@@ -352,8 +362,8 @@ bool claim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, const
 // id]
 void xclaim_command(Call& call) {
   ClaimArguments a;
-  Stream* s;
-  StreamGroup* g = read_group(call, 1, 2, &s);
+  const WritableStream s = read_write_stream(call, 1);
+  StreamGroup* g = find_group(call, s);
   if (g == nullptr) return;
   if (!parse_min_idle(call, "ERR Invalid min-idle-time argument for XCLAIM", &a.min_idle_ms)) return;
   StreamIds ids(static_cast<size_t>(call.argc() - 5));
@@ -374,7 +384,7 @@ void xclaim_command(Call& call) {
   int64_t claimed = 0;
   for (int i = 0; i < a.ids; i++) {
     const uint64_t dirty = ks.dirty;
-    if (claim(call, *s, g, c, ids[static_cast<size_t>(i)], call.arg(5 + i), a)) claimed++;
+    if (claim(call, *s.stream, g, c, ids[static_cast<size_t>(i)], call.arg(5 + i), a)) claimed++;
     // A claim that was propagated says how far the group has read.
     if (ks.dirty != dirty) advanced = false;
   }
@@ -457,10 +467,10 @@ void autoclaim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, c
 void xautoclaim_command(Call& call) {
   AutoclaimArguments a;
   // (The key counts as read whatever the other arguments are.)
-  const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
+  Entry* e = call.ks().lookup_read_write(call.db(), call.key(1));
   if (!parse_autoclaim(call, &a)) return;
-  Stream* s;
-  StreamGroup* g = find_group(call, e, 1, 2, &s);
+  const WritableStream s = as_stream(call, e);
+  StreamGroup* g = find_group(call, s);
   if (g == nullptr) return;
   Reply& reply = call.reply();
   if (a.count >= kCountTooHigh) {
@@ -469,11 +479,11 @@ void xautoclaim_command(Call& call) {
   call.propagation().suppress();
   Consumer* c = seen_consumer(call, call.arg(1), g, call.arg(3));
   Autoclaimed done;
-  autoclaim(call, *s, g, c, a, &done);
+  autoclaim(call, *s.stream, g, c, a, &done);
   reply.array(3);
   reply_id(call, done.next);
   reply.array(static_cast<int64_t>(done.claimed.size()));
-  for (const StreamId& id : done.claimed) reply_claimed(call, *s, id, a.just_id);
+  for (const StreamId& id : done.claimed) reply_claimed(call, *s.stream, id, a.just_id);
   reply.array(static_cast<int64_t>(done.deleted.size()));
   for (const StreamId& id : done.deleted) reply_id(call, id);
 }

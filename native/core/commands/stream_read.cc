@@ -29,10 +29,10 @@ struct ReadArguments {
 
 // One of the streams.
 struct Source {
-  Stream* stream = nullptr;      // nullptr: the key is not there
-  StreamGroup* group = nullptr;  // XREADGROUP
-  StreamId after;                // what is wanted comes after it
-  bool undelivered = false;      // ">": what the group has not delivered
+  const Stream* stream = nullptr;  // nullptr: the key is not there
+  StreamGroup* group = nullptr;    // XREADGROUP
+  StreamId after;                  // what is wanted comes after it
+  bool undelivered = false;        // ">": what the group has not delivered
 };
 using Sources = FewOrMany<Source>;
 
@@ -129,10 +129,14 @@ bool parse_position(const Call& call, const ReadArguments& a, int i, Source* fro
 bool find_sources(const Call& call, const ReadArguments& a, Sources* sources) {
   for (int i = 0; i < a.streams; i++) {
     Source& from = (*sources)[static_cast<size_t>(i)];
-    const FoundStream found = read_stream(call, a.key_arg(i));
-    if (found.wrong) return false;
-    from.stream = found.stream;
-    if (a.group_command) {
+    if (!a.group_command) {
+      const FoundStream found = read_stream(call, a.key_arg(i));
+      if (found.wrong) return false;
+      from.stream = found.stream;
+    } else {
+      const WritableStream found = read_write_stream(call, a.key_arg(i));
+      if (found.wrong) return false;
+      from.stream = found.stream;
       from.group = found ? found->group(call.arg(a.group_arg)) : nullptr;
       if (from.group == nullptr) {
         call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s' in XREADGROUP with GROUP option",

@@ -215,11 +215,11 @@ void getex_command(Call& call) {
     // A time counted from now is never past, whatever deadline_is_past() makes of the present moment.
     if (options.has(kOptPxat | kOptExat) && deadline_is_past(call, deadline_ms))
       return delete_past_deadline(call, k);
-    ks.set_expire(db, k, db.find(k), deadline_ms);
+    ks.set_expire(db, k, ks.writable_slot(db, k), deadline_ms);
     if (call.propagating()) call.propagation().rewrite({"PEXPIREAT", k.key, Digits(deadline_ms).slice()});
     event = "expire";
   } else if (options.has(kOptPersist) && e->expire_ms() != kNoExpiry) {
-    ks.set_expire(db, k, db.find(k), kNoExpiry);
+    ks.set_expire(db, k, ks.writable_slot(db, k), kNoExpiry);
     if (call.propagating()) call.propagation().rewrite({"PERSIST", k.key});
     event = "persist";
   } else {

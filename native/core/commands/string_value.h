@@ -23,7 +23,7 @@ inline void reply_string(const Call& call, const Entry* e) {
   } else if (e->is_int()) {
     call.reply().bulk_integer(e->int_value());
   } else {
-    StrBuf* b = e->buffer();
+    const StrBuf* b = e->buffer();
     call.reply().bulk(b, b->slice());
   }
 }

@@ -15,8 +15,8 @@ void Transaction::drop_queue() {
 }
 
 bool WatchedKeys::due(const Watching::Key& k) const {
-  const EntrySlot slot = ks_->db(k.db).find(ks_->ref(k.name));
-  return slot && ks_->expired(*slot.get());
+  const Entry* e = ks_->db(k.db).find(ks_->ref(k.name));
+  return e != nullptr && ks_->expired(*e);
 }
 
 void WatchedKeys::watch(Client* c, int db, Slice key) {
@@ -90,10 +90,10 @@ void WatchedKeys::flushed(int db, int with) {
     const DbKey& id = item.first;
     if (db >= 0 && id.db != db) continue;
     const KeyRef ref = ks_->ref(id.name);
-    const EntrySlot here = ks_->db(id.db).find(ref);
-    const EntrySlot there = with >= 0 ? ks_->db(with).find(ref) : EntrySlot();
+    const Entry* here = ks_->db(id.db).find(ref);
+    const Entry* there = with >= 0 ? ks_->db(with).find(ref) : nullptr;
     if (!here && !there) continue;
-    const bool there_due = there && ks_->expired(*there.get());
+    const bool there_due = there && ks_->expired(*there);
     for (Client* c : item.second) {
       const auto k = std::find_if(c->watching->keys.begin(), c->watching->keys.end(),
                                   [&](const Watching::Key& w) { return w.db == id.db && w.name == id.name; });

@@ -137,7 +137,7 @@ namespace {
 
 void zrem_command(Call& call) {
   const KeyRef k = call.key(1);
-  const FoundZset found = write_zset(call, k);
+  const WritableZset found = write_zset(call, k);
   if (found.wrong) return;
   if (!found) return call.reply().integer(0);
   Collection c = found.collection();
@@ -155,7 +155,7 @@ void zrem_command(Call& call) {
   call.reply().integer(removed);
 }
 
-void remove_interval(const Call& call, const KeyRef& k, const FoundZset& found, RankInterval ranks,
+void remove_interval(const Call& call, const KeyRef& k, const WritableZset& found, RankInterval ranks,
                      const char* event) {
   if (ranks.size() > 0) {
     call.ks().notify(kNotifyZset, event, k.key, call.db());
@@ -169,7 +169,7 @@ void zremrangebyrank_command(Call& call) {
   int64_t start, end;
   if (!parse_integer(call, 2, &start) || !parse_integer(call, 3, &end)) return;
   const KeyRef k = call.key(1);
-  const FoundZset found = write_zset(call, k);
+  const WritableZset found = write_zset(call, k);
   if (found.wrong) return;
   if (!found) return call.reply().integer(0);
   remove_interval(call, k, found, rank_interval(start, end, zset_size(found.collection())),
@@ -182,7 +182,7 @@ void remove_range(Call& call, bool (*parse)(const Call&, int, int, Range*), cons
   Range range;
   if (!parse(call, 2, 3, &range)) return;
   const KeyRef k = call.key(1);
-  const FoundZset found = write_zset(call, k);
+  const WritableZset found = write_zset(call, k);
   if (found.wrong) return;
   if (!found) return call.reply().integer(0);
   remove_interval(call, k, found, zset_interval(found.collection(), range), event);
@@ -271,7 +271,7 @@ void zscan_command(Call& call) {
   if (!parse_scan_options(call, ScanOf::kZset, 3, &options)) return;
 
   // The cursor stands before the elements, which are gathered meanwhile: pointers, since nothing changes.
-  const Collection c = found.collection();
+  const CollectionView c = found.collection();
   const bool big = c.encoding == Encoding::kSkiplist;
   std::vector<std::pair<Slice, double>> members;
   const auto visit = [&](const Slice& member, double score) {

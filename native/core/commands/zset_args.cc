@@ -95,20 +95,6 @@ RankInterval rank_interval(int64_t start, int64_t end, size_t size) {
   return {static_cast<size_t>(start), static_cast<size_t>(std::min(end, n - 1)) + 1};
 }
 
-FoundZset read_zset(const Call& call, int key_arg) {
-  Entry* e = call.ks().lookup_read(call.db(), call.key(key_arg));
-  if (e == nullptr || e->type() == Type::kZset) return {e, false};
-  call.wrong_type();
-  return {nullptr, true};
-}
-
-FoundZset write_zset(const Call& call, const KeyRef& k) {
-  Entry* e = call.ks().lookup_write(call.db(), k);
-  if (e == nullptr || e->type() == Type::kZset) return {e, false};
-  call.wrong_type();
-  return {nullptr, true};
-}
-
 void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty) {
   Keyspace& ks = call.ks();
   Database& db = call.db();

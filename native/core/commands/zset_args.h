@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "commands/core.h"
+#include "commands/found_value.h"
 #include "types/zset.h"
 
 namespace kvasir {
@@ -20,15 +20,14 @@ bool parse_lex_range(const Call& call, int min, int max, LexRange* out);
 // Ranks as clients give them, negative from the end, made an interval; empty if nothing is there.
 RankInterval rank_interval(int64_t start, int64_t end, size_t size);
 
-// A sorted set to be read, or to be written in place.
-struct FoundZset {
-  Entry* entry = nullptr;
-  bool wrong = false;  // of another type: the error was replied
-  explicit operator bool() const { return entry != nullptr; }
-  [[nodiscard]] Collection collection() const { return entry->collection(); }
-};
-FoundZset read_zset(const Call& call, int key_arg);
-FoundZset write_zset(const Call& call, const KeyRef& k);
+using FoundZset = FoundValue<const Entry>;
+inline FoundZset read_zset(const Call& call, int key_arg) {
+  return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kZset);
+}
+using WritableZset = FoundValue<Entry>;
+inline WritableZset write_zset(const Call& call, const KeyRef& k) {
+  return expect_type(call, call.ks().lookup_write(call.db(), k), Type::kZset);
+}
 
 // Puts a sorted set under a key instead of what is there, or deletes the key if it is empty. Takes it.
 // Counts `dirty` changes, or one for a deletion.

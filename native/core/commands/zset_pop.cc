@@ -37,7 +37,7 @@ void reply_head(const Call& call, const PopForm& form, Slice key, size_t members
 // Pops up to `count` members, which is not 0, and replies. Returns how many.
 size_t pop(const Call& call, const KeyRef& k, Entry* e, const PopForm& form, uint64_t count) {
   Keyspace& ks = call.ks();
-  const Collection c = e->collection();
+  const CollectionView c = e->collection();
   const size_t size = zset_size(c);
   const size_t n = std::min<uint64_t>(count, size);
   ks.notify(kNotifyZset, form.end == End::kMin ? "zpopmin" : "zpopmax", k.key, call.db());
@@ -71,7 +71,7 @@ void zpop_generic(const Call& call, End end) {
   if (counted && !parse_integer_from(call, 2, 0, &count, "ERR value is out of range, must be positive"))
     return;
   const KeyRef k = call.key(1);
-  const FoundZset found = write_zset(call, k);
+  const WritableZset found = write_zset(call, k);
   if (found.wrong) return;
   if (!found || count == 0) return call.reply().array(0);
   pop(call, k, found.entry, {end, false, counted && call.reply().resp > 2}, static_cast<uint64_t>(count));
@@ -87,7 +87,7 @@ Popped pop_first(const Call& call, int first, int end, const PopForm& form, uint
                  bool propagate_count) {
   for (int i = first; i < end; i++) {
     const KeyRef k = call.key(i);
-    const FoundZset found = write_zset(call, k);
+    const WritableZset found = write_zset(call, k);
     if (found.wrong) return Popped::kError;
     if (!found) continue;
     const size_t n = pop(call, k, found.entry, form, count);

@@ -12,7 +12,7 @@ namespace {
 
 // A uniformly random rank is a uniformly random member.
 template <class F>
-void visit_random(const Call& call, const Collection& c, size_t size, F&& visit) {
+void visit_random(const Call& call, CollectionView c, size_t size, F&& visit) {
   const ZsetCursor at(c, call.core.rng.below(size));
   char tmp[kInt64Chars + 1];
   visit(at.member(tmp), at.score());
@@ -37,7 +37,7 @@ std::vector<size_t> random_ranks(Rng& rng, size_t count, size_t size) {
   return ranks;
 }
 
-void random_members(const Call& call, const Collection& c, int64_t count, bool scores) {
+void random_members(const Call& call, CollectionView c, int64_t count, bool scores) {
   const size_t size = zset_size(c);
   MemberReply out(call, scores);
   const auto emit = [&](const Slice& member, double score) { out.emit(member, score); };
@@ -92,7 +92,7 @@ void zrandmember_command(Call& call) {
   if (found.wrong) return;
   if (call.argc() == 2) {
     if (!found) return reply.null();
-    const Collection c = found.collection();
+    const CollectionView c = found.collection();
     return visit_random(call, c, zset_size(c),
                         [&](const Slice& member, double /*score*/) { reply.bulk(member); });
   }

@@ -70,7 +70,7 @@ RankInterval limited(RankInterval all, const RangeOptions& o, Encoding encoding)
 }
 
 template <class F>
-void walk(const Collection& c, RankInterval ranks, bool reverse, F&& visit) {
+void walk(CollectionView c, RankInterval ranks, bool reverse, F&& visit) {
   size_t left = ranks.size();
   if (left == 0) return;
   char tmp[kInt64Chars + 1];
@@ -110,7 +110,7 @@ void range_generic(const Call& call, int key, bool store, By by, Direction direc
   if (found.wrong) return;
   RankInterval ranks{0, 0};
   if (found) {
-    const Collection c = found.collection();
+    const CollectionView c = found.collection();
     if (o.by == By::kRank) {
       const size_t size = zset_size(c);
       ranks = rank_interval(start, end, size);

@@ -60,6 +60,8 @@ template <class Traits>
 class Dict {
  public:
   using Elem = typename Traits::Elem;
+  // A const dict gives out pointers to const.
+  using ConstElem = std::conditional_t<std::is_pointer_v<Elem>, const std::remove_pointer_t<Elem>*, Elem>;
   using Bucket = dict::Bucket;
 
   // Where an element is stored. Valid until the next call that changes the dict.
@@ -132,25 +134,15 @@ class Dict {
 
   // --- Lookup. h is Traits::hash(key) in all of them. ---
 
-  [[nodiscard]] Elem find(const Slice& key, uint64_t h) const {
-    const Slot s = find_slot(key, h);
+  [[nodiscard]] Elem find(const Slice& key, uint64_t h) {
+    const Slot s = locate(key, h);
     return s ? s.get() : Elem{};
   }
-
-  [[nodiscard]] Slot find_slot(const Slice& key, uint64_t h) const {
-    if (table_[0] == nullptr) return {};
-    const unsigned t = table_of(h);
-    Bucket* const top = bucket_of(t, h);
-    const uint64_t extra = extra_of(h, extra_base(exp_[t]));
-    for (Bucket* b = top;;) {
-      for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
-        const unsigned pos = lowest(m);
-        if (holds(b->slots[pos], extra, key)) return {top, b, pos, t};
-      }
-      if (!b->chained()) return {};
-      b = b->child();
-    }
+  [[nodiscard]] ConstElem find(const Slice& key, uint64_t h) const {
+    return const_cast<Dict*>(this)->find(key, h);
   }
+
+  [[nodiscard]] Slot find_slot(const Slice& key, uint64_t h) { return locate(key, h); }
 
   // Prefetching in two stages, for batches: issue stage 1 for all keys, then stage 2 for all, then the
   // lookups. Stage 1: the bucket. Stage 2 (reads the bucket): the elements that match, or the child if none
@@ -175,7 +167,7 @@ class Dict {
 
   // An element that very probably has the key with this hash; none if there is none in the first bucket of
   // its chain. Reads the bucket only.
-  [[nodiscard]] Elem guess(uint64_t h) const {
+  [[nodiscard]] ConstElem guess(uint64_t h) const {
     if (table_[0] == nullptr) return Elem{};
     const unsigned t = table_of(h);
     const Bucket* b = bucket_of(t, h);
@@ -325,6 +317,11 @@ class Dict {
     resume_rehash();
     return after(cursor, c.mask);
   }
+  // For readers. Like ConstIterator it may tidy the buckets, which changes no element.
+  template <class F>
+  uint64_t scan(uint64_t cursor, F&& emit) const {
+    return const_cast<Dict*>(this)->scan(cursor, [&](ConstElem e) { emit(e); });
+  }
   // Whether a scan that has come to this cursor has passed the elements with this hash; at 0 it is about to
   // begin.
   [[nodiscard]] static bool scan_passed(uint64_t cursor, uint64_t h) {
@@ -405,35 +402,31 @@ class Dict {
     unsigned table_ = 0;
   };
 
+  class ConstIterator {
+   public:
+    explicit ConstIterator(const Dict& d) : it_(const_cast<Dict&>(d)) {}
+    ConstElem next() { return it_.next(); }
+
+   private:
+    Iterator it_;
+  };
+
   // A random element, all equally likely; none if empty. Rng has `uint64_t below(uint64_t n)`.
   template <class Rng>
-  Elem random(Rng& rng) const {
-    return empty() ? Elem{} : random_slot(rng).get();
+  ConstElem random(Rng& rng) const {
+    return empty() ? Elem{} : locate_random(rng).get();
   }
   // The same with its place, for erase_slot(). Precondition: not empty.
   template <class Rng>
-  Slot random_slot(Rng& rng) const {
-    const RingPlace start = random_place(rng);
-    unsigned t = start.table;
-    size_t i = start.chain;
-    for (size_t skip = start.place;; skip = 0) {
-      auto* const top = const_cast<Bucket*>(ring_at(t, i));
-      for (Bucket* b = top; b != nullptr; b = b->child()) {
-        for (unsigned m = b->filled(); m != 0; m &= m - 1) {
-          if (skip-- == 0) return {top, b, lowest(m), t};
-        }
-      }
-      if (++i < ring_part(t)) continue;
-      if (cursor_ != 0) t ^= 1;
-      i = 0;
-    }
+  Slot random_slot(Rng& rng) {
+    return locate_random(rng);
   }
 
   // Up to `count` different elements that are neighbours in the table; each element of the dict is as likely
   // to be among them as any other. Fewer only if the dict has fewer, or if it is far emptier than resizing
   // leaves it: the work is bounded by count, except that one element is always found.
   template <class Rng>
-  size_t sample(Rng& rng, Elem* out, size_t count) const {
+  size_t sample(Rng& rng, ConstElem* out, size_t count) const {
     count = std::min(count, size());
     if (count == 0) return 0;
     RingPlace start = random_place(rng);
@@ -520,6 +513,39 @@ class Dict {
   // Percent of all slots of the top level.
   static constexpr size_t kGrowAbove = 100, kGrowAboveHard = 500;
   static constexpr size_t kShrinkBelow = 13, kShrinkBelowHard = 3;
+
+  [[nodiscard]] Slot locate(const Slice& key, uint64_t h) const {
+    if (table_[0] == nullptr) return {};
+    const unsigned t = table_of(h);
+    Bucket* const top = bucket_of(t, h);
+    const uint64_t extra = extra_of(h, extra_base(exp_[t]));
+    for (Bucket* b = top;;) {
+      for (unsigned m = b->match(tag_of(h)); m != 0; m &= m - 1) {
+        const unsigned pos = lowest(m);
+        if (holds(b->slots[pos], extra, key)) return {top, b, pos, t};
+      }
+      if (!b->chained()) return {};
+      b = b->child();
+    }
+  }
+
+  template <class Rng>
+  Slot locate_random(Rng& rng) const {
+    const RingPlace start = random_place(rng);
+    unsigned t = start.table;
+    size_t i = start.chain;
+    for (size_t skip = start.place;; skip = 0) {
+      auto* const top = const_cast<Bucket*>(ring_at(t, i));
+      for (Bucket* b = top; b != nullptr; b = b->child()) {
+        for (unsigned m = b->filled(); m != 0; m &= m - 1) {
+          if (skip-- == 0) return {top, b, lowest(m), t};
+        }
+      }
+      if (++i < ring_part(t)) continue;
+      if (cursor_ != 0) t ^= 1;
+      i = 0;
+    }
+  }
 
   static uint64_t bits_of(Elem e) {
     const auto bits = std::bit_cast<uint64_t>(e);

@@ -28,9 +28,9 @@ void Engine::swapping(int a, int b) {
 void Engine::swapped(int a, int b) {
   for (const int i : {a, b}) {
     for (const std::string& name : core.waiting.keys_in(i)) {
-      const EntrySlot slot = core.keyspace.db(i).find(core.keyspace.ref(name));
-      if (slot) {
-        core.waiting.key_ready(i, name, slot.get()->type());
+      const Entry* e = core.keyspace.db(i).find(core.keyspace.ref(name));
+      if (e != nullptr) {
+        core.waiting.key_ready(i, name, e->type());
       } else {
         core.waiting.key_gone(i, name);
       }
@@ -56,9 +56,9 @@ void Engine::serve(const DbKey& key) {
   for (Client* c : core.waiting.queue(key)) {
     // Another client's command may have ended this one's wait, or the client.
     if (c->blocked != Blocked::kKeys || c->waits == nullptr) continue;
-    const EntrySlot slot = core.keyspace.db(key.db).find(core.keyspace.ref(key.name));
-    const bool there = slot && !core.keyspace.expired(*slot.get());
-    if (!(there && slot.get()->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
+    const Entry* e = core.keyspace.db(key.db).find(core.keyspace.ref(key.name));
+    const bool there = e != nullptr && !core.keyspace.expired(*e);
+    if (!(there && e->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
     const std::unique_ptr<BlockedOnKeys> what = core.waiting.unblock(c);
     core.rerun_deadline_ms = what->deadline_ms;
     core.rerun_order = what->order;

@@ -33,7 +33,7 @@ int Database::next_slot(KeyIndex i, int s) const {
 void Database::hide(int s, bool hidden) {
   if (hidden == this->hidden(s)) return;
   hidden_[static_cast<size_t>(s) / 64] ^= 1ULL << (s % 64);
-  SlotDicts* const d = slot(s);
+  const SlotDicts* const d = slot(s);
   if (d == nullptr) return;
   for (const KeyIndex i : {KeyIndex::kAll, KeyIndex::kExpiring}) {
     const size_t n = d->dict(i).size();
@@ -51,7 +51,7 @@ Database::Contents Database::detach() {
   Contents c;
   c.keys = std::exchange(keys_, 0);
   c.expires = std::exchange(expires_, 0);
-  c.hash_deadlines = std::move(hash_deadlines);
+  c.hash_deadlines = std::move(hash_deadlines_);
   dated_hashes_ = hidden_keys_ = hidden_expires_ = 0;
   if (clustered_) {
     c.slots = std::move(slots_);
@@ -69,7 +69,7 @@ Database::Contents Database::detach() {
 void Database::swap(Database& other) noexcept {
   std::swap(keys_, other.keys_);
   std::swap(expires_, other.expires_);
-  std::swap(hash_deadlines, other.hash_deadlines);
+  std::swap(hash_deadlines_, other.hash_deadlines_);
   std::swap(dated_hashes_, other.dated_hashes_);
   std::swap(hidden_, other.hidden_);
   std::swap(hidden_keys_, other.hidden_keys_);

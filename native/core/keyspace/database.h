@@ -30,7 +30,7 @@ struct EntryTraits {
   static uint64_t hash(Slice key) { return hash_bytes(key); }
   // Most entries have 24 to 64 bytes and start anywhere in a line: the header, the key and a number or a
   // short value are in one line or two.
-  static void prefetch(Elem e) {
+  static void prefetch(const Entry* e) {
     kvasir::prefetch(e);
     kvasir::prefetch(reinterpret_cast<const char*>(e) + 40);
   }
@@ -64,6 +64,7 @@ struct SlotDicts {
   EntryDict keys;
   EntryDict expires;
   EntryDict& dict(KeyIndex i) { return i == KeyIndex::kAll ? keys : expires; }
+  [[nodiscard]] const EntryDict& dict(KeyIndex i) const { return i == KeyIndex::kAll ? keys : expires; }
   size_t dated_hashes = 0;  // entries of `keys` that are hashes with deadlines
   uint8_t walk_bits = 0;    // resting value of the walk bits of every entry in `keys` (entry.h)
   // The number of the database in whose name walk k delivers these keys (keyspace/snapshot.h).
@@ -82,14 +83,8 @@ class Database {
   [[nodiscard]] size_t all_expires() const { return expires_; }
 
   // nullptr when the slot has no keys and never had (cluster mode).
-  [[nodiscard]] SlotDicts* slot(int s) const {
+  [[nodiscard]] const SlotDicts* slot(int s) const {
     return clustered_ ? slots_[static_cast<size_t>(s)].get() : single_.get();
-  }
-  SlotDicts& slot_for_insert(int s) {
-    if (!clustered_) return *single_;
-    auto& p = slots_[static_cast<size_t>(s)];
-    if (!p) p = std::make_unique<SlotDicts>();
-    return *p;
   }
   [[nodiscard]] int slot_count() const { return clustered_ ? kSlots : 1; }
 
@@ -100,48 +95,13 @@ class Database {
   }
 
   // Raw membership; all rules (expiry, signals, statistics) are Keyspace's.
-  [[nodiscard]] EntrySlot find(const KeyRef& k) const {
-    SlotDicts* d = slot(k.slot);
-    return d == nullptr ? EntrySlot() : d->keys.find_slot(k.key, k.hash);
-  }
-  [[nodiscard]] EntrySlot find_expiring(const KeyRef& k) const {
-    SlotDicts* d = slot(k.slot);
-    return d == nullptr ? EntrySlot() : d->expires.find_slot(k.key, k.hash);
-  }
-  void insert(const KeyRef& k, Entry* e) {
-    SlotDicts& d = slot_for_insert(k.slot);
-    e->set_walk_bits(d.walk_bits);
-    d.keys.insert_new(e, k.hash);
-    keys_++;
-    if (clustered_) inserted(KeyIndex::kAll, k.slot);
-  }
-  // The entry, or where insert_at() may put it: one probe.
-  [[nodiscard]] EntrySlot find_or_prepare(const KeyRef& k, EntryRoom* room) {
-    return slot_for_insert(k.slot).keys.find_or_prepare(k.key, k.hash, room);
-  }
-  void insert_at(const KeyRef& k, const EntryRoom& room, Entry* e) {
-    SlotDicts& d = *slot(k.slot);
-    e->set_walk_bits(d.walk_bits);
-    d.keys.insert_at(room, e);
-    keys_++;
-    if (clustered_) inserted(KeyIndex::kAll, k.slot);
+  [[nodiscard]] const Entry* find(const KeyRef& k, KeyIndex i = KeyIndex::kAll) const {
+    const SlotDicts* d = slot(k.slot);
+    return d == nullptr ? nullptr : d->dict(i).find(k.key, k.hash);
   }
   // Makes room for n keys of a slot in all, if there is memory for it.
   void reserve(KeyIndex i, int s, size_t n) {
     if (n > 0) slot_for_insert(s).dict(i).try_expand(n);
-  }
-  Entry* erase(const KeyRef& k) {
-    const EntrySlot at = find(k);
-    return at ? erase_at(k, at) : nullptr;
-  }
-  // Takes the entry at a place that find() gave.
-  Entry* erase_at(const KeyRef& k, const EntrySlot& at) {
-    Entry* e = at.get();
-    SlotDicts* d = slot(k.slot);
-    d->keys.erase_slot(at);
-    keys_--;
-    if (clustered_) erased(KeyIndex::kAll, k.slot, *d);
-    return e;
   }
   void insert_expiring(const KeyRef& k, Entry* e) {
     slot_for_insert(k.slot).expires.insert_new(e, k.hash);
@@ -149,7 +109,7 @@ class Database {
     if (clustered_) inserted(KeyIndex::kExpiring, k.slot);
   }
   bool erase_expiring(const KeyRef& k) {
-    SlotDicts* d = slot(k.slot);
+    SlotDicts* d = mutable_slot(k.slot);
     if (d == nullptr || d->expires.erase(k.key, k.hash) == nullptr) return false;
     expires_--;
     if (clustered_) erased(KeyIndex::kExpiring, k.slot, *d);
@@ -182,8 +142,8 @@ class Database {
       return 0;
     }
     uint64_t next = 0;
-    if (SlotDicts* d = slot(s); d != nullptr && !hidden(s)) {
-      EntryDict& dict = d->dict(i);
+    if (const SlotDicts* d = slot(s); d != nullptr && !hidden(s)) {
+      const EntryDict& dict = d->dict(i);
       if (!skip_sparse || dict.size() * 100 >= (dict.buckets(0) + dict.buckets(1)) * dict::kSlots) {
         next = dict.scan(cursor, emit);
       } else if (sparse_.size() < kMostSparse) {
@@ -200,7 +160,7 @@ class Database {
   // The slots that scan() has skipped as sparse since the last call, some more than once.
   std::vector<int> take_sparse() { return std::exchange(sparse_, {}); }
   void prefetch_bucket(const KeyRef& k) const {
-    if (SlotDicts* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
+    if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
   }
   // Very probably the entry of the key, nullptr if that takes a longer search.
   [[nodiscard]] const Entry* guess(const KeyRef& k) const {
@@ -208,15 +168,15 @@ class Database {
     return d == nullptr ? nullptr : d->keys.guess(k.hash);
   }
   void prefetch_entry(const KeyRef& k) const {
-    if (SlotDicts* d = slot(k.slot)) d->keys.prefetch_elem(k.hash);
+    if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_elem(k.hash);
   }
 
   // Hashes that have fields with deadlines: keys_with_volatile_items. Filing them is Keyspace's
   // (keyspace/field_expiry.cc).
-  HashDeadlines hash_deadlines;
+  [[nodiscard]] const HashDeadlines& hash_deadlines() const { return hash_deadlines_; }
   [[nodiscard]] size_t dated_hashes() const { return dated_hashes_; }
   void count_dated_hash(int s, bool more) {
-    SlotDicts& d = *slot(s);
+    SlotDicts& d = *mutable_slot(s);
     more ? d.dated_hashes++ : d.dated_hashes--;
     more ? dated_hashes_++ : dated_hashes_--;
   }
@@ -237,6 +197,49 @@ class Database {
   uint64_t expire_cursor = 0;
 
  private:
+  // Writable entries are private, so that all other code gets them from Keyspace, which notifies snapshots.
+  friend class Keyspace;
+  friend class Snapshots;
+  friend class DictUpkeep;
+  [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
+  SlotDicts& slot_for_insert(int s) {
+    if (!clustered_) return *single_;
+    auto& p = slots_[static_cast<size_t>(s)];
+    if (!p) p = std::make_unique<SlotDicts>();
+    return *p;
+  }
+  [[nodiscard]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
+    SlotDicts* d = mutable_slot(k.slot);
+    return d == nullptr ? EntrySlot() : d->dict(i).find_slot(k.key, k.hash);
+  }
+  void insert(const KeyRef& k, Entry* e) {
+    SlotDicts& d = slot_for_insert(k.slot);
+    e->set_walk_bits(d.walk_bits);
+    d.keys.insert_new(e, k.hash);
+    keys_++;
+    if (clustered_) inserted(KeyIndex::kAll, k.slot);
+  }
+  // The entry, or where insert_at() may put it: one probe.
+  [[nodiscard]] EntrySlot find_or_prepare(const KeyRef& k, EntryRoom* room) {
+    return slot_for_insert(k.slot).keys.find_or_prepare(k.key, k.hash, room);
+  }
+  void insert_at(const KeyRef& k, const EntryRoom& room, Entry* e) {
+    SlotDicts& d = *mutable_slot(k.slot);
+    e->set_walk_bits(d.walk_bits);
+    d.keys.insert_at(room, e);
+    keys_++;
+    if (clustered_) inserted(KeyIndex::kAll, k.slot);
+  }
+  // Takes the entry at a place that find_slot() gave.
+  Entry* erase_at(const KeyRef& k, const EntrySlot& at) {
+    Entry* e = at.get();
+    SlotDicts* d = mutable_slot(k.slot);
+    d->keys.erase_slot(at);
+    keys_--;
+    if (clustered_) erased(KeyIndex::kAll, k.slot, *d);
+    return e;
+  }
+
   // Cluster mode: for each index a bit for every slot whose dict is not empty, so that walks need not look at
   // 16384 slots.
   void mark(KeyIndex i, int s) {
@@ -267,6 +270,7 @@ class Database {
   bool clustered_;
   size_t keys_ = 0, expires_ = 0, dated_hashes_ = 0;
   size_t hidden_keys_ = 0, hidden_expires_ = 0;  // of those
+  HashDeadlines hash_deadlines_;
   std::unique_ptr<SlotDicts> single_;
   std::vector<std::unique_ptr<SlotDicts>> slots_;
   std::vector<uint64_t> taken_[2];

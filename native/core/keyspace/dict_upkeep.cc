@@ -12,7 +12,7 @@ constexpr int kSlotsPerRun = 4096;
 }
 
 bool DictUpkeep::tend(Database& db, int slot, bool rehash, uint64_t end) {
-  SlotDicts* d = db.slot(slot);
+  SlotDicts* d = db.mutable_slot(slot);
   if (d == nullptr) return true;
   for (const KeyIndex i : {KeyIndex::kAll, KeyIndex::kExpiring}) {
     EntryDict& dict = d->dict(i);

@@ -29,7 +29,7 @@ Sha1::Digest digest_dataset(Keyspace& ks) {
     if (db.size() == 0) continue;
     digest_mix(&all, BigEndian(static_cast<uint32_t>(i)).slice());
     for (int s = db.next_slot(KeyIndex::kAll, 0); s >= 0; s = db.next_slot(KeyIndex::kAll, s + 1)) {
-      EntryDict::Iterator it(db.slot(s)->keys);
+      EntryDict::ConstIterator it(db.slot(s)->keys);
       while (const Entry* e = it.next()) {
         Sha1::Digest one{};
         digest_mix(&one, e->key());

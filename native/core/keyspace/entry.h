@@ -84,16 +84,22 @@ class Entry {
   [[nodiscard]] bool is_int() const { return encoding() == Encoding::kInt; }
   [[nodiscard]] int64_t int_value() const { return static_cast<int64_t>(word()); }
   void set_int_value(int64_t v) { set_word(static_cast<uint64_t>(v)); }
-  [[nodiscard]] StrBuf* buffer() const { return reinterpret_cast<StrBuf*>(word()); }
+  [[nodiscard]] const StrBuf* buffer() const { return pointer<StrBuf>(); }
+  [[nodiscard]] StrBuf* buffer() { return pointer<StrBuf>(); }
   void set_buffer(StrBuf* b) { set_word(reinterpret_cast<uint64_t>(b)); }
   [[nodiscard]] bool has_buffer() const { return type() == Type::kString && !embedded() && !is_int(); }
   template <class T>
-  [[nodiscard]] T* pointer() const {
+  [[nodiscard]] const T* pointer() const {
+    return reinterpret_cast<const T*>(word());
+  }
+  template <class T>
+  [[nodiscard]] T* pointer() {
     return reinterpret_cast<T*>(word());
   }
   void set_pointer(void* p) { set_word(reinterpret_cast<uint64_t>(p)); }
   // Of any type but kString.
-  [[nodiscard]] Collection collection() const { return {encoding(), pointer<void>()}; }
+  [[nodiscard]] CollectionView collection() const { return {encoding(), pointer<void>()}; }
+  [[nodiscard]] Collection collection() { return {encoding(), pointer<void>()}; }
   void set_collection(const Collection& c) {
     set_encoding(c.encoding);
     set_pointer(c.data);

@@ -53,8 +53,7 @@ bool EvictionSampler::pick_from_pool(KeyIndex from, Pick* out) {
   while (size_ > 0) {
     Candidate& best = pool_[--size_];
     Database& db = ks_.db(best.db);
-    const EntrySlot at = from == KeyIndex::kAll ? db.find(best.key.ref()) : db.find_expiring(best.key.ref());
-    if (!at) continue;
+    if (db.find(best.key.ref(), from) == nullptr) continue;
     std::swap(*out, best.key);
     out->db = &db;
     return true;
@@ -92,7 +91,7 @@ void EvictionSampler::draw(Database& db, size_t samples) {
 }
 
 size_t EvictionSampler::draw_from_slot(Database& db, int slot, size_t samples) {
-  Entry* drawn[kMaxSamples];
+  const Entry* drawn[kMaxSamples];
   const size_t n = db.slot(slot)->dict(rule_.candidates).sample(rng_, drawn, samples);
   for (size_t i = 0; i < n; i++) EntryTraits::prefetch(drawn[i]);
   for (size_t i = 0; i < n; i++) offer(db, slot, *drawn[i]);
@@ -141,7 +140,7 @@ int EvictionSampler::choose_slot(Database& db, KeyIndex from) {
     shares.sums.assign(Database::kSlots, 0);
     uint64_t sum = 0;
     for (int s = 0; s < Database::kSlots; s++) {
-      if (SlotDicts* d = db.slot(s); d != nullptr && !db.hidden(s)) sum += d->dict(from).size();
+      if (const SlotDicts* d = db.slot(s); d != nullptr && !db.hidden(s)) sum += d->dict(from).size();
       shares.sums[static_cast<size_t>(s)] = sum;
     }
     shares.left = kChoicesPerSum;

@@ -135,17 +135,18 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
       bool wrapped = false;
       // Empty buckets are cheap, but not free.
       for (uint64_t buckets = 0; sampled < want && buckets < want * 10; buckets++) {
-        db.expire_cursor = db.scan(KeyIndex::kExpiring, db.expire_cursor, 0, last_slot, true, [&](Entry* e) {
-          const int64_t ttl = e->expire_ms() - ks_.now_ms;
-          sampled++;
-          if (ttl < 0) {
-            ks_.delete_expired(db, ks_.ref(e->key()));
-            expired++;
-          } else if (ttl > 0) {
-            ttl_sum += ttl;
-            ttl_samples++;
-          }
-        });
+        db.expire_cursor =
+            db.scan(KeyIndex::kExpiring, db.expire_cursor, 0, last_slot, true, [&](const Entry* e) {
+              const int64_t ttl = e->expire_ms() - ks_.now_ms;
+              sampled++;
+              if (ttl < 0) {
+                ks_.delete_expired(db, ks_.ref(e->key()));
+                expired++;
+              } else if (ttl > 0) {
+                ttl_sum += ttl;
+                ttl_samples++;
+              }
+            });
         if (db.expire_cursor == 0) {
           wrapped = true;
           break;
@@ -185,9 +186,9 @@ void ReplicaKeyExpiry::run() {
     cursor_ = *it;
     Database& db = ks_.db(cursor_.first);
     const KeyRef k = ks_.ref(cursor_.second);
-    const EntrySlot slot = db.find(k);
-    const bool has_deadline = slot && slot.get()->expire_ms() != kNoExpiry;
-    const bool due = has_deadline && ks_.now_ms > slot.get()->expire_ms();
+    const Entry* e = db.find(k);
+    const bool has_deadline = e != nullptr && e->expire_ms() != kNoExpiry;
+    const bool due = has_deadline && ks_.now_ms > e->expire_ms();
     if (due) ks_.delete_expired(db, k);
     if (due || !has_deadline) keys.erase(it);
     if (n % 64 == 0 && mono_us() >= end) return;

@@ -15,7 +15,7 @@ namespace kvasir {
 namespace {
 constexpr int64_t kHiddenPutOffMs = 500;
 
-BigHash& big(const Entry* e) { return *e->pointer<BigHash>(); }
+BigHash& big(Entry* e) { return *e->pointer<BigHash>(); }
 }  // namespace
 
 void Keyspace::file(Database& db, int slot, Entry* e) {
@@ -23,14 +23,14 @@ void Keyspace::file(Database& db, int slot, Entry* e) {
   h.filed_ms = kNoExpiry;
   if (h.deadlines.empty()) return;
   h.filed_ms = h.deadlines.earliest();
-  db.hash_deadlines.add(e);
+  db.hash_deadlines_.add(e);
   db.count_dated_hash(slot, true);
 }
 
 void Keyspace::unfile(Database& db, int slot, Entry* e) {
   BigHash& h = big(e);
   if (h.filed_ms == kNoExpiry) return;
-  db.hash_deadlines.remove(e, h.filed_ms);
+  db.hash_deadlines_.remove(e, h.filed_ms);
   h.filed_ms = kNoExpiry;
   db.count_dated_hash(slot, false);
 }
@@ -42,21 +42,21 @@ void Keyspace::refile(Database& db, const KeyRef& k, Entry* e, int64_t deadline)
   } else if (h.deadlines.empty()) {
     unfile(db, k.slot, e);
   } else if (deadline != kNoExpiry && deadline < h.filed_ms) {
-    db.hash_deadlines.remove(e, h.filed_ms);
+    db.hash_deadlines_.remove(e, h.filed_ms);
     h.filed_ms = deadline;
-    db.hash_deadlines.add(e);
+    db.hash_deadlines_.add(e);
   }
 }
 
 size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   Entry* e = nullptr;
-  *looked = db.hash_deadlines.take_before(now_ms, &e, 1) == 1;
+  *looked = db.hash_deadlines_.take_before(now_ms, &e, 1) == 1;
   if (!*looked) return 0;
   const std::string key = e->key().str();
   const KeyRef k = ref(key);
   if (db.hidden(k.slot)) {
     big(e).filed_ms = now_ms + kHiddenPutOffMs;
-    db.hash_deadlines.add(e);
+    db.hash_deadlines_.add(e);
     return 0;
   }
   changing(db, k, e);

@@ -16,7 +16,7 @@ Keyspace::~Keyspace() {
   for (auto& d : dbs_) free_contents(d->detach());
 }
 
-Entry* Keyspace::lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot, uint32_t flags) {
+const Entry* Keyspace::lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot, uint32_t flags) {
   if (slot && !(flags & kNoExpire)) expire_if_due(db, k, *slot.get());
   if (!(flags & kNoNotify)) notify(kNotifyKeyMiss, "keymiss", k.key, db);
   if (!(flags & kNoStats)) stats.misses++;
@@ -96,7 +96,7 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   if (may_be_filed(*e)) file(db, k.slot, e);
   if (has && is_replica) remember_replica_key(db, *e);
   if (had && has) {
-    db.find_expiring(k).set(e);
+    db.find_slot(k, KeyIndex::kExpiring).set(e);
   } else if (had) {
     db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
   } else if (has) {
@@ -109,7 +109,7 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
 }
 
 void Keyspace::set(Database& db, const KeyRef& k, Entry* e) {
-  const EntrySlot slot = db.find(k);
+  const EntrySlot slot = db.find_slot(k);
   if (!slot) {
     add(db, k, e);
   } else {
@@ -118,7 +118,7 @@ void Keyspace::set(Database& db, const KeyRef& k, Entry* e) {
 }
 
 bool Keyspace::remove(Database& db, const KeyRef& k, bool lazy) {
-  const EntrySlot slot = db.find(k);
+  const EntrySlot slot = db.find_slot(k);
   if (!slot) return false;
   remove_at(db, k, slot, lazy);
   return true;
@@ -212,9 +212,9 @@ void Keyspace::exchange(Keyspace& other) {
   for (size_t i = 0; i < dbs_.size(); i++) signals_->swapped(static_cast<int>(i), static_cast<int>(i));
 }
 
-Entry* Keyspace::random_entry(Database& db, Rng& rng) {
+const Entry* Keyspace::random_entry(Database& db, Rng& rng) {
   for (int tries = db.size() == db.expires_size() ? 100 : 10000; db.size() > 0;) {
-    SlotDicts* d = db.slot(0);
+    const SlotDicts* d = db.slot(0);
     if (clustered_) {
       // Weighed by keys: a slot is taken with the chance its share gives it.
       size_t target = rng.below(db.size());
@@ -224,7 +224,7 @@ Entry* Keyspace::random_entry(Database& db, Rng& rng) {
       }
       d = db.slot(s);
     }
-    Entry* e = d->keys.random(rng);
+    const Entry* e = d->keys.random(rng);
     if (!expired(*e)) return e;
     // All keys may be due and none of them ours to delete: then nothing better will be found.
     if (expire_if_due(db, ref(e->key()), *e) == Expiry::kHidden && --tries == 0) return e;

@@ -3,7 +3,8 @@
 //
 // Every change of a key goes through here, so that four things hold for all commands alike: an entry a
 // snapshot walk has not reached is handed over first, `dirty` counts it, watchers and trackers hear of it,
-// and the deadline index agrees with the entry.
+// and the deadline index agrees with the entry. The compiler enforces the first: a read lookup returns a
+// const Entry, which gives out only read-only handles (native/test/const_access_test.cc).
 #pragma once
 
 #include <cstdint>
@@ -106,14 +107,26 @@ class Keyspace {
   // kNoExpire: a key past its deadline is treated as absent, but stays.
   enum LookupFlags : uint32_t { kNoTouch = 1, kNoStats = 2, kNoNotify = 4, kNoExpire = 8 };
   // nullptr if absent or past its deadline. The entry belongs to the dict and is valid until the next change.
-  Entry* lookup_read(Database& db, const KeyRef& k, uint32_t flags = 0) {
-    const EntrySlot slot = db.find(k);
+  const Entry* lookup_read(Database& db, const KeyRef& k, uint32_t flags = 0) {
+    const EntrySlot slot = db.find_slot(k);
     if (slot && !expired(*slot.get())) {
       if (!(flags & kNoStats)) stats.hits++;
       if (!(flags & kNoTouch) && !no_touch) touch(slot.get());
       return slot.get();
     }
     return lookup_read_slow(db, k, slot, flags);
+  }
+  // For commands that count as reads (hits, misses, expiry) and may also write: XACK, HGETEX.
+  Entry* lookup_read_write(Database& db, const KeyRef& k) {
+    auto* e = const_cast<Entry*>(lookup_read(db, k));
+    if (e != nullptr) changing(db, k, e);
+    return e;
+  }
+  // Write access without expiry, statistics or access time, typically to a key that was looked up before.
+  EntrySlot writable_slot(Database& db, const KeyRef& k) {
+    const EntrySlot slot = db.find_slot(k);
+    if (slot) changing(db, k, slot.get());
+    return slot;
   }
   // For a change: a key past its deadline is deleted first, on a writable replica and in import mode as well;
   // no hit or miss is counted. The caller may change the value in place and must call modified() afterwards.
@@ -124,7 +137,7 @@ class Keyspace {
   // The same, giving the place in the dict, for replacing the entry at once; valid until the next change of
   // the dict. Nothing here means that the key may be added.
   EntrySlot find_write(Database& db, const KeyRef& k, uint32_t flags = 0) {
-    const EntrySlot slot = db.find(k);
+    const EntrySlot slot = db.find_slot(k);
     if (!slot) return slot;
     if (expired(*slot.get()) && expire_for_write(db, k)) return {};
     changing(db, k, slot.get());
@@ -187,7 +200,7 @@ class Keyspace {
   void set(Database& db, const KeyRef& k, Entry* e);
   // Deletes; false if it was not there. The deadline is taken care of; no notification, no dirty.
   bool remove(Database& db, const KeyRef& k, bool lazy);
-  // Deletes the key at a place that find_write() or Database::find() gave.
+  // Deletes the key at a place that find_write() or writable_slot() gave.
   void remove_at(Database& db, const KeyRef& k, const EntrySlot& slot, bool lazy) {
     free_entry(take(db, k, slot), lazy);
   }
@@ -195,16 +208,10 @@ class Keyspace {
   Entry* take(Database& db, const KeyRef& k, const EntrySlot& slot);
   // Changes the deadline; kNoExpiry removes it. May move the entry: returns where it is now.
   Entry* set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64_t expire_ms);
-  // Before a change of an entry that was not looked up for one.
-  void changing(const Database& db, const KeyRef& k, Entry* e) {
+  // Hands a key to the snapshots that still need it, as a write to it would.
+  void changing(Database& db, Slice key) {
     if (snapshots_.active()) [[unlikely]]
-      snapshots_.hand_over(*db.slot(k.slot), k.slot, e);
-  }
-  void changing(const Database& db, Slice key) {
-    if (!snapshots_.active()) [[likely]]
-      return;
-    const KeyRef k = ref(key);
-    if (const EntrySlot slot = db.find(k)) changing(db, k, slot.get());
+      writable_slot(db, ref(key));
   }
   // After an in-place change or any of the above: watchers and trackers hear of it.
   void modified(Database& db, Slice key, bool by_client = true) {
@@ -261,7 +268,7 @@ class Keyspace {
   void exchange(Keyspace& other);
   // A key that is not past its deadline, or nullptr if there is none. Where such keys may not be deleted it
   // gives up after a number of tries and returns one.
-  Entry* random_entry(Database& db, Rng& rng);
+  const Entry* random_entry(Database& db, Rng& rng);
 
   void touch(Entry* e) {
     if (lfu) {
@@ -319,6 +326,11 @@ class Keyspace {
   std::set<std::pair<int, std::string>> replica_keys;
 
  private:
+  // Hands the entry to the snapshots that still need it. Precedes every write access.
+  void changing(const Database& db, const KeyRef& k, Entry* e) {
+    if (snapshots_.active()) [[unlikely]]
+      snapshots_.hand_over(*db.slot(k.slot), k.slot, e);
+  }
   void refile(Database& db, const KeyRef& k, Entry* e, int64_t deadline);
   void file(Database& db, int slot, Entry* e);
   // Takes it out of the index if it is in it.
@@ -326,7 +338,7 @@ class Keyspace {
   static bool may_be_filed(const Entry& e) {
     return e.type() == Type::kHash && e.encoding() == Encoding::kHashtable;
   }
-  Entry* lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot, uint32_t flags);
+  const Entry* lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot, uint32_t flags);
   // True: the key counts as absent and is gone from the dict, or (read-only replica) must not be written
   // anyway.
   bool expire_for_write(Database& db, const KeyRef& k);

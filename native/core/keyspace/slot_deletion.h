@@ -21,7 +21,7 @@ class SlotDeletion {
     std::vector<std::string> found;
     for (; chains > 0 && db_ < ks.databases(); chains--) {
       Database& db = ks.db(db_);
-      SlotDicts* const dicts = db.slot(slot_);
+      const SlotDicts* const dicts = db.slot(slot_);
       if (dicts == nullptr || dicts->keys.empty()) {
         db_++;
         cursor_ = 0;
@@ -29,7 +29,7 @@ class SlotDeletion {
       }
       found.clear();
       // At the end it begins anew: keys may have come meanwhile.
-      cursor_ = dicts->keys.scan(cursor_, [&](Entry* e) { found.push_back(e->key().str()); });
+      cursor_ = dicts->keys.scan(cursor_, [&](const Entry* e) { found.push_back(e->key().str()); });
       for (const std::string& key : found) {
         if (!ks.remove(db, ks.ref(key), lazy)) continue;
         ks.dirty++;

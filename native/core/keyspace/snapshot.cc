@@ -52,7 +52,7 @@ std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Datab
     SnapshotTarget::Size& size = sizes[static_cast<size_t>(db->id())];
     // Hidden ones, too.
     for (int s = 0; s < db->slot_count(); s++) {
-      SlotDicts* const dicts = db->slot(s);
+      SlotDicts* const dicts = db->mutable_slot(s);
       if (dicts == nullptr || dicts->keys.empty() || (wanted && !wanted(s))) continue;
       dicts->walk_bits ^= bit(walk);
       dicts->walk_db[walk] = db->id();
@@ -78,7 +78,7 @@ void Snapshots::deliver(const SlotDicts& dicts, int slot, Entry* e, uint8_t due)
   }
 }
 
-bool Snapshots::open(Walk& w, int db, int slot, const Entry& e, size_t least) {
+bool Snapshots::open(Walk& w, int db, int slot, Entry& e, size_t least) {
   std::unique_ptr<CollectionWalk> walk = value_open_walk(e, least);
   if (walk == nullptr) return false;
   std::unique_ptr<CollectionSink> sink = w.target->open(db, slot, e, walk->left());

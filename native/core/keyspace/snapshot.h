@@ -140,7 +140,7 @@ class Snapshots {
   // To the walks with these bits, which it is due for.
   void deliver(const SlotDicts& dicts, int slot, Entry* e, uint8_t due);
   // False: it is to be delivered whole.
-  static bool open(Walk& w, int db, int slot, const Entry& e, size_t least);
+  static bool open(Walk& w, int db, int slot, Entry& e, size_t least);
   // Takes the first one that is open out, done or not.
   void close_first(Walk& w);
   bool step(unsigned walk, uint64_t until_us);

@@ -22,7 +22,8 @@ Entry* string_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
     if (e.encoding() == Encoding::kRaw) copy->set_encoding(Encoding::kRaw);
     return copy;
   }
-  return Entry::make_buffer(key, e.buffer()->retain(), expire_ms);
+  // Neither key writes to the buffer while it is shared.
+  return Entry::make_buffer(key, const_cast<StrBuf*>(e.buffer())->retain(), expire_ms);
 }
 
 size_t string_bytes(const Entry& e) { return e.has_buffer() ? e.buffer()->footprint() : 0; }
@@ -57,7 +58,7 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
 
 size_t value_free_effort(const Entry& e) { return is_string(e) ? 1 : ops(e).free_effort(e.collection()); }
 
-std::unique_ptr<CollectionWalk> value_open_walk(const Entry& e, size_t least) {
+std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least) {
   if (is_string(e)) return nullptr;
   const Collection c = e.collection();
   const size_t effort = ops(e).walk_effort(c);

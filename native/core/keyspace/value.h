@@ -28,7 +28,7 @@ size_t value_free_effort(const Entry& e);
 
 // A walk through the value, if it has so many elements that it is more work than `least`
 // (CollectionOps::walk_effort); else nullptr.
-std::unique_ptr<CollectionWalk> value_open_walk(const Entry& e, size_t least);
+std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least);
 // Whether a walk has the value open: then it must not be destroyed.
 bool value_walked(const Entry& e);
 

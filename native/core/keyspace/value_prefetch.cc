@@ -21,7 +21,7 @@ void ValuePrefetch::add(const Database& db, const KeyRef& key, Slice element, ui
   if (e == nullptr) return;
   const CollectionOps* ops = value_ops(e->type());
   if (ops == nullptr) return;
-  const Collection c = e->collection();
+  const CollectionView c = e->collection();
   const bool hashed = c.encoding == Encoding::kHashtable || c.encoding == Encoding::kSkiplist;
   if (hashed && element.data != nullptr) *hash = hash_bytes(element);
   // A processor fetches on by itself once it sees lines being read one after the other.

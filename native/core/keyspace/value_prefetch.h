@@ -27,7 +27,7 @@ class ValuePrefetch {
  private:
   struct Item {
     const CollectionOps* ops;
-    Collection collection;
+    CollectionView collection;
     uint64_t hash;
   };
   std::array<Item, kMost> items_;

@@ -55,7 +55,7 @@ class Batches {
   size_t in_command_ = 0;
 };
 
-void write_list(AofCommands& out, Slice key, const Collection& c) {
+void write_list(AofCommands& out, Slice key, CollectionView c) {
   char number[kInt64Chars + 1];
   Batches batches(&out, "RPUSH", key, list_size(c), 1);
   ListReader reader(c, 0, ListEnd::kTail);
@@ -65,7 +65,7 @@ void write_list(AofCommands& out, Slice key, const Collection& c) {
   }
 }
 
-void write_set(AofCommands& out, Slice key, const Collection& c) {
+void write_set(AofCommands& out, Slice key, CollectionView c) {
   char number[kInt64Chars + 1];
   Batches batches(&out, "SADD", key, set_size(c), 1);
   set_for_each(c, [&](const SetItem& item) {
@@ -75,7 +75,7 @@ void write_set(AofCommands& out, Slice key, const Collection& c) {
   });
 }
 
-void write_zset(AofCommands& out, Slice key, const Collection& c) {
+void write_zset(AofCommands& out, Slice key, CollectionView c) {
   char number[kInt64Chars + 1];
   Batches batches(&out, "ZADD", key, zset_size(c), 2);
   for (ZsetCursor at(c, 0); at.valid(); at.next()) {
@@ -85,7 +85,7 @@ void write_zset(AofCommands& out, Slice key, const Collection& c) {
   }
 }
 
-void write_hash(AofCommands& out, Slice key, const Collection& c) {
+void write_hash(AofCommands& out, Slice key, CollectionView c) {
   size_t lasting = hash_size(c);
   if (hash_has_deadlines(c)) {
     hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
@@ -211,7 +211,7 @@ void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashV
   out.arg(value.text);
 }
 
-void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const Listpack& lp) {
+void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp) {
   char number[kInt64Chars + 1];
   const StreamNode node(lp, id);
   for (StreamEntry e = node.skip_deleted(node.first()); e; e = node.skip_deleted(node.next(e))) {

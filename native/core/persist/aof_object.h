@@ -58,7 +58,7 @@ void aof_write_entry(AofCommands& out, const Entry& e);
 // node, what follows all of them, a group, an entry that is pending in it, a consumer for whom nothing is;
 // and the deadline of the key, if it has one.
 void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value);
-void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const Listpack& lp);
+void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp);
 void aof_write_numbers(AofCommands& out, Slice key, const Stream& s);
 void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
 void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,

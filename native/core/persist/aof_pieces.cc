@@ -82,7 +82,7 @@ void AofPieces::list_node(const ListNodeView& node) {
   }
 }
 
-void AofPieces::stream_node(const StreamId& id, const Listpack& entries) {
+void AofPieces::stream_node(const StreamId& id, const ListpackView& entries) {
   AofCommands out = out_.commands(db_);
   aof_write_node(out, key_, id, entries);
   out_.done();

@@ -17,9 +17,9 @@ namespace kvasir {
 
 struct Chunk {
   struct String {
-    size_t at;      // in `bytes`: where it stands, or what it comes before
-    size_t size;    // 0: it is pinned
-    StrRef pinned;  // released by whichever thread is done with the chunk
+    size_t at;           // in `bytes`: where it stands, or what it comes before
+    size_t size;         // 0: it is pinned
+    ConstStrRef pinned;  // released by whichever thread is done with the chunk
   };
   std::string bytes;
   std::vector<String> strings;  // by `at`

@@ -11,13 +11,13 @@ namespace kvasir {
 
 namespace {
 
-RdbType type(const Collection& c) {
+RdbType type(CollectionView c) {
   if (c.encoding == Encoding::kListpack) return RdbType::kHashListpack;
   return hash_has_deadlines(c) ? RdbType::kHash2 : RdbType::kHash;
 }
 
-void save(RdbWriter& out, const Collection& c) {
-  if (c.encoding == Encoding::kListpack) return out.string(Listpack(c.data).image());
+void save(RdbWriter& out, CollectionView c) {
+  if (c.encoding == Encoding::kListpack) return out.string(ListpackView(c.data).image());
   const bool deadlines = hash_has_deadlines(c);
   out.length(hash_size(c));
   hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
@@ -89,7 +89,7 @@ std::optional<Listpack> read_pack(RdbInput& in, RdbType type) {
 }
 
 // The limit of lengths is looked at where a zipmap is converted, and nowhere else.
-bool too_long(const Listpack& lp, const EncodingLimits& limits) {
+bool too_long(const ListpackView& lp, const EncodingLimits& limits) {
   for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
     if (lp.get(at).size() > static_cast<size_t>(limits.hash_max_listpack_value)) return true;
   }

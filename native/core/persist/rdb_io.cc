@@ -71,9 +71,9 @@ void RdbWriter::string(Slice s) {
   if (sink_ != nullptr) next_chunk_if_full();
 }
 
-void RdbWriter::string(StrBuf* b) {
+void RdbWriter::string(const StrBuf* b) {
   if (sink_ == nullptr || b->size() < kPinFrom) return string(b->slice());
-  sink_->chunk->strings.push_back({out_->size(), 0, StrRef(b->retain())});
+  sink_->chunk->strings.push_back({out_->size(), 0, ConstStrRef(b->retain())});
   sink_->chunk->pinned_bytes += b->size();
   next_chunk_if_full();
 }

@@ -34,7 +34,7 @@ class RdbWriter {
   void length(uint64_t n);
   void string(Slice s);
   // The same of a whole buffer.
-  void string(StrBuf* b);
+  void string(const StrBuf* b);
   // One of `size` bytes that has been made shorter by LZF.
   void packed_string(Slice lzf, size_t size);
   // As string() writes its decimal digits.

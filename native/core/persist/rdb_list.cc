@@ -14,11 +14,11 @@ namespace {
 // How a node says what it is.
 enum Container : uint64_t { kPlain = 1, kPacked = 2 };
 
-RdbType type(const Collection&) { return RdbType::kListQuicklist2; }
+RdbType type(CollectionView) { return RdbType::kListQuicklist2; }
 
-void save(RdbWriter& out, const Collection& c) {
+void save(RdbWriter& out, CollectionView c) {
   if (c.encoding == Encoding::kListpack) {
-    const Listpack lp(c.data);
+    const ListpackView lp(c.data);
     out.length(1);
     rdb_save_node(out, {false, lp.image(), lp.bytes(), nullptr});
     return;

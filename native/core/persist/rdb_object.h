@@ -53,8 +53,8 @@ RdbLoaded rdb_load_value(RdbInput& in, uint8_t type, Slice key, int64_t expire_m
 
 // How a collection is written; a row a type.
 struct RdbCollection {
-  RdbType (*type)(const Collection& c);
-  void (*save)(RdbWriter& out, const Collection& c);
+  RdbType (*type)(CollectionView c);
+  void (*save)(RdbWriter& out, CollectionView c);
   // Of any of the RDB types that become this type. On kOk *c is the caller's.
   RdbLoaded (*load)(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c);
 };

@@ -9,7 +9,7 @@
 
 namespace kvasir {
 
-bool distinct(const Listpack& lp, unsigned step) {
+bool distinct(const ListpackView& lp, unsigned step) {
   // What reads the same hashes the same: sorted by hash, equal ones are neighbours.
   std::vector<std::pair<uint64_t, Listpack::Pos>> seen;
   seen.reserve(lp.size() / step);

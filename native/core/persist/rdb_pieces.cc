@@ -20,7 +20,7 @@ RdbPieces::~RdbPieces() {
 
 void RdbPieces::begin(const Entry& e, size_t elements) {
   out().length(elements);
-  const Collection c = e.collection();
+  const CollectionView c = e.collection();
   if (e.type() == Type::kHash) {
     dated_ = hash_has_deadlines(c);
   } else if (e.type() == Type::kStream) {
@@ -62,7 +62,7 @@ void RdbPieces::list_node(const ListNodeView& node) {
   rdb_save_node(to, node);
 }
 
-void RdbPieces::stream_node(const StreamId& id, const Listpack& entries) {
+void RdbPieces::stream_node(const StreamId& id, const ListpackView& entries) {
   RdbWriter to = out();
   rdb_save_node(to, id, entries);
 }

@@ -46,7 +46,7 @@ class RdbPieces final : public CollectionSink, private ChunkSink {
   void member(Slice member) override;
   void scored(Slice member, double score) override;
   void list_node(const ListNodeView& node) override;
-  void stream_node(const StreamId& id, const Listpack& entries) override;
+  void stream_node(const StreamId& id, const ListpackView& entries) override;
   void groups(size_t n) override;
   void group(Slice name, const StreamId& last_id, int64_t entries_read, size_t pending) override;
   void pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries, Slice consumer) override;

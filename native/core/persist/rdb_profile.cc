@@ -46,7 +46,7 @@ void RdbProfile::note_elements(const Entry& e) {
     note_count(1);
     return note_element(e.string_size());
   }
-  const Collection c = e.collection();
+  const CollectionView c = e.collection();
   char tmp[std::max(kInt64Chars + 1, kDoubleChars)];
   switch (e.type()) {
     case Type::kString:

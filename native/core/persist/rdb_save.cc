@@ -121,9 +121,9 @@ bool deliver_all(Keyspace& ks, SnapshotTarget& target, const std::function<void(
     Database& db = ks.db(i);
     // Hidden ones, too.
     for (int s = 0; s < db.slot_count(); s++) {
-      SlotDicts* const dicts = db.slot(s);
+      const SlotDicts* const dicts = db.slot(s);
       if (dicts == nullptr) continue;
-      EntryDict::Iterator it(dicts->keys);
+      EntryDict::ConstIterator it(dicts->keys);
       while (const Entry* e = it.next()) {
         if (!target.entry(i, s, *e)) return false;
         after_each();

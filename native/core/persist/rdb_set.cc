@@ -8,14 +8,14 @@ namespace kvasir {
 
 namespace {
 
-RdbType type(const Collection& c) {
+RdbType type(CollectionView c) {
   if (c.encoding == Encoding::kIntset) return RdbType::kSetIntset;
   return c.encoding == Encoding::kListpack ? RdbType::kSetListpack : RdbType::kSet;
 }
 
-void save(RdbWriter& out, const Collection& c) {
-  if (c.encoding == Encoding::kIntset) return out.string(Intset(c.data).image());
-  if (c.encoding == Encoding::kListpack) return out.string(Listpack(c.data).image());
+void save(RdbWriter& out, CollectionView c) {
+  if (c.encoding == Encoding::kIntset) return out.string(IntsetView(c.data).image());
+  if (c.encoding == Encoding::kListpack) return out.string(ListpackView(c.data).image());
   out.length(set_size(c));
   set_for_each(c, [&](const SetItem& item) {
     out.string(item.text);
@@ -36,7 +36,7 @@ RdbLoaded load_intset(Slice image, const EncodingLimits& limits, Collection* c) 
 
 // Whether no member comes twice. *plain: no text is there that should have been stored as an integer, where
 // alone a lookup would find it.
-bool all_differ(const Listpack& lp, bool* plain) {
+bool all_differ(const ListpackView& lp, bool* plain) {
   const Collection seen = set_make_big(std::min<size_t>(lp.size(), 1024));
   MemberDict& dict = set_dict(seen);
   bool differ = true;
@@ -58,7 +58,7 @@ bool all_differ(const Listpack& lp, bool* plain) {
 RdbLoaded load_listpack(Slice image, const EncodingLimits& limits, Collection* c) {
   if (!Listpack::valid(image)) return RdbLoaded::kCorrupt;
   if (image.size == Listpack::kEmpty) return RdbLoaded::kEmpty;
-  const Listpack given(const_cast<char*>(image.data));
+  const ListpackView given(image.data);
   bool plain;
   if (!all_differ(given, &plain)) return RdbLoaded::kCorrupt;
   Listpack lp = plain ? Listpack::copy_of(image) : Listpack::make();

@@ -10,7 +10,7 @@ namespace kvasir {
 
 namespace {
 
-RdbType type(const Collection&) { return RdbType::kStreamListpacks3; }
+RdbType type(CollectionView) { return RdbType::kStreamListpacks3; }
 
 // ------------------------------------------------------------------ writing
 
@@ -32,7 +32,7 @@ void save_group(RdbWriter& out, const StreamGroup& g) {
   }
 }
 
-void save(RdbWriter& out, const Collection& c) {
+void save(RdbWriter& out, CollectionView c) {
   const Stream& s = Stream::of(c);
   out.length(s.nodes().size());
   for (StreamNodes::Place p = s.nodes().first(); p; p.next()) rdb_save_node(out, p.id(), p.listpack());
@@ -188,7 +188,7 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits&, Collection* c)
 
 }  // namespace
 
-void rdb_save_node(RdbWriter& out, const StreamId& id, const Listpack& entries) {
+void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entries) {
   char raw[StreamId::kBytes];
   id.encode(raw);
   out.string({raw, sizeof raw});

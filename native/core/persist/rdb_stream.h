@@ -9,7 +9,7 @@ namespace kvasir {
 extern const RdbCollection kRdbStream;
 
 // One node, after their number; and the numbers of the stream, which come after all of them.
-void rdb_save_node(RdbWriter& out, const StreamId& id, const Listpack& entries);
+void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entries);
 void rdb_save_numbers(RdbWriter& out, const Stream& s);
 // After the number of groups: the head of one, an entry that is pending in it; after these and the number of
 // consumers: the head of one, and the id of an entry that is pending for it.

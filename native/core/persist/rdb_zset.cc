@@ -16,12 +16,12 @@ namespace kvasir {
 
 namespace {
 
-RdbType type(const Collection& c) {
+RdbType type(CollectionView c) {
   return c.encoding == Encoding::kListpack ? RdbType::kZsetListpack : RdbType::kZset2;
 }
 
-void save(RdbWriter& out, const Collection& c) {
-  if (c.encoding == Encoding::kListpack) return out.string(Listpack(c.data).image());
+void save(RdbWriter& out, CollectionView c) {
+  if (c.encoding == Encoding::kListpack) return out.string(ListpackView(c.data).image());
   // From the highest member down, for readers to whom that is the faster way to insert.
   const size_t size = zset_size(c);
   out.length(size);

@@ -51,9 +51,9 @@ void ReplyArena::reset() {
   if (shared_) shared_->reset();
 }
 
-void Output::add_ref(StrBuf* buf, const char* p, size_t n) {
+void Output::add_ref(const StrBuf* buf, const char* p, size_t n) {
   buf->retain();
-  ranges_.push_back({p, n, Kind::kRef, buf});
+  ranges_.push_back({p, n, Kind::kRef, const_cast<StrBuf*>(buf)});
   bytes_ += n;
 }
 

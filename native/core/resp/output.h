@@ -99,7 +99,7 @@ class Output {
     ranges_.push_back({p, n, Kind::kTurn, nullptr});
   }
   // Refers to [p, p+n) inside buf; takes a reference of its own.
-  void add_ref(StrBuf* buf, const char* p, size_t n);
+  void add_ref(const StrBuf* buf, const char* p, size_t n);
   // Takes over everything that stands in another output, behind what stands here.
   void splice(Output& from);
   // Copies bytes that live neither in the arena nor in a StrBuf.

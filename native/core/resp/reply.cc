@@ -53,7 +53,7 @@ void Reply::errorf(const char* format, ...) {
   error({big.data(), static_cast<size_t>(n)});
 }
 
-void Reply::bulk(StrBuf* buf, Slice s) {
+void Reply::bulk(const StrBuf* buf, Slice s) {
   const size_t from = arena_->reference_from;
   if (from == 0 || s.size < from || muted) {
     bulk(s);

@@ -69,7 +69,7 @@ class Reply {
   }
   // A string that lives in buf: referenced when it is long (ReplyArena::reference_from), copied when it is
   // short.
-  void bulk(StrBuf* buf, Slice s);
+  void bulk(const StrBuf* buf, Slice s);
   void bulk_integer(int64_t v) {
     char tmp[24];
     bulk({tmp, format_i64(tmp, v)});

@@ -46,7 +46,7 @@ class BTree {
     Place() = default;
     explicit operator bool() const { return leaf_ != nullptr; }
     [[nodiscard]] const Key& key() const { return leaf_->keys()[at_]; }
-    [[nodiscard]] Value& value() const { return leaf_->values()[at_]; }
+    [[nodiscard]] const Value& value() const { return leaf_->values()[at_]; }
     void next() {
       if (++at_ < leaf_->count) return;
       leaf_ = leaf_->next;
@@ -101,6 +101,7 @@ class BTree {
     return at > 0 ? Place(leaf, at - 1) : Place();
   }
 
+  Value& mutable_value(const Place& p) { return p.leaf_->values()[p.at_]; }
   // Of a key that is there already, *inserted is false and the value stays.
   Place insert(const Key& key, const Value& value, bool* inserted = nullptr);
   // False: it is not there.

@@ -35,7 +35,7 @@
 namespace kvasir {
 
 class HashField;
-class Listpack;
+class ListpackView;
 struct ListNodeView;
 struct StreamId;
 
@@ -48,7 +48,7 @@ class CollectionSink {
   virtual void member(Slice member) = 0;
   virtual void scored(Slice member, double score) = 0;
   virtual void list_node(const ListNodeView& node) = 0;
-  virtual void stream_node(const StreamId& id, const Listpack& entries) = 0;
+  virtual void stream_node(const StreamId& id, const ListpackView& entries) = 0;
   // What follows the nodes of a stream: its groups, so many of them; each with what is pending in it, and
   // then its consumers, each with the ids of what is pending for it.
   virtual void groups(size_t n) = 0;
@@ -57,6 +57,8 @@ class CollectionSink {
   virtual void consumers(size_t n) = 0;
   virtual void consumer(Slice name, int64_t seen_ms, int64_t active_ms, size_t pending) = 0;
   virtual void consumer_pending(const StreamId& id) = 0;
+  // Whether a stream's groups are to be delivered before its nodes instead.
+  [[nodiscard]] virtual bool wants_groups_first() const { return false; }
   // All has come.
   virtual void end() = 0;
 };

@@ -398,7 +398,7 @@ size_t DeadlineTree::take_before(int64_t time, void** out, size_t max, DeadlineO
   return n;
 }
 
-int64_t DeadlineTree::earliest(DeadlineOf of) {
+int64_t DeadlineTree::earliest(DeadlineOf of) const {
   if (word_ == 0) return kNever;
   if (kind() == kOne) return of(reinterpret_cast<void*>(word_ & ~kKindMask));
   if (kind() == kLeaf) return Leaf(word_).least(of).deadline;

@@ -58,7 +58,7 @@ class DeadlineTree {
   // Takes out up to `max` items whose deadline is before `time`, the earliest leaf first; how many.
   size_t take_before(int64_t time, void** out, size_t max, DeadlineOf of);
   // The earliest deadline; kNever if there is none.
-  int64_t earliest(DeadlineOf of);
+  int64_t earliest(DeadlineOf of) const;
 
  private:
   // What orders the items.
@@ -110,7 +110,7 @@ class DeadlineIndex {
     return tree_.take_before(time, reinterpret_cast<void**>(out), max, &of);
   }
   // O(64) at most.
-  int64_t earliest() { return tree_.earliest(&of); }
+  int64_t earliest() const { return tree_.earliest(&of); }
 
  private:
   static int64_t of(const void* item) { return Traits::deadline(static_cast<const T*>(item)); }

@@ -11,9 +11,11 @@ namespace {
 
 using Pos = Listpack::Pos;
 
-bool is_big(const Collection& c) { return c.encoding == Encoding::kHashtable; }
+bool is_big(CollectionView c) { return c.encoding == Encoding::kHashtable; }
 BigHash& big(const Collection& c) { return *static_cast<BigHash*>(c.data); }
+const BigHash& big(CollectionView c) { return *static_cast<const BigHash*>(c.data); }
 Listpack pack(const Collection& c) { return Listpack(c.data); }
+ListpackView pack(CollectionView c) { return ListpackView(c.data); }
 
 // A field that is not there yet.
 void big_insert(BigHash& h, HashField* f) {
@@ -77,12 +79,12 @@ void hash_expect(Collection* c, const EncodingLimits& limits, size_t fields, siz
   }
 }
 
-size_t hash_size(const Collection& c) { return is_big(c) ? big(c).dict.size() : pack(c).size() / 2; }
-bool hash_has_deadlines(const Collection& c) { return is_big(c) && !big(c).deadlines.empty(); }
+size_t hash_size(CollectionView c) { return is_big(c) ? big(c).dict.size() : pack(c).size() / 2; }
+bool hash_has_deadlines(CollectionView c) { return is_big(c) && !big(c).deadlines.empty(); }
 
 // ------------------------------------------------------------------ one field
 
-bool hash_get(const Collection& c, Slice field, const FieldClock& clock, HashValue* out, uint64_t hash) {
+bool hash_get(CollectionView c, Slice field, const FieldClock& clock, HashValue* out, uint64_t hash) {
   if (is_big(c)) {
     const HashField* f = big(c).dict.find(field, hash_bytes(field, hash));
     if (f == nullptr) return false;
@@ -94,7 +96,7 @@ bool hash_get(const Collection& c, Slice field, const FieldClock& clock, HashVal
     out->buffer = f->buffer();
     return true;
   }
-  const Listpack lp = pack(c);
+  const ListpackView lp = pack(c);
   const Pos at = lp.find(lp.first(), field, 1);
   if (at == Listpack::kNone) return false;
   *out = {};
@@ -197,7 +199,7 @@ size_t hash_take_due(const Collection& c, int64_t time, HashField** out, size_t 
   return n;
 }
 
-int64_t hash_earliest_deadline(const Collection& c) {
+int64_t hash_earliest_deadline(CollectionView c) {
   return is_big(c) ? big(c).deadlines.earliest() : DeadlineTree::kNever;
 }
 
@@ -206,11 +208,11 @@ int64_t hash_earliest_deadline(const Collection& c) {
 namespace {
 
 // With all its fields, hidden ones too: they expire in the copy as they do here, on our replicas as well.
-Collection duplicate(const Collection& c) {
+Collection duplicate(CollectionView c) {
   if (!is_big(c)) return {c.encoding, Listpack::copy_of(pack(c).image()).data()};
-  BigHash& h = big(c);
+  const BigHash& h = big(c);
   const Collection copy = hash_make_big(h.dict.size());
-  Dict<HashFieldTraits>::Iterator it(h.dict);
+  Dict<HashFieldTraits>::ConstIterator it(h.dict);
   while (const HashField* f = it.next()) big_insert(big(copy), HashField::copy_of(*f));
   return copy;
 }
@@ -226,14 +228,14 @@ void destroy(Collection c) {
   mem_free(&h);
 }
 
-size_t free_effort(const Collection& c) { return is_big(c) ? big(c).dict.size() : 1; }
+size_t free_effort(CollectionView c) { return is_big(c) ? big(c).dict.size() : 1; }
 
-size_t bytes(const Collection& c, size_t samples) {
+size_t bytes(CollectionView c, size_t samples) {
   if (!is_big(c)) return pack(c).footprint();
-  BigHash& h = big(c);
+  const BigHash& h = big(c);
   size_t sum = mem_usable(c.data) + h.dict.mem_bytes() + h.deadlines.bytes();
   size_t measured = 0, seen = 0;
-  Dict<HashFieldTraits>::Iterator it(h.dict);
+  Dict<HashFieldTraits>::ConstIterator it(h.dict);
   for (const HashField* f; seen < samples && (f = it.next()) != nullptr; seen++) measured += f->footprint();
   if (seen > 0) {
     sum += static_cast<size_t>(static_cast<double>(measured) / static_cast<double>(seen) *
@@ -242,7 +244,7 @@ size_t bytes(const Collection& c, size_t samples) {
   return sum;
 }
 
-void mix_at(const Collection& c, int64_t time, Sha1::Digest* digest) {
+void mix_at(CollectionView c, int64_t time, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   FieldClock clock;
   clock.hidden_before = time;
@@ -254,25 +256,23 @@ void mix_at(const Collection& c, int64_t time, Sha1::Digest* digest) {
   });
 }
 
-void mix(const Collection& c, Sha1::Digest* digest) {
-  mix_at(c, std::numeric_limits<int64_t>::min(), digest);
-}
+void mix(CollectionView c, Sha1::Digest* digest) { mix_at(c, std::numeric_limits<int64_t>::min(), digest); }
 
-size_t walk_effort(const Collection& c) { return is_big(c) ? big(c).dict.size() : 0; }
+size_t walk_effort(CollectionView c) { return is_big(c) ? big(c).dict.size() : 0; }
 
 std::unique_ptr<CollectionWalk> open_walk(const Collection& c) {
   return std::make_unique<HashWalk>(&big(c).walks, &big(c).dict);
 }
 
-bool walked(const Collection& c) { return is_big(c) && big(c).walks; }
+bool walked(CollectionView c) { return is_big(c) && big(c).walks; }
 
-bool table_stats(const Collection& c, bool chains, std::string* out) {
+bool table_stats(CollectionView c, bool chains, std::string* out) {
   if (!is_big(c)) return false;
   big(c).dict.stats(out, chains);
   return true;
 }
 
-void prefetch_field(const Collection& c, uint64_t hash, unsigned step) {
+void prefetch_field(CollectionView c, uint64_t hash, unsigned step) {
   if (hash == 0 || !is_big(c)) return;
   step == 0 ? big(c).dict.prefetch_bucket(hash) : big(c).dict.prefetch_elem(hash);
 }

@@ -51,7 +51,7 @@ struct BigHash {
 struct HashValue : ListpackItem {
   HashValue() = default;
   explicit HashValue(const HashField& f) : buffer(f.buffer()), deadline(f.deadline()) { text = f.value(); }
-  StrBuf* buffer = nullptr;  // holds the text, if it is a long one
+  const StrBuf* buffer = nullptr;  // holds the text, if it is a long one
   int64_t deadline = kNoExpiry;
 };
 
@@ -71,13 +71,13 @@ Collection hash_make_big(size_t fields);
 void hash_to_big(Collection* c);
 
 // Hidden fields count.
-size_t hash_size(const Collection& c);
-bool hash_has_deadlines(const Collection& c);
+size_t hash_size(CollectionView c);
+bool hash_has_deadlines(CollectionView c);
 
 // `hash` in these: the field's, if the caller has it.
 // False: the field is not there, and *out stays as it was.
-bool hash_get(const Collection& c, Slice field, const FieldClock& clock, HashValue* out, uint64_t hash = 0);
-inline bool hash_exists(const Collection& c, Slice field, const FieldClock& clock, uint64_t hash = 0) {
+bool hash_get(CollectionView c, Slice field, const FieldClock& clock, HashValue* out, uint64_t hash = 0);
+inline bool hash_exists(CollectionView c, Slice field, const FieldClock& clock, uint64_t hash = 0) {
   HashValue unused;
   return hash_get(c, field, clock, &unused, hash);
 }
@@ -91,15 +91,15 @@ void hash_redate(const Collection& c, Slice field, int64_t deadline);
 // Takes out up to `max` fields whose deadline is before `time`: they are the caller's, who destroys them.
 size_t hash_take_due(const Collection& c, int64_t time, HashField** out, size_t max);
 // The earliest deadline; DeadlineTree::kNever if there is none.
-int64_t hash_earliest_deadline(const Collection& c);
+int64_t hash_earliest_deadline(CollectionView c);
 
 // Visits all fields that are not hidden: visit(Slice field, const HashValue& value). The slices are valid
 // during the call; nothing may change meanwhile.
 template <class F>
-void hash_for_each(const Collection& c, const FieldClock& clock, F&& visit) {
+void hash_for_each(CollectionView c, const FieldClock& clock, F&& visit) {
   HashValue value;
   if (c.encoding == Encoding::kListpack) {
-    const Listpack lp(c.data);
+    const ListpackView lp(c.data);
     char tmp[kInt64Chars + 1];
     for (Listpack::Pos at = lp.first(); at != Listpack::kNone;) {
       const Slice field = lp.get(at).str(tmp);
@@ -110,7 +110,7 @@ void hash_for_each(const Collection& c, const FieldClock& clock, F&& visit) {
     }
     return;
   }
-  Dict<HashFieldTraits>::Iterator it(static_cast<BigHash*>(c.data)->dict);
+  Dict<HashFieldTraits>::ConstIterator it(static_cast<const BigHash*>(c.data)->dict);
   while (const HashField* f = it.next()) {
     value.deadline = f->deadline();
     if (clock.hides(value.deadline)) continue;
@@ -123,8 +123,8 @@ void hash_for_each(const Collection& c, const FieldClock& clock, F&& visit) {
 // Hashtable only: one step of a scan, with what Dict::scan() guarantees; emit(const HashField*) for all but
 // hidden fields.
 template <class F>
-uint64_t hash_scan(const Collection& c, const FieldClock& clock, uint64_t cursor, F&& emit) {
-  return static_cast<BigHash*>(c.data)->dict.scan(cursor, [&](const HashField* f) {
+uint64_t hash_scan(CollectionView c, const FieldClock& clock, uint64_t cursor, F&& emit) {
+  return static_cast<const BigHash*>(c.data)->dict.scan(cursor, [&](const HashField* f) {
     if (!clock.hides(f->deadline())) emit(f);
   });
 }

@@ -7,7 +7,7 @@ namespace kvasir {
 namespace {
 
 // The reference that a field keeps of a long value.
-StrBuf* buffer_of(const HashInput& value) {
+const StrBuf* buffer_of(const HashInput& value) {
   return value.buffer != nullptr ? value.buffer->retain() : StrBuf::copy_of(value.text);
 }
 
@@ -70,7 +70,7 @@ HashField* HashField::copy_of(const HashField& f) {
 }
 
 void HashField::destroy(HashField* f) {
-  if (StrBuf* b = f->buffer()) b->release();
+  if (const StrBuf* b = f->buffer()) b->release();
   mem_free(f);
 }
 
@@ -81,7 +81,7 @@ HashField* HashField::assign(HashField* f, const HashInput& value, int64_t deadl
   if (l.flags == f->flags() && l.size <= usable && mem_good_size(l.size) * 4 >= usable * 3) {
     if (l.flags & kDeadline) f->set_deadline(deadline);
     if (l.flags & kBuffer) {
-      StrBuf* const old = f->buffer();
+      const StrBuf* const old = f->buffer();
       f->set_buffer(buffer_of(value));
       old->release();
     } else {

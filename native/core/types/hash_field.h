@@ -41,7 +41,7 @@ struct FieldClock {
 // value is long.
 struct HashInput {
   Slice text;
-  StrBuf* buffer = nullptr;
+  const StrBuf* buffer = nullptr;
 };
 
 class HashField {
@@ -66,9 +66,9 @@ class HashField {
     return {p + kHead[flags], n};
   }
   // The buffer that holds the value; nullptr if it is embedded.
-  [[nodiscard]] StrBuf* buffer() const {
+  [[nodiscard]] const StrBuf* buffer() const {
     if ((flags() & kBuffer) == 0) return nullptr;
-    StrBuf* b;
+    const StrBuf* b;
     memcpy(&b, meta(), sizeof b);
     return b;
   }
@@ -126,7 +126,7 @@ class HashField {
     return n;
   }
   void set_deadline(int64_t ms) { memcpy(bytes() + date_at(), &ms, sizeof ms); }
-  void set_buffer(StrBuf* b) { memcpy(meta(), &b, sizeof b); }
+  void set_buffer(const StrBuf* b) { memcpy(meta(), &b, sizeof b); }
   void embed(Slice value);
 };
 

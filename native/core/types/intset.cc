@@ -37,11 +37,11 @@ void Intset::destroy() {
   p_ = nullptr;
 }
 
-size_t Intset::footprint() const { return mem_usable(p_); }
+size_t IntsetView::footprint() const { return mem_usable(p_); }
 
 // Halves without a branch that depends on what is compared: the outcomes are random to the predictor.
 template <class T>
-size_t Intset::lower_bound(size_t from, size_t end, int64_t v) const {
+size_t IntsetView::lower_bound(size_t from, size_t end, int64_t v) const {
   size_t n = end - from;
   if (n == 0) return end;
   while (n > 1) {
@@ -52,7 +52,7 @@ size_t Intset::lower_bound(size_t from, size_t end, int64_t v) const {
   return from + (load<T>(from) < v ? 1 : 0);
 }
 
-size_t Intset::lower_bound(size_t from, size_t end, int64_t v) const {
+size_t IntsetView::lower_bound(size_t from, size_t end, int64_t v) const {
   switch (width()) {
     case 2:
       return lower_bound<int16_t>(from, end, v);
@@ -63,13 +63,13 @@ size_t Intset::lower_bound(size_t from, size_t end, int64_t v) const {
   }
 }
 
-bool Intset::contains(int64_t v) const {
+bool IntsetView::contains(int64_t v) const {
   const size_t n = size();
   const size_t i = lower_bound(0, n, v);
   return i < n && at(i) == v;
 }
 
-bool Intset::contains_next(int64_t v, size_t* hint) const {
+bool IntsetView::contains_next(int64_t v, size_t* hint) const {
   // In steps that double, since the next is likely to be near.
   const size_t n = size();
   size_t from = *hint;

@@ -18,21 +18,16 @@
 
 namespace kvasir {
 
-class Intset {
+// The read-only part of Intset.
+class IntsetView {
  public:
   static constexpr size_t kHeader = 8;
   // More integers than this are never kept in one.
   static constexpr size_t kMaxSize = size_t{1} << 30;
 
-  explicit Intset(void* data) : p_(static_cast<char*>(data)) {}
-  static Intset make();
-  // A copy of the bytes, which must be valid.
-  static Intset copy_of(Slice bytes);
-  // Of integers in ascending order, all different; as narrow as they allow.
-  static Intset of(std::span<const int64_t> ascending);
-  void destroy();
+  // Only Intset, which is made from writable memory, writes through p_.
+  explicit IntsetView(const void* data) : p_(static_cast<char*>(const_cast<void*>(data))) {}
 
-  [[nodiscard]] void* data() const { return p_; }
   [[nodiscard]] size_t size() const { return word(4); }
   [[nodiscard]] size_t bytes() const { return kHeader + size() * width(); }
   [[nodiscard]] Slice image() const { return {p_, bytes()}; }
@@ -56,6 +51,39 @@ class Intset {
   [[nodiscard]] bool contains(int64_t v) const;
   // The same for a series of ascending v: *hint, 0 at first, is where the one before would have been.
   bool contains_next(int64_t v, size_t* hint) const;
+
+ protected:
+  [[nodiscard]] uint32_t word(size_t offset) const {
+    uint32_t v;
+    memcpy(&v, p_ + offset, sizeof(v));
+    return v;
+  }
+  [[nodiscard]] size_t width() const { return word(0); }
+  template <class T>
+  [[nodiscard]] T load(size_t i) const {
+    T v;
+    memcpy(&v, p_ + kHeader + i * sizeof(T), sizeof(T));
+    return v;
+  }
+  // The first of the integers [from, end) that is not below v; end: all are.
+  template <class T>
+  [[nodiscard]] size_t lower_bound(size_t from, size_t end, int64_t v) const;
+  [[nodiscard]] size_t lower_bound(size_t from, size_t end, int64_t v) const;
+
+  char* p_;
+};
+
+class Intset : public IntsetView {
+ public:
+  explicit Intset(void* data) : IntsetView(data) {}
+  static Intset make();
+  // A copy of the bytes, which must be valid.
+  static Intset copy_of(Slice bytes);
+  // Of integers in ascending order, all different; as narrow as they allow.
+  static Intset of(std::span<const int64_t> ascending);
+  void destroy();
+
+  [[nodiscard]] void* data() const { return p_; }
 
   // --- changing ---
   // False: it is there already. Precondition: size() < kMaxSize.
@@ -81,31 +109,13 @@ class Intset {
   static bool valid(Slice image);
 
  private:
-  [[nodiscard]] uint32_t word(size_t offset) const {
-    uint32_t v;
-    memcpy(&v, p_ + offset, sizeof(v));
-    return v;
-  }
   void set_word(size_t offset, size_t v) {
     const auto w = static_cast<uint32_t>(v);
     memcpy(p_ + offset, &w, sizeof(w));
   }
-  [[nodiscard]] size_t width() const { return word(0); }
-  template <class T>
-  [[nodiscard]] T load(size_t i) const {
-    T v;
-    memcpy(&v, p_ + kHeader + i * sizeof(T), sizeof(T));
-    return v;
-  }
   void store(size_t i, int64_t v) { memcpy(p_ + kHeader + i * width(), &v, width()); }
-  // The first of the integers [from, end) that is not below v; end: all are.
-  template <class T>
-  [[nodiscard]] size_t lower_bound(size_t from, size_t end, int64_t v) const;
-  [[nodiscard]] size_t lower_bound(size_t from, size_t end, int64_t v) const;
   void widen(size_t width);
   void shrink_to(size_t n);
-
-  char* p_;
 };
 
 }  // namespace kvasir

@@ -7,11 +7,13 @@ namespace kvasir {
 
 namespace {
 
-bool is_listpack(const Collection& c) { return c.encoding == Encoding::kListpack; }
+bool is_listpack(CollectionView c) { return c.encoding == Encoding::kListpack; }
 Listpack listpack(const Collection& c) { return Listpack(c.data); }
+ListpackView listpack(CollectionView c) { return ListpackView(c.data); }
 Quicklist* quicklist(const Collection& c) { return static_cast<Quicklist*>(c.data); }
+const Quicklist* quicklist(CollectionView c) { return static_cast<const Quicklist*>(c.data); }
 
-Collection duplicate(const Collection& c) {
+Collection duplicate(CollectionView c) {
   return {c.encoding,
           is_listpack(c) ? Listpack::copy_of(listpack(c).image()).data() : quicklist(c)->duplicate()};
 }
@@ -24,13 +26,13 @@ void destroy(Collection c) {
   }
 }
 
-size_t free_effort(const Collection& c) { return is_listpack(c) ? 1 : quicklist(c)->nodes(); }
+size_t free_effort(CollectionView c) { return is_listpack(c) ? 1 : quicklist(c)->nodes(); }
 
-size_t bytes(const Collection& c, size_t samples) {
+size_t bytes(CollectionView c, size_t samples) {
   return is_listpack(c) ? listpack(c).footprint() : quicklist(c)->bytes(samples);
 }
 
-void mix(const Collection& c, Sha1::Digest* digest) {
+void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   ListReader reader(c, 0, ListEnd::kTail);
   while (reader.next()) digest_mix(digest, reader.item().str(tmp));
@@ -39,11 +41,11 @@ void mix(const Collection& c, Sha1::Digest* digest) {
 // A node is copied whole, which takes as long as so many elements of a table.
 constexpr size_t kNodeEffort = 16;
 
-size_t walk_effort(const Collection& c) { return is_listpack(c) ? 0 : quicklist(c)->nodes() * kNodeEffort; }
+size_t walk_effort(CollectionView c) { return is_listpack(c) ? 0 : quicklist(c)->nodes() * kNodeEffort; }
 std::unique_ptr<CollectionWalk> open_walk(const Collection& c) {
   return std::make_unique<ListWalk>(quicklist(c));
 }
-bool walked(const Collection& c) { return !is_listpack(c) && quicklist(c)->walks; }
+bool walked(CollectionView c) { return !is_listpack(c) && quicklist(c)->walks; }
 
 void try_listpack(Collection& c, const ListNodeLimit& limit) {
   if (void* lp = Quicklist::dissolve(quicklist(c), limit)) c = {Encoding::kListpack, lp};
@@ -57,7 +59,7 @@ Collection list_make(size_t room) {
   return {Encoding::kListpack, Listpack::make(Listpack::kEmpty + room).data()};
 }
 
-size_t list_size(const Collection& c) { return is_listpack(c) ? listpack(c).size() : quicklist(c)->size(); }
+size_t list_size(CollectionView c) { return is_listpack(c) ? listpack(c).size() : quicklist(c)->size(); }
 
 void list_prepare(Collection& c, size_t bytes, size_t count, const EncodingLimits& limits) {
   if (!is_listpack(c)) return;
@@ -165,7 +167,7 @@ void list_replace(Collection& c, size_t index, const ListValue& v, const Encodin
   c.data = lp.data();
 }
 
-ListReader::ListReader(const Collection& c, size_t index, ListEnd towards)
+ListReader::ListReader(CollectionView c, size_t index, ListEnd towards)
     : forward_(towards == ListEnd::kTail) {
   if (is_listpack(c)) {
     listpack_ = listpack(c);

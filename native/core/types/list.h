@@ -18,7 +18,7 @@ extern const CollectionOps kListOps;
 
 // Without elements; a listpack with room for elements that will take so many bytes.
 Collection list_make(size_t room = 0);
-[[nodiscard]] size_t list_size(const Collection& c);
+[[nodiscard]] size_t list_size(CollectionView c);
 
 // Before `count` elements with `bytes` bytes of text are added.
 void list_prepare(Collection& c, size_t bytes, size_t count, const EncodingLimits& limits);
@@ -40,7 +40,7 @@ void list_replace(Collection& c, size_t index, const ListValue& v, const Encodin
 // As QuicklistReader, for both encodings.
 class ListReader {
  public:
-  ListReader(const Collection& c, size_t index, ListEnd towards);
+  ListReader(CollectionView c, size_t index, ListEnd towards);
 
   bool next() {
     if (quicklist_) return quicklist_->next();
@@ -67,7 +67,7 @@ class ListReader {
 
  private:
   std::optional<QuicklistReader> quicklist_;
-  Listpack listpack_{nullptr};
+  ListpackView listpack_{nullptr};
   Listpack::Pos at_ = Listpack::kNone;
   bool forward_;
   bool started_ = false;

@@ -38,9 +38,9 @@ void Listpack::destroy() {
   p_ = nullptr;
 }
 
-size_t Listpack::footprint() const { return mem_usable(p_); }
+size_t ListpackView::footprint() const { return mem_usable(p_); }
 
-size_t Listpack::size() const {
+size_t ListpackView::size() const {
   const uint16_t n = stored_count();
   if (n != kManyElements) return n;
   size_t count = 0;
@@ -113,7 +113,7 @@ Listpack::Encoded Listpack::encode(Slice text) {
 }
 
 // The bounds are the original's: a body of 16383 takes three bytes although two could say it.
-size_t Listpack::back_size(size_t body) {
+size_t ListpackView::back_size(size_t body) {
   if (body <= 127) return 1;
   if (body < 16383) return 2;
   if (body < 2097151) return 3;
@@ -137,7 +137,7 @@ size_t Listpack::cost(Slice text) {
 }
 
 // Bytes of encoding and content.
-size_t Listpack::body_bytes(Pos at) const {
+size_t ListpackView::body_bytes(Pos at) const {
   const uint8_t* p = p_ + at;
   const uint8_t b = p[0];
   if (b < 0x80) return 1;
@@ -163,13 +163,13 @@ size_t Listpack::body_bytes(Pos at) const {
   }
 }
 
-Listpack::Pos Listpack::element_bytes(Pos at) const {
+Listpack::Pos ListpackView::element_bytes(Pos at) const {
   const size_t body = body_bytes(at);
   return static_cast<Pos>(body + back_size(body));
 }
 
 // The size whose last byte is at p. Five bytes at most, in front of which there is a header at least.
-size_t Listpack::read_back(const uint8_t* p) {
+size_t ListpackView::read_back(const uint8_t* p) {
   size_t body = 0;
   for (unsigned shift = 0; shift <= 28; shift += 7, p--) {
     body |= static_cast<size_t>(*p & 127) << shift;
@@ -178,14 +178,14 @@ size_t Listpack::read_back(const uint8_t* p) {
   return SIZE_MAX;
 }
 
-Listpack::Pos Listpack::before(Pos at) const {
+Listpack::Pos ListpackView::before(Pos at) const {
   const size_t body = read_back(p_ + at - 1);
   return at - static_cast<Pos>(body + back_size(body));
 }
 
 // ------------------------------------------------------------------ reading
 
-ListpackItem Listpack::get(Pos at) const {
+ListpackItem ListpackView::get(Pos at) const {
   const uint8_t* p = p_ + at;
   const uint8_t b = p[0];
   ListpackItem item;
@@ -213,7 +213,7 @@ ListpackItem Listpack::get(Pos at) const {
   return item;
 }
 
-bool Listpack::equals(Pos at, const ListpackNeedle& needle) const {
+bool ListpackView::equals(Pos at, const ListpackNeedle& needle) const {
   const uint8_t b = p_[at];
   // A number may also stand there as text, in a listpack that others made.
   const bool is_text = b >= 0x80 && (b < 0xc0 || (b >= 0xe0 && b <= 0xf0));
@@ -224,9 +224,9 @@ bool Listpack::equals(Pos at, const ListpackNeedle& needle) const {
 
 // Elements that follow one another are often of one size. Going on by the size of the one before, once this
 // one is seen to begin alike, leaves the processor nothing to wait for.
-class Listpack::Stepper {
+class ListpackView::Stepper {
  public:
-  explicit Stepper(const Listpack& lp) : lp_(lp) {}
+  explicit Stepper(const ListpackView& lp) : lp_(lp) {}
   Pos behind(Pos at) {
     const uint8_t head = lp_.p_[at];
     if (head != head_) {
@@ -238,12 +238,12 @@ class Listpack::Stepper {
   }
 
  private:
-  const Listpack& lp_;
+  const ListpackView& lp_;
   Pos bytes_ = 0;
   uint8_t head_ = kEnd;  // of the elements that take `bytes_`; kEnd, which none has: not known
 };
 
-Listpack::Pos Listpack::find(Pos from, const ListpackNeedle& needle, unsigned skip) const {
+Listpack::Pos ListpackView::find(Pos from, const ListpackNeedle& needle, unsigned skip) const {
   if (from == kNone) return kNone;
   const Slice text = needle.text_;
   // A short text begins with its length; any other is worth a closer look if it may be equal at all.
@@ -264,7 +264,7 @@ Listpack::Pos Listpack::find(Pos from, const ListpackNeedle& needle, unsigned sk
   return kNone;
 }
 
-Listpack::Pos Listpack::at(int64_t index) const {
+Listpack::Pos ListpackView::at(int64_t index) const {
   const uint16_t n = stored_count();
   bool forward = index >= 0;
   if (n != kManyElements) {

@@ -49,12 +49,14 @@ class ListpackNeedle {
 
  private:
   friend class Listpack;
+  friend class ListpackView;
   Slice text_;
   int64_t number_ = 0;
   bool is_number_;
 };
 
-class Listpack {
+// The read-only part of Listpack.
+class ListpackView {
  public:
   using Pos = uint32_t;
   static constexpr Pos kNone = 0;
@@ -63,14 +65,9 @@ class Listpack {
   // Beyond this a listpack is not allowed to grow (fits() says no); the format could hold 4 GiB.
   static constexpr size_t kMaxBytes = size_t{1} << 30;
 
-  explicit Listpack(void* data) : p_(static_cast<uint8_t*>(data)) {}
-  // Without elements, with room for `capacity` bytes in all.
-  static Listpack make(size_t capacity = kEmpty);
-  // A copy of the bytes, which must be a valid listpack.
-  static Listpack copy_of(Slice bytes);
-  void destroy();
+  // Only Listpack, which is made from writable memory, writes through p_.
+  explicit ListpackView(const void* data) : p_(static_cast<uint8_t*>(const_cast<void*>(data))) {}
 
-  [[nodiscard]] void* data() const { return p_; }
   [[nodiscard]] size_t bytes() const {
     uint32_t n;
     memcpy(&n, p_, 4);
@@ -134,6 +131,38 @@ class Listpack {
   [[nodiscard]] Pos find(Pos from, Slice text, unsigned skip = 0) const {
     return find(from, ListpackNeedle(text), skip);
   }
+  // Where insert_before() appends.
+  [[nodiscard]] Pos end_pos() const { return static_cast<Pos>(bytes() - 1); }
+
+ protected:
+  class Stepper;
+  static constexpr uint8_t kEnd = 0xff;
+  static constexpr uint16_t kManyElements = 0xffff;
+
+  static size_t back_size(size_t body);
+  static size_t read_back(const uint8_t* p);
+  [[nodiscard]] size_t body_bytes(Pos at) const;
+  [[nodiscard]] Pos element_bytes(Pos at) const;
+  [[nodiscard]] Pos before(Pos at) const;
+  [[nodiscard]] uint16_t stored_count() const {
+    uint16_t n;
+    memcpy(&n, p_ + 4, 2);
+    return n;
+  }
+
+  uint8_t* p_;
+};
+
+class Listpack : public ListpackView {
+ public:
+  explicit Listpack(void* data) : ListpackView(data) {}
+  // Without elements, with room for `capacity` bytes in all.
+  static Listpack make(size_t capacity = kEmpty);
+  // A copy of the bytes, which must be a valid listpack.
+  static Listpack copy_of(Slice bytes);
+  void destroy();
+
+  [[nodiscard]] void* data() const { return p_; }
 
   // --- changing; each returns the position of what was put in ---
   Pos append(Slice text) { return insert_before(end_pos(), text); }
@@ -156,8 +185,6 @@ class Listpack {
   void reserve(size_t total);
   // Gives back room that growing left.
   void shrink();
-  // Where insert_before() appends.
-  [[nodiscard]] Pos end_pos() const { return static_cast<Pos>(bytes() - 1); }
 
   // --- bytes from outside ---
   // The structure, with every element inside the bytes and consistent in both directions.
@@ -166,7 +193,7 @@ class Listpack {
   template <class F>
   static bool valid(Slice image, F&& each) {
     if (!valid(image)) return false;
-    const Listpack lp(const_cast<char*>(image.data));
+    const ListpackView lp(image.data);
     for (Pos at = lp.first(); at != kNone; at = lp.next(at)) {
       if (!each(lp.get(at))) return false;
     }
@@ -177,9 +204,6 @@ class Listpack {
 
  private:
   friend class ListpackAppender;
-  class Stepper;
-  static constexpr uint8_t kEnd = 0xff;
-  static constexpr uint16_t kManyElements = 0xffff;
 
   // An element as it will be written.
   struct Encoded {
@@ -190,12 +214,7 @@ class Listpack {
   };
   static Encoded encode(Slice text);
   static Encoded encode_int(int64_t v);
-  static size_t back_size(size_t body);
   static void write_back(uint8_t* p, size_t body);
-  static size_t read_back(const uint8_t* p);
-  [[nodiscard]] size_t body_bytes(Pos at) const;
-  [[nodiscard]] Pos element_bytes(Pos at) const;
-  [[nodiscard]] Pos before(Pos at) const;
   // Makes room of new_size bytes in place of old_size at `at` and writes the element there.
   Pos splice(Pos at, size_t old_size, const Encoded& e);
   void resize_at(Pos at, size_t old_size, size_t new_size);
@@ -205,11 +224,6 @@ class Listpack {
     const auto v = static_cast<uint32_t>(n);
     memcpy(p_, &v, 4);
   }
-  [[nodiscard]] uint16_t stored_count() const {
-    uint16_t n;
-    memcpy(&n, p_ + 4, 2);
-    return n;
-  }
   void set_stored_count(size_t n) {
     const auto v = n >= kManyElements ? kManyElements : static_cast<uint16_t>(n);
     memcpy(p_ + 4, &v, 2);
@@ -217,8 +231,6 @@ class Listpack {
   // Changes the stored number of elements by what was added or removed. Once it said "many", only counting
   // can tell.
   void count_changed(int64_t by);
-
-  uint8_t* p_;
 };
 
 }  // namespace kvasir

@@ -97,7 +97,9 @@ Quicklist::Node* Quicklist::make_plain(StrBuf* buffer) {
 }
 
 Quicklist::Node* Quicklist::make_node(const ListValue& v, bool plain, size_t room) {
-  if (plain) return make_plain(v.buffer != nullptr ? v.buffer->retain() : StrBuf::copy_of(v.text));
+  if (plain)
+    return make_plain(v.buffer != nullptr ? const_cast<StrBuf*>(v.buffer)->retain()
+                                          : StrBuf::copy_of(v.text));
   Listpack lp = Listpack::make(std::max(room, Listpack::kEmpty + Listpack::cost(v.text)));
   lp.append(v.text);
   return make_packed(lp);

@@ -28,14 +28,14 @@ namespace kvasir {
 
 // An element that is read. The text is valid until the list changes or its reader goes on.
 struct ListItem : ListpackItem {
-  StrBuf* buffer = nullptr;  // holds the text, if it is a large one
+  const StrBuf* buffer = nullptr;  // holds the text, if it is a large one
 };
 
 // An element to be stored. With a buffer, the text is all of the buffer's bytes; a reference is taken if the
 // element is large.
 struct ListValue {
   Slice text;
-  StrBuf* buffer = nullptr;
+  const StrBuf* buffer = nullptr;
 };
 
 // What a node holds, as it is; valid until it changes.

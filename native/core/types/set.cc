@@ -12,11 +12,14 @@ namespace {
 
 using Pos = Listpack::Pos;
 
-bool is_big(const Collection& c) { return c.encoding == Encoding::kHashtable; }
-bool is_pack(const Collection& c) { return c.encoding == Encoding::kListpack; }
+bool is_big(CollectionView c) { return c.encoding == Encoding::kHashtable; }
+bool is_pack(CollectionView c) { return c.encoding == Encoding::kListpack; }
 BigSet& big(const Collection& c) { return set_dict(c); }
+const BigSet& big(CollectionView c) { return set_dict(c); }
 Listpack pack(const Collection& c) { return Listpack(c.data); }
+ListpackView pack(CollectionView c) { return ListpackView(c.data); }
 Intset ints(const Collection& c) { return Intset(c.data); }
+IntsetView ints(CollectionView c) { return IntsetView(c.data); }
 
 bool as_integer(Slice s, int64_t* v) { return s.size <= kInt64Chars && parse_i64(s, v); }
 
@@ -155,7 +158,7 @@ void set_destroy(const Collection& c) {
   }
 }
 
-size_t set_size(const Collection& c) {
+size_t set_size(CollectionView c) {
   if (is_big(c)) return big(c).size();
   return is_pack(c) ? pack(c).size() : ints(c).size();
 }
@@ -170,10 +173,10 @@ size_t longest_number(int64_t min, int64_t max) {
 
 // ------------------------------------------------------------------ members
 
-bool set_contains(const Collection& c, Slice member, uint64_t hash) {
+bool set_contains(CollectionView c, Slice member, uint64_t hash) {
   if (is_big(c)) return big(c).find(member, hash_bytes(member, hash)) != nullptr;
   if (is_pack(c)) {
-    const Listpack lp = pack(c);
+    const ListpackView lp = pack(c);
     return lp.find(lp.first(), member) != Listpack::kNone;
   }
   int64_t number;
@@ -254,7 +257,7 @@ size_t set_remove_all(Collection* c, std::span<const Slice> members, uint64_t ha
   return removed;
 }
 
-void set_contains_all(const Collection& c, std::span<const Slice> members, bool* found) {
+void set_contains_all(CollectionView c, std::span<const Slice> members, bool* found) {
   if (!is_big(c)) {
     for (size_t i = 0; i < members.size(); i++) found[i] = set_contains(c, members[i]);
     return;
@@ -270,7 +273,7 @@ void set_contains_all(const Collection& c, std::span<const Slice> members, bool*
 
 namespace {
 
-Collection duplicate(const Collection& c) {
+Collection duplicate(CollectionView c) {
   if (is_pack(c)) return {c.encoding, Listpack::copy_of(pack(c).image()).data()};
   if (!is_big(c)) return {c.encoding, Intset::copy_of(ints(c).image()).data()};
   const Collection copy = set_make_big(big(c).size());
@@ -281,15 +284,15 @@ Collection duplicate(const Collection& c) {
   return copy;
 }
 
-size_t free_effort(const Collection& c) { return is_big(c) ? big(c).size() : 1; }
+size_t free_effort(CollectionView c) { return is_big(c) ? big(c).size() : 1; }
 
-size_t bytes(const Collection& c, size_t samples) {
+size_t bytes(CollectionView c, size_t samples) {
   if (is_pack(c)) return pack(c).footprint();
   if (!is_big(c)) return ints(c).footprint();
-  MemberDict& dict = big(c);
+  const MemberDict& dict = big(c);
   size_t measured = 0, seen = 0;
   {
-    MemberDict::Iterator it(dict);
+    MemberDict::ConstIterator it(dict);
     for (const Member* m = nullptr; seen < samples && (m = it.next()) != nullptr; seen++) {
       measured += mem_usable(m);
     }
@@ -298,7 +301,7 @@ size_t bytes(const Collection& c, size_t samples) {
   return mem_usable(c.data) + dict.mem_bytes() + static_cast<size_t>(each * static_cast<double>(dict.size()));
 }
 
-void mix(const Collection& c, Sha1::Digest* digest) {
+void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   set_for_each(c, [&](const SetItem& item) {
     digest_xor(digest, item.str(tmp));
@@ -308,21 +311,21 @@ void mix(const Collection& c, Sha1::Digest* digest) {
 
 void destroy(Collection c) { set_destroy(c); }
 
-size_t walk_effort(const Collection& c) { return is_big(c) ? big(c).size() : 0; }
+size_t walk_effort(CollectionView c) { return is_big(c) ? big(c).size() : 0; }
 
 std::unique_ptr<CollectionWalk> open_walk(const Collection& c) {
   return std::make_unique<SetWalk>(&big(c).walks, &big(c));
 }
 
-bool walked(const Collection& c) { return is_big(c) && big(c).walks; }
+bool walked(CollectionView c) { return is_big(c) && big(c).walks; }
 
-bool table_stats(const Collection& c, bool full, std::string* out) {
+bool table_stats(CollectionView c, bool full, std::string* out) {
   if (!is_big(c)) return false;
   big(c).stats(out, full);
   return true;
 }
 
-void prefetch_member(const Collection& c, uint64_t hash, unsigned step) {
+void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
   if (hash == 0 || !is_big(c)) return;
   step == 0 ? big(c).prefetch_bucket(hash) : big(c).prefetch_elem(hash);
 }

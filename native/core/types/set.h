@@ -44,9 +44,10 @@ void set_destroy(const Collection& c);
 void set_expect(Collection* c, const EncodingLimits& limits, size_t members);
 
 inline BigSet& set_dict(const Collection& c) { return *static_cast<BigSet*>(c.data); }
-[[nodiscard]] size_t set_size(const Collection& c);
+inline const BigSet& set_dict(CollectionView c) { return *static_cast<const BigSet*>(c.data); }
+[[nodiscard]] size_t set_size(CollectionView c);
 // `hash`: of the member, if the caller has it.
-[[nodiscard]] bool set_contains(const Collection& c, Slice member, uint64_t hash = 0);
+[[nodiscard]] bool set_contains(CollectionView c, Slice member, uint64_t hash = 0);
 // False: it is there already.
 bool set_add(Collection* c, const EncodingLimits& limits, const SetItem& item);
 bool set_add(Collection* c, const EncodingLimits& limits, Slice member);
@@ -60,7 +61,7 @@ size_t set_add_all(Collection* c, const EncodingLimits& limits, std::span<const 
                    uint64_t hash = 0);
 size_t set_remove_all(Collection* c, std::span<const Slice> members, uint64_t hash = 0);
 // Sets found[i], for members of the same number.
-void set_contains_all(const Collection& c, std::span<const Slice> members, bool* found);
+void set_contains_all(CollectionView c, std::span<const Slice> members, bool* found);
 
 // How many integers an intset may have.
 inline size_t intset_limit(const EncodingLimits& limits) {
@@ -72,21 +73,21 @@ size_t longest_number(int64_t min, int64_t max);
 // Calls visit(const SetItem&) for each member, in order in an intset, until it returns false. The set must
 // not change meanwhile.
 template <class F>
-void set_for_each(const Collection& c, F&& visit) {
+void set_for_each(CollectionView c, F&& visit) {
   SetItem item;
   if (c.encoding == Encoding::kHashtable) {
-    MemberDict::Iterator it(set_dict(c));
+    MemberDict::ConstIterator it(set_dict(c));
     while (const Member* m = it.next()) {
       item.text = m->bytes();
       if (!visit(static_cast<const SetItem&>(item))) return;
     }
   } else if (c.encoding == Encoding::kListpack) {
-    const Listpack lp(c.data);
+    const ListpackView lp(c.data);
     for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
       if (!visit(lp.get(at))) return;
     }
   } else {
-    const Intset s(c.data);
+    const IntsetView s(c.data);
     const size_t n = s.size();
     item.is_int = true;
     for (size_t i = 0; i < n; i++) {
@@ -98,7 +99,7 @@ void set_for_each(const Collection& c, F&& visit) {
 
 // Hashtable only: one step of a scan, which calls emit(Slice member).
 template <class F>
-uint64_t set_scan(const Collection& c, uint64_t cursor, F&& emit) {
+uint64_t set_scan(CollectionView c, uint64_t cursor, F&& emit) {
   return set_dict(c).scan(cursor, [&](const Member* m) { emit(m->bytes()); });
 }
 

@@ -18,11 +18,11 @@ void SetBatch::resolve(bool hashes) {
   }
 }
 
-SetBatchReader::SetBatchReader(const Collection& c) : set_(c) {
+SetBatchReader::SetBatchReader(CollectionView c) : set_(c) {
   if (c.encoding == Encoding::kHashtable) {
     members_.emplace(set_dict(c));
   } else if (c.encoding == Encoding::kListpack) {
-    at_ = Listpack(c.data).first();
+    at_ = ListpackView(c.data).first();
   }
 }
 
@@ -36,7 +36,7 @@ bool SetBatchReader::fill(SetBatch* batch) {
       batch->at_[n++].member = m;
     }
   } else if (set_.encoding == Encoding::kListpack) {
-    const Listpack lp(set_.data);
+    const ListpackView lp(set_.data);
     auto at = static_cast<Listpack::Pos>(at_);
     for (; n < SetBatch::kMax && at != Listpack::kNone; at = lp.next(at)) {
       batch->at_[n].member = nullptr;
@@ -44,7 +44,7 @@ bool SetBatchReader::fill(SetBatch* batch) {
     }
     at_ = at;
   } else {
-    const Intset s(set_.data);
+    const IntsetView s(set_.data);
     const size_t size = s.size();
     for (; n < SetBatch::kMax && at_ < size; at_++) {
       batch->at_[n].member = nullptr;
@@ -83,7 +83,7 @@ void MemberIndex::note(const SetCandidate& c) {
 
 // ------------------------------------------------------------------ looking up
 
-SetProbe::SetProbe(const Collection& c, size_t lookups, bool ascending) : set_(c), ascending_(ascending) {
+SetProbe::SetProbe(CollectionView c, size_t lookups, bool ascending) : set_(c), ascending_(ascending) {
   // A lookup in a listpack reads all of it, which is worth as much as putting a few members into a table.
   constexpr size_t kManyLookups = 32;
   if (c.encoding == Encoding::kHashtable) {
@@ -101,12 +101,12 @@ SetProbe::SetProbe(const Collection& c, size_t lookups, bool ascending) : set_(c
 
 bool SetProbe::contains(const SetCandidate& c) {
   if (set_.encoding == Encoding::kListpack) {
-    const Listpack lp(set_.data);
+    const ListpackView lp(set_.data);
     return lp.find(lp.first(), c.text) != Listpack::kNone;
   }
   int64_t number = c.item.number;
   if (!c.item.is_int && (c.text.size > kInt64Chars || !parse_i64(c.text, &number))) return false;
-  const Intset s(set_.data);
+  const IntsetView s(set_.data);
   return ascending_ ? s.contains_next(number, &hint_) : s.contains(number);
 }
 

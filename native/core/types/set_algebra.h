@@ -52,13 +52,13 @@ class SetBatch {
 // Reads a set, which must not change meanwhile, batch by batch.
 class SetBatchReader {
  public:
-  explicit SetBatchReader(const Collection& c);
+  explicit SetBatchReader(CollectionView c);
   // False: there is no more.
   bool fill(SetBatch* batch);
 
  private:
-  Collection set_;
-  std::optional<MemberDict::Iterator> members_;
+  CollectionView set_;
+  std::optional<MemberDict::ConstIterator> members_;
   size_t at_ = 0;  // listpack: position; intset: index
 };
 
@@ -89,7 +89,7 @@ class MemberIndex {
 class SetProbe {
  public:
   // lookups: about how many there will be. ascending: integers will come in order.
-  SetProbe(const Collection& c, size_t lookups, bool ascending = false);
+  SetProbe(CollectionView c, size_t lookups, bool ascending = false);
   explicit SetProbe(const MemberIndex& index) : dict_(&index.dict()) {}
 
   // Whether keep() needs hashes.
@@ -100,7 +100,7 @@ class SetProbe {
  private:
   bool contains(const SetCandidate& c);
 
-  Collection set_{Encoding::kHashtable, nullptr};
+  CollectionView set_{Encoding::kHashtable, nullptr};
   const MemberDict* dict_ = nullptr;
   std::unique_ptr<MemberIndex> index_;
   bool ascending_ = false;
@@ -111,7 +111,7 @@ namespace set_algebra_detail {
 
 // Calls pass(SetBatch*) for each batch of the set, resolved, until it returns false.
 template <class F>
-void for_each_batch(const Collection& c, bool hashes, F&& pass) {
+void for_each_batch(CollectionView c, bool hashes, F&& pass) {
   SetBatch batches[2];
   SetBatchReader reader(c);
   SetBatch* now = &batches[0];
@@ -132,10 +132,10 @@ inline bool any_hashes(const std::vector<SetProbe>& probes) {
 // Calls visit(const SetCandidate&) for the members of `from` that are in all of `others` (present), or in
 // none of them, until it returns false. The order of `others` is the order of looking up.
 template <class F>
-void set_select(const Collection& from, std::span<const Collection> others, bool present, F&& visit) {
+void set_select(CollectionView from, std::span<const CollectionView> others, bool present, F&& visit) {
   std::vector<SetProbe> probes;
   probes.reserve(others.size());
-  for (const Collection& c : others) {
+  for (CollectionView c : others) {
     probes.emplace_back(c, set_size(from), from.encoding == Encoding::kIntset);
   }
   set_algebra_detail::for_each_batch(from, set_algebra_detail::any_hashes(probes), [&](SetBatch* batch) {
@@ -153,9 +153,9 @@ void set_select(const Collection& from, std::span<const Collection> others, bool
 // set_select(from, others, false) by way of one table of all members of the others: less work if there are
 // many of them.
 template <class F>
-void set_subtract_all(const Collection& from, std::span<const Collection> others, F&& visit) {
+void set_subtract_all(CollectionView from, std::span<const CollectionView> others, F&& visit) {
   MemberIndex index;
-  for (const Collection& c : others) {
+  for (CollectionView c : others) {
     set_algebra_detail::for_each_batch(c, true, [&](SetBatch* batch) {
       for (size_t i = 0; i < batch->size(); i++) index.note((*batch)[i]);
       return true;
@@ -173,13 +173,13 @@ void set_subtract_all(const Collection& from, std::span<const Collection> others
 // A member is new if it is in none of the sets before: the first few of these that can tell quickly are
 // asked, what the others brought is noted in one table.
 template <class F>
-void set_unite(std::span<const Collection> sets, F&& visit) {
+void set_unite(std::span<const CollectionView> sets, F&& visit) {
   constexpr size_t kAsked = 4;
   std::vector<SetProbe> before;
   MemberIndex index;
   bool noted = false;
   for (size_t i = 0; i < sets.size(); i++) {
-    const Collection& c = sets[i];
+    CollectionView c = sets[i];
     const bool last = i + 1 == sets.size();
     const bool ask = c.encoding != Encoding::kListpack && before.size() < kAsked;
     const bool note = !ask && !last;

@@ -72,21 +72,21 @@ inline void leave(const BigSet& set, Member* m) {
 
 // Calls f(const SetItem&) with a random member. Precondition: the set is not empty.
 template <class F>
-void set_random(const Collection& c, Rng& rng, F&& f) {
+void set_random(CollectionView c, Rng& rng, F&& f) {
   if (c.encoding == Encoding::kHashtable) {
     f(set_random_detail::item_of(set_dict(c).random(rng)));
   } else if (c.encoding == Encoding::kListpack) {
-    const Listpack lp(c.data);
+    const ListpackView lp(c.data);
     f(lp.get(lp.at(static_cast<int64_t>(rng.below(lp.size())))));
   } else {
-    const Intset s(c.data);
+    const IntsetView s(c.data);
     f(SetItem{true, s.at(rng.below(s.size())), {}});
   }
 }
 
 // Calls f(const SetItem&) with `n` different random members, n <= set_size(), in no particular order.
 template <class F>
-void set_sample(const Collection& c, Rng& rng, size_t n, F&& f) {
+void set_sample(CollectionView c, Rng& rng, size_t n, F&& f) {
   using namespace set_random_detail;
   const size_t size = set_size(c);
   if (n == 0) return;

@@ -27,7 +27,8 @@ Collection Stream::make() { return {Encoding::kStream, new (mem_alloc(sizeof(Str
 
 Stream::~Stream() {
   if (groups_ == nullptr) return;
-  for (StreamGroups::Place p = groups_->first(); p; p.next()) StreamGroup::destroy(p.key());
+  for (StreamGroups::Place p = groups_->first(); p; p.next())
+    StreamGroup::destroy(const_cast<StreamGroup*>(p.key()));
   groups_->~StreamGroups();
   mem_free(groups_);
 }
@@ -108,7 +109,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
   StreamNode node;
   size_t capacity = 0;
   if (place) {
-    lp = place.listpack();
+    lp = nodes_.mutable_listpack(place);
     node = StreamNode(lp, place.id());
     const int64_t entries = limits.stream_node_max_entries;
     if (lp.bytes() + text >= most || (entries != 0 && node.live() + node.deleted() >= entries)) {
@@ -126,7 +127,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
     } else {
       // A node begins with this id, after XSETID took the last one back behind entries since deleted.
       lp.destroy();
-      lp = nodes_.at_or_before(id).listpack();
+      lp = nodes_.mutable_listpack(nodes_.at_or_before(id));
     }
     place = nodes_.at_or_before(id);
     node = StreamNode(lp, id);
@@ -142,7 +143,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
 }
 
 void Stream::free_node(const StreamNodes::Place& place) {
-  Listpack lp = place.listpack();
+  Listpack lp = nodes_.mutable_listpack(place);
   walks.leaving(place.id(), lp);
   nodes_.erase(place);
   lp.destroy();
@@ -160,7 +161,7 @@ StreamEntry Stream::mark_deleted(StreamNode* node, Listpack* lp, const StreamEnt
 bool Stream::erase(const StreamId& id) {
   const StreamNodes::Place place = nodes_.at_or_before(id);
   if (!place) return false;
-  Listpack lp = place.listpack();
+  Listpack lp = nodes_.mutable_listpack(place);
   StreamNode node(lp, place.id());
   const StreamEntry e = node.at_or_after(id);
   if (!e || e.id != id) return false;
@@ -200,7 +201,7 @@ void Stream::find_first() {
 }
 
 uint64_t Stream::trim_node(const StreamNodes::Place& place, const StreamTrim& rule) {
-  Listpack lp = place.listpack();
+  Listpack lp = nodes_.mutable_listpack(place);
   walks.leaving(place.id(), lp);
   StreamNode node(lp, place.id());
   uint64_t gone = 0;
@@ -271,7 +272,7 @@ StreamId Stream::first_stored() const {
 
 // ------------------------------------------------------------------ groups
 
-StreamGroup* Stream::group(Slice name) const {
+const StreamGroup* Stream::group(Slice name) const {
   if (groups_ == nullptr) return nullptr;
   const StreamGroups::Place p = groups_->find(name);
   return p ? p.key() : nullptr;
@@ -371,20 +372,20 @@ bool StreamReader::next() {
 
 namespace {
 
-Collection duplicate(const Collection& c) { return {c.encoding, Stream::of(c).duplicate()}; }
+Collection duplicate(CollectionView c) { return {c.encoding, Stream::of(c).duplicate()}; }
 
 void destroy(Collection c) {
   Stream::of(c).~Stream();
   mem_free(c.data);
 }
 
-size_t free_effort(const Collection& c) { return Stream::of(c).free_effort(); }
-size_t bytes(const Collection& c, size_t samples) { return Stream::of(c).bytes(samples); }
+size_t free_effort(CollectionView c) { return Stream::of(c).free_effort(); }
+size_t bytes(CollectionView c, size_t samples) { return Stream::of(c).bytes(samples); }
 
 // A node is copied whole, which takes as long as so many elements of a table.
 constexpr size_t kNodeEffort = 8;
 
-size_t walk_effort(const Collection& c) {
+size_t walk_effort(CollectionView c) {
   const Stream& s = Stream::of(c);
   size_t effort = s.nodes().size() * kNodeEffort;
   for (StreamGroups::Place p = s.first_group(); p; p.next()) effort += p.key()->pending().size();
@@ -393,9 +394,9 @@ size_t walk_effort(const Collection& c) {
 std::unique_ptr<CollectionWalk> open_walk(const Collection& c) {
   return std::make_unique<StreamWalk>(&Stream::of(c));
 }
-bool walked(const Collection& c) { return static_cast<bool>(Stream::of(c).walks); }
+bool walked(CollectionView c) { return static_cast<bool>(Stream::of(c).walks); }
 
-void mix(const Collection& c, Sha1::Digest* digest) {
+void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   char id[StreamId::kChars];
   StreamReader reader(Stream::of(c), {}, StreamId::greatest());

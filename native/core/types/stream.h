@@ -36,6 +36,7 @@ class StreamWalk;
 class Stream {
  public:
   static Collection make();
+  static const Stream& of(CollectionView c) { return *static_cast<const Stream*>(c.data); }
   static Stream& of(const Collection& c) { return *static_cast<Stream*>(c.data); }
 
   Stream() = default;
@@ -76,7 +77,10 @@ class Stream {
   [[nodiscard]] StreamGroups::Place first_group() const {
     return groups_ == nullptr ? StreamGroups::Place() : groups_->first();
   }
-  [[nodiscard]] StreamGroup* group(Slice name) const;
+  [[nodiscard]] const StreamGroup* group(Slice name) const;
+  [[nodiscard]] StreamGroup* group(Slice name) {
+    return const_cast<StreamGroup*>(std::as_const(*this).group(name));
+  }
   StreamGroup* add_group(Slice name, const StreamId& last_id, int64_t entries_read);
   void remove_group(StreamGroup* g);
 

@@ -30,7 +30,7 @@ StreamGroup::StreamGroup(Slice name, const StreamId& last, int64_t read)
 }
 
 StreamGroup::~StreamGroup() {
-  for (Consumers::Place p = consumers_.first(); p; p.next()) Consumer::destroy(p.key());
+  for (Consumers::Place p = consumers_.first(); p; p.next()) Consumer::destroy(writable(p.key()));
 }
 
 StreamGroup* StreamGroup::make(Slice name, const StreamId& last_id, int64_t entries_read) {
@@ -74,7 +74,7 @@ size_t StreamGroup::free_effort() const {
   return 1 + pending_.size() / 32 + consumers_.size();
 }
 
-Consumer* StreamGroup::consumer(Slice name) const {
+const Consumer* StreamGroup::consumer(Slice name) const {
   const Consumers::Place p = consumers_.find(name);
   return p ? p.key() : nullptr;
 }
@@ -97,14 +97,14 @@ void StreamGroup::remove_consumer(Consumer* c) {
 
 PendingEntry& StreamGroup::assign(const StreamId& id, Consumer* c, bool* added) {
   bool is_new;
-  PendingEntry& entry = pending_.insert(id, {0, 0, c}, &is_new).value();
+  PendingEntry& entry = pending_.mutable_value(pending_.insert(id, {0, 0, c}, &is_new));
   if (added != nullptr) *added = is_new;
   if (is_new) {
     walks.arrived(id);
   } else {
     walks.leaving(id, entry);
     if (entry.consumer == c) return entry;
-    entry.consumer->pending.erase(id);
+    writable(entry.consumer)->pending.erase(id);
     entry.consumer = c;
   }
   c->pending.insert(id, {});
@@ -112,7 +112,7 @@ PendingEntry& StreamGroup::assign(const StreamId& id, Consumer* c, bool* added) 
 }
 
 PendingEntry& StreamGroup::change(const StreamId& id) {
-  PendingEntry& entry = pending_.find(id).value();
+  PendingEntry& entry = pending_.mutable_value(pending_.find(id));
   walks.leaving(id, entry);
   return entry;
 }
@@ -121,7 +121,7 @@ bool StreamGroup::acknowledge(const StreamId& id) {
   const PendingEntries::Place p = pending_.find(id);
   if (!p) return false;
   walks.leaving(id, p.value());
-  p.value().consumer->pending.erase(id);
+  writable(p.value().consumer)->pending.erase(id);
   pending_.erase(id);
   return true;
 }
@@ -133,7 +133,7 @@ bool StreamGroup::load_pending(const StreamId& id, int64_t delivered_ms, uint64_
 }
 
 void StreamGroup::load_owner(const PendingEntries::Place& place, Consumer* c) {
-  place.value().consumer = c;
+  pending_.mutable_value(place).consumer = c;
   c->pending.insert(place.key(), {});
 }
 

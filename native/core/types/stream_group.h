@@ -25,7 +25,7 @@ class Consumer;
 struct PendingEntry {
   int64_t delivered_ms;
   uint64_t deliveries;
-  Consumer* consumer;
+  const Consumer* consumer;
 };
 struct Nothing {};
 
@@ -35,7 +35,7 @@ using PendingIds = BTree<StreamIdTraits<Nothing>>;
 // For BTree: pointers to what has a name. One allocation holds the object and, behind it, the name.
 template <class T>
 struct NamedTraits {
-  using Key = T*;
+  using Key = const T*;
   using Value = Nothing;
   using Probe = Slice;
   static Slice probe(const T* t) { return t->name(); }
@@ -82,7 +82,8 @@ class StreamGroup {
   [[nodiscard]] const Consumers& consumers() const { return consumers_; }
   [[nodiscard]] const PendingEntries& pending() const { return pending_; }
   // nullptr: it is not there.
-  [[nodiscard]] Consumer* consumer(Slice name) const;
+  [[nodiscard]] const Consumer* consumer(Slice name) const;
+  [[nodiscard]] Consumer* consumer(Slice name) { return writable(std::as_const(*this).consumer(name)); }
   // nullptr: it is there already.
   Consumer* add_consumer(Slice name);
   // With its pending entries.
@@ -99,7 +100,7 @@ class StreamGroup {
   // For loading: the list comes before the consumers. False: it is there already.
   bool load_pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries);
   // Of an entry that is nobody's.
-  static void load_owner(const PendingEntries::Place& place, Consumer* c);
+  void load_owner(const PendingEntries::Place& place, Consumer* c);
   // Whether every entry has become somebody's.
   [[nodiscard]] bool owned() const;
 
@@ -112,6 +113,8 @@ class StreamGroup {
  private:
   StreamGroup(Slice name, const StreamId& last_id, int64_t entries_read);
   ~StreamGroup();
+  // The group owns its consumers. Its trees store them as const because readers can reach the trees.
+  Consumer* writable(const Consumer* c) { return const_cast<Consumer*>(c); }
 
   PendingEntries pending_;
   Consumers consumers_;

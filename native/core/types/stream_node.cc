@@ -15,7 +15,7 @@ int64_t StreamNode::number(const ListpackItem& item) {
   return v;
 }
 
-StreamNode::StreamNode(const Listpack& lp, const StreamId& id) : lp_(lp), id_(id) {
+StreamNode::StreamNode(const ListpackView& lp, const StreamId& id) : lp_(lp), id_(id) {
   Pos at = Listpack::kHeader;
   live_ = take_number(&at);
   deleted_ = take_number(&at);
@@ -154,7 +154,7 @@ void StreamNode::set_counts(Listpack* lp, int64_t live, int64_t deleted) {
 
 bool StreamNode::valid(Slice image, uint64_t* live) {
   if (!Listpack::valid(image)) return false;
-  const Listpack lp(const_cast<char*>(image.data));
+  const ListpackView lp(image.data);
   Pos at = Listpack::kHeader;
   const Pos end = lp.end_pos();
   const auto take = [&](int64_t* v) {

@@ -40,9 +40,9 @@ class StreamNode {
   using Pos = Listpack::Pos;
 
   StreamNode() : lp_(nullptr) {}
-  StreamNode(const Listpack& lp, const StreamId& id);
+  StreamNode(const ListpackView& lp, const StreamId& id);
 
-  [[nodiscard]] const Listpack& listpack() const { return lp_; }
+  [[nodiscard]] const ListpackView& listpack() const { return lp_; }
   [[nodiscard]] int64_t live() const { return live_; }
   [[nodiscard]] int64_t deleted() const { return deleted_; }
 
@@ -113,7 +113,7 @@ class StreamNode {
   // Whether an id is nearer to the node's last entry than to its first.
   [[nodiscard]] bool late(const StreamId& id) const;
 
-  Listpack lp_;
+  ListpackView lp_;
   StreamId id_;
   int64_t live_ = 0;
   int64_t deleted_ = 0;

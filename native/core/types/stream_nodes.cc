@@ -32,7 +32,7 @@ bool StreamNodes::insert(const StreamId& id, const Listpack& lp) {
 }
 
 void StreamNodes::set(const Place& node, const Listpack& lp) {
-  (node.in_tree_ ? node.in_tree_.value() : last_) = lp.data();
+  (node.in_tree_ ? tree_.mutable_value(node.in_tree_) : last_) = lp.data();
 }
 
 void StreamNodes::erase(const Place& node) {

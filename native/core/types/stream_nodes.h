@@ -43,7 +43,9 @@ class StreamNodes {
     Place() = default;
     explicit operator bool() const { return nodes_ != nullptr; }
     [[nodiscard]] const StreamId& id() const { return in_tree_ ? in_tree_.key() : nodes_->last_id_; }
-    [[nodiscard]] Listpack listpack() const { return Listpack(in_tree_ ? in_tree_.value() : nodes_->last_); }
+    [[nodiscard]] ListpackView listpack() const {
+      return ListpackView(in_tree_ ? in_tree_.value() : nodes_->last_);
+    }
     void next() {
       if (in_tree_) {
         in_tree_.next();
@@ -87,6 +89,9 @@ class StreamNodes {
 
   // Takes the listpack as a new node; false: one with that id is there.
   bool insert(const StreamId& id, const Listpack& lp);
+  Listpack mutable_listpack(const Place& node) {
+    return Listpack(node.in_tree_ ? node.in_tree_.value() : last_);
+  }
   // After a change of a node's listpack, which may have moved it.
   void set(const Place& node, const Listpack& lp);
   // Takes a node out; its listpack is the caller's.

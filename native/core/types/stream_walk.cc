@@ -14,11 +14,11 @@ StreamWalk::StreamWalk(Stream* stream)
     : OpenWalk(&stream->walks, stream->nodes().size()), nodes_(stream->nodes()) {
   if (nodes_.size() > 0) last_ = nodes_.last().id();
   for (StreamGroups::Place p = stream->first_group(); p; p.next()) {
-    groups_.push_back(std::make_unique<GroupWalk>(p.key()));
+    groups_.push_back(std::make_unique<GroupWalk>(stream->group(p.key()->name())));
   }
 }
 
-void StreamWalk::leaving(const StreamId& id, const Listpack& lp) {
+void StreamWalk::leaving(const StreamId& id, const ListpackView& lp) {
   if (ahead(id)) side_.try_emplace(id, lp.image().str());
 }
 
@@ -26,7 +26,10 @@ void StreamWalk::arrived(const StreamId& id) {
   if (ahead(id)) side_.try_emplace(id);
 }
 
-bool StreamWalk::step(uint64_t until_us) { return !step_nodes(until_us) || !step_groups(until_us); }
+bool StreamWalk::step(uint64_t until_us) {
+  if (sink().wants_groups_first()) return !step_groups(until_us) || !step_nodes(until_us);
+  return !step_nodes(until_us) || !step_groups(until_us);
+}
 
 bool StreamWalk::step_nodes(uint64_t until_us) {
   if (left() == 0) return true;

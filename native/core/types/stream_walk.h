@@ -1,5 +1,5 @@
-// A walk through a stream (types/collection_walk.h): its nodes by rising ids, then its groups
-// (types/group_walk.h). The nodes are what it counts.
+// A walk through a stream (types/collection_walk.h): its nodes by rising ids and its groups
+// (types/group_walk.h), in the order that the sink asks for. The nodes are what it counts.
 //
 // Only nodes up to the last one that there was at the opening matter. One that is about to change or to go
 // leaves a copy behind until the cursor comes to its id, and a new one up to there is noted, to be passed
@@ -23,7 +23,7 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   explicit StreamWalk(Stream* stream);
 
   // Before a node changes or goes, and after one has come.
-  void leaving(const StreamId& id, const Listpack& lp);
+  void leaving(const StreamId& id, const ListpackView& lp);
   void arrived(const StreamId& id);
   bool step(uint64_t until_us) override;
 

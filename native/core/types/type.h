@@ -1,8 +1,8 @@
 // What kinds of values there are, and what every collection can be asked to do as a whole.
 //
 // A collection is two words that its entry keeps: how it is encoded and where it is. The functions of a type
-// (types/list.h, types/hash.h, ...) take a Collection&, since a change may move it or give it another
-// encoding; whoever took it from an entry puts it back afterwards (Entry::set_collection).
+// (types/list.h, types/hash.h, ...) read through a CollectionView and write through a Collection. A write may
+// move the collection or change its encoding, so the caller stores it again (Entry::set_collection).
 #pragma once
 
 #include <cstddef>
@@ -60,39 +60,47 @@ struct EncodingLimits {
   int64_t hll_sparse_max_bytes = 3000;
 };
 
+// Read-only handle of a collection: all that a const Entry gives out.
+struct CollectionView {
+  Encoding encoding;
+  const void* data;
+};
+
+// Writable handle. Like a pointer, it allows writes even when the handle itself is const.
 struct Collection {
   Encoding encoding;
   void* data;
+  operator CollectionView() const { return {encoding, data}; }
 };
 
 // The row of a type in the table of keyspace/value.cc; what strings do stands there.
 struct CollectionOps {
   // An independent copy in the same encoding.
-  Collection (*duplicate)(const Collection& c);
+  Collection (*duplicate)(CollectionView c);
   // Any thread, once nobody else can reach it.
   void (*destroy)(Collection c);
   // How much work destroying is, in allocations.
-  size_t (*free_effort)(const Collection& c);
+  size_t (*free_effort)(CollectionView c);
   // Bytes of memory; of many elements `samples` are measured and taken for typical.
-  size_t (*bytes)(const Collection& c, size_t samples);
+  size_t (*bytes)(CollectionView c, size_t samples);
   // What it mixes into DEBUG DIGEST, as Valkey does.
-  void (*mix)(const Collection& c, Sha1::Digest* digest);
+  void (*mix)(CollectionView c, Sha1::Digest* digest);
   // How much work it is to deliver it to a snapshot, in elements of a hash table or thereabouts; 0: no walk
   // can have it open (types/collection_walk.h).
-  size_t (*walk_effort)(const Collection& c);
+  size_t (*walk_effort)(CollectionView c);
   // A walk through what it holds now. Precondition: walk_effort() is not 0.
   std::unique_ptr<CollectionWalk> (*open_walk)(const Collection& c);
   // Whether a walk has it open: then it must not be destroyed.
-  bool (*walked)(const Collection& c);
+  bool (*walked)(CollectionView c);
   // DEBUG HTSTATS-KEY of its hash table; false if it has none now. nullptr: it never has one.
-  bool (*table_stats)(const Collection& c, bool chains, std::string* out) = nullptr;
+  bool (*table_stats)(CollectionView c, bool chains, std::string* out) = nullptr;
   // Sends for what a command will read, in steps (keyspace/value_prefetch.h): the collection's own memory is
   // here. `hash`: of the element that will be looked for in its hash table; 0: of none. nullptr: there is
   // nothing worth it.
   static constexpr unsigned kPrefetchSteps = 2;
-  void (*prefetch)(const Collection& c, uint64_t hash, unsigned step) = nullptr;
+  void (*prefetch)(CollectionView c, uint64_t hash, unsigned step) = nullptr;
   // Of a type whose elements have deadlines: mix() without those that have one before `time` (ms).
-  void (*mix_at)(const Collection& c, int64_t time, Sha1::Digest* digest) = nullptr;
+  void (*mix_at)(CollectionView c, int64_t time, Sha1::Digest* digest) = nullptr;
 };
 
 // For CollectionOps::mix. Adds the SHA-1 of bytes, whatever the order of such calls.

@@ -19,9 +19,11 @@ namespace {
 
 using Pos = Listpack::Pos;
 
-bool is_big(const Collection& c) { return c.encoding == Encoding::kSkiplist; }
+bool is_big(CollectionView c) { return c.encoding == Encoding::kSkiplist; }
 BigZset& big(const Collection& c) { return *static_cast<BigZset*>(c.data); }
+const BigZset& big(CollectionView c) { return *static_cast<const BigZset*>(c.data); }
 Listpack pack(const Collection& c) { return Listpack(c.data); }
+ListpackView pack(CollectionView c) { return ListpackView(c.data); }
 
 // A score as text from elsewhere, where only what begins like one counts: "1e400" is infinite, "12ab" is 12,
 // and what does not begin like a number 0.
@@ -33,7 +35,7 @@ double lenient_score(const Slice& s) {
   return strtod(text.c_str(), nullptr);
 }
 
-double score_at(const Listpack& lp, Pos at) {
+double score_at(const ListpackView& lp, Pos at) {
   const ListpackItem item = lp.get(at);
   if (item.is_int) return static_cast<double>(item.number);
   double v;
@@ -48,7 +50,7 @@ bool integral(double v, int64_t* out) {
   return static_cast<double>(*out) == v;
 }
 
-int compare_at(const Listpack& lp, Pos at, Slice text) {
+int compare_at(const ListpackView& lp, Pos at, Slice text) {
   char tmp[kInt64Chars + 1];
   return compare(lp.get(at).str(tmp), text);
 }
@@ -176,7 +178,7 @@ Collection zset_of(Listpack lp, const EncodingLimits& limits) {
   return c;
 }
 
-bool zset_has_scores(const Listpack& lp) {
+bool zset_has_scores(const ListpackView& lp) {
   for (Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
     at = lp.next(at);
     if (at == Listpack::kNone || std::isnan(score_at(lp, at))) return false;
@@ -195,18 +197,18 @@ void zset_destroy(const Collection& c) {
   mem_free(&z);
 }
 
-size_t zset_size(const Collection& c) { return is_big(c) ? big(c).order.size() : pack(c).size() / 2; }
+size_t zset_size(CollectionView c) { return is_big(c) ? big(c).order.size() : pack(c).size() / 2; }
 
 // ------------------------------------------------------------------ one member
 
-bool zset_score(const Collection& c, Slice member, double* score, uint64_t hash) {
+bool zset_score(CollectionView c, Slice member, double* score, uint64_t hash) {
   if (is_big(c)) {
     const ScoredMember* m = big(c).dict.find(member, hash_bytes(member, hash));
     if (m == nullptr) return false;
     *score = m->score;
     return true;
   }
-  const Listpack lp = pack(c);
+  const ListpackView lp = pack(c);
   const Pos at = lp.find(lp.first(), member, 1);
   if (at == Listpack::kNone) return false;
   *score = score_at(lp, lp.next(at));
@@ -277,14 +279,14 @@ bool zset_remove(Collection* c, Slice member, uint64_t hash) {
   return true;
 }
 
-std::optional<size_t> zset_rank(const Collection& c, Slice member, double* score, uint64_t hash) {
+std::optional<size_t> zset_rank(CollectionView c, Slice member, double* score, uint64_t hash) {
   if (is_big(c)) {
     const ScoredMember* m = big(c).dict.find(member, hash_bytes(member, hash));
     if (m == nullptr) return std::nullopt;
     *score = m->score;
     return big(c).order.rank_of(m);
   }
-  const Listpack lp = pack(c);
+  const ListpackView lp = pack(c);
   const ListpackNeedle needle(member);
   size_t rank = 0;
   for (Pos at = lp.first(); at != Listpack::kNone; rank++) {
@@ -304,12 +306,12 @@ namespace {
 
 // below(score, member) and not_above(score, member) with the member as bytes.
 template <class Below, class NotAbove>
-RankInterval interval(const Collection& c, Below&& below, NotAbove&& not_above) {
+RankInterval interval(CollectionView c, Below&& below, NotAbove&& not_above) {
   if (is_big(c)) {
     const OrderedMembers& order = big(c).order;
     return {order.count_below(below), order.count_below(not_above)};
   }
-  const Listpack lp = pack(c);
+  const ListpackView lp = pack(c);
   size_t first = 0, rank = 0;
   for (Pos at = lp.first(); at != Listpack::kNone; rank++) {
     const Pos score_pos = lp.next(at);
@@ -325,27 +327,29 @@ RankInterval interval(const Collection& c, Below&& below, NotAbove&& not_above) 
 
 }  // namespace
 
-RankInterval zset_interval(const Collection& c, const ScoreRange& range) {
+RankInterval zset_interval(CollectionView c, const ScoreRange& range) {
   struct Below {
     const ScoreRange& r;
     bool operator()(double score, const ScoredMember* /*m*/) const { return r.below(score); }
-    bool operator()(const Listpack& lp, Pos /*at*/, Pos score) const { return r.below(score_at(lp, score)); }
+    bool operator()(const ListpackView& lp, Pos /*at*/, Pos score) const {
+      return r.below(score_at(lp, score));
+    }
   };
   struct NotAbove {
     const ScoreRange& r;
     bool operator()(double score, const ScoredMember* /*m*/) const { return r.not_above(score); }
-    bool operator()(const Listpack& lp, Pos /*at*/, Pos score) const {
+    bool operator()(const ListpackView& lp, Pos /*at*/, Pos score) const {
       return r.not_above(score_at(lp, score));
     }
   };
   return interval(c, Below{range}, NotAbove{range});
 }
 
-RankInterval zset_interval(const Collection& c, const LexRange& range) {
+RankInterval zset_interval(CollectionView c, const LexRange& range) {
   struct Below {
     const LexRange& r;
     bool operator()(double /*score*/, const ScoredMember* m) const { return r.below(m->bytes()); }
-    bool operator()(const Listpack& lp, Pos at, Pos /*score*/) const {
+    bool operator()(const ListpackView& lp, Pos at, Pos /*score*/) const {
       char tmp[kInt64Chars + 1];
       return r.below(lp.get(at).str(tmp));
     }
@@ -353,7 +357,7 @@ RankInterval zset_interval(const Collection& c, const LexRange& range) {
   struct NotAbove {
     const LexRange& r;
     bool operator()(double /*score*/, const ScoredMember* m) const { return r.not_above(m->bytes()); }
-    bool operator()(const Listpack& lp, Pos at, Pos /*score*/) const {
+    bool operator()(const ListpackView& lp, Pos at, Pos /*score*/) const {
       char tmp[kInt64Chars + 1];
       return r.not_above(lp.get(at).str(tmp));
     }
@@ -389,7 +393,7 @@ void zset_erase(Collection* c, RankInterval ranks) {
   if (most) z.dict.resume_rehash();
 }
 
-ZsetCursor::ZsetCursor(const Collection& c, size_t rank) : big_(is_big(c)), listpack_(c.data) {
+ZsetCursor::ZsetCursor(CollectionView c, size_t rank) : big_(is_big(c)), listpack_(c.data) {
   if (big_) {
     place_ = big(c).order.at(rank);
   } else {
@@ -420,7 +424,7 @@ void ZsetCursor::prev() {
 
 namespace {
 
-Collection duplicate(const Collection& c) {
+Collection duplicate(CollectionView c) {
   if (!is_big(c)) return {c.encoding, Listpack::copy_of(pack(c).image()).data()};
   ZsetBuilder copy(big(c).order.size());
   for (OrderedMembers::Place p = big(c).order.first(); p; p.next()) {
@@ -429,9 +433,9 @@ Collection duplicate(const Collection& c) {
   return copy.finish();
 }
 
-size_t free_effort(const Collection& c) { return is_big(c) ? big(c).order.size() : 1; }
+size_t free_effort(CollectionView c) { return is_big(c) ? big(c).order.size() : 1; }
 
-size_t bytes(const Collection& c, size_t samples) {
+size_t bytes(CollectionView c, size_t samples) {
   if (!is_big(c)) return pack(c).footprint();
   const BigZset& z = big(c);
   size_t sum = mem_usable(c.data) + z.dict.mem_bytes() + z.order.bytes();
@@ -446,7 +450,7 @@ size_t bytes(const Collection& c, size_t samples) {
   return sum;
 }
 
-void mix(const Collection& c, Sha1::Digest* digest) {
+void mix(CollectionView c, Sha1::Digest* digest) {
   char tmp[kInt64Chars + 1];
   char score[kDoubleChars];
   for (ZsetCursor at(c, 0); at.valid(); at.next()) {
@@ -459,17 +463,17 @@ void mix(const Collection& c, Sha1::Digest* digest) {
 
 void destroy(Collection c) { zset_destroy(c); }
 
-size_t walk_effort(const Collection& c) { return is_big(c) ? big(c).order.size() : 0; }
+size_t walk_effort(CollectionView c) { return is_big(c) ? big(c).order.size() : 0; }
 std::unique_ptr<CollectionWalk> open_walk(const Collection& c) { return std::make_unique<ZsetWalk>(&big(c)); }
-bool walked(const Collection& c) { return is_big(c) && big(c).walks; }
+bool walked(CollectionView c) { return is_big(c) && big(c).walks; }
 
-bool table_stats(const Collection& c, bool chains, std::string* out) {
+bool table_stats(CollectionView c, bool chains, std::string* out) {
   if (!is_big(c)) return false;
   big(c).dict.stats(out, chains);
   return true;
 }
 
-void prefetch_member(const Collection& c, uint64_t hash, unsigned step) {
+void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
   if (hash == 0 || !is_big(c)) return;
   step == 0 ? big(c).dict.prefetch_bucket(hash) : big(c).dict.prefetch_elem(hash);
 }

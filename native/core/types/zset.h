@@ -79,7 +79,7 @@ struct RankInterval {
 class ZsetCursor {
  public:
   // At a rank below the size.
-  ZsetCursor(const Collection& c, size_t rank);
+  ZsetCursor(CollectionView c, size_t rank);
 
   [[nodiscard]] bool valid() const { return big_ ? static_cast<bool>(place_) : at_ != Listpack::kNone; }
   [[nodiscard]] double score() const;
@@ -94,7 +94,7 @@ class ZsetCursor {
 
  private:
   bool big_;
-  Listpack listpack_;
+  ListpackView listpack_;
   Listpack::Pos at_ = Listpack::kNone;  // of the member
   OrderedMembers::Place place_;
 };
@@ -121,28 +121,28 @@ void zset_settle(Collection* c, const EncodingLimits& limits);
 // Of a listpack of members and scores, which it takes over; a skiplist only if it has too many members.
 Collection zset_of(Listpack lp, const EncodingLimits& limits);
 // Whether every second element reads as a score: none as NaN.
-[[nodiscard]] bool zset_has_scores(const Listpack& lp);
+[[nodiscard]] bool zset_has_scores(const ListpackView& lp);
 void zset_destroy(const Collection& c);
 
-size_t zset_size(const Collection& c);
+size_t zset_size(CollectionView c);
 // `hash` in these: the member's, if the caller has it.
-bool zset_score(const Collection& c, Slice member, double* score, uint64_t hash = 0);
+bool zset_score(CollectionView c, Slice member, double* score, uint64_t hash = 0);
 // *score is the score or increment to begin with, and the member's score afterwards unless kSkipped or kNan.
 ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, unsigned flags, double* score,
                     uint64_t hash = 0);
 bool zset_remove(Collection* c, Slice member, uint64_t hash = 0);
-std::optional<size_t> zset_rank(const Collection& c, Slice member, double* score, uint64_t hash = 0);
-RankInterval zset_interval(const Collection& c, const ScoreRange& range);
+std::optional<size_t> zset_rank(CollectionView c, Slice member, double* score, uint64_t hash = 0);
+RankInterval zset_interval(CollectionView c, const ScoreRange& range);
 // Scores must be equal all over; else the result is some interval.
-RankInterval zset_interval(const Collection& c, const LexRange& range);
+RankInterval zset_interval(CollectionView c, const LexRange& range);
 // Cheaper per member the more there are.
 void zset_erase(Collection* c, RankInterval ranks);
 
 // Big encoding only: one step of a scan, which calls emit(Slice member, double score).
 template <class F>
-uint64_t zset_scan(const Collection& c, uint64_t cursor, F&& emit) {
-  return static_cast<BigZset*>(c.data)->dict.scan(cursor,
-                                                  [&](const ScoredMember* m) { emit(m->bytes(), m->score); });
+uint64_t zset_scan(CollectionView c, uint64_t cursor, F&& emit) {
+  return static_cast<const BigZset*>(c.data)->dict.scan(
+      cursor, [&](const ScoredMember* m) { emit(m->bytes(), m->score); });
 }
 
 extern const CollectionOps kZsetOps;

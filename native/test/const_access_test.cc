@@ -1,0 +1,63 @@
+// A read lookup gives no write access, so that a handler cannot change a value unseen by snapshots.
+#include <type_traits>
+
+#include "keyspace/keyspace.h"
+#include "types/list.h"
+#include "types/set.h"
+#include "types/stream.h"
+#include "types/zset.h"
+
+using namespace kvasir;
+
+template <class T>
+constexpr bool kPointsToConst = std::is_const_v<std::remove_pointer_t<std::remove_cvref_t<T>>>;
+#define ASSERT_READ_ONLY(pointer) static_assert(kPointsToConst<decltype(pointer)>)
+
+template <class D>
+concept GivesWritableEntries = requires(D& db, KeyRef k) {
+  db.find_slot(k);
+}
+|| requires(D& db) { db.mutable_slot(0); }
+|| requires(D& db) { db.slot_for_insert(0); }
+|| requires(D& db, KeyRef k) { db.find_or_prepare(k, nullptr); }
+|| requires(D& db, KeyRef k) { db.slot(0)->keys.find_slot(k.key, k.hash); };
+static_assert(!GivesWritableEntries<Database>);
+
+static_assert(!std::is_constructible_v<Collection, CollectionView>);
+static_assert(!std::is_constructible_v<Listpack, ListpackView> &&
+              !std::is_constructible_v<Listpack, const void*>);
+static_assert(!std::is_constructible_v<Intset, IntsetView> && !std::is_constructible_v<Intset, const void*>);
+
+void check_lookups(Keyspace& ks, Database& db, const KeyRef& k, Rng& rng) {
+  ASSERT_READ_ONLY(ks.lookup_read(db, k));
+  ASSERT_READ_ONLY(ks.random_entry(db, rng));
+  ASSERT_READ_ONLY(db.find(k));
+  ASSERT_READ_ONLY(db.slot(0)->keys.find(k.key, k.hash));
+  ASSERT_READ_ONLY(db.slot(0)->keys.random(rng));
+  ASSERT_READ_ONLY(EntryDict::ConstIterator(db.slot(0)->keys).next());
+  db.scan(KeyIndex::kAll, 0, 0, 0, false, [](auto* e) { ASSERT_READ_ONLY(e); });
+}
+
+void check_values(const Entry& e, Rng& rng) {
+  ASSERT_READ_ONLY(e.buffer()->data());
+  ASSERT_READ_ONLY(e.buffer()->retain());
+  ASSERT_READ_ONLY(e.pointer<BigZset>());
+  ASSERT_READ_ONLY(e.collection().data);
+  ASSERT_READ_ONLY(set_dict(e.collection()).random(rng));
+  ASSERT_READ_ONLY(HashValue().buffer);
+  ASSERT_READ_ONLY(ListItem().buffer);
+  ASSERT_READ_ONLY(&Stream::of(e.collection()));
+}
+
+void check_streams(const Stream& s, const StreamGroup& g) {
+  static_assert(std::is_same_v<decltype(s.nodes().first().listpack()), ListpackView>);
+  ASSERT_READ_ONLY(s.group("g"));
+  ASSERT_READ_ONLY(s.first_group().key());
+  ASSERT_READ_ONLY(g.consumer("c"));
+  ASSERT_READ_ONLY(g.consumers().first().key());
+  ASSERT_READ_ONLY(&g.pending().first().value());
+  ASSERT_READ_ONLY(g.pending().first().value().consumer);
+}
+
+// Every check is made at compile time.
+int main() {}
