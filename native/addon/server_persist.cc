@@ -41,6 +41,7 @@ FileWriter::Options file_options(const Core& core, const Napi::Object& how) {
   options.compress = rdb && core.settings.rdb_compression;
   options.checksum = rdb && core.settings.rdb_checksum && !flag(how, "skipChecksum");
   options.sync_as_it_goes = flag(how, "incrementalFsync");
+  options.memory = &core.keyspace.snapshot_memory();
   options.keep_cache = flag(how, "keepCache");
   if (how.Get("installAs").IsString()) options.install_as = latin1_bytes(how.Get("installAs"));
   if (how.Get("cpus").IsArray()) options.cpus = integers(how.Get("cpus").As<Napi::Array>());

@@ -71,6 +71,9 @@ Napi::Value ServerObject::stats(const Napi::CallbackInfo& info) {
       "total_watched_keys", core.watched.keys())("clients_in_timeout_table", core.waiting.timed())(
       "total_blocking_keys", core.waiting.keys())("total_blocking_keys_on_nokey",
                                                   core.waiting.keys_on_gone());
+  const SnapshotMemory& snapshots = core.keyspace.snapshot_memory();
+  f("mem_snapshots", snapshots.used())("mem_snapshots_peak", snapshots.peak());
+  f("snapshot_spilled_bytes", snapshots.bytes(SnapshotMemory::Account::kSpilled));
   Napi::Array errors = Napi::Array::New(info.Env());
   uint32_t e = 0;
   for (const auto& [code, count] : n.errors.counts()) {

@@ -57,6 +57,8 @@ const std::unordered_map<std::string, Apply>& table() {
       {"rdbcompression", flag(&Settings::rdb_compression)},
       {"rdbchecksum", flag(&Settings::rdb_checksum)},
       {"saves-failed", flag(&Settings::saves_failed)},
+      {"snapshot-memory-limit", [](Engine& e, const Napi::Value& v) { e.core.keyspace.snapshot_memory().set_limit(static_cast<size_t>(v.ToNumber().Int64Value())); }},
+      {"snapshot-spill-directory", [](Engine& e, const Napi::Value& v) { e.core.keyspace.snapshot_memory().set_directory(latin1_bytes(v)); }},
       {"rdb-key-save-delay", number(&Settings::rdb_key_save_delay_us)},
       {"key-load-delay",
        [](Engine& e, const Napi::Value& v) {

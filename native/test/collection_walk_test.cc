@@ -56,7 +56,7 @@ class File final : public Watched {
  public:
   explicit File(Keyspace& ks)
       : path_(test::temporary_path()),
-        writer_(open(path_.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC), {}),
+        writer_(open(path_.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC), options_for(ks)),
         target_(&ks, &writer_, {}),
         expected_(images_of(ks)),
         walk_(ks.start_walk(&target_)) {
@@ -78,6 +78,12 @@ class File final : public Watched {
   }
 
  private:
+  static FileWriter::Options options_for(Keyspace& ks) {
+    FileWriter::Options options;
+    options.memory = &ks.snapshot_memory();
+    return options;
+  }
+
   std::string path_;
   FileWriter writer_;
   RdbFileTarget target_;
@@ -97,7 +103,7 @@ struct Bench : CommandBench {
   ~Bench() { background_drain(); }
   Keyspace& ks() { return core.keyspace; }
   void sweep() {
-    while (ks().snapshots().sweep(~uint64_t{0})) {
+    while (ks().snapshots().maintain(~uint64_t{0})) {
     }
   }
   // `line` with $ replaced by each of first, first + 1, ..., some at a time: what comes after the first *.
@@ -290,6 +296,11 @@ TEST(random_writes_between_random_slices) {
     Bench b(1 + seed % 64);
     b.core.settings.encodings.list_max_listpack_size = 6;
     b.core.settings.encodings.stream_node_max_entries = 7;
+    if (seed % 2 == 0) {
+      // Everything is spilled, and collections are completed out of turn.
+      b.ks().snapshot_memory().set_limit(1);
+      b.ks().snapshot_memory().set_directory("/tmp");
+    }
     Rng rng(seed);
     Writer writer(&b, seed * 1000);
     for (int i = 0; i < 15; i++) writer.resize();
@@ -307,12 +318,15 @@ TEST(random_writes_between_random_slices) {
           b.sweep();
         }
       }
+      if (rng.below(3) == 0) b.ks().snapshots().maintain(0);
       writer.once();
     }
     for (auto& w : walks) w->finish();
     walks.clear();
     b.sweep();
     CHECK(!b.ks().snapshots().active());
+    background_drain();
+    CHECK_EQ(b.ks().snapshot_memory().used() + b.ks().snapshot_memory().exempt(), size_t{0});
     if (test::failures() != 0) {
       std::cerr << "seed " << seed << "\n";
       return;

@@ -269,15 +269,14 @@ TEST(random_writes_between_random_slices) {
         const size_t at = rng.below(walks.size());
         if (!walks[at]->step() || rng.below(200) == 0) {
           walks.erase(walks.begin() + static_cast<std::ptrdiff_t>(at));
-          // An abandoned walk keeps its place until it has been swept.
-          while (b.ks().snapshots().sweep(~uint64_t{0})) {
-          }
         }
       }
+      if (rng.below(20) == 0) b.ks().snapshots().maintain(0);
       writer.once();
     }
     for (auto& w : walks) w->finish();
     walks.clear();
+    b.ks().snapshots().maintain(UINT64_MAX);
     CHECK(!b.ks().snapshots().active());
     CHECK(test::failures() == 0);
     if (test::failures() != 0) {
@@ -312,10 +311,7 @@ TEST(all_places_taken) {
   } nobody;
   CHECK(b.ks().start_walk(&nobody) == nullptr);
   walks[2]->step();
-  walks.erase(walks.begin() + 2);  // given up: the place is free once it has been swept
-  CHECK(b.ks().start_walk(&nobody) == nullptr);
-  while (b.ks().snapshots().sweep(0)) {
-  }
+  walks.erase(walks.begin() + 2);  // abandoned: the next walk takes its bit
   walks.push_back(std::make_unique<Watched>(b.ks()));
   for (auto& w : walks) w->finish();
 }
@@ -346,7 +342,7 @@ TEST(a_rehearsal_is_taken_back) {
       CHECK_EQ(b.ks().db(0).expires_size(), expires);
       CHECK_EQ(b.ks().db(0).dated_hashes(), dated);
       if (watched != nullptr) watched->finish();
-      while (b.ks().snapshots().sweep(~uint64_t{0})) {
+      while (b.ks().snapshots().maintain(~uint64_t{0})) {
       }
       for (int i = 0; i < 50; i++) writer.once();
     }
@@ -407,7 +403,7 @@ TEST(a_target_that_wants_no_more) {
   CHECK(walk->refused());
   CHECK_EQ(full.count, 100);
   walk.reset();
-  while (b.ks().snapshots().sweep(0)) {
+  while (b.ks().snapshots().maintain(0)) {
   }
   CHECK(!b.ks().snapshots().active());
   Watched w(b.ks());

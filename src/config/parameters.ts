@@ -208,6 +208,7 @@ export const parameters = [
   int('key-load-delay', INT_MIN, INT_MAX, 0, HIDDEN),
   int('loading-process-events-interval-bytes', 1024, INT_MAX, 2 * MB, HIDDEN),
   int('rdb-key-save-delay', INT_MIN, INT_MAX, 0, HIDDEN),
+  int('snapshot-memory-limit', MB, INT64_MAX, 32 * MB, HIDDEN, { unit: 'memory' }),
   special('save', s.save),
   text('dbfilename', 'dump.rdb', PROTECTED, { valid: fileName('dbfilename', 'filename') }),
 

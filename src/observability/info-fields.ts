@@ -198,6 +198,8 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['mem_fragmentation_ratio', m.fragmentation.ratio.toFixed(2)],
     ['mem_fragmentation_bytes', m.fragmentation.bytes],
     ['mem_not_counted_for_evict', stats.mem_not_counted_for_evict!],
+    ['mem_snapshots', stats.mem_snapshots!],
+    ['snapshot_spilled_bytes', stats.snapshot_spilled_bytes!],
     ['mem_replication_backlog', m.backlog],
     ['mem_total_replication_buffers', m.replicationBuffers],
     ['mem_replicas_repl_buffer', m.pendingStream],
@@ -219,11 +221,12 @@ function persistenceFields({ aof, config, native, rdb }: ObservedServer): InfoFi
   const figure = aof.figures;
   const load = native.loading();
   const saves = rdb.figures;
+  const stats = native.stats();
   const fields: InfoField[] = [
     ['loading', load.active ? 1 : 0],
     ['async_loading', load.aside ? 1 : 0],
-    ['current_cow_peak', 0],
-    ['current_cow_size', 0],
+    ['current_cow_peak', stats.mem_snapshots_peak!],
+    ['current_cow_size', stats.mem_snapshots!],
     ['current_cow_size_age', 0],
     ['current_fork_perc', (saves.keys > 0 ? (100 * saves.delivered) / saves.keys : 0).toFixed(2)],
     ['current_save_keys_processed', saves.delivered],

@@ -59,6 +59,7 @@ const NATIVE_PARAMETERS: readonly ParameterName[] = [
   'rdbchecksum',
   'rdb-version-check',
   'rdb-key-save-delay',
+  'snapshot-memory-limit',
   'key-load-delay',
   'loading-process-events-interval-bytes',
   'client-query-buffer-limit',
@@ -259,6 +260,7 @@ export class Server implements ServerContext {
     this.cluster = config.bool('cluster-enabled') ? this.#joinCluster(options) : null;
     this.native.setting('server-version', VALKEY_VERSION);
     this.native.setting('redis-version', REDIS_VERSION);
+    this.native.setting('snapshot-spill-directory', config.directory.path);
     this.#pushOutputLimits();
     this.loop.hz = config.int('hz');
     this.#collate(config.str('locale-collate'));
@@ -269,6 +271,7 @@ export class Server implements ServerContext {
       for (const name of names) {
         if (NATIVE_PARAMETERS.includes(name)) this.#push(name);
         if (name === 'client-output-buffer-limit') this.#pushOutputLimits();
+        if (name === 'dir') this.native.setting('snapshot-spill-directory', config.directory.path);
         if (name === 'hz') this.loop.hz = config.int('hz');
       }
       if (names.includes('requirepass')) this.acl.followPassword();

@@ -248,7 +248,7 @@ function attempts(parameter: Parameter, name: string): string[] {
 }
 
 /** Parameters of our own. */
-const unknownToValkey = ['io-uring', 'client-default-resp'];
+const unknownToValkey = ['io-uring', 'snapshot-memory-limit', 'client-default-resp'];
 
 const names = (parameters as readonly Parameter[])
   .filter((parameter) => !unknownToValkey.includes(parameter.name))

@@ -22,13 +22,16 @@ const OWN_CONTENT = new Set([
   'Keyspace',
 ]);
 
+/** Fields that Valkey does not have. */
+const OWN_FIELD = /^(mem_snapshots|snapshot_spilled_bytes):/;
+
 /** [title, field names] of each section. */
 function sections(info: string): [string, string[]][] {
   return info
     .split('\r\n\r\n')
     .filter((text) => text !== '')
     .map((text) => {
-      const [title, ...lines] = text.split('\r\n').filter((line) => line !== '');
+      const [title, ...lines] = text.split('\r\n').filter((line) => line !== '' && !OWN_FIELD.test(line));
       const name = title!.replace('# ', '');
       return [name, OWN_CONTENT.has(name) ? [] : lines.map((line) => line.slice(0, line.indexOf(':')))];
     });

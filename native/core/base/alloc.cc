@@ -399,6 +399,8 @@ void* mem_realloc(void* p, size_t size) {
   return q;
 }
 
+void mem_disown(void* p) { count_large(-static_cast<int64_t>(malloc_usable_size(p))); }
+
 size_t mem_usable(const void* p) {
   if (in_range(p)) return kClassSize[range.tag[slab_of(p)] & kClassMask];
   return malloc_usable_size(const_cast<void*>(p));

@@ -49,6 +49,8 @@ void mem_return_lines(bool second);
 void* mem_try_alloc(size_t size);
 void* mem_realloc(void* p, size_t size);
 void mem_free(void* p);
+// Takes an object larger than kMaxSlabObject out of mem_used(). The caller releases it with free().
+void mem_disown(void* p);
 
 // Bytes the object at p really has (its class size, or malloc_usable_size): all of them may be used.
 size_t mem_usable(const void* p);

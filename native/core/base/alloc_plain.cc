@@ -106,6 +106,8 @@ void mem_free(void* p) {
   free(p);
 }
 
+void mem_disown(void* p) { discount(malloc_usable_size(p)); }
+
 size_t mem_usable(const void* p) { return malloc_usable_size(const_cast<void*>(p)); }
 
 size_t mem_good_size(size_t size) {

@@ -42,11 +42,12 @@ class Worker {
       wake_.wait(lock, [this] { return stop_ || !jobs_.empty(); });
       // At the end of the process nobody waits for memory to be freed.
       if (stop_) return;
-      const std::function<void()> job = std::move(jobs_.front());
+      std::function<void()> job = std::move(jobs_.front());
       jobs_.pop_front();
       busy_ = true;
       lock.unlock();
       job();
+      job = nullptr;  // outside the lock: destroying what it captured may block or queue another job
       lock.lock();
       busy_ = false;
       idle_.notify_all();

@@ -1,10 +1,10 @@
 // A reference-counted buffer for a long string: a header, immediately followed by the bytes, so that a reply
-// can be sent as it lies here (frame). Replies, snapshots and the propagation stream hold references to the
-// bytes of a key that may be overwritten meanwhile.
+// can be sent as it lies here (frame). Replies hold references to the bytes of a key that may be overwritten
+// meanwhile; snapshots hold pins (base/string_pin.h).
 //
 // The count is atomic: databases are freed in the background (keyspace/lazyfree.h) while replies of the
 // owner's thread still hold bytes of theirs. Other threads may read the bytes while somebody holds a
-// reference for them. Bytes may be written only while unique().
+// reference for them. Bytes may be written only while unique(), or as StringPin describes.
 #pragma once
 
 #include <algorithm>
@@ -76,8 +76,10 @@ class StrBuf {
     return true;
   }
 
-  [[nodiscard]] uint32_t refs() const { return __atomic_load_n(&refs_, __ATOMIC_ACQUIRE); }
-  [[nodiscard]] bool unique() const { return refs() == 1; }
+  [[nodiscard]] uint32_t refs() const { return state() & ~kPinned; }
+  [[nodiscard]] bool pinned() const { return (state() & kPinned) != 0; }
+  // One reference and no pin.
+  [[nodiscard]] bool unique() const { return state() == 1; }
   StrBuf* retain() { return const_cast<StrBuf*>(std::as_const(*this).retain()); }
   const StrBuf* retain() const {
     __atomic_fetch_add(&refs_, 1, __ATOMIC_RELAXED);
@@ -85,7 +87,12 @@ class StrBuf {
   }
   void release() const {
     // The only holder cannot be joined by another, so that the common case needs no locked instruction.
-    if (unique() || __atomic_sub_fetch(&refs_, 1, __ATOMIC_ACQ_REL) == 0) mem_free(const_cast<StrBuf*>(this));
+    const uint32_t left = unique() ? 0 : __atomic_sub_fetch(&refs_, 1, __ATOMIC_ACQ_REL);
+    if (left == 0) {
+      mem_free(const_cast<StrBuf*>(this));
+    } else if (left == kPinned) [[unlikely]] {
+      const_cast<StrBuf*>(this)->release_to_pins();
+    }
   }
 
   // Takes the caller's reference and returns one to a unique buffer with the same bytes and room for `want`:
@@ -112,6 +119,15 @@ class StrBuf {
   }
 
  private:
+  friend class StringPin;
+  static constexpr uint32_t kPinned = 1U << 31;  // a flag in refs_
+  [[nodiscard]] uint32_t state() const { return __atomic_load_n(&refs_, __ATOMIC_ACQUIRE); }
+  void set_pinned(bool on) {
+    on ? __atomic_fetch_or(&refs_, kPinned, __ATOMIC_ACQ_REL)
+       : __atomic_fetch_and(&refs_, ~kPinned, __ATOMIC_ACQ_REL);
+  }
+  void release_to_pins();  // string_pin.cc
+
   static size_t bytes_for(size_t cap) { return sizeof(StrBuf) + cap; }
   static StrBuf* init(void* p, size_t len) {
     auto* const b = static_cast<StrBuf*>(p);

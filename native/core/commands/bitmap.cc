@@ -30,27 +30,21 @@ bool parse_bit_offset(const Call& call, int arg, unsigned width, uint64_t* offse
 }
 
 WritableBits prepare_bits(const Call& call, const KeyRef& k, uint64_t last) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const EntrySlot slot = ks.find_write(db, k);
-  const size_t needed = (last >> 3) + 1;
-  WritableBits bits;
-  if (!slot) {
-    bits.data = add_raw_string(ks, db, k, needed);
-    memset(bits.data, 0, needed);
-    bits.bytes = {bits.data, needed};
-    bits.grown = true;
-  } else if (slot.get()->type() != Type::kString) {
+  const EntrySlot slot = call.ks().find_write(call.db(), k);
+  if (slot && slot.get()->type() != Type::kString) {
     call.wrong_type();
-  } else {
-    const size_t old = slot.get()->string_size();
-    const size_t size = std::max(old, needed);
-    bits.data = resize_string(ks, db, k, slot, size, true);
-    if (size > old) memset(bits.data + old, 0, size - old);
-    bits.bytes = {bits.data, size};
-    bits.grown = size > old;
+    return {};
   }
-  return bits;
+  const size_t old_size = slot ? slot.get()->string_size() : 0;
+  const size_t needed = (last >> 3) + 1;
+  const StringEditor editor(call, k, slot, needed);
+  editor.fill_zero(old_size, needed);
+  return {editor.bytes(), editor, needed > old_size};
+}
+
+void WritableBits::set_field(uint64_t offset, unsigned width, uint64_t value) const {
+  const uint64_t in_byte = offset & 7;
+  bitmap::set_field(editor.writable(offset >> 3, (in_byte + width + 7) >> 3), in_byte, width, value);
 }
 
 namespace {
@@ -64,10 +58,10 @@ void setbit_command(Call& call) {
   }
   const KeyRef k = call.key(1);
   const WritableBits bits = prepare_bits(call, k, offset);
-  if (bits.data == nullptr) return;
+  if (bits.bytes.empty()) return;
   const uint64_t old = bitmap::field(bits.bytes, offset, 1);
   if (bits.grown || old != static_cast<uint64_t>(value)) {
-    bitmap::set_field(bits.data, offset, 1, static_cast<uint64_t>(value));
+    bits.set_field(offset, 1, static_cast<uint64_t>(value));
     Keyspace& ks = call.ks();
     ks.modified(call.db(), k.key);
     ks.notify(kNotifyString, "setbit", k.key, call.db());

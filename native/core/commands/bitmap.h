@@ -1,7 +1,7 @@
 // What the bitmap commands share.
 #pragma once
 
-#include "commands/core.h"
+#include "commands/string_value.h"
 
 namespace kvasir {
 
@@ -14,9 +14,11 @@ bool parse_bit_offset(const Call& call, int arg, unsigned width, uint64_t* offse
 
 // The string at a key, made to be written to.
 struct WritableBits {
-  Slice bytes;
-  char* data = nullptr;  // nullptr: it is something else, and an error was replied
-  bool grown = false;    // the key is new, or its string became longer
+  void set_field(uint64_t offset, unsigned width, uint64_t value) const;
+
+  Slice bytes;  // empty: the key has another type, and an error was replied
+  StringEditor editor;
+  bool grown = false;  // the key is new, or its string became longer
 };
 // With zeros behind what was there, so that bit `last` is in it.
 WritableBits prepare_bits(const Call& call, const KeyRef& k, uint64_t last);

@@ -110,7 +110,7 @@ bool write_field(const Call& call, const FieldOperation& op, const WritableBits&
     return false;
   }
   call.reply().integer(increment ? value : old);
-  bitmap::set_field(bits.data, op.offset, t.width, static_cast<uint64_t>(value));
+  bits.set_field(op.offset, t.width, static_cast<uint64_t>(value));
   return bits.grown || value != old;
 }
 
@@ -138,7 +138,7 @@ void bitfield_generic(Call& call, bool read_only) {
     return call.reply().error("ERR BITFIELD_RO only supports the GET subcommand");
   } else {
     bits = prepare_bits(call, k, last_written);
-    if (bits.data == nullptr) return;
+    if (bits.bytes.empty()) return;
   }
 
   call.reply().array(count);

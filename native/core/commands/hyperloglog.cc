@@ -34,7 +34,7 @@ HllValue::HllValue(const Call& call, const KeyRef& k, EntrySlot slot)
 }
 
 void HllValue::resize(size_t n) {
-  data = reinterpret_cast<uint8_t*>(resize_string(ks_, db_, key_, slot_, n, true));
+  data = reinterpret_cast<uint8_t*>(resize_string(ks_, db_, key_, slot_, n));
   size = n;
 }
 

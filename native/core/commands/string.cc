@@ -361,8 +361,7 @@ void append_command(Call& call) {
     const size_t old_size = slot.get()->string_size();
     if (!check_string_size(call, static_cast<int64_t>(old_size), tail.size)) return;
     size += old_size;
-    char* data = resize_string(ks, db, k, slot, size, true);
-    if (tail.size != 0) memcpy(data + old_size, tail.data, tail.size);
+    StringEditor(call, k, slot, size).write(old_size, tail);
     ks.modified(db, k.key);
   }
   ks.notify(kNotifyString, "append", k.key, db);
@@ -391,9 +390,9 @@ void setrange_command(Call& call) {
   if (!check_string_size(call, offset, part.size)) return;
   const auto start = static_cast<size_t>(offset);
   const size_t size = std::max(old_size, start + part.size);
-  char* data = slot ? resize_string(ks, db, k, slot, size, size > old_size) : add_raw_string(ks, db, k, size);
-  if (start > old_size) memset(data + old_size, 0, start - old_size);
-  memcpy(data + start, part.data, part.size);
+  const StringEditor string(call, k, slot, size);
+  string.fill_zero(old_size, start);
+  string.write(start, part);
   ks.modified(db, k.key);
   ks.notify(kNotifyString, "setrange", k.key, db);
   ks.dirty++;

@@ -157,10 +157,10 @@ void store_string(const Call& call, const KeyRef& k, EntrySlot slot, int value_a
   ks.modified(db, k.key);
 }
 
-char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot, size_t size, bool greedy) {
+char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot, size_t size) {
   Entry* old = slot.get();
   if (old->has_buffer()) {
-    StrBuf* b = StrBuf::ensure_capacity(old->buffer(), size, greedy);
+    StrBuf* b = StrBuf::ensure_capacity(old->buffer(), size);
     b->set_size(size);
     old->set_buffer(b);
     return b->data();
@@ -179,7 +179,7 @@ char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot,
     e = Entry::make_embedded(k.key, size, Encoding::kRaw, old->expire_ms());
     data = e->embedded_data();
   } else {
-    StrBuf* b = StrBuf::create(size, greedy && size < StrBuf::kMaxSlack ? 2 * size : size);
+    StrBuf* b = StrBuf::create(size, size < StrBuf::kMaxSlack ? 2 * size : size);
     e = Entry::make_buffer(k.key, b, old->expire_ms());
     data = b->data();
   }
@@ -197,6 +197,21 @@ char* add_raw_string(Keyspace& ks, Database& db, const KeyRef& k, size_t size) {
   StrBuf* b = StrBuf::create(size);
   ks.add(db, k, Entry::make_buffer(k.key, b));
   return b->data();
+}
+
+StringEditor::StringEditor(const Call& call, const KeyRef& k, EntrySlot slot, size_t size)
+    : size_(slot ? std::max(size, slot.get()->string_size()) : size) {
+  if (!slot) {
+    data_ = add_raw_string(call.ks(), call.db(), k, size_);
+  } else if (Entry* e = slot.get(); e->has_buffer() && e->buffer()->pinned()) {
+    StrBuf* const buffer = StringPin::ensure_capacity(e->buffer(), size_);
+    buffer->set_size(size_);
+    e->set_buffer(buffer);
+    data_ = buffer->data();
+    pinned_ = buffer;
+  } else {
+    data_ = resize_string(call.ks(), call.db(), k, slot, size_);
+  }
 }
 
 bool check_string_size(const Call& call, int64_t size, size_t more) {

@@ -53,9 +53,8 @@ int BackgroundSaves::begin(const std::string& path, const Options& options, int*
 int BackgroundSaves::begin(int fd, const Options& options, int* id) {
   const int64_t annotation = engine_.aof.timestamps ? engine_.core.wall_s : 0;
   auto job = std::make_unique<Job>(next_id_, fd, &engine_.core, options, annotation);
-  job->walk = engine_.core.keyspace.start_walk(job->target.get());
+  job->walk = engine_.core.keyspace.start_walk(job->target.get(), [&](int) { return !options.without_data; });
   if (job->walk == nullptr) return EAGAIN;
-  job->exhausted = options.without_data;
   *id = next_id_++;
   jobs_.push_back(std::move(job));
   return 0;
@@ -65,10 +64,10 @@ void BackgroundSaves::cancel(int id) {
   const auto at = std::ranges::find_if(jobs_, [id](const auto& job) { return job->id == id; });
   if (at == jobs_.end()) return;
   // Its thread may be waiting for the disk, which the loop does not.
-  const std::shared_ptr<FileWriter> writer = std::move((*at)->writer);
+  std::shared_ptr<FileWriter> writer = std::move((*at)->writer);
   writer->abandon();
   jobs_.erase(at);
-  run_in_background([writer] {});
+  run_in_background([last = std::move(writer)] {});
 }
 
 BackgroundSaves::Progress BackgroundSaves::progress(int id) const {
@@ -116,12 +115,9 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
     return false;
   }
   if (job.writer->crowded()) return false;
-  const auto before = static_cast<int64_t>(job.walk->delivered());
   job.exhausted = !job.walk->step(until_us);
-  const int64_t keys = static_cast<int64_t>(job.walk->delivered()) - before;
-  const int64_t delay = job.key_delay_us;
-  job.due_us = now_us + static_cast<uint64_t>(delay >= 0 ? keys * delay : keys / -delay);
-  return delay == 0;
+  job.due_us = now_us + job.walk->take_delay_us(job.key_delay_us);
+  return job.key_delay_us == 0;
 }
 
 void BackgroundSaves::report(Job& job) {

@@ -708,6 +708,7 @@ void Engine::cron(int64_t hz) {
       ks.replica_keys.clear();
     }
   }
+  snapshot_upkeep_.cron();
   // Tables have been made as large as they will have to be.
   if (!core.loading) dicts_.run(core.settings.activerehashing, hz);
 }
@@ -718,6 +719,7 @@ bool Engine::between_turns() {
   if (saves.run()) more = true;
   if (sweeper.run()) more = true;
   if (exports.run()) more = true;
+  if (snapshot_upkeep_.run()) more = true;
   if (eviction.running() && eviction.run() == EvictResult::kRunning) more = true;
   if (core.waiting.any_ready() && !core.loading) {
     // Who waited for a key that was evicted has a reply now, and may go on with the next turn.
@@ -734,8 +736,9 @@ bool Engine::between_turns() {
 }
 
 bool Engine::at_rest() const {
-  return !flushed_ && loading.at_rest() && !saves.any() && !sweeper.any() && !exports.any() &&
-         !eviction.running() && !core.waiting.any_ready() && !expire_cycle_.wants_time() && !wants_turn();
+  return !flushed_ && loading.at_rest() && !saves.any() && !snapshot_upkeep_.unfinished() && !sweeper.any() &&
+         !exports.any() && !eviction.running() && !core.waiting.any_ready() && !expire_cycle_.wants_time() &&
+         !wants_turn();
 }
 
 void Engine::key_modified(Database& db, Slice key, bool by_client) {

@@ -17,6 +17,7 @@
 #include "engine/scripts.h"
 #include "engine/slot_export.h"
 #include "engine/slot_sweeper.h"
+#include "engine/snapshot_upkeep.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/expire_cycle.h"
 #include "keyspace/value_prefetch.h"
@@ -322,6 +323,7 @@ class Engine final : public Signals, public Executor, private AofListener {
   ValuePrefetch values_;
   ExpireCycle expire_cycle_;
   ReplicaKeyExpiry replica_keys_;
+  SnapshotUpkeep snapshot_upkeep_{&core};
   DictUpkeep dicts_;
   bool flushed_ = false;                        // and the control plane has not been told
   PauseScope pause_scope_ = PauseScope::kNone;  // as pause_loosened() saw it last

@@ -37,15 +37,20 @@ Eviction::Eviction(Engine* engine) : engine_(*engine), sampler_(&engine->core.ke
 size_t Eviction::not_counted() const {
   const size_t held = engine_.stream.held_bytes();
   const Replication& r = engine_.core.replication;
-  return r.recording() ? held - std::min<size_t>(held, r.backlog_size) : held;
+  size_t bytes = r.recording() ? held - std::min<size_t>(held, r.backlog_size) : held;
+  // A diskless sync and a slot export pass their snapshots through the connections' output buffers.
+  for (const Client* replica : r.replicas()) bytes += replica->out.block_memory();
+  return bytes + engine_.exports.output_memory() + engine_.core.keyspace.snapshot_memory().exempt();
 }
 
 size_t Eviction::excess() const {
   const auto limit = static_cast<size_t>(engine_.core.settings.maxmemory);
   if (limit == 0) return 0;
+  if (used_memory() <= limit) return 0;
+  // In this order: the background thread frees memory first and then ends its exemption.
+  const size_t exempt = not_counted();
   size_t used = used_memory();
-  if (used <= limit) return 0;
-  used -= std::min(used, not_counted());
+  used -= std::min(used, exempt);
   return used > limit ? used - limit : 0;
 }
 
@@ -134,9 +139,13 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   const bool lazy = settings.lazyfree_lazy_eviction;
   const bool timed = settings.latency_monitor_threshold_ms > 0;
   const uint64_t began_us = timed ? mono_us() : 0;
-  const auto before = static_cast<int64_t>(used_memory());
+  // A value that a snapshot retains no longer counts, as if it had been freed.
+  const auto counted = [&] {
+    return static_cast<int64_t>(used_memory() - ks.snapshots().total_retained_bytes());
+  };
+  const int64_t before = counted();
   ks.remove(*pick.db, pick.ref(), lazy);
-  const int64_t freed = before - static_cast<int64_t>(used_memory());
+  const int64_t freed = before - counted();
   if (timed) engine_.latency_sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
   ks.modified(*pick.db, pick.key);

@@ -2,7 +2,8 @@
 //
 // A run frees what is over the limit or works until its time (maxmemory-eviction-tenacity) is over; then it
 // goes on between the turns, while commands are served. Whether the limit is kept is measured by used_memory
-// less what replicas have not read yet: evicting for their sake would make their buffers longer.
+// less what replicas have not read yet and what only snapshots hold: evicting for their sake would make both
+// grow.
 #pragma once
 
 #include <cstddef>

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 
 #include "base/clock.h"
 #include "engine/engine.h"
+#include "engine/export_snapshot.h"
 #include "persist/aof_object.h"
-#include "persist/aof_pieces.h"
 
 namespace kvasir {
 
@@ -22,33 +23,6 @@ constexpr std::string_view kPlaceWord = "kvasir-at";  // src/cluster/migration/j
 
 uint64_t free_below(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
-// What the slots hold, as commands.
-class CommandsTarget final : public SnapshotTarget, private AofOutput {
- public:
-  std::string bytes;
-  int db = -1;  // that the commands so far end in
-
-  void begin(std::span<const Size> /*databases*/) override {}
-  bool entry(int in, int /*slot*/, const Entry& e) override {
-    AofCommands out = commands(in);
-    aof_write_entry(out, e);
-    return true;
-  }
-  std::unique_ptr<CollectionSink> open(int in, int /*slot*/, const Entry& e, size_t /*elements*/) override {
-    return std::make_unique<AofPieces>(static_cast<AofOutput*>(this), in, e);
-  }
-  void end() override {}
-
- private:
-  AofCommands commands(int in) override {
-    AofCommands out(&bytes);
-    if (in != db) aof_write_select(out, in);
-    db = in;
-    return out;
-  }
-  void done() override {}
-};
-
 }  // namespace
 
 struct SlotExports::Job {
@@ -56,11 +30,15 @@ struct SlotExports::Job {
   Client* client;  // nullptr: it is gone
   std::bitset<kSlotCount> slots;
   std::string mark;
-  CommandsTarget target;
-  std::unique_ptr<SnapshotWalk> walk;  // until all of it has been written
+  // Both exist until the whole snapshot has been given to the client.
+  std::unique_ptr<ExportSnapshot> snapshot;
+  std::unique_ptr<SnapshotWalk> walk;
   // Changes. Each piece begins with a SELECT, as it may come behind anything.
   std::deque<std::string> queue;
   uint64_t queued = 0;  // bytes in it
+  // The first `sealed` pieces depend only on keys in the first `chunks_needed` chunks of the snapshot.
+  size_t sealed = 0;
+  uint64_t chunks_needed = 0;
   // Bytes of changes that were given, less those of the walk, while there was some of both.
   int64_t lead = 0;
   bool in_order = false;   // the changes have to wait for the end of the walk
@@ -72,6 +50,7 @@ struct SlotExports::Job {
 
   // Places are counted in bytes that the client was given.
   uint64_t given = 0;
+  uint64_t snapshot_end = 0;  // of the snapshot bytes given last
   uint64_t asked = 0;         // of which the target was asked last
   uint64_t given_asking = 0;  // `given` behind that question
   uint64_t applied = 0;       // up to which it has obeyed
@@ -94,7 +73,7 @@ struct SlotExports::Job {
 
   // The piece that the next change belongs to.
   std::string& piece() {
-    if (queue.empty() || queue.back().size() >= kChunkBytes) {
+    if (queue.size() == sealed || queue.back().size() >= kChunkBytes) {
       queue.emplace_back();
       db = -1;
     }
@@ -117,28 +96,24 @@ struct SlotExports::Job {
     give(queue.front());
     queued -= queue.front().size();
     queue.pop_front();
+    if (sealed > 0) sealed--;
     if (answers && given - asked >= kAskEvery) ask();
   }
   void give_queued() {
     while (!queue.empty() && client->out.bytes() < kMostWaiting) give_piece();
   }
-  // What the walk has brought, be it in its order or because of a change.
-  void give_walked() {
-    if (target.bytes.empty()) return;
-    give(target.bytes);
-    count(-static_cast<int64_t>(target.bytes.size()));
-    target.bytes.clear();
+  // Whether the target has been given all the keys that the next piece depends on.
+  bool piece_is_ready() {
+    if (sealed == 0 && !walk->has_open_collections()) {
+      snapshot->flush();
+      sealed = queue.size();
+      chunks_needed = snapshot->chunks_written();
+    }
+    return sealed > 0 && snapshot->chunks_read() >= chunks_needed;
   }
-  // Here, not with the client.
-  [[nodiscard]] uint64_t waiting() const { return queued + target.bytes.size(); }
-  // While the walk lasts; it has to come to the end of a collection first.
-  void give_change(uint64_t until_us) {
-    const bool whole = walk->complete(until_us);
-    give_walked();
-    if (!whole) return;
-    count(static_cast<int64_t>(queue.front().size()));
-    give_piece();
-    target.db = -1;
+  void end_snapshot() {
+    walk.reset();
+    snapshot.reset();
   }
   void count(int64_t bytes) {
     constexpr auto kMost = static_cast<int64_t>(kMostWaiting);
@@ -193,8 +168,9 @@ int SlotExports::begin(Client* client, const std::vector<int>& slots, std::strin
     job->keys += engine_.core.keyspace.keys_in_slot(slot);
   }
   job->began_us = mono_us();
+  job->snapshot = std::make_unique<ExportSnapshot>(&engine_.core.keyspace.snapshot_memory());
   job->walk = engine_.core.keyspace.start_walk(
-      &job->target, [&](int slot) { return job->slots.test(static_cast<size_t>(slot)); });
+      job->snapshot.get(), [&](int slot) { return job->slots.test(static_cast<size_t>(slot)); });
   if (job->walk == nullptr) return EAGAIN;
   slots_ |= job->slots;
   jobs_.push_back(std::move(job));
@@ -241,7 +217,7 @@ void SlotExports::forget(Client* client) {
   if (job == nullptr) return;
   if (!job->closed) return remove(job);
   job->client = nullptr;
-  job->walk.reset();
+  job->end_snapshot();
   job->queue.clear();
   job->queued = 0;
 }
@@ -260,12 +236,19 @@ void SlotExports::remove(Job* job) {
 
 uint64_t SlotExports::remaining(const Client& client) const {
   const Job* const job = find(&client);
-  return client.out.bytes() + (job == nullptr ? 0 : job->waiting());
+  if (job == nullptr) return client.out.bytes();
+  return std::min<uint64_t>(client.out.bytes(), job->given - job->snapshot_end) + job->queued;
 }
 
 uint64_t SlotExports::memory() const {
   uint64_t sum = 0;
-  for (const auto& job : jobs_) sum += job->waiting();
+  for (const auto& job : jobs_) sum += job->queued;
+  return sum;
+}
+
+size_t SlotExports::output_memory() const {
+  size_t sum = 0;
+  for (const auto& job : jobs_) sum += job->client == nullptr ? 0 : job->client->out.block_memory();
   return sum;
 }
 
@@ -325,43 +308,62 @@ void SlotExports::set_gate(Job& job, bool closed) {
   if (!closed) opened_ = true;
 }
 
+bool SlotExports::send_snapshot_block(Job& job) {
+  Slice block;
+  if (!job.snapshot->read(&block)) {
+    engine_.core.log(LogLevel::kWarning, "Slot export cannot read its spill file: %s", strerror(errno));
+    engine_.core.hooks->close(*job.client);
+    return false;
+  }
+  if (block.empty()) return true;
+  job.snapshot_end = job.given + block.size;
+  job.give(block);
+  job.count(-static_cast<int64_t>(block.size));
+  return true;
+}
+
+bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
+  ExportSnapshot& snapshot = *job.snapshot;
+  const bool delayed = mono_us() < job.walk_due_us;
+  const bool change_is_next = !snapshot.inside_chunk() && job.change_is_next(delayed);
+  if (change_is_next && job.piece_is_ready()) {
+    job.count(static_cast<int64_t>(job.queue.front().size()));
+    job.give_piece();
+  } else if (snapshot.readable()) {
+    return send_snapshot_block(job);
+  } else if (change_is_next) {
+    job.walk->step_open_collection(until_us);
+  } else if (delayed) {
+    return false;
+  } else if (!job.exhausted) {
+    job.exhausted = !job.walk->step(until_us);
+    snapshot.flush();
+    const uint64_t delay_us = job.walk->take_delay_us(engine_.core.settings.rdb_key_save_delay_us);
+    job.walk_due_us = delay_us == 0 ? 0 : mono_us() + delay_us;
+  } else {
+    job.end_snapshot();
+    // The answer shows whether the target reports its progress, before it asks for the pause at the mark.
+    job.ask();
+    job.give(job.mark);
+    engine_.core.hooks->control("slot-export", std::to_string(job.id) + " snapshot");
+  }
+  return true;
+}
+
 bool SlotExports::step(Job& job, uint64_t until_us) {
   const Client& c = *job.client;
-  while (job.walk != nullptr && c.out.bytes() < kMostWaiting) {
-    const bool waits = mono_us() < job.walk_due_us;
-    if (job.change_is_next(waits)) {
-      job.give_change(until_us);
-      if (mono_us() >= until_us) break;
-      continue;
-    }
-    if (waits) break;
-    if (job.exhausted) {
-      job.give_walked();
-      job.walk.reset();
-      // So that it is known who answers before the target, at the mark, wants the end.
-      job.ask();
-      job.give(job.mark);
-      // The changes name their database themselves.
-      engine_.core.hooks->control("slot-export", std::to_string(c.id) + " snapshot");
-      break;
-    }
-    const auto before = static_cast<int64_t>(job.walk->delivered());
-    job.exhausted = !job.walk->step(until_us);
-    if (const int64_t delay = engine_.core.settings.rdb_key_save_delay_us; delay != 0) [[unlikely]] {
-      const int64_t keys = static_cast<int64_t>(job.walk->delivered()) - before;
-      job.walk_due_us = mono_us() + static_cast<uint64_t>(delay > 0 ? keys * delay : keys / -delay);
-    }
-    job.give_walked();
-    if (mono_us() >= until_us) break;
+  if (c.flags.close_asap) return false;
+  while (job.walk != nullptr) {
+    // The loop runs again when the socket takes more.
+    if (c.out.bytes() >= kMostWaiting || !step_snapshot(job, until_us)) return false;
+    if (mono_us() >= until_us) return true;
   }
-  if (job.walk == nullptr) job.give_queued();
+  job.give_queued();
   if (job.awaiting && job.answers && job.asked == job.applied && job.given > job.given_asking &&
       job.queue.empty()) {
     job.ask();
   }
-  // Otherwise there will be a turn when the socket takes more.
-  if (c.out.bytes() >= kMostWaiting) return false;
-  return job.walk != nullptr ? mono_us() >= job.walk_due_us : !job.queue.empty();
+  return false;
 }
 
 void SlotExports::look_at_rest(Job& job, uint64_t now_us) {

@@ -84,10 +84,13 @@ class SlotExports {
   void forget(Client* client);
   // Of the client with this id, which may be gone, everything is over: writes go on.
   void end(uint64_t client);
-  // Bytes that the socket has not taken.
+  // Bytes of changes that the socket has not taken: what the output limit applies to. The snapshot is not
+  // included; it is paced by the socket and has its own budget.
   [[nodiscard]] uint64_t remaining(const Client& client) const;
-  // Bytes that wait here, not with a client.
+  // Bytes of changes that wait here, not with a client.
   [[nodiscard]] uint64_t memory() const;
+  // Memory of the clients' output buffers.
+  [[nodiscard]] size_t output_memory() const;
 
   [[nodiscard]] bool any() const { return !jobs_.empty(); }
   // Whether a write to the slot waits.
@@ -108,6 +111,9 @@ class SlotExports {
   struct Job;
   [[nodiscard]] Job* find(const Client* client) const;
   bool step(Job& job, uint64_t until_us);
+  // Takes one step while the snapshot lasts. Returns false if there is none to take now.
+  bool step_snapshot(Job& job, uint64_t until_us);
+  bool send_snapshot_block(Job& job);
   void look_at_rest(Job& job, uint64_t now_us);
   void hold(Job& job, uint64_t now_us, uint64_t us = kLongestHoldUs);
   [[nodiscard]] uint64_t ceiling() const;

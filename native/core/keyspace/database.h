@@ -59,6 +59,8 @@ struct FiledHash {
 };
 using HashDeadlines = DeadlineIndex<Entry, FiledHash>;
 
+struct DictScan;
+
 // The keys of one slot (of the whole database outside cluster mode).
 struct SlotDicts {
   EntryDict keys;
@@ -67,8 +69,8 @@ struct SlotDicts {
   [[nodiscard]] const EntryDict& dict(KeyIndex i) const { return i == KeyIndex::kAll ? keys : expires; }
   size_t dated_hashes = 0;  // entries of `keys` that are hashes with deadlines
   uint8_t walk_bits = 0;    // resting value of the walk bits of every entry in `keys` (entry.h)
-  // The number of the database in whose name walk k delivers these keys (keyspace/snapshot.h).
-  std::array<int, 4> walk_db = {};
+  // The owner of each walk bit, or nullptr (keyspace/snapshot.h).
+  std::array<DictScan*, Entry::kWalkBits> scans = {};
 };
 
 class Database {

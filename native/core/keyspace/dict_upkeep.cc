@@ -32,7 +32,6 @@ void DictUpkeep::run(bool rehash, int64_t hz) {
       if (!tend(ks_.db(i), slot, rehash, end)) return;
     }
   }
-  if (ks_.snapshots().active() && ks_.snapshots().sweep(end)) return;
   const int all = ks_.databases() * ks_.db(0).slot_count();
   for (int n = std::min(kSlotsPerRun, all); n > 0; n--) {
     // What is unfinished is where the next run begins.

@@ -121,9 +121,10 @@ class Entry {
   // 24 bits of LRU clock (seconds) or LFU counters.
   [[nodiscard]] uint32_t lru() const { return lru_walk_ & 0xffffff; }
   void set_lru(uint32_t v) { lru_walk_ = (lru_walk_ & 0xff000000U) | (v & 0xffffff); }
-  [[nodiscard]] uint8_t walk_bits() const { return static_cast<uint8_t>(lru_walk_ >> 28); }
+  static constexpr unsigned kWalkBits = 8;
+  [[nodiscard]] uint8_t walk_bits() const { return static_cast<uint8_t>(lru_walk_ >> 24); }
   void set_walk_bits(uint8_t bits) {
-    lru_walk_ = (lru_walk_ & 0x0fffffffU) | (static_cast<uint32_t>(bits) << 28);
+    lru_walk_ = (lru_walk_ & 0x00ffffffU) | (static_cast<uint32_t>(bits) << 24);
   }
 
   // Bytes of this allocation and of its string buffer.
@@ -148,7 +149,7 @@ class Entry {
   }
   static Entry* make(Slice key, int64_t expire_ms, size_t embedded, bool is_embedded);
 
-  uint32_t lru_walk_;  // lru 24 | unused 4 | walk 4
+  uint32_t lru_walk_;  // lru 24 | walk 8
   uint8_t type_ : 4, encoding_ : 4;
   uint8_t key_size_;  // 0 if the key is long
   uint16_t embedded_size_ : kSizeBits, flags_ : 16 - kSizeBits;

@@ -53,6 +53,8 @@ void Keyspace::delete_expired(Database& db, const KeyRef& k) {
 }
 
 void Keyspace::added(Database& db, const KeyRef& k, Entry* e) {
+  if (snapshots_.active()) [[unlikely]]
+    snapshots_.added(db.mutable_slot(k.slot), k.slot, *e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry) {
     db.insert_expiring(k, e);
     if (is_replica) remember_replica_key(db, *e);
@@ -183,9 +185,8 @@ size_t Keyspace::flush(int db, bool async) {
     if (db != -1 && d->id() != db) continue;
     removed += d->size();
     Database::Contents c = d->detach();
-    if (snapshots_.active()) {
-      snapshots_.keep(std::move(c));
-    } else if (async) {
+    if (snapshots_.active() && snapshots_.retain(&c)) continue;
+    if (async) {
       lazyfree_contents(std::move(c));
     } else {
       free_contents(std::move(c));
@@ -206,8 +207,9 @@ void Keyspace::exchange(Keyspace& other) {
   replica_keys.clear();
   for (size_t i = 0; i < dbs_.size(); i++) {
     dbs_[i]->swap(*other.dbs_[i]);
-    // Walks know what they have not delivered yet.
-    if (snapshots_.active()) snapshots_.keep(other.dbs_[i]->detach());
+    if (!snapshots_.active()) continue;
+    Database::Contents old = other.dbs_[i]->detach();
+    if (!snapshots_.retain(&old)) lazyfree_contents(std::move(old));
   }
   for (size_t i = 0; i < dbs_.size(); i++) signals_->swapped(static_cast<int>(i), static_cast<int>(i));
 }
@@ -259,7 +261,7 @@ void Keyspace::touch_lfu(Entry* e) {
 }
 
 void Keyspace::free_entry(Entry* e, bool lazy) {
-  if (snapshots_.active() && snapshots_.keep(e)) return;
+  if (snapshots_.active() && snapshots_.retain(e)) return;
   if (lazy) {
     lazyfree_entry(e);
   } else {

@@ -249,12 +249,13 @@ class Keyspace {
   }
 
   // --- point-in-time views (snapshot.h) ---
-  // nullptr: Snapshots::kMost walks are under way.
+  // nullptr: Snapshots::kMost walks cover one of the slots.
   std::unique_ptr<SnapshotWalk> start_walk(SnapshotTarget* target,
                                            const std::function<bool(int slot)>& wanted = {}) {
     return snapshots_.start(dbs_, target, wanted);
   }
   Snapshots& snapshots() { return snapshots_; }
+  [[nodiscard]] SnapshotMemory& snapshot_memory() const { return snapshots_.memory(); }
 
   // Who hears of changes from now on; returns who did until now.
   Signals* tell(Signals* signals) { return std::exchange(signals_, signals); }
@@ -329,7 +330,7 @@ class Keyspace {
   // Hands the entry to the snapshots that still need it. Precedes every write access.
   void changing(const Database& db, const KeyRef& k, Entry* e) {
     if (snapshots_.active()) [[unlikely]]
-      snapshots_.hand_over(*db.slot(k.slot), k.slot, e);
+      Snapshots::hand_over(*db.slot(k.slot), e);
   }
   void refile(Database& db, const KeyRef& k, Entry* e, int64_t deadline);
   void file(Database& db, int slot, Entry* e);

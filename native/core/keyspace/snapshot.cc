@@ -1,8 +1,11 @@
 #include "keyspace/snapshot.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "base/background.h"
 #include "base/clock.h"
+#include "base/string_pin.h"
 #include "dict/scan_ahead.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/value.h"
@@ -11,153 +14,272 @@ namespace kvasir {
 
 namespace {
 
-// Chains between two looks at the clock.
-constexpr unsigned kChainsPerLook = 16;
+constexpr unsigned kChainsPerClockCheck = 16;
+// A retained collection with more elements is measured by a sample of this size.
+constexpr size_t kRetainedSamples = 8192;
+
+// The background thread runs jobs in order, so the charge ends after the frees queued before it.
+void release_after_lazyfree(SnapshotCharge charge) {
+  run_in_background([held = std::make_shared<SnapshotCharge>(std::move(charge))] { held->set(0); });
+}
+
+// Flips the entry's bit if the scan has yet to deliver it.
+bool claim_entry(const DictScan& scan, Entry* e) {
+  const auto due = static_cast<uint8_t>((e->walk_bits() ^ scan.dicts->walk_bits) & (1U << scan.bit));
+  if (due != 0) e->set_walk_bits(e->walk_bits() ^ due);
+  return due != 0;
+}
+
+// Visits undelivered entries until the time is over or pause() holds. Returns true, with the bit free again,
+// at the end of the dict.
+template <class Visit, class Pause>
+bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Pause& pause) {
+  ScanAhead<EntryDict> ahead(&scan.dicts->keys, scan.cursor);
+  for (unsigned n = 1;; n++) {
+    scan.cursor = ahead.step([&](Entry* e) {
+      if (claim_entry(scan, e)) visit(e);
+    });
+    if (scan.cursor == 0) break;
+    if (pause() || (n % kChainsPerClockCheck == 0 && mono_us() >= until_us)) return false;
+  }
+  scan.dicts->scans[scan.bit] = nullptr;
+  return true;
+}
+
+bool belongs_to(const DictRef& ref, const Database::Contents& contents) {
+  const auto& dicts = contents.single ? contents.single : contents.slots[static_cast<size_t>(ref.slot)];
+  return ref.dicts == dicts.get();
+}
+
+template <class List>
+bool starts_with_flushed(const List& refs) {
+  return !refs.empty() && refs.front().flushed != nullptr;
+}
 
 }  // namespace
 
+// The contents of a flushed database, alive while walks refer to them.
+class FlushedDatabase {
+ public:
+  // Measuring the contents would stop the event loop. The whole of used_memory is an upper bound,
+  // and applies only for as long as it takes to serialize and free them.
+  FlushedDatabase(Database::Contents&& taken, SnapshotMemory* memory)
+      : contents(std::move(taken)), charge_(memory, SnapshotCharge::Account::kFlushed, used_memory()) {}
+  ~FlushedDatabase() {
+    lazyfree_contents(std::move(contents));
+    release_after_lazyfree(std::move(charge_));
+  }
+  FlushedDatabase(const FlushedDatabase&) = delete;
+  FlushedDatabase& operator=(const FlushedDatabase&) = delete;
+
+  Database::Contents contents;
+
+ private:
+  SnapshotCharge charge_;
+};
+
+// ------------------------------------------------------------------ one walk
+
 SnapshotWalk::~SnapshotWalk() {
-  Snapshots::Walk& w = owner_->walks_[index_];
-  w.target = nullptr;
-  while (!w.open.empty()) owner_->close_first(w);
-  if (w.at == w.places.size()) owner_->end(index_);
+  while (!open_.empty()) close(open_.begin());
+  // No walk will start on a flushed dict, so its bits need no reset.
+  while (starts_with_flushed(scans_)) scans_.pop_front();
+  for (DictScan& scan : scans_) scan.walk = nullptr;
+  owner_.abandoned_.splice(owner_.abandoned_.end(), scans_);
+  std::erase(owner_.walks_, this);
+  owner_.update_active();
 }
 
 bool SnapshotWalk::step(uint64_t until_us) {
-  const Snapshots::Walk& w = owner_->walks_[index_];
-  return owner_->step(index_, until_us) && !w.refused;
+  while (!done()) {
+    advance(until_us);
+    if (target_.full() || mono_us() >= until_us) break;
+  }
+  return !done() && !refused_;
 }
-bool SnapshotWalk::complete(uint64_t until_us) {
-  Snapshots::Walk& w = owner_->walks_[index_];
-  if (!w.open.empty()) owner_->step_open(w, until_us);
-  return w.open.empty();
-}
-bool SnapshotWalk::refused() const { return owner_->walks_[index_].refused; }
-size_t SnapshotWalk::keys() const { return owner_->walks_[index_].keys; }
-size_t SnapshotWalk::delivered() const { return owner_->walks_[index_].delivered; }
 
-Snapshots::Kept::~Kept() { lazyfree_contents(std::move(contents)); }
+uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
+  const auto keys = static_cast<int64_t>(std::exchange(scanned_, 0));
+  return static_cast<uint64_t>(key_delay >= 0 ? keys * key_delay : keys / -key_delay);
+}
+
+bool SnapshotWalk::holds_flushed() const { return starts_with_flushed(open_) || starts_with_flushed(scans_); }
+
+void SnapshotWalk::advance(uint64_t until_us) {
+  if (open_.empty() || (starts_with_flushed(scans_) && !starts_with_flushed(open_))) {
+    step_scan(until_us);
+  } else {
+    step_open_collection(until_us);
+  }
+}
+
+void SnapshotWalk::step_scan(uint64_t until_us) {
+  DictScan& scan = scans_.front();
+  const size_t were_open = open_.size();
+  const auto visit = [&](Entry* e) {
+    scanned_++;
+    deliver(scan, e);
+  };
+  const auto pause = [&] { return open_.size() > were_open || (scan.flushed == nullptr && target_.full()); };
+  if (scan_dict(scan, until_us, visit, pause)) scans_.pop_front();
+}
+
+void SnapshotWalk::deliver(const DictScan& scan, Entry* e) {
+  delivered_++;
+  if (!refused_ && !try_open(scan, e)) refused_ = !target_.entry(scan.db, scan.slot, *e);
+}
+
+bool SnapshotWalk::try_open(const DictScan& scan, Entry* e) {
+  std::unique_ptr<CollectionWalk> walk = value_open_walk(*e, owner_.open_from);
+  if (walk == nullptr) return false;
+  std::unique_ptr<CollectionSink> sink = target_.open(scan.db, scan.slot, *e, walk->left());
+  if (sink == nullptr) return false;
+  walk->deliver_to(sink.get());
+  walk->charge_to(&owner_.memory());
+  const DictRef& home = scan;
+  open_.insert(scan.flushed != nullptr ? open_.begin() : open_.end(),
+               OpenCollection{home, e->collection().data, std::move(sink), std::move(walk)});
+  return true;
+}
+
+void SnapshotWalk::step_collection(OpenList::iterator open, uint64_t until_us) {
+  if (open->walk->step(until_us)) return;
+  open->sink->end();
+  close(open);
+}
+
+void SnapshotWalk::close(OpenList::iterator open) {
+  const void* const value = open->value;
+  open_.erase(open);
+  owner_.release_if_unused(value);
+}
+
+// ------------------------------------------------------------------ all walks
 
 std::unique_ptr<SnapshotWalk> Snapshots::start(std::vector<std::unique_ptr<Database>>& dbs,
                                                SnapshotTarget* target,
                                                const std::function<bool(int slot)>& wanted) {
-  unsigned walk = 0;
-  while (walk < kMost && (taken_ & bit(walk)) != 0) walk++;
-  if (walk == kMost) return nullptr;
-  taken_ |= bit(walk);
-  Walk& w = walks_[walk];
-  w.target = target;
+  std::unique_ptr<SnapshotWalk> walk(new SnapshotWalk(this, target));
+  walks_.push_back(walk.get());
+  update_active();
   std::vector<SnapshotTarget::Size> sizes(dbs.size());
   for (const auto& db : dbs) {
     SnapshotTarget::Size& size = sizes[static_cast<size_t>(db->id())];
-    // Hidden ones, too.
-    for (int s = 0; s < db->slot_count(); s++) {
-      SlotDicts* const dicts = db->mutable_slot(s);
-      if (dicts == nullptr || dicts->keys.empty() || (wanted && !wanted(s))) continue;
-      dicts->walk_bits ^= bit(walk);
-      dicts->walk_db[walk] = db->id();
-      w.places.push_back({dicts, s});
+    // Includes the hidden slots of an import.
+    for (int slot = 0; slot < db->slot_count(); slot++) {
+      SlotDicts* const dicts = db->mutable_slot(slot);
+      if (dicts == nullptr || dicts->keys.empty() || (wanted && !wanted(slot))) continue;
+      const unsigned bit = find_free_bit(*dicts);
+      if (bit == kMost) return nullptr;
+      walk->scans_.push_back({{dicts, slot, nullptr}, walk.get(), db->id(), bit, 0});
+      dicts->scans[bit] = &walk->scans_.back();
+      dicts->walk_bits ^= 1U << bit;
       size.keys += dicts->keys.size();
       size.expires += dicts->expires.size();
     }
-    w.keys += size.keys;
+    walk->keys_ += size.keys;
   }
   target->begin(sizes);
-  return std::unique_ptr<SnapshotWalk>(new SnapshotWalk(this, walk));
+  return walk;
 }
 
-void Snapshots::deliver(const SlotDicts& dicts, int slot, Entry* e, uint8_t due) {
-  e->set_walk_bits(e->walk_bits() ^ due);
-  for (unsigned walk = 0; walk < kMost; walk++) {
-    if ((due & bit(walk)) == 0) continue;
-    Walk& w = walks_[walk];
-    w.delivered++;
-    if (w.target == nullptr || w.refused) continue;
-    const int db = dicts.walk_db[walk];
-    if (!open(w, db, slot, *e, open_from)) w.refused = !w.target->entry(db, slot, *e);
-  }
-}
-
-bool Snapshots::open(Walk& w, int db, int slot, Entry& e, size_t least) {
-  std::unique_ptr<CollectionWalk> walk = value_open_walk(e, least);
-  if (walk == nullptr) return false;
-  std::unique_ptr<CollectionSink> sink = w.target->open(db, slot, e, walk->left());
-  if (sink == nullptr) return false;
-  walk->deliver_to(sink.get());
-  w.open.push_back({e.collection().data, std::move(sink), std::move(walk)});
-  return true;
-}
-
-void Snapshots::close_first(Walk& w) {
-  Open closed = std::move(w.open.front());
-  w.open.pop_front();
-  closed.walk.reset();
-  const auto kept = kept_.find(closed.value);
-  if (kept == kept_.end() || value_walked(*kept->second)) return;
-  lazyfree_entry(kept->second);
-  kept_.erase(kept);
-}
-
-bool Snapshots::keep(Entry* e) {
-  if (!value_walked(*e)) return false;
-  kept_.emplace(e->collection().data, e);
-  return true;
-}
-
-void Snapshots::keep(Database::Contents&& contents) {
-  const auto kept = std::make_shared<Kept>(std::move(contents));
-  for (unsigned walk = 0; walk < kMost; walk++) {
-    if ((taken_ & bit(walk)) != 0) walks_[walk].kept.push_back(kept);
-  }
-}
-
-bool Snapshots::step(unsigned walk, uint64_t until_us) {
-  Walk& w = walks_[walk];
+unsigned Snapshots::find_free_bit(const SlotDicts& dicts) {
   for (;;) {
-    if (step_open(w, until_us)) return true;
-    if (w.at == w.places.size()) return false;
-    const Place& place = w.places[w.at];
-    ScanAhead<EntryDict> ahead(&place.dicts->keys, w.cursor);
-    for (unsigned n = 1;; n++) {
-      w.cursor = ahead.step([&](Entry* e) {
-        if (((e->walk_bits() ^ place.dicts->walk_bits) & bit(walk)) != 0) {
-          deliver(*place.dicts, place.slot, e, bit(walk));
-        }
-      });
-      if (w.cursor == 0) break;
-      if (n % kChainsPerLook == 0 && mono_us() >= until_us) return true;
-      if (!w.open.empty()) break;
-    }
-    if (w.cursor == 0) w.at++;
-    if (mono_us() >= until_us) return w.at < w.places.size() || !w.open.empty();
+    const auto bit = std::find(dicts.scans.begin(), dicts.scans.end(), nullptr) - dicts.scans.begin();
+    if (bit < kMost || abandoned_.empty()) return static_cast<unsigned>(bit);
+    // Walks were abandoned faster than maintain() could clean up.
+    sweep(UINT64_MAX);
   }
 }
 
-// True: the time is over, and perhaps there is more.
-bool Snapshots::step_open(Walk& w, uint64_t until_us) {
-  while (!w.open.empty()) {
-    const Open& first = w.open.front();
-    if (!first.walk->step(until_us)) {
-      first.sink->end();
-      close_first(w);
+void Snapshots::deliver_to_all(const SlotDicts& dicts, Entry* e) {
+  for (const DictScan* scan : dicts.scans) {
+    if (scan != nullptr && claim_entry(*scan, e) && scan->walk != nullptr) scan->walk->deliver(*scan, e);
+  }
+}
+
+void Snapshots::added(SlotDicts* dicts, int slot, const Entry& e) {
+  if (!value_walked(e)) return;
+  for (SnapshotWalk* walk : walks_) {
+    for (auto& open : walk->open_) {
+      if (open.value != e.pointer<const void>()) continue;
+      open.dicts = dicts;
+      open.slot = slot;
     }
-    if (mono_us() >= until_us) return w.at < w.places.size() || !w.open.empty();
+  }
+}
+
+bool Snapshots::retain(Entry* e) {
+  if (!value_walked(*e)) return false;
+  const size_t bytes = value_bytes(*e, kRetainedSamples);
+  total_retained_bytes_ += bytes;
+  retained_.emplace(e->collection().data,
+                    Retained{e, SnapshotCharge(&memory(), SnapshotCharge::Account::kRetained, bytes)});
+  return true;
+}
+
+void Snapshots::release_if_unused(const void* value) {
+  const auto found = retained_.find(value);
+  if (found == retained_.end() || value_walked(*found->second.entry)) return;
+  lazyfree_entry(found->second.entry);
+  release_after_lazyfree(std::move(found->second.charge));
+  retained_.erase(found);
+}
+
+bool Snapshots::retain(Database::Contents* contents) {
+  abandoned_.remove_if([&](const DictScan& scan) { return belongs_to(scan, *contents); });
+  update_active();
+  std::shared_ptr<FlushedDatabase> flushed;
+  const auto move_to_front = [&](auto& refs) {
+    for (auto next = refs.begin(); next != refs.end();) {
+      const auto ref = next++;
+      if (!belongs_to(*ref, *contents)) continue;
+      if (flushed == nullptr) {
+        flushed = std::make_shared<FlushedDatabase>(std::move(*contents), &memory());
+        contents = &flushed->contents;
+      }
+      ref->flushed = flushed;
+      refs.splice(refs.begin(), refs, ref);
+    }
+  };
+  for (SnapshotWalk* walk : walks_) {
+    move_to_front(walk->scans_);
+    move_to_front(walk->open_);
+  }
+  return flushed != nullptr;
+}
+
+void Snapshots::sweep(uint64_t until_us) {
+  if (scan_dict(
+          abandoned_.front(), until_us, [](Entry*) {}, [] { return false; }))
+    abandoned_.pop_front();
+  update_active();
+}
+
+bool Snapshots::maintain(uint64_t until_us) {
+  while (maintain_once(until_us)) {
+    if (mono_us() >= until_us) return true;
   }
   return false;
 }
 
-void Snapshots::end(unsigned walk) {
-  walks_[walk] = Walk();
-  taken_ = static_cast<uint8_t>(taken_ & ~bit(walk));
-}
-
-bool Snapshots::sweep(uint64_t until_us) {
-  for (unsigned walk = 0; walk < kMost; walk++) {
-    if ((taken_ & bit(walk)) == 0 || walks_[walk].target != nullptr) continue;
-    if (step(walk, until_us)) return true;
-    end(walk);
+bool Snapshots::maintain_once(uint64_t until_us) {
+  const bool over_budget = memory().needs_relief();
+  if (over_budget && StringPin::spill_orphan(&memory())) return true;
+  for (SnapshotWalk* walk : walks_) {
+    if (!walk->holds_flushed()) continue;
+    walk->advance(until_us);
+    return true;
   }
-  return false;
+  for (SnapshotWalk* walk : walks_) {
+    if (!over_budget || walk->open_.empty()) continue;
+    // Serialized data can be spilled. The newest collection is the one that the consumer needs last.
+    walk->step_collection(std::prev(walk->open_.end()), until_us);
+    return true;
+  }
+  if (abandoned_.empty()) return false;
+  sweep(until_us);
+  return true;
 }
 
 }  // namespace kvasir

@@ -30,6 +30,8 @@ class SnapshotTarget {
                                                size_t /*elements*/) {
     return nullptr;
   }
+  // True while the consumer has enough to do. A walk then pauses, but writes still hand entries over.
+  [[nodiscard]] virtual bool full() const { return false; }
   // All has come.
   virtual void end() = 0;
 };

@@ -62,7 +62,8 @@ std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least) {
   if (is_string(e)) return nullptr;
   const Collection c = e.collection();
   const size_t effort = ops(e).walk_effort(c);
-  return effort == 0 || effort < least ? nullptr : ops(e).open_walk(c);
+  if (effort == 0 || (effort < least && ops(e).bytes(c, least) < kOpenFromBytes)) return nullptr;
+  return ops(e).open_walk(c);
 }
 
 bool value_walked(const Entry& e) { return !is_string(e) && ops(e).walked(e.collection()); }

@@ -26,8 +26,9 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms);
 inline constexpr size_t kLazyfreeEffort = 64;
 size_t value_free_effort(const Entry& e);
 
-// A walk through the value, if it has so many elements that it is more work than `least`
-// (CollectionOps::walk_effort); else nullptr.
+// A walk through the value if it is at least `least` work (CollectionOps::walk_effort) or has kOpenFromBytes;
+// else nullptr.
+inline constexpr size_t kOpenFromBytes = 128 * 1024;
 std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least);
 // Whether a walk has the value open: then it must not be destroyed.
 bool value_walked(const Entry& e);

@@ -14,6 +14,15 @@ void AofCommands::line(char type, uint64_t n) {
   out_->append(text, format_length_line(text, type, n));
 }
 
+void AofCommands::arg(Slice s, const StrBuf* buffer) {
+  if (chunk_ == nullptr || buffer == nullptr || s.size < StringPin::kMinSize) return arg(s);
+  line('$', s.size);
+  auto pin = buffer == pinned_ ? chunk_->pinned.back().pin : chunk_->pin(buffer);
+  pinned_ = buffer;
+  chunk_->append_pinned({std::move(pin), static_cast<size_t>(s.data - buffer->data()), s.size, true});
+  out_->append("\r\n", 2);
+}
+
 void AofCommands::arg(int64_t v) {
   char text[kInt64Chars];
   arg(Slice(text, format_i64(text, v)));
@@ -54,6 +63,20 @@ class Batches {
   size_t left_, width_;
   size_t in_command_ = 0;
 };
+
+void write_string(AofCommands& out, const Entry& e) {
+  char number[kInt64Chars + 4];
+  const Slice value = e.string_value(number);
+  size_t at = 0;
+  do {
+    const size_t size = std::min(value.size - at, AofCommands::kStringPieceBytes);
+    out.begin(3);
+    out.arg(at == 0 ? Slice("SET") : Slice("APPEND"));
+    out.arg(e.key());
+    out.arg({value.data + at, size}, e.has_buffer() ? e.buffer() : nullptr);
+    at += size;
+  } while (at < value.size);
+}
 
 void write_list(AofCommands& out, Slice key, CollectionView c) {
   char number[kInt64Chars + 1];
@@ -170,14 +193,9 @@ void aof_write_slot_import(AofCommands& out, const SlotImport& import) {
 void aof_write_entry(AofCommands& out, const Entry& e) {
   const Slice key = e.key();
   switch (e.type()) {
-    case Type::kString: {
-      char number[kInt64Chars + 4];
-      out.begin(3);
-      out.arg(Slice("SET"));
-      out.arg(key);
-      out.arg(e.string_value(number));
+    case Type::kString:
+      write_string(out, e);
       break;
-    }
     case Type::kList:
       write_list(out, key, e.collection());
       break;
@@ -208,7 +226,7 @@ void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashV
   out.arg(Slice("FIELDS"));
   out.arg(Slice("1"));
   out.arg(field);
-  out.arg(value.text);
+  out.arg(value.text, value.buffer);
 }
 
 void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp) {

@@ -15,6 +15,7 @@
 #include <string>
 
 #include "keyspace/entry.h"
+#include "persist/chunk.h"
 #include "persist/load_types.h"
 #include "types/hash.h"
 #include "types/stream.h"
@@ -26,7 +27,12 @@ class AofCommands {
  public:
   static constexpr size_t kItemsPerCommand = 64;
 
+  // A longer string becomes SET and APPENDs, so that the reader's limits on one command do not apply to it.
+  static constexpr size_t kStringPieceBytes = size_t{16} << 20;
+
   explicit AofCommands(std::string* out) : out_(out) {}
+  // Long strings are pinned instead of copied.
+  explicit AofCommands(Chunk* out) : out_(&out->bytes), chunk_(out) {}
 
   // So many arguments, the name among them, must follow.
   void begin(size_t argc) { line('*', argc); }
@@ -34,6 +40,8 @@ class AofCommands {
     line('$', s.size);
     out_->append(s.data, s.size).append("\r\n", 2);
   }
+  // Bytes that lie in `buffer`, which may be nullptr.
+  void arg(Slice s, const StrBuf* buffer);
   void arg(int64_t v);
   void arg(uint64_t v);
   // As scores are written: every digit that counts.
@@ -44,6 +52,9 @@ class AofCommands {
  private:
   void line(char type, uint64_t n);
   std::string* out_;
+  Chunk* chunk_ = nullptr;
+  // The buffer pinned last, whose pieces share one pin.
+  const StrBuf* pinned_ = nullptr;
 };
 
 // The annotation that dates what follows; Unix time.

@@ -15,21 +15,27 @@ Slice name_of(Type type) {
   return type == Type::kList ? "RPUSH" : type == Type::kSet ? "SADD" : type == Type::kZset ? "ZADD" : "HMSET";
 }
 
+bool worth_pinning(const StrBuf* buffer) {
+  return buffer != nullptr && buffer->size() >= StringPin::kMinSize;
+}
+
 }  // namespace
 
-AofPieces::AofPieces(AofOutput* out, int db, const Entry& e)
+AofPieces::AofPieces(AofOutput* out, int db, const Entry& e, SnapshotMemory* memory)
     : out_(*out),
       db_(db),
       key_(e.key().str()),
       name_(name_of(e.type())),
-      width_(e.type() == Type::kZset || e.type() == Type::kHash ? 2 : 1) {
+      width_(e.type() == Type::kZset || e.type() == Type::kHash ? 2 : 1),
+      charge_(memory, SnapshotCharge::Account::kBuffers) {
   AofCommands numbers(&numbers_), deadline(&deadline_);
   if (e.type() == Type::kStream) aof_write_numbers(numbers, key_, Stream::of(e.collection()));
   aof_write_deadline(deadline, e);
 }
 
 AofCommands AofPieces::item() {
-  if (count_ == AofCommands::kItemsPerCommand) flush();
+  if (count_ == AofCommands::kItemsPerCommand || items_.size() >= ChunkSink::kChunkBytes) flush();
+  charge_.set(items_.capacity());
   count_++;
   return AofCommands(&items_);
 }
@@ -46,6 +52,15 @@ void AofPieces::flush() {
   count_ = 0;
 }
 
+AofCommands AofPieces::single_item() {
+  flush();
+  AofCommands out = out_.commands(db_);
+  out.begin(2 + width_);
+  out.arg(name_);
+  out.arg(key_);
+  return out;
+}
+
 void AofPieces::field(const HashField& f) {
   const HashValue value(f);
   if (value.deadline != kNoExpiry) {
@@ -53,9 +68,11 @@ void AofPieces::field(const HashField& f) {
     aof_write_dated_field(out, key_, f.field(), value);
     return out_.done();
   }
-  AofCommands out = item();
+  const bool pin = worth_pinning(value.buffer);
+  AofCommands out = pin ? single_item() : item();
   out.arg(f.field());
-  out.arg(value.text);
+  out.arg(value.text, value.buffer);
+  if (pin) out_.done();
 }
 
 void AofPieces::member(Slice member) { item().arg(member); }
@@ -67,6 +84,10 @@ void AofPieces::scored(Slice member, double score) {
 }
 
 void AofPieces::list_node(const ListNodeView& node) {
+  if (worth_pinning(node.buffer)) {
+    single_item().arg(node.bytes, node.buffer);
+    return out_.done();
+  }
   std::string unpacked;
   Slice bytes = node.bytes;
   if (bytes.size < node.size) {

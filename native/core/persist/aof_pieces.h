@@ -22,7 +22,7 @@ class AofOutput {
 class AofPieces final : public CollectionSink {
  public:
   // Which outlives this.
-  AofPieces(AofOutput* out, int db, const Entry& e);
+  AofPieces(AofOutput* out, int db, const Entry& e, SnapshotMemory* memory);
 
   void field(const HashField& f) override;
   void member(Slice member) override;
@@ -41,17 +41,20 @@ class AofPieces final : public CollectionSink {
   // Adds an item to the command that is being gathered: its arguments follow.
   AofCommands item();
   void flush();
+  // Begins a command for one item with a long value, which is pinned there. The caller calls out_.done().
+  AofCommands single_item();
 
   AofOutput& out_;
   const int db_;
   const std::string key_;
-  Slice name_;            // of the command that is being gathered,
-  size_t width_;          // how many arguments an item of it has,
-  std::string items_;     // those that there are,
-  size_t count_ = 0;      // and their number
-  std::string numbers_;   // of a stream: a command that follows its entries
-  std::string deadline_;  // a command that comes at the end, or nothing
-  std::string group_;     // the name of the one that it is at
+  Slice name_;             // of the command that is being gathered,
+  size_t width_;           // how many arguments an item of it has,
+  std::string items_;      // those that there are,
+  size_t count_ = 0;       // and their number
+  std::string numbers_;    // of a stream: a command that follows its entries
+  std::string deadline_;   // a command that comes at the end, or nothing
+  std::string group_;      // the name of the one that it is at
+  SnapshotCharge charge_;  // for items_
 };
 
 }  // namespace kvasir

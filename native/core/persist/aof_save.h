@@ -1,9 +1,11 @@
-// A snapshot becomes the base of an append-only file in the form of commands (persist/aof_object.h).
+// A snapshot in the form of commands (persist/aof_object.h): the base of an append-only file, or a slot
+// export.
 #pragma once
 
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "keyspace/snapshot_target.h"
 #include "persist/aof_pieces.h"
@@ -12,33 +14,57 @@
 
 namespace kvasir {
 
-// Hands the commands to a file writer, chunk by chunk.
-class AofFileTarget final : public SnapshotTarget, private AofOutput {
+// Serializes entries into chunks of whole commands.
+class AofTarget : public SnapshotTarget, private AofOutput {
  public:
-  // The writer outlives this; libraries (sources of functions) and imports need be valid until begin().
-  // second: the file begins with an annotation of that time; 0: it does not.
-  // wait: waits when too much is with the writer. Otherwise who delivers looks at FileWriter::crowded().
-  AofFileTarget(FileWriter* writer, std::span<const std::string> libraries,
-                std::span<const SlotImport> imports, int64_t second, bool wait = false)
-      : writer_(*writer), libraries_(libraries), imports_(imports), second_(second), wait_(wait) {}
-
-  void begin(std::span<const Size> databases) override;
   bool entry(int db, int slot, const Entry& e) override;
   std::unique_ptr<CollectionSink> open(int db, int slot, const Entry& e, size_t elements) override;
-  // The writer is told that all has come.
-  void end() override;
+  // Completes the present chunk, unless it is empty.
+  void flush();
+
+ protected:
+  explicit AofTarget(std::unique_ptr<Chunk> first) : chunk_(std::move(first)) {}
+  // Takes a complete chunk and returns an empty one.
+  virtual std::unique_ptr<Chunk> exchange_chunk(std::unique_ptr<Chunk> complete) = 0;
+  [[nodiscard]] Chunk& chunk() const { return *chunk_; }
+  // The next command is preceded by a SELECT.
+  void forget_database() { db_ = -1; }
 
  private:
   AofCommands commands(int db) override;
   void done() override;
+
+  std::unique_ptr<Chunk> chunk_;
+  int db_ = -1;
+};
+
+class AofFileTarget final : public AofTarget {
+ public:
+  // The writer outlives this; libraries (sources of functions) and imports must be valid until begin().
+  // second: the file begins with an annotation of that time; 0: it does not.
+  // wait: blocks while the writer is crowded. Otherwise the caller checks FileWriter::crowded().
+  AofFileTarget(FileWriter* writer, std::span<const std::string> libraries,
+                std::span<const SlotImport> imports, int64_t second, bool wait = false)
+      : AofTarget(writer->take_chunk()),
+        writer_(*writer),
+        libraries_(libraries),
+        imports_(imports),
+        second_(second),
+        wait_(wait) {}
+
+  void begin(std::span<const Size> databases) override;
+  [[nodiscard]] bool full() const override { return writer_.full(); }
+  // Finishes the file.
+  void end() override;
+
+ private:
+  std::unique_ptr<Chunk> exchange_chunk(std::unique_ptr<Chunk> complete) override;
 
   FileWriter& writer_;
   std::span<const std::string> libraries_;
   std::span<const SlotImport> imports_;
   int64_t second_;
   bool wait_;
-  std::unique_ptr<Chunk> chunk_;
-  int db_ = -1;
 };
 
 }  // namespace kvasir

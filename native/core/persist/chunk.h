@@ -1,51 +1,76 @@
-// A piece of a file on its way from the loop, which serialises, to a thread that compresses, checksums and
-// writes.
+// A piece of serialized snapshot on its way from the event loop to a file writer's thread or a socket.
 //
-// `bytes` is the file as it will be, but for strings whose coding is left to the thread: their length and
-// their bytes, compressed or not, come into being there. Such a string either stands in `bytes`, uncoded, or
-// is pinned: held by a reference instead of copied, so that the bytes stay what they are whatever becomes of
-// the key meanwhile.
+// `bytes` is the output, except for the strings listed in `strings`. Those are encoded by the consumer, so
+// that the event loop neither compresses them nor copies the long ones.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
-#include "base/strbuf.h"
+#include "base/snapshot_memory.h"
+#include "base/string_pin.h"
 
 namespace kvasir {
 
-struct Chunk {
+class Chunk {
+ public:
+  // A string at offset `at` of `bytes`, not yet in RDB encoding. Size 0 stands for the next of `pinned`.
   struct String {
-    size_t at;           // in `bytes`: where it stands, or what it comes before
-    size_t size;         // 0: it is pinned
-    ConstStrRef pinned;  // released by whichever thread is done with the chunk
+    size_t at;
+    size_t size;
   };
+  struct Pinned {
+    std::shared_ptr<const StringPin> pin;
+    size_t offset, size;
+    bool raw;  // goes out as it is, not in RDB encoding
+  };
+
+  // `memory` may be nullptr: the chunk is neither charged nor spilled.
+  explicit Chunk(SnapshotMemory* memory) : charge_(memory, SnapshotCharge::Account::kBuffers) {}
+
+  [[nodiscard]] SnapshotMemory* memory() const { return charge_.memory(); }
+  [[nodiscard]] std::shared_ptr<const StringPin> pin(const StrBuf* buffer) const {
+    return std::make_shared<const StringPin>(buffer, memory());
+  }
+  void append_pinned(Pinned part);
+
+  [[nodiscard]] bool empty() const { return size() == 0 && !checksum_follows; }
+  // Bytes of output before compression, wherever they are.
+  [[nodiscard]] size_t size() const { return bytes.size() + spilled_bytes_.size() + pinned_bytes_; }
+  void clear();
+
+  // Charges the budget with the chunk's present memory.
+  void update_charge() { charge_.set(resident_bytes()); }
+  // For a complete chunk that has to wait: moves it to a spill file unless it fits into the budget.
+  void park();
+  // Brings `bytes` and `strings` back after park(). Returns false, with errno set, on a read error.
+  [[nodiscard]] bool load();
+
   std::string bytes;
   std::vector<String> strings;  // by `at`
-  size_t pinned_bytes = 0;
-  // The file's checksum so far follows `bytes`.
-  bool checksum_follows = false;
+  std::vector<Pinned> pinned;
+  bool checksum_follows = false;  // the file's checksum so far follows `bytes`
 
-  [[nodiscard]] bool empty() const { return bytes.empty() && strings.empty() && !checksum_follows; }
-  // What it stands for, roughly.
-  [[nodiscard]] size_t size() const { return bytes.size() + pinned_bytes; }
-  void clear() {
-    bytes.clear();
-    strings.clear();
-    pinned_bytes = 0;
-    checksum_follows = false;
+ private:
+  [[nodiscard]] size_t resident_bytes() const {
+    return sizeof(Chunk) + bytes.size() + strings.size() * sizeof(String) + pinned.size() * sizeof(Pinned);
   }
+
+  size_t pinned_bytes_ = 0;
+  SpillExtent spilled_bytes_, spilled_strings_;
+  SnapshotCharge charge_;
 };
 
-// Where a writer gets its chunks from.
+// Supplies a serializer with chunks.
 class ChunkSink {
  public:
-  // Chunks of about this size are worth handing over.
+  // A chunk of this size is full.
   static constexpr size_t kChunkBytes = 256 * 1024;
 
   virtual ~ChunkSink() = default;
-  // The present chunk is full: takes it and puts an empty one in its place.
+  // Takes the present chunk and puts an empty one in its place.
   virtual void next() = 0;
   Chunk* chunk = nullptr;
 };

@@ -8,9 +8,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "base/crc64.h"
 #include "base/thread_cpus.h"
-#include "persist/rdb_io.h"
 
 namespace kvasir {
 
@@ -22,23 +20,12 @@ constexpr size_t kMostSpare = 4;
 
 }  // namespace
 
-void ChunkCoder::code(const Chunk& chunk, std::string* out) {
-  const size_t start = out->size();
-  RdbWriter writer(out, compress_);
-  const Slice bytes = chunk.bytes;
-  size_t at = 0;
-  for (const Chunk::String& s : chunk.strings) {
-    writer.bytes({bytes.data + at, s.at - at});
-    at = s.at + s.size;
-    writer.string(s.pinned ? s.pinned->slice() : Slice(bytes.data + s.at, s.size));
-  }
-  writer.bytes({bytes.data + at, bytes.size - at});
-  if (checksum_) crc_ = crc64(crc_, out->data() + start, out->size() - start);
-  if (chunk.checksum_follows) writer.le64(crc_);
-}
-
 FileWriter::FileWriter(int fd, Options options)
-    : options_(std::move(options)), fd_(fd), coder_(options_.compress, options_.checksum) {
+    : options_(std::move(options)),
+      read_ahead_(options_.memory == nullptr ? kMostWaiting
+                                             : std::min(kMostWaiting, options_.memory->read_ahead_limit())),
+      fd_(fd),
+      coder_(options_.compress, options_.checksum, [this](Slice bytes) { return write_bytes(bytes); }) {
   thread_ = std::thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), "kvasir-save");
 }
@@ -68,13 +55,14 @@ std::unique_ptr<Chunk> FileWriter::take_chunk() {
       return chunk;
     }
   }
-  auto chunk = std::make_unique<Chunk>();
+  auto chunk = std::make_unique<Chunk>(options_.memory);
   chunk->bytes.reserve(ChunkSink::kChunkBytes + ChunkSink::kChunkBytes / 4);
   return chunk;
 }
 
 void FileWriter::push(std::unique_ptr<Chunk> chunk) {
   if (chunk->empty()) return;
+  full() ? chunk->park() : chunk->update_charge();
   const std::lock_guard<std::mutex> lock(mutex_);
   if (error_.operation != nullptr) return;
   waiting_bytes_ += chunk->size();
@@ -84,13 +72,13 @@ void FileWriter::push(std::unique_ptr<Chunk> chunk) {
 
 bool FileWriter::crowded() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  was_crowded_ = waiting_bytes_ > kMostWaiting;
+  was_crowded_ = full();
   return was_crowded_;
 }
 
 void FileWriter::wait_for_room() {
   std::unique_lock<std::mutex> lock(mutex_);
-  progress_.wait(lock, [this] { return waiting_bytes_ <= kMostWaiting; });
+  progress_.wait(lock, [this] { return !full(); });
 }
 
 void FileWriter::finish() {
@@ -127,16 +115,17 @@ void FileWriter::run() {
     const size_t size = chunk->size();
     const bool written = error_.operation == nullptr && write_chunk(*chunk);
     chunk->clear();
+    const bool reusable = chunk->bytes.capacity() <= 4 * ChunkSink::kChunkBytes;
     bool room;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       waiting_bytes_ -= size;
-      if (spare_.size() < kMostSpare) spare_.push_back(std::move(chunk));
+      if (reusable && spare_.size() < kMostSpare) spare_.push_back(std::move(chunk));
       if (!written) {
         waiting_.clear();
         waiting_bytes_ = 0;
       }
-      room = was_crowded_ && waiting_bytes_ <= kMostWaiting;
+      room = was_crowded_ && !full();
       if (room) was_crowded_ = false;
       progress_.notify_all();
     }
@@ -160,21 +149,14 @@ bool FileWriter::fail(const char* operation) {
   return false;
 }
 
-bool FileWriter::write_chunk(const Chunk& chunk) {
-  out_.clear();
-  coder_.code(chunk, &out_);
-  const bool ok = write_bytes(out_);
-  // One huge string must not keep its room for ever.
-  if (out_.capacity() > 4 * ChunkSink::kChunkBytes) std::string().swap(out_);
-  return ok;
-}
+bool FileWriter::write_chunk(Chunk& chunk) { return coder_.code(chunk) || fail("rdbSaveRio"); }
 
 bool FileWriter::write_bytes(Slice bytes) {
   while (!bytes.empty()) {
     const ssize_t n = ::write(fd_, bytes.data, std::min<size_t>(bytes.size, kSyncEvery));
     if (n < 0) {
       if (errno == EINTR) continue;
-      return fail("rdbSaveRio");
+      return false;
     }
     bytes = {bytes.data + n, bytes.size - static_cast<size_t>(n)};
     written_.fetch_add(static_cast<uint64_t>(n), std::memory_order_relaxed);

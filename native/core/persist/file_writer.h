@@ -20,22 +20,9 @@
 #include <thread>
 #include <vector>
 
-#include "persist/chunk.h"
+#include "persist/chunk_coder.h"
 
 namespace kvasir {
-
-// Brings chunks into the form that is written.
-class ChunkCoder {
- public:
-  // compress: rdbcompression. checksum: rdbchecksum; without it the checksum that is written is 0.
-  ChunkCoder(bool compress, bool checksum) : compress_(compress), checksum_(checksum) {}
-  // Appends the chunk as it is in the file.
-  void code(const Chunk& chunk, std::string* out);
-
- private:
-  bool compress_, checksum_;
-  uint64_t crc_ = 0;
-};
 
 class FileWriter {
  public:
@@ -52,6 +39,8 @@ class FileWriter {
     // The file at `path`, which is the one that is written, takes the place of the one at `install_as` when
     // it is synced. Empty: the owner does that.
     std::string path, install_as;
+    // The budget that waiting chunks are charged to and spilled by; may be nullptr.
+    SnapshotMemory* memory = nullptr;
     // Called when there is room again after crowded() was true, and when done.
     std::function<void()> notify;
   };
@@ -70,6 +59,8 @@ class FileWriter {
   void push(std::unique_ptr<Chunk> chunk);
   // Enough is waiting: whoever can wait should.
   [[nodiscard]] bool crowded();
+  // The same test without a lock, and without a later notify.
+  [[nodiscard]] bool full() const { return waiting_bytes_.load(std::memory_order_relaxed) > read_ahead_; }
   // Waits until it is not.
   void wait_for_room();
   // Nothing more is coming: the file is synced and closed. done() follows. May be called again.
@@ -91,7 +82,7 @@ class FileWriter {
  private:
   void run();
   std::unique_ptr<Chunk> next();
-  bool write_chunk(const Chunk& chunk);
+  bool write_chunk(Chunk& chunk);
   bool write_bytes(Slice bytes);
   void bring_to_disk();
   void close_file();
@@ -100,17 +91,17 @@ class FileWriter {
   bool fail(const char* operation);
 
   const Options options_;
+  const size_t read_ahead_;
   int fd_;
   // The thread's.
   ChunkCoder coder_;
-  std::string out_;
   uint64_t synced_ = 0;
 
   std::mutex mutex_;
   std::condition_variable work_, progress_;
   std::deque<std::unique_ptr<Chunk>> waiting_;
   std::vector<std::unique_ptr<Chunk>> spare_;
-  size_t waiting_bytes_ = 0;
+  std::atomic<size_t> waiting_bytes_{0};
   bool ending_ = false, abandoned_ = false, was_crowded_ = false;
   Error error_;
   std::atomic<uint64_t> written_{0};

@@ -58,7 +58,7 @@ void RdbWriter::string(Slice s) {
   if (s.size <= kShortInteger && parse_i64(s, &v) && short_integer(v)) return;
   if (compress_ && s.size > kWorthCompressing) {
     if (sink_ != nullptr) {
-      sink_->chunk->strings.push_back({out_->size(), s.size, {}});
+      sink_->chunk->strings.push_back({out_->size(), s.size});
       bytes(s);
       return next_chunk_if_full();
     }
@@ -72,16 +72,19 @@ void RdbWriter::string(Slice s) {
 }
 
 void RdbWriter::string(const StrBuf* b) {
-  if (sink_ == nullptr || b->size() < kPinFrom) return string(b->slice());
-  sink_->chunk->strings.push_back({out_->size(), 0, ConstStrRef(b->retain())});
-  sink_->chunk->pinned_bytes += b->size();
+  if (sink_ == nullptr || b->size() < StringPin::kMinSize) return string(b->slice());
+  sink_->chunk->append_pinned({sink_->chunk->pin(b), 0, b->size(), false});
   next_chunk_if_full();
 }
 
-void RdbWriter::packed_string(Slice lzf, size_t size) {
+void RdbWriter::packed_header(size_t packed_size, size_t size) {
   byte(kCoded | kLzf);
-  length(lzf.size);
+  length(packed_size);
   length(size);
+}
+
+void RdbWriter::packed_string(Slice lzf, size_t size) {
+  packed_header(lzf.size, size);
   bytes(lzf);
   if (sink_ != nullptr) next_chunk_if_full();
 }

@@ -20,10 +20,6 @@ inline constexpr uint16_t kRdbVersion = 80;
 
 class RdbWriter {
  public:
-  // Strings shorter than this are copied into a chunk, longer ones that have a buffer of their own are
-  // pinned.
-  static constexpr size_t kPinFrom = 16 * 1024;
-
   // compress: rdbcompression; strings that it makes shorter are written as LZF.
   RdbWriter(std::string* out, bool compress) : out_(out), compress_(compress) {}
   // Into chunks, one after the other: compressing is left to whoever takes them.
@@ -33,10 +29,12 @@ class RdbWriter {
   void bytes(Slice s) { out_->append(s.data, s.size); }
   void length(uint64_t n);
   void string(Slice s);
-  // The same of a whole buffer.
+  // The same of a whole buffer; a chunk pins a long one.
   void string(const StrBuf* b);
   // One of `size` bytes that has been made shorter by LZF.
   void packed_string(Slice lzf, size_t size);
+  // What precedes the LZF data of such a string.
+  void packed_header(size_t packed_size, size_t size);
   // As string() writes its decimal digits.
   void integer_string(int64_t v);
   void le64(uint64_t v);

@@ -9,8 +9,8 @@
 
 namespace kvasir {
 
-RdbPieces::RdbPieces(RdbRecords* records, bool compress)
-    : records_(*records), compress_(compress), chunk_(std::make_unique<Chunk>()) {
+RdbPieces::RdbPieces(RdbRecords* records, bool compress, SnapshotMemory* memory)
+    : records_(*records), compress_(compress), chunk_(std::make_unique<Chunk>(memory)) {
   chunk = chunk_.get();
 }
 
@@ -40,7 +40,8 @@ void RdbPieces::next() {
     records_.put(std::exchange(chunk_, records_.take_chunk()));
   } else {
     // Of many that wait most are small, so that a chunk is no larger than it has to be.
-    waiting_.push_back(std::exchange(chunk_, std::make_unique<Chunk>()));
+    chunk_->park();
+    waiting_.push_back(std::exchange(chunk_, std::make_unique<Chunk>(chunk_->memory())));
   }
   chunk = chunk_.get();
 }
@@ -99,9 +100,9 @@ void RdbPieces::consumer_pending(const StreamId& id) {
 
 void RdbPieces::end() {
   ended_ = true;
-  records_.put(std::move(chunk_));
+  waiting_.push_back(std::move(chunk_));
   chunk = nullptr;
-  records_.ended(this);
+  records_.ended(this, std::move(waiting_));
 }
 
 }  // namespace kvasir

@@ -24,19 +24,23 @@ class RdbRecords {
   // The next chunk of the record whose turn it is, and an empty one in its place.
   virtual void put(std::unique_ptr<Chunk> full) = 0;
   virtual std::unique_ptr<Chunk> take_chunk() = 0;
-  // A record has ended, whose turn it is; or it will never end.
-  virtual void ended(const RdbPieces* record) = 0;
+  // A record is complete; `rest` are its chunks that have not been put.
+  virtual void ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) = 0;
+  // A record will never be complete.
   virtual void given_up(const RdbPieces* record) = 0;
 };
 
 class RdbPieces final : public CollectionSink, private ChunkSink {
  public:
   // records: outlives this. compress: rdbcompression.
-  RdbPieces(RdbRecords* records, bool compress);
+  RdbPieces(RdbRecords* records, bool compress, SnapshotMemory* memory);
   ~RdbPieces() override;
 
   // For what comes before the object.
-  RdbWriter out() { return {this, compress_}; }
+  RdbWriter out() {
+    if (!going_) chunk->update_charge();
+    return {this, compress_};
+  }
   // The object's beginning: the number of elements. What of the value is in no element is noted.
   void begin(const Entry& e, size_t elements);
   // It is this one's turn.

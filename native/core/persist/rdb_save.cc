@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <iterator>
 #include <utility>
 
 namespace kvasir {
@@ -31,7 +32,8 @@ bool RdbFileTarget::entry(int db, int slot, const Entry& e) {
 
 std::unique_ptr<CollectionSink> RdbFileTarget::open(int db, int /*slot*/, const Entry& e, size_t elements) {
   if (unstorable_ || failed_) return nullptr;
-  auto record = std::make_unique<RdbPieces>(static_cast<RdbRecords*>(this), writer_.compresses());
+  auto record =
+      std::make_unique<RdbPieces>(static_cast<RdbRecords*>(this), writer_.compresses(), chunk_->memory());
   pieces_.push_back(record.get());
   RdbWriter to = record->out();
   select(to, db);
@@ -49,14 +51,26 @@ void RdbFileTarget::go_first() {
   pieces_.front()->go();
 }
 
-void RdbFileTarget::ended(const RdbPieces* record) {
-  if (record != pieces_.front()) dict::fatal("a record ends before its turn");
+void RdbFileTarget::ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) {
+  if (record != pieces_.front()) {
+    given_up(record);
+    if (!chunk_->empty()) next();
+    db_ = slot_ = -1;
+    rest.back()->park();
+    std::move(rest.begin(), rest.end(), std::back_inserter(waiting_));
+    return;
+  }
   pieces_.pop_front();
+  for (auto& full : rest) put(std::move(full));
   for (auto& full : std::exchange(waiting_, {})) put(std::move(full));
   if (!pieces_.empty()) go_first();
 }
 
-void RdbFileTarget::given_up(const RdbPieces* record) { std::erase(pieces_, record); }
+void RdbFileTarget::given_up(const RdbPieces* record) {
+  // It is nearly always the first or the last.
+  if (record == pieces_.front()) return pieces_.pop_front();
+  pieces_.erase(std::prev(std::find(pieces_.rbegin(), pieces_.rend(), record).base()));
+}
 
 RdbEntryOptions RdbFileTarget::options_of(const Entry& e) const {
   RdbEntryOptions how{options_.header.version, options_.access, 0};
@@ -81,7 +95,8 @@ void RdbFileTarget::next() {
   if (pieces_.empty()) {
     put(std::exchange(chunk_, writer_.take_chunk()));
   } else {
-    waiting_.push_back(std::exchange(chunk_, std::make_unique<Chunk>()));
+    chunk_->park();
+    waiting_.push_back(std::exchange(chunk_, writer_.take_chunk()));
   }
   chunk = chunk_.get();
 }

@@ -5,7 +5,7 @@
 //
 //   whole records | first record in pieces | whole records that came since it began | second | ...
 //
-// and each part selects its database itself.
+// and each part selects its database itself. A record that is complete before its turn joins the whole ones.
 #pragma once
 
 #include <deque>
@@ -40,6 +40,7 @@ class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private Rd
   // it was.
   bool entry(int db, int slot, const Entry& e) override;
   std::unique_ptr<CollectionSink> open(int db, int slot, const Entry& e, size_t elements) override;
+  [[nodiscard]] bool full() const override { return writer_.full(); }
   // The writer is told that all has come.
   void end() override;
 
@@ -55,7 +56,7 @@ class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private Rd
   void next() override;
   void put(std::unique_ptr<Chunk> full) override;
   std::unique_ptr<Chunk> take_chunk() override { return writer_.take_chunk(); }
-  void ended(const RdbPieces* record) override;
+  void ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) override;
   void given_up(const RdbPieces* record) override;
   RdbWriter out() { return {this, writer_.compresses()}; }
   [[nodiscard]] RdbEntryOptions options_of(const Entry& e) const;

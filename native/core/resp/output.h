@@ -113,6 +113,7 @@ class Output {
   [[nodiscard]] size_t blocks() const { return blocks_; }
   [[nodiscard]] size_t ref_bytes() const { return bytes_ - owned_bytes_ - turn_bytes_; }
   [[nodiscard]] size_t turn_bytes() const { return turn_bytes_; }
+  [[nodiscard]] size_t block_memory() const { return block_memory_; }
   // Memory held for this output beyond the running turn.
   [[nodiscard]] size_t memory() const { return block_memory_ + ranges_.capacity() * sizeof(Range); }
 

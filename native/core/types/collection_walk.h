@@ -30,6 +30,7 @@
 #include <utility>
 
 #include "base/slice.h"
+#include "base/snapshot_memory.h"
 #include "dict/table.h"
 
 namespace kvasir {
@@ -39,7 +40,7 @@ class ListpackView;
 struct ListNodeView;
 struct StreamId;
 
-// Who takes a collection in. What it is given it must not keep a reference to, but for one of a StrBuf.
+// Who takes a collection in. What it is given it must not keep a reference to, but it may pin a StrBuf.
 class CollectionSink {
  public:
   virtual ~CollectionSink() = default;
@@ -73,6 +74,11 @@ class CollectionWalk {
   [[nodiscard]] size_t left() const { return left_; }
   // Where to; before anything is delivered. The sink outlives the walk.
   void deliver_to(CollectionSink* sink) { sink_ = sink; }
+  // Charges the walk's memory to the snapshot budget from now on.
+  virtual void charge_to(SnapshotMemory* memory) {
+    copies_ = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers, copies_.bytes());
+    retained_ = SnapshotCharge(memory, SnapshotCharge::Account::kRetained, retained_.bytes());
+  }
   // Goes on until mono_us() reaches `until_us`; at least some elements are done. False: all are.
   virtual bool step(uint64_t until_us) = 0;
 
@@ -88,6 +94,9 @@ class CollectionWalk {
   void expect_done() const {
     if (left_ != 0) dict::fatal("a walk has lost elements");
   }
+
+  SnapshotCharge copies_;    // images of changed nodes
+  SnapshotCharge retained_;  // side sets and referenced buffers, which are part of used_memory
 
  private:
   CollectionSink* sink_ = nullptr;

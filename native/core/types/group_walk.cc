@@ -34,10 +34,17 @@ GroupWalk::~GroupWalk() {
 
 void GroupWalk::leaving(const StreamId& id, const PendingEntry& entry) {
   if (ahead(id) && !side_.contains(id)) side_.emplace(id, image_of(entry));
+  update_charge();
 }
 
 void GroupWalk::arrived(const StreamId& id) {
   if (ahead(id)) side_.try_emplace(id);
+  update_charge();
+}
+
+void GroupWalk::update_charge() {
+  constexpr size_t kNodeBytes = sizeof(decltype(side_)::value_type) + 4 * sizeof(void*);
+  copies_.set(side_.size() * kNodeBytes + (pending_ - left()) * sizeof(StreamId));
 }
 
 void GroupWalk::deliver(const StreamId& id, const Image& entry) {
@@ -49,6 +56,7 @@ void GroupWalk::deliver(const StreamId& id, const Image& entry) {
 bool GroupWalk::step(uint64_t until_us) {
   if (!headed_) sink().group(group_.name(), group_last_id_, group_entries_read_, pending_);
   headed_ = true;
+  update_charge();
   return !step_pending(until_us) || !step_consumers(until_us);
 }
 

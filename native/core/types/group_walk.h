@@ -45,6 +45,7 @@ class GroupWalk final : public OpenWalk<GroupWalk> {
   [[nodiscard]] Image image_of(const PendingEntry& entry) const {
     return {entry.delivered_ms, entry.deliveries, places_.at(entry.consumer)};
   }
+  void update_charge();
   void deliver(const StreamId& id, const Image& entry);
   // They go on until the time is over: false.
   bool step_pending(uint64_t until_us);

@@ -31,8 +31,10 @@ void ListWalk::leaving(const Quicklist::Node* n) {
   image.size = view.size;
   if (view.buffer != nullptr) {
     image.buffer = StrRef(view.buffer->retain());
+    retained_.add(view.buffer->footprint());
   } else {
     image.bytes = view.bytes.str();
+    copies_.add(image.bytes.size());
   }
   nodes_[place] = nullptr;
 }
@@ -44,6 +46,8 @@ void ListWalk::deliver(size_t place) {
   StrBuf* const buffer = image.buffer.get();
   deliver_one().list_node(
       {image.plain, buffer != nullptr ? buffer->slice() : Slice(image.bytes), image.size, buffer});
+  if (buffer != nullptr) retained_.subtract(buffer->footprint());
+  copies_.subtract(image.bytes.size());
   images_.erase(found);
 }
 

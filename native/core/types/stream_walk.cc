@@ -18,8 +18,15 @@ StreamWalk::StreamWalk(Stream* stream)
   }
 }
 
+void StreamWalk::charge_to(SnapshotMemory* memory) {
+  OpenWalk::charge_to(memory);
+  for (const auto& group : groups_) group->charge_to(memory);
+}
+
 void StreamWalk::leaving(const StreamId& id, const ListpackView& lp) {
-  if (ahead(id)) side_.try_emplace(id, lp.image().str());
+  if (!ahead(id) || side_.contains(id)) return;
+  side_.emplace(id, lp.image().str());
+  copies_.add(lp.image().size);
 }
 
 void StreamWalk::arrived(const StreamId& id) {
@@ -44,6 +51,7 @@ bool StreamWalk::step_nodes(uint64_t until_us) {
       deliver_one().stream_node(cursor_, place.listpack());
     } else if (kept->second) {
       deliver_one().stream_node(cursor_, Listpack(kept->second->data()));
+      copies_.subtract(kept->second->size());
     }
     if (place && place.id() == cursor_) place.next();
     if (from_side) side_.erase(kept);

@@ -25,6 +25,7 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   // Before a node changes or goes, and after one has come.
   void leaving(const StreamId& id, const ListpackView& lp);
   void arrived(const StreamId& id);
+  void charge_to(SnapshotMemory* memory) override;
   bool step(uint64_t until_us) override;
 
  private:

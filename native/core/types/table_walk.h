@@ -32,7 +32,9 @@ class TableWalk final : public OpenWalk<TableWalk<Traits>> {
     deliver(e);
   }
   void arrived(Elem e, uint64_t hash) {
-    if (!Table::scan_passed(cursor_, hash)) side_.insert_new(e, hash);
+    if (Table::scan_passed(cursor_, hash)) return;
+    side_.insert_new(e, hash);
+    this->retained_.set(side_.mem_bytes());
   }
 
   bool step(uint64_t until_us) override {

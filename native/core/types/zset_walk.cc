@@ -24,7 +24,9 @@ void ZsetWalk::leaving(const ScoredMember* m) {
 
 void ZsetWalk::arrived(ScoredMember* m) {
   const Slice bytes = m->bytes();
-  if (!passed(m->score, bytes)) side_.insert_new(m, hash_bytes(bytes));
+  if (passed(m->score, bytes)) return;
+  side_.insert_new(m, hash_bytes(bytes));
+  retained_.set(side_.mem_bytes());
 }
 
 bool ZsetWalk::step(uint64_t until_us) {

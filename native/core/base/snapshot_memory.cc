@@ -1,0 +1,121 @@
+#include "base/snapshot_memory.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <utility>
+
+#include "base/background.h"
+#include "base/clock.h"
+
+namespace kvasir {
+
+namespace {
+
+// Disk space comes back a file at a time. Files grow with the total, which keeps their number small.
+constexpr size_t kMinSpillFileBytes = size_t{32} << 20;
+constexpr size_t kSpillFileShare = 8;
+constexpr uint64_t kSpillRetryUs = 5'000'000;
+
+// The file has no name, so a crash leaves nothing behind.
+int open_unnamed_file(const std::string& directory) {
+  int fd = ::open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+  if (fd >= 0 || (errno != EOPNOTSUPP && errno != EISDIR)) return fd;
+  std::string path = directory + "/temp-spill-XXXXXX";
+  fd = mkostemp(path.data(), O_CLOEXEC);
+  if (fd >= 0) ::unlink(path.c_str());
+  return fd;
+}
+
+// Repeats pread or pwrite until all bytes are transferred.
+template <class Transfer, class Byte>
+bool transfer_all(Transfer transfer, int fd, Byte* data, size_t size, uint64_t offset) {
+  for (size_t done = 0; done < size;) {
+    const ssize_t n = transfer(fd, data + done, size - done, static_cast<off_t>(offset + done));
+    if (n < 0 && errno == EINTR) continue;
+    if (n == 0) errno = EIO;
+    if (n <= 0) return false;
+    done += static_cast<size_t>(n);
+  }
+  return true;
+}
+
+}  // namespace
+
+class SpillFile {
+ public:
+  SpillFile(int fd, SnapshotMemory* memory) : fd_(fd), size_(memory, SnapshotMemory::Account::kSpilled) {}
+  // Closing frees the file's blocks and cached pages, which is too slow for the event loop.
+  ~SpillFile() {
+    run_in_background([fd = fd_] { ::close(fd); });
+  }
+  SpillFile(const SpillFile&) = delete;
+  SpillFile& operator=(const SpillFile&) = delete;
+
+  [[nodiscard]] size_t size() const { return size_.bytes(); }
+  bool append(Slice data) {
+    if (!transfer_all(::pwrite, fd_, data.data, data.size, size())) return false;
+    size_.add(data.size);
+    return true;
+  }
+  bool read(uint64_t offset, size_t size, char* out) const {
+    return transfer_all(::pread, fd_, out, size, offset);
+  }
+
+ private:
+  const int fd_;
+  SnapshotCharge size_;
+};
+
+bool SpillExtent::read(size_t offset, size_t size, char* out) const {
+  return file_->read(offset_ + offset, size, out);
+}
+
+void SnapshotMemory::set_directory(std::string directory) {
+  const std::lock_guard lock(mutex_);
+  directory_ = std::move(directory);
+  spill_from_us_ = directory_.empty() ? UINT64_MAX : 0;
+  file_.reset();
+}
+
+bool SnapshotMemory::can_spill() const { return mono_us() >= spill_from_us_; }
+
+SpillExtent SnapshotMemory::spill(Slice data) {
+  if (!can_spill()) return {};
+  const std::lock_guard lock(mutex_);
+  std::shared_ptr<SpillFile> file = file_.lock();
+  const size_t full = std::max(kMinSpillFileBytes, bytes(Account::kSpilled) / kSpillFileShare);
+  if (file == nullptr || file->size() >= full) {
+    file.reset();
+    if (const int fd = open_unnamed_file(directory_); fd >= 0) {
+      file_ = file = std::make_shared<SpillFile>(fd, this);
+    }
+  }
+  if (file != nullptr && file->append(data)) return {file, file->size() - data.size, data.size};
+  spill_error_ = errno;
+  spill_from_us_ = mono_us() + kSpillRetryUs;
+  return {};
+}
+
+void SnapshotMemory::adjust(Account account, size_t from, size_t to) {
+  accounts_[static_cast<size_t>(account)] += to - from;  // wraps around for a decrease
+  if (to > from && used() > peak_) peak_ = used();
+}
+
+SnapshotCharge::SnapshotCharge(SnapshotMemory* memory, Account account, size_t bytes)
+    : memory_(memory == nullptr ? nullptr : memory->shared_from_this()), account_(account) {
+  set(bytes);
+}
+
+SnapshotCharge& SnapshotCharge::operator=(SnapshotCharge&& other) noexcept {
+  set(0);
+  memory_ = std::move(other.memory_);
+  bytes_ = std::exchange(other.bytes_, 0);
+  account_ = other.account_;
+  return *this;
+}
+
+}  // namespace kvasir

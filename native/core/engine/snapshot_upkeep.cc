@@ -1,0 +1,44 @@
+#include "engine/snapshot_upkeep.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/background.h"
+#include "base/clock.h"
+#include "commands/core.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr uint64_t kMinUpkeepSliceUs = 250;
+constexpr uint64_t kMaxUpkeepSliceUs = 20000;
+constexpr size_t kTrimFromBytes = size_t{12} << 20;
+
+}  // namespace
+
+bool SnapshotUpkeep::run() {
+  Snapshots& snapshots = core_.keyspace.snapshots();
+  if (!snapshots.active() && !unfinished() && !snapshots.memory().needs_relief()) return false;
+  // Over budget, a slice is twice as long as the clients' work before it, so writers cannot outrun it.
+  const uint64_t now = mono_us();
+  const uint64_t clients_us = unfinished() ? now - unfinished_since_us_ : 0;
+  const uint64_t wanted_us = snapshots.memory().needs_relief() ? 2 * clients_us : clients_us;
+  const bool more = snapshots.maintain(now + std::clamp(wanted_us, kMinUpkeepSliceUs, kMaxUpkeepSliceUs));
+  unfinished_since_us_ = more ? mono_us() : 0;
+  return more;
+}
+
+void SnapshotUpkeep::cron() {
+  SnapshotMemory& memory = core_.keyspace.snapshot_memory();
+  if (const int error = memory.take_spill_error(); error != 0) {
+    core_.log(LogLevel::kWarning,
+              "Cannot write a snapshot spill file in the data directory: %s. Snapshot data stays in memory "
+              "and may exceed snapshot-memory-limit.",
+              strerror(error));
+  }
+  if (core_.keyspace.snapshots().active() || memory.used() != 0) return;
+  if (memory.reset_peak() >= kTrimFromBytes) run_in_background(mem_return_large);
+}
+
+}  // namespace kvasir
