@@ -32,6 +32,8 @@ export interface ProcessSettings {
   env?: NodeJS.ProcessEnv;
   /** What to start instead of Node with the program: a command such as `ip netns exec NAME`, put before them. */
   wrapper?: readonly string[];
+  /** The kvasir-server of another build. */
+  program?: string;
 }
 
 export class KvasirProcess {
@@ -51,7 +53,7 @@ export class KvasirProcess {
   ) {
     const { config, path = '', nodeFlags = [], env, wrapper = [] } = settings;
     const [program, ...args] = [
-      ...[...wrapper, process.execPath, ...nodeFlags, KVASIR_SERVER],
+      ...[...wrapper, process.execPath, ...nodeFlags, settings.program ?? KVASIR_SERVER],
       ...(config === undefined ? [] : [config]),
       ...['--port', `${port}`, '--bind', '127.0.0.1', '--dir', directory, '--save', ''],
       ...(path === '' ? [] : ['--unixsocket', path]),

@@ -1,0 +1,115 @@
+/** Additions to the differential grammar: the write commands that it lacks, large values, and cache traffic. */
+import {
+  type Entry,
+  entry,
+  type Group,
+  maybe,
+  oneOf,
+  type Part,
+  repeat,
+} from '../interop/differential/grammar/pattern.js';
+import { database, key, span, value } from '../interop/differential/grammar/values.js';
+import type { Random } from '../interop/differential/random.js';
+import { blob, CACHE_KEYS_PER_NAMESPACE, cacheValue, luaLibrary, type Templates } from './dataset.js';
+import { MB } from './server.js';
+
+const valid = (weight: number, ...parts: Part[]): Entry => entry(weight, parts, { damage: false });
+const drawn =
+  (draw: (random: Random) => string): Part =>
+  ({ random }, out) => {
+    out.push(draw(random));
+  };
+const numbered = (prefix: string, highest: number): Part =>
+  drawn((random) => prefix + random.int(0, highest));
+const upTo = (highest: number): Part => numbered('', highest);
+
+export function otherWrites(templates: Templates): Group {
+  const library = oneOf('lib0', 'lib1');
+  const source = drawn((random) => luaLibrary(`lib${random.int(0, 1)}`, random.word()));
+  const zset = numbered('z', 1);
+  const store = [oneOf('STORE', 'STOREDIST'), 'g1'];
+  return {
+    name: 'other writes',
+    weight: 15,
+    entries: [
+      ...templates.values.map(({ letter, small }) =>
+        valid(2, 'RESTORE', numbered(letter, 3), '0', oneOf(...small), maybe(0.7, 'REPLACE')),
+      ),
+      valid(2, oneOf('BZPOPMIN', 'BZPOPMAX'), zset, '0.001'),
+      valid(1, 'BZMPOP', '0.001', '1', zset, oneOf('MIN', 'MAX'), 'COUNT', '3'),
+      valid(1, 'GEORADIUS', 'g0', '15', '37', '200', 'km', ...store),
+      valid(1, 'GEORADIUSBYMEMBER', 'g0', numbered('p', 60), '200', 'km', ...store),
+      valid(3, 'SPOP', numbered('s', 1), maybe(0.5, upTo(50))),
+      valid(2, 'XADD', 'x3', '*', 'f', value),
+      valid(1, 'FUNCTION', 'LOAD', 'REPLACE', source),
+      valid(
+        0.2,
+        'FUNCTION',
+        oneOf(['DELETE', library], 'FLUSH', ['RESTORE', templates.functions, 'REPLACE']),
+      ),
+      valid(2, 'FCALL', library, '1', key),
+      valid(0.1, 'FLUSHDB', oneOf('SYNC', 'ASYNC')),
+    ],
+  };
+}
+
+const collection = oneOf('l0', 's0', 'z0', 'h0', 'x0');
+const member = numbered('m', 12_000);
+const field = numbered('f', 12_000);
+const id = numbered('12-', 3000);
+
+/** Writes across the whole of a large collection; the differential grammar stays within its first elements. */
+export const largeCollections: Group = {
+  name: 'large collections',
+  weight: 10,
+  entries: [
+    valid(3, 'LSET', 'l0', upTo(5000), value),
+    valid(3, oneOf('SADD', 'SREM'), 's0', repeat(1, 100, oneOf(member, upTo(12_000)))),
+    valid(3, 'ZADD', 'z0', repeat(1, 50, upTo(2000), member)),
+    valid(2, 'ZREM', 'z0', repeat(1, 50, member)),
+    valid(3, 'HSET', 'h0', repeat(1, 50, field, value)),
+    valid(2, 'HDEL', 'h0', repeat(1, 50, field)),
+    valid(2, 'HEXPIRE', 'h0', span, 'FIELDS', '3', field, field, field),
+    valid(2, 'XDEL', 'x0', repeat(1, 10, id)),
+    valid(2, 'XCLAIM', 'x0', 'g0', 'carol', '0', repeat(1, 10, id)),
+    valid(1, oneOf(['EXPIRE', collection, span], ['PERSIST', collection])),
+    valid(0.2, oneOf(['RENAME', collection, key], ['MOVE', collection, database], ['UNLINK', collection])),
+  ],
+};
+
+const huge = numbered('huge', 1);
+const megabytes = drawn((random) => blob(random, MB, 3 * MB));
+const patch = drawn((random) => blob(random, 1, random.pick([10, 5000, 200_000])));
+const bitOffset = upTo(5 * MB * 8);
+
+export const hugeValues: Group = {
+  name: 'huge values',
+  weight: 5,
+  entries: [
+    valid(6, 'SETBIT', huge, bitOffset, upTo(1)),
+    valid(6, 'SETRANGE', huge, upTo(5 * MB), patch),
+    valid(4, 'BITFIELD', huge, repeat(1, 3, oneOf('SET', 'INCRBY'), 'u32', bitOffset, upTo(1e9))),
+    valid(3, 'APPEND', huge, patch),
+    valid(2, oneOf(['EXPIRE', huge, span], ['PERSIST', huge])),
+    valid(0.3, oneOf(['COPY', huge, huge, 'REPLACE'], ['RENAME', huge, huge], ['BITOP', 'NOT', huge, huge])),
+    valid(0.2, oneOf(['SET', huge, megabytes], ['DEL', huge], ['GET', huge])),
+    valid(
+      0.2,
+      oneOf(['LSET', 'l0', '20'], ['HSET', 'h0', 'huge'], ['XADD', 'x2', 'MAXLEN', '1', '12-*', 'f']),
+      megabytes,
+    ),
+  ],
+};
+
+/** Half as many keys again as the initial fill, so that the cache overflows. */
+const cacheKey = numbered('cache', CACHE_KEYS_PER_NAMESPACE * 1.5);
+
+export const cacheTraffic: Group = {
+  name: 'cache',
+  weight: 150,
+  entries: [
+    valid(4, 'SET', cacheKey, drawn(cacheValue), 'EX', span),
+    valid(3, 'EXPIRE', cacheKey, span),
+    valid(3, 'SETRANGE', cacheKey, upTo(5000), value),
+  ],
+};

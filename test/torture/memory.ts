@@ -1,0 +1,63 @@
+/** Bounds the subject's memory by that of the shadow, which holds the same data without snapshots. */
+import { type Info, MB, type Server, waitFor } from './server.js';
+
+export const megabytes = (bytes: number): string => `${(bytes / MB).toFixed(1)} MB`;
+
+/** Buffers of file writers, values in transit, and spare capacity of strings that have grown. */
+const SLACK = 24 * MB;
+/** Node.js itself, which `used_memory` does not count. */
+const RUNTIME = 256 * MB;
+/** These have limits of their own. */
+const BUFFERS = [
+  'mem_total_replication_buffers',
+  'mem_aof_buffer',
+  'mem_clients_normal',
+  'mem_cluster_slot_import',
+  'mem_cluster_slot_export',
+];
+
+const withoutBuffers = (info: Info): number =>
+  BUFFERS.reduce((used, name) => used - Number(info[name]), Number(info.used_memory));
+
+export class MemoryBound {
+  /** The most that a subject has used beyond the largest data set. */
+  peakOverhead = 0;
+  #largestDataset = 0;
+
+  constructor(
+    private readonly shadow: Server,
+    private readonly snapshotBudget: number,
+  ) {}
+
+  async sample(subjects: readonly Server[]): Promise<void> {
+    const [reference, ...infos] = await Promise.all(
+      [this.shadow, ...subjects].map((server) => server.info('memory')),
+    );
+    this.#largestDataset = Math.max(this.#largestDataset, withoutBuffers(reference!));
+    for (const [i, info] of infos.entries()) {
+      const { name } = subjects[i]!;
+      const [resident, peak] = [Number(info.used_memory_rss), Number(info.used_memory_peak)];
+      if (resident > 2 * peak + RUNTIME) {
+        throw new Error(
+          `${name} has ${megabytes(resident)} resident but reports a peak of ${megabytes(peak)}`,
+        );
+      }
+      // The scheduler decides how long the background thread takes to free memory.
+      if (info.lazyfree_pending_objects !== '0') continue;
+      const overhead = withoutBuffers(info) + Number(info.mem_snapshots ?? 0) - this.#largestDataset;
+      this.peakOverhead = Math.max(this.peakOverhead, overhead);
+      if (overhead <= this.snapshotBudget + SLACK) continue;
+      throw new Error(
+        `${name} uses ${megabytes(overhead)} beyond a data set of ${megabytes(this.#largestDataset)}, ` +
+          `with a snapshot budget of ${megabytes(this.snapshotBudget)}`,
+      );
+    }
+  }
+}
+
+export function waitForSnapshotMemoryRelease(server: Server): Promise<void> {
+  return waitFor(`${server.name} to release its snapshot memory`, async () => {
+    const { mem_snapshots = '0', snapshot_spilled_bytes = '0' } = await server.info();
+    return mem_snapshots === '0' && snapshot_spilled_bytes === '0';
+  });
+}

@@ -1,0 +1,132 @@
+/** Reads the whole logical state of servers with ordinary commands, and finds the first difference. */
+import { quote } from '../interop/differential/resp.js';
+import type { RespClient, RespValue } from '../support/resp-client.js';
+import { type Server, toRecord } from './server.js';
+
+/** The aspects of one key ("type", "pending entries", ...), each a list in a canonical order. */
+type Aspects = Record<string, readonly string[]>;
+/** Indexed by `keyLabel`. */
+export type State = Map<string, Aspects>;
+/** Says whether two unequal items of an aspect are acceptable. */
+export type Tolerance = (aspect: string, expected: string, actual: string) => boolean;
+
+export const keyLabel = (db: number, key: string): string => `db ${db} key ${JSON.stringify(key)}`;
+
+/** A failed comparison. The report lists the commands on the keys in `labels`. */
+export class Difference extends Error {
+  constructor(
+    message: string,
+    readonly labels: readonly string[],
+  ) {
+    super(message);
+  }
+}
+
+/** A listpack stores the score -0 as 0, and a reload may change a sorted set's encoding. */
+export const withoutNegativeZero = (text: string): string => (text === '-0' ? '0' : text);
+
+function streamAspects(reply: RespValue): Aspects {
+  const stream = toRecord(reply);
+  const groups = (stream.groups as RespValue[]).map(toRecord);
+  const perGroup = (list: string, describe: (item: RespValue[]) => string): string[] =>
+    groups.flatMap((group) =>
+      (group[list] as RespValue[][]).map((item) => `${group.name}: ${describe(item)}`),
+    );
+  return {
+    entries: (stream.entries as RespValue[]).map((entry) => JSON.stringify(entry)),
+    counters: ['length', 'last-generated-id', 'max-deleted-entry-id', 'entries-added'].map(
+      (name) => `${name} ${stream[name]}`,
+    ),
+    groups: groups.map(
+      (group) => `${group.name}: at ${group['last-delivered-id']}, read ${group['entries-read']}`,
+    ),
+    'pending entries': perGroup(
+      'pending',
+      ([id, owner, , count]) => `${id} of ${owner}, deliveries ${count}`,
+    ),
+    'delivery times': perGroup('pending', ([id, , time]) => `${id} at ${time}`),
+    consumers: perGroup('consumers', (item) => `${toRecord(item).name} with ${toRecord(item)['pel-count']}`),
+  };
+}
+
+async function readValue(client: RespClient, key: string, type: string): Promise<Aspects> {
+  const list = async (args: string[]): Promise<string[]> => (await client.pipeline([args]))[0] as string[];
+  switch (type) {
+    case 'string':
+      return { value: await list(['MGET', key]) };
+    case 'list':
+      return { elements: await list(['LRANGE', key, '0', '-1']) };
+    case 'set':
+      return { members: (await list(['SMEMBERS', key])).sort() };
+    case 'zset':
+      return { members: (await list(['ZRANGE', key, '0', '-1', 'WITHSCORES'])).map(withoutNegativeZero) };
+    case 'hash': {
+      const fields = (await list(['HKEYS', key])).sort();
+      if (fields.length === 0) return { fields };
+      const [values, deadlines] = await Promise.all([
+        list(['HMGET', key, ...fields]),
+        list(['HPEXPIRETIME', key, 'FIELDS', String(fields.length), ...fields]),
+      ]);
+      return { fields, values, 'field deadline': deadlines.map(String) };
+    }
+    case 'stream':
+      return streamAspects(await client.send('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0));
+    default:
+      throw new Error(`cannot read ${quote(key)} of type ${type}`);
+  }
+}
+
+/** The union of the servers' keys and function libraries. No client may write meanwhile. */
+export async function readState(...servers: Server[]): Promise<State> {
+  const state: State = new Map();
+  for (const server of servers) {
+    const client = server.control;
+    for (const name of Object.keys(await server.info('keyspace'))) {
+      const db = Number(name.slice('db'.length));
+      await server.call('SELECT', db);
+      const keys = ((await server.call('KEYS', '*')) as string[]).sort();
+      const types = (await client.pipeline(keys.map((key) => ['TYPE', key]))) as string[];
+      const deadlines = await client.pipeline(keys.map((key) => ['PEXPIRETIME', key]));
+      const values = await Promise.all(keys.map((key, i) => readValue(client, key, types[i]!)));
+      for (const [i, key] of keys.entries()) {
+        const label = keyLabel(db, key);
+        if (state.has(label)) throw new Difference(`${label} exists twice`, [label]);
+        state.set(label, { type: [types[i]!], deadline: [String(deadlines[i])], ...values[i] });
+      }
+    }
+    for (const library of ((await server.call('FUNCTION', 'LIST', 'WITHCODE')) as RespValue[]).map(
+      toRecord,
+    )) {
+      state.set(`library ${library.library_name}`, {
+        type: ['library'],
+        code: [String(library.library_code)],
+      });
+    }
+  }
+  return state;
+}
+
+/** Shows two unequal texts, starting shortly before their first differing byte. */
+export function contrast(expected: string | undefined, actual: string | undefined): string {
+  let offset = 0;
+  while (expected?.[offset] !== undefined && expected[offset] === actual?.[offset]) offset++;
+  const from = offset < 60 ? 0 : offset - 20;
+  const show = (text: string | undefined): string =>
+    text === undefined ? 'nothing' : JSON.stringify(text.slice(from, from + 100));
+  return `${from > 0 ? `from byte ${from}, ` : ''}expected ${show(expected)}, found ${show(actual)}`;
+}
+
+/** @throws the first `Difference` */
+export function assertSameState(what: string, expected: State, actual: State, tolerate?: Tolerance): void {
+  for (const label of new Set([...expected.keys(), ...actual.keys()])) {
+    const [left, right] = [expected.get(label), actual.get(label)];
+    for (const aspect of Object.keys({ ...left, ...right })) {
+      const [wanted, found] = [left?.[aspect] ?? [], right?.[aspect] ?? []];
+      for (let i = 0; i < Math.max(wanted.length, found.length); i++) {
+        const [a, b] = [wanted[i], found[i]];
+        if (a === b || (a !== undefined && b !== undefined && tolerate?.(aspect, a, b))) continue;
+        throw new Difference(`${what}: ${label}, ${aspect}[${i}]: ${contrast(a, b)}`, [label]);
+      }
+    }
+  }
+}
