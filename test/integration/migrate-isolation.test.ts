@@ -1,14 +1,12 @@
 /** MIGRATE is atomic: what other clients can do while a key is in flight. */
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../support/cluster.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { Puppet } from '../support/puppet.js';
 import { figure, linked, same } from '../support/replication.js';
 import { type RespArgument, type RespClient, RespError } from '../support/resp-client.js';
 
-vi.setConfig({ testTimeout: 60_000 });
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0', '--save', ''];
-const PATIENT = { timeout: 30_000, interval: 5 };
 
 let source: RunningKvasir;
 let mover: RespClient;
@@ -41,7 +39,7 @@ async function startMigration() {
 }
 
 const blocked = (count: number) =>
-  expect.poll(() => figure(admin, 'blocked_clients', 'clients'), PATIENT).toBe(`${count}`);
+  expect.poll(() => figure(admin, 'blocked_clients', 'clients')).toBe(`${count}`);
 const run = (commands: string) => other.pipeline(commands.split('; ').map((command) => command.split(' ')));
 
 test.each([
@@ -98,7 +96,7 @@ test('a waiting write applies to the old value if the target refuses it', async 
 test('a key that is evicted in flight stays locked', async () => {
   const { reply } = await startMigration();
   await run('CONFIG SET maxmemory-policy allkeys-random maxmemory 1');
-  await expect.poll(() => admin.send('DBSIZE'), PATIENT).toBe(0);
+  await expect.poll(() => admin.send('DBSIZE')).toBe(0);
   const pushed = run('CONFIG SET maxmemory 0; RPUSH k new');
   await blocked(2);
   target.answer('+OK');
@@ -176,7 +174,7 @@ async function cluster(primaries: number, replicas: number) {
   const members = await startCluster(primaries, replicas, ['--cluster-node-timeout', '15000']);
   onTestFinished(async () => void (await Promise.all(members.map(({ server }) => server.kill()))));
   mover.close();
-  mover = await members[0]!.server.connect({ timeoutMs: 30_000 });
+  mover = await members[0]!.server.connect();
   return [members[0]!, members[1]!] as const;
 }
 

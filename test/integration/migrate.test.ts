@@ -22,7 +22,7 @@ afterAll(async () => {
   await target.stop();
 });
 beforeEach(async () => {
-  a = await source.connect({ timeoutMs: 60_000 });
+  a = await source.connect();
   b = await source.connect();
   far = await target.connect();
   await a.send('FLUSHALL');
@@ -117,7 +117,7 @@ test('a large value moves to a named host from a transaction, from a script and 
   expect(await a.send(...move('c'))).toBe('OK');
   expect(await a.send('DBSIZE')).toBe(0);
   for (const key of ['a', 'b', 'c']) expect(await far.send('STRLEN', key)).toBe(LARGE.length);
-}, 60_000);
+});
 
 test('a password is used, and shown to nobody', async () => {
   await far.send('CONFIG', 'SET', 'requirepass', 'secret-word');
@@ -202,7 +202,7 @@ test('a very long list of keys is refused whole, or moved whole', async () => {
   expect(await far.send('INFO', 'keyspace')).not.toContain('keys=');
   expect(await move(3)).toBe('OK');
   expect([await a.send('DBSIZE'), await far.send('DBSIZE')]).toEqual([0, keys.length]);
-}, 60_000);
+});
 
 test('with tls-cluster the target must be trusted, whatever NODE_TLS_REJECT_UNAUTHORIZED says', async () => {
   const certificates = new Certificates();
@@ -212,7 +212,7 @@ test('with tls-cluster the target must be trusted, whatever NODE_TLS_REJECT_UNAU
       env: { NODE_TLS_REJECT_UNAUTHORIZED: '0' },
     });
     onTestFinished(() => server.kill());
-    return server.connect({ timeoutMs: 60_000 });
+    return server.connect();
   };
   const port = await freePort();
   const [from, to] = await Promise.all([start(await freePort()), start(port)]);
@@ -230,7 +230,7 @@ test('with tls-cluster the target must be trusted, whatever NODE_TLS_REJECT_UNAU
     'OK',
   ]);
   for (const key of ['a', 'b']) expect(await to.send('STRLEN', key)).toBe(LARGE.length);
-}, 60_000);
+});
 
 test('READONLY and READWRITE show in the flags of a client', async () => {
   const flags = async () => /flags=(\S+)/.exec(String(await a.send('CLIENT', 'INFO')))![1];

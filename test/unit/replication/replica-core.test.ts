@@ -627,3 +627,45 @@ describe('another primary, or none', () => {
     expect(new Bench().send({ type: 'unfollow' })).toEqual([]);
   });
 });
+
+describe('a lasting failure is retried once at once, then once a second', () => {
+  const failures: Record<string, (bench: Bench) => void> = {
+    'PSYNC and SYNC are refused': (bench) => {
+      bench.line('-NOAUTH Authentication required.');
+      bench.line('-NOAUTH Authentication required.');
+    },
+    'the RDB cannot be read': (bench) => {
+      bench.world.mode = 'aside';
+      bench.line(`+FULLRESYNC ${THEIRS} 500`);
+      bench.line('$100');
+      bench.send({ type: 'loaded', outcome: 'refused' });
+    },
+    'the disk is full': (bench) => {
+      bench.line(`+FULLRESYNC ${THEIRS} 500`);
+      bench.line('$100');
+      bench.send({ type: 'unwritable', error: 'No space left on device' });
+    },
+    'a dual-channel sync is cut': (bench) => {
+      bench.line('+DUALCHANNELSYNC');
+      bench.send({ type: 'failed', channel: 'main', error: 'connection lost' });
+    },
+    'the primary hangs up after CONTINUE': (bench) => {
+      bench.line('+CONTINUE');
+      bench.send({ type: 'gone', broken: false });
+    },
+  };
+
+  test.each(Object.entries(failures))('%s', (_name, fail) => {
+    const bench = new Bench();
+    bench.handshake();
+    fail(bench);
+    for (let attempt = 0; attempt < 3; attempt++) {
+      expect(bench.state.phase).toBe('connecting');
+      bench.send({ type: 'connected', channel: 'main' });
+      for (const line of ['+PONG', '+OK', '+OK', '+OK']) bench.line(line);
+      fail(bench);
+      expect(bench.state.phase).toBe('connect');
+      bench.second();
+    }
+  });
+});
