@@ -3,134 +3,101 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <utility>
 
 namespace kvasir {
 
 namespace {
 
-constexpr unsigned kHashBits = 16;
 constexpr size_t kMaxLiterals = 32;
-constexpr size_t kMaxOffset = 1 << 13;
-constexpr size_t kMaxMatch = (1 << 8) + (1 << 3);
+constexpr size_t kMaxDistance = 8192;
+constexpr size_t kMinMatch = 3;
+constexpr size_t kMaxMatch = 264;
 
-// Positions by the hash of the three bytes there. A position is stored with the table's base of the time
-// added, so that what earlier texts left is older than `base` and nothing has to be cleared.
-class Positions {
+// Remembers where each three-byte sequence occurred last. Positions are numbered on from one input to the
+// next, so stale entries are recognised without clearing the table.
+class TrigramIndex {
  public:
-  void begin(size_t size) {
-    if (!slots_) slots_ = std::make_unique<uint64_t[]>(size_t{1} << kHashBits);
-    base_ = next_;
-    next_ += size;
+  void start_input(Slice in) {
+    text_ = reinterpret_cast<const uint8_t*>(in.data);
+    base_ = end_;
+    end_ += in.size;
   }
-  // The last position with that hash plus one (0: none), and puts `at` in its place.
-  size_t exchange(uint32_t three, size_t at) {
-    uint64_t& slot = slots_[index(three)];
-    const uint64_t old = slot;
-    slot = base_ + at;
-    return old < base_ ? 0 : static_cast<size_t>(old - base_) + 1;
+
+  void insert(size_t at) { slot(at) = base_ + at; }
+
+  // Inserts `at` and returns the distance back to the same three bytes, or 0 if none is in reach.
+  size_t find_and_insert(size_t at) {
+    const uint64_t distance = base_ + at - std::exchange(slot(at), base_ + at);
+    const bool in_reach = distance < at && distance <= kMaxDistance;
+    return in_reach && trigram(at - distance) == trigram(at) ? distance : 0;
   }
-  void put(uint32_t three, size_t at) { slots_[index(three)] = base_ + at; }
 
  private:
-  static uint32_t index(uint32_t three) {
-    return ((three >> (24 - kHashBits)) - three * 5) & ((1U << kHashBits) - 1);
+  static constexpr unsigned kSlotBits = 16;
+
+  [[nodiscard]] uint32_t trigram(size_t at) const {
+    return static_cast<uint32_t>(text_[at] | text_[at + 1] << 8 | text_[at + 2] << 16);
   }
-  std::unique_ptr<uint64_t[]> slots_;
-  uint64_t base_ = 1, next_ = 1;
+  // Fibonacci hashing.
+  uint64_t& slot(size_t at) { return slots_[trigram(at) * 0x9e3779b1U >> (32 - kSlotBits)]; }
+
+  std::unique_ptr<uint64_t[]> slots_ = std::make_unique<uint64_t[]>(size_t{1} << kSlotBits);
+  const uint8_t* text_ = nullptr;
+  uint64_t base_ = 0, end_ = 0;
 };
 
-// The output with its run of literals: a place for their number is kept before them.
-class Writer {
- public:
-  Writer(char* out, size_t room) : out_(reinterpret_cast<uint8_t*>(out)), room_(room) {}
-  bool literal(uint8_t b) {
-    if (n_ >= room_) return false;
-    out_[n_++] = b;
-    if (++literals_ == kMaxLiterals) {
-      end_run();
-      begin_run();
+// Encodes tokens into [next, end). Both methods return false if the token does not fit.
+struct LzfOutput {
+  char* next;
+  char* end;
+
+  bool write_literals(const char* bytes, size_t count) {
+    if (!fits(count + (count + kMaxLiterals - 1) / kMaxLiterals)) return false;
+    for (size_t done = 0; done < count; done += kMaxLiterals) {
+      const size_t run = std::min(count - done, kMaxLiterals);
+      *next++ = static_cast<char>(run - 1);
+      next = std::copy_n(bytes + done, run, next);
     }
     return true;
   }
-  // Whether a match surely fits behind what is there.
-  [[nodiscard]] bool fits_match() const { return n_ - (literals_ == 0 ? 1 : 0) + 4 < room_; }
-  // length bytes (3 at least) from offset + 1 bytes back
-  void match(size_t offset, size_t length) {
-    finish();
-    const size_t l = length - 2;
-    if (l < 7) {
-      put((offset >> 8) + (l << 5));
-    } else {
-      put((offset >> 8) + (7 << 5));
-      put(l - 7);
-    }
-    put(offset);
-    begin_run();
-  }
-  void begin_run() {
-    literals_ = 0;
-    n_++;
-  }
-  // Ends the run; one without literals disappears.
-  void finish() {
-    if (literals_ > 0) {
-      end_run();
-    } else {
-      n_--;
-    }
-  }
-  [[nodiscard]] size_t size() const { return n_; }
-  [[nodiscard]] bool room_for(size_t n) const { return n_ + n <= room_; }
 
- private:
-  void end_run() { out_[n_ - literals_ - 1] = static_cast<uint8_t>(literals_ - 1); }
-  void put(size_t b) { out_[n_++] = static_cast<uint8_t>(b); }
-  uint8_t* out_;
-  size_t room_;
-  size_t n_ = 0;
-  size_t literals_ = 0;
+  bool write_match(size_t distance, size_t length) {
+    const bool is_long = length >= 9;
+    if (!fits(is_long ? 3 : 2)) return false;
+    *next++ = static_cast<char>((is_long ? 7 : length - 2) << 5 | (distance - 1) >> 8);
+    if (is_long) *next++ = static_cast<char>(length - 9);
+    *next++ = static_cast<char>(distance - 1);
+    return true;
+  }
+
+  [[nodiscard]] bool fits(size_t bytes) const { return bytes <= static_cast<size_t>(end - next); }
 };
 
 }  // namespace
 
 size_t lzf_compress(Slice in, char* out, size_t room) {
-  if (in.size == 0 || room == 0) return 0;
-  const auto* text = reinterpret_cast<const uint8_t*>(in.data);
-  const size_t size = in.size;
-  const auto three = [&](size_t i) {
-    return static_cast<uint32_t>(text[i]) << 16 | static_cast<uint32_t>(text[i + 1]) << 8 | text[i + 2];
-  };
-  static thread_local Positions positions;
-  positions.begin(size);
-  Writer writer(out, room);
-  writer.begin_run();
-  size_t i = 0;
-  while (i + 2 < size) {
-    const uint32_t here = three(i);
-    const size_t found = positions.exchange(here, i);
-    // Like LibLZF, never a match at the very beginning.
-    const size_t at = found == 0 ? 0 : found - 1;
-    if (at == 0 || i - at > kMaxOffset || three(at) != here) {
-      if (!writer.literal(text[i])) return 0;
-      i++;
-      continue;
-    }
-    if (!writer.fits_match()) return 0;
-    // Like LibLZF, the last two bytes are left to the literals.
-    const size_t longest = std::max<size_t>(3, std::min(size - i - 2, kMaxMatch));
-    size_t length = 3;
-    while (length < longest && text[at + length] == text[i + length]) length++;
-    writer.match(i - at - 1, length);
-    i += length;
-    if (i + 2 >= size) break;
-    // Within a match only the last two positions are remembered.
-    positions.put(three(i - 2), i - 2);
-    positions.put(three(i - 1), i - 1);
+  static thread_local TrigramIndex thread_index;
+  TrigramIndex& index = thread_index;
+  index.start_input(in);
+  LzfOutput output{out, out + room};
+  const size_t trigrams = in.size - std::min(in.size, kMinMatch - 1);
+  size_t encoded = 0;  // input bytes that the output covers
+  for (size_t at = 0; at < trigrams; at = std::max(at + 1, encoded)) {
+    const size_t distance = index.find_and_insert(at);
+    if (distance == 0) continue;
+    const char* const match = in.data + at;
+    const char* const limit = match + std::clamp(trigrams - at, kMinMatch, kMaxMatch);
+    const auto length = static_cast<size_t>(
+        std::mismatch(match + kMinMatch, limit, match + kMinMatch - distance).first - match);
+    if (!output.write_literals(in.data + encoded, at - encoded) || !output.write_match(distance, length))
+      return 0;
+    encoded = at + length;
+    // Only the trigrams that cross the end of the match are new.
+    for (size_t i = encoded - 2; i < std::min(encoded, trigrams); i++) index.insert(i);
   }
-  if (!writer.room_for(3)) return 0;  // two bytes and the head of a run at most
-  for (; i < size; i++) writer.literal(text[i]);
-  writer.finish();
-  return writer.size();
+  if (!output.write_literals(in.data + encoded, in.size - encoded)) return 0;
+  return static_cast<size_t>(output.next - out);
 }
 
 size_t lzf_decompress(Slice in, char* out, size_t size) {

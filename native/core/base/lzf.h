@@ -4,9 +4,9 @@
 //   lllooooo oooooooo           l+2 bytes (l 1..6) from o+1 bytes back
 //   111ooooo llllllll oooooooo  l+9 bytes from o+1 bytes back
 //
-// The format is Marc Lehmann's (LibLZF). Matches are looked for as LibLZF does with Valkey's settings (a
-// table of 64 K positions by a hash of three bytes, skipping within matches), so that sizes agree with
-// Valkey's.
+// The format is Marc Lehmann's (LibLZF). The compressor is greedy LZ77 (Ziv and Lempel, 1977) with one
+// candidate per position. A match never refers to the first byte and is not extended over the last two, so
+// that short values usually give the same DUMP payload as in Valkey.
 #pragma once
 
 #include <cstddef>

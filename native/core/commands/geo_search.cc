@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "base/partial_quicksort.h"
 #include "commands/geo_args.h"
 #include "types/zset_builder.h"
 
@@ -38,6 +37,7 @@ struct Found {
   geo::Point place;
   double distance;
   double score;
+  size_t sequence;  // breaks ties, so that COUNT gives a prefix of the full result
 };
 
 bool parse_distance(const Call& call, int arg, geo::Shape* shape) {
@@ -199,15 +199,10 @@ bool consistent(const Call& call, const Search& s) {
 std::vector<Found> find_in(CollectionView c, Search* s) {
   std::vector<Found> found;
   const size_t enough = s->any ? static_cast<size_t>(s->count) : std::numeric_limits<size_t>::max();
-  geo::Cell last;
   char tmp[kInt64Chars + 1];
-  const std::array<geo::Cell, 9> cells = geo::cover(&s->shape);
-  for (size_t i = 0; i < cells.size(); i++) {
-    const geo::Cell& cell = cells[i];
-    // Where cells are large the same one may be on both sides.
-    if (cell.step == 0 || cell == last) continue;
+  if (s->shape.kind == geo::Shape::kPolygon) s->shape.centre = geo::centroid(s->shape.vertices);
+  for (const geo::ScoreInterval& scores : geo::cover(s->shape)) {
     if (found.size() >= enough) break;
-    const geo::ScoreInterval scores = geo::scores_of(cell);
     ScoreRange range;
     range.min = static_cast<double>(scores.min);
     range.max = static_cast<double>(scores.max);
@@ -218,11 +213,10 @@ std::vector<Found> find_in(CollectionView c, Search* s) {
       for (size_t n = ranks.size(); n > 0 && found.size() < enough; n--, at.next()) {
         const geo::Point p = geo::point_of(at.score());
         double away = 0;
-        if (s->shape.contains(p, &away)) found.push_back({at.member(tmp).str(), p, away, at.score()});
+        if (s->shape.contains(p, &away))
+          found.push_back({at.member(tmp).str(), p, away, at.score(), found.size()});
       }
     }
-    // The centre's cell (index 0) is never taken for the previous one, as in Valkey.
-    if (i > 0) last = cells[i];
   }
   return found;
 }
@@ -230,17 +224,13 @@ std::vector<Found> find_in(CollectionView c, Search* s) {
 void sort_found(std::vector<Found>* found, Order order, size_t wanted) {
   if (order == Order::kNone) return;
   const bool nearest = order == Order::kNearest;
-  const auto compare = [nearest](const Found& a, const Found& b) {
-    const int c = a.distance < b.distance ? -1 : a.distance > b.distance ? 1 : 0;
-    return nearest ? c : -c;
+  const auto before = [nearest](const Found& a, const Found& b) {
+    if (a.distance == b.distance) return a.sequence < b.sequence;
+    return nearest ? a.distance < b.distance : a.distance > b.distance;
   };
-  // Two ways, as in Valkey, since it shows where places are equally far away.
-  if (wanted == found->size()) {
-    std::stable_sort(found->begin(), found->end(),
-                     [&](const Found& a, const Found& b) { return compare(a, b) < 0; });
-  } else {
-    partial_quicksort(std::span<Found>(*found), wanted, compare);
-  }
+  const auto end = found->begin() + static_cast<ptrdiff_t>(wanted);
+  std::nth_element(found->begin(), end, found->end(), before);
+  std::sort(found->begin(), end, before);
 }
 
 void reply_found(const Call& call, const Search& s, const std::vector<Found>& found, size_t n) {

@@ -1,12 +1,11 @@
 // Geohashes of 52 bits as sorted set scores, and the geometry of searching by them.
 //
-// A cell of `step` bits each way is a number of 2 x step bits in which those of the longitude (odd places)
-// and the latitude (even places) alternate. Places near each other mostly have near numbers, so an area is
-// covered by the cell of its centre and the eight around it, each an interval of scores. The arithmetic is
-// done in Valkey's order: its results are wire-visible to the last bit.
+// The map is a quadtree: at level n it has 2^n columns and 2^n rows. A score is the Morton code (Z-order) of
+// a cell at level 26, with the column in the odd bits, so any cell of a coarser level is one score interval.
+// Scores are stored in RDB files, and coordinates and distances appear in replies to the last digit: the
+// constants and the order of floating-point operations are part of the interface.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -14,21 +13,9 @@ namespace kvasir::geo {
 
 inline constexpr double kLongitudeMin = -180, kLongitudeMax = 180;
 inline constexpr double kLatitudeMin = -85.05112878, kLatitudeMax = 85.05112878;
-inline constexpr unsigned kMaxStep = 26;
 
 struct Point {
   double longitude = 0, latitude = 0;
-};
-
-struct Box {
-  double west = 0, south = 0, east = 0, north = 0;
-};
-
-// No step: no cell.
-struct Cell {
-  uint64_t bits = 0;
-  unsigned step = 0;
-  bool operator==(const Cell&) const = default;
 };
 
 inline bool valid(const Point& p) {
@@ -36,10 +23,7 @@ inline bool valid(const Point& p) {
   return !(p.longitude < kLongitudeMin || p.longitude > kLongitudeMax || p.latitude < kLatitudeMin ||
            p.latitude > kLatitudeMax);
 }
-// In ranges of latitude other than ours for the hashes that the world knows (GEOHASH).
-Cell encode(const Point& p, unsigned step, double south = kLatitudeMin, double north = kLatitudeMax);
 uint64_t score_of(const Point& p);
-Box decode(const Cell& cell);
 // The centre of a score's cell.
 Point point_of(double score);
 // The eleven characters of the geohash that other programs understand.
@@ -60,14 +44,16 @@ struct Shape {
   bool contains(const Point& p, double* away) const;
 };
 
-// The cells that cover a shape, the centre's first; those that are not needed are none. Sets the centre of a
-// polygon.
-std::array<Cell, 9> cover(Shape* shape);
+// The direction of the sum of the points' unit vectors.
+Point centroid(const std::vector<Point>& points);
 
-// Scores from `min` on and below `max` are in the cell.
+// The scores in [min, max).
 struct ScoreInterval {
   uint64_t min, max;
+  bool operator==(const ScoreInterval&) const = default;
 };
-ScoreInterval scores_of(const Cell& cell);
+
+// Up to nine distinct cells to search for the shape: that of its centre, then the neighbours that it reaches.
+std::vector<ScoreInterval> cover(const Shape& shape);
 
 }  // namespace kvasir::geo

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstring>
 #include <limits>
+#include <utility>
 
 namespace kvasir::hll {
 
@@ -52,53 +53,65 @@ Change raise_dense(uint8_t* registers, size_t index, uint8_t value) {
   return Change::kChanged;
 }
 
-uint8_t value_run(uint8_t value, size_t length) {
-  return static_cast<uint8_t>(kValueRun | (value - 1) << 2 | static_cast<int>(length - 1));
-}
-
-bool is_value(uint8_t b) { return (b & kValueRun) != 0; }
-bool is_long_zero(uint8_t b) { return (b & (kValueRun | kLongZeroRun)) == kLongZeroRun; }
-uint8_t run_value(uint8_t b) { return static_cast<uint8_t>((b >> 2 & 0x1f) + 1); }
-size_t run_length(uint8_t b) { return size_t{b & 3u} + 1; }
-
-// Up to five bytes that replace one run.
-struct Runs {
-  void zeros(size_t n) {
-    if (n > kMaxShortZeroRun) {
-      bytes[size++] = static_cast<uint8_t>(kLongZeroRun | (n - 1) >> 8);
-      bytes[size++] = static_cast<uint8_t>(n - 1);
-    } else if (n != 0) {
-      bytes[size++] = static_cast<uint8_t>(n - 1);
-    }
-  }
-  void values(uint8_t value, size_t n) {
-    if (n != 0) bytes[size++] = value_run(value, n);
-  }
-  uint8_t bytes[5];
-  size_t size = 0;
+// Adjacent registers of one value, and the size of their sparse encoding.
+struct SparseRun {
+  uint8_t value;
+  size_t length;
+  size_t bytes;
 };
 
-// Joins runs of one value where a run can hold both, among the five from `at` on.
-void join_runs(String& s, size_t at) {
-  for (int left = 5; at < s.size && left > 0; left--) {
-    const uint8_t b = s.data[at];
-    if (is_long_zero(b)) {
-      at += 2;
-      continue;
-    }
-    if (is_value(b) && at + 1 < s.size) {
-      const uint8_t next = s.data[at + 1];
-      const size_t length = run_length(b) + run_length(next);
-      if (is_value(next) && run_value(b) == run_value(next) && length <= kMaxValueRun) {
-        s.data[at] = value_run(run_value(b), length);
-        memmove(s.data + at + 1, s.data + at + 2, s.size - at - 2);
-        s.resize(s.size - 1);
-        continue;
-      }
-    }
-    at++;
+// False at the end of the string, or if it ends within the run.
+bool read_run(const String& s, size_t at, SparseRun* run) {
+  if (at >= s.size) return false;
+  const uint8_t b = s.data[at];
+  if (b >= kValueRun) {
+    *run = {static_cast<uint8_t>((b >> 2 & 0x1f) + 1), size_t{b & 3u} + 1, 1};
+  } else if (b < kLongZeroRun) {
+    *run = {0, size_t{b} + 1, 1};
+  } else {
+    if (at + 1 == s.size) return false;
+    *run = {0, (size_t{b & 0x3fu} << 8 | s.data[at + 1]) + 1, 2};
   }
+  return true;
 }
+
+// Encodes the runs around an edit, joining neighbours of equal value. Only the first kJoinWindow runs are
+// joined: PFADD is replicated as a command, and must give the same bytes on a Valkey replica.
+class RunEncoder {
+ public:
+  static constexpr size_t kJoinWindow = 6;
+
+  void append(const SparseRun& run) {
+    appended_++;
+    if (run.value != 0 && run.value == last_.value && last_.length + run.length <= kMaxValueRun) {
+      last_.length += run.length;
+      size_--;
+    } else {
+      last_ = run;
+    }
+    const size_t n = last_.length - 1;
+    if (last_.bytes == 2) bytes_[size_++] = static_cast<uint8_t>(kLongZeroRun | n >> 8);
+    bytes_[size_++] = static_cast<uint8_t>(last_.value == 0 ? n : kValueRun | (last_.value - 1U) << 2 | n);
+  }
+
+  [[nodiscard]] bool full() const { return appended_ == kJoinWindow; }
+
+  // Replaces the bytes [from, to) of the string with the encoded runs.
+  void splice_into(String& s, size_t from, size_t to) const {
+    const size_t tail = s.size - to;
+    const size_t new_size = from + size_ + tail;
+    if (new_size > s.size) s.resize(new_size);
+    memmove(s.data + from + size_, s.data + to, tail);
+    memcpy(s.data + from, bytes_, size_);
+    if (new_size < s.size) s.resize(new_size);
+  }
+
+ private:
+  uint8_t bytes_[2 * kJoinWindow];
+  size_t size_ = 0;
+  size_t appended_ = 0;
+  SparseRun last_{};
+};
 
 // Raises a register that a sparse string is too small for.
 Change raise_in_dense(String& s, size_t index, uint8_t value) {
@@ -109,58 +122,32 @@ Change raise_in_dense(String& s, size_t index, uint8_t value) {
 Change raise_sparse(String& s, size_t index, uint8_t value, size_t sparse_max_bytes) {
   if (value > kMaxSparseValue) return raise_in_dense(s, index, value);
 
-  // The run that has the register, and the one before it.
+  SparseRun previous{}, run{};
   size_t at = kHeaderSize;
-  size_t previous = kHeaderSize;
-  size_t first = 0;
-  size_t length = 0;
-  for (;;) {
-    if (at >= s.size) return Change::kCorrupt;
-    const uint8_t b = s.data[at];
-    size_t bytes = 1;
-    if (is_value(b)) {
-      length = run_length(b);
-    } else if (is_long_zero(b)) {
-      if (at + 1 == s.size) return Change::kCorrupt;
-      bytes = 2;
-      length = (size_t{b & 0x3fu} << 8 | s.data[at + 1]) + 1;
-    } else {
-      length = size_t{b & 0x3fu} + 1;
-    }
-    if (index < first + length) break;
-    previous = at;
-    at += bytes;
-    first += length;
+  size_t offset = index;  // of the register, from the start of `run`
+  for (;; at += run.bytes, offset -= run.length, previous = run) {
+    if (!read_run(s, at, &run)) return Change::kCorrupt;
+    if (offset < run.length) break;
   }
+  if (run.value >= value) return Change::kNone;
 
-  const uint8_t b = s.data[at];
-  if (is_value(b) && run_value(b) >= value) return Change::kNone;
-  if (length == 1 && !is_long_zero(b)) {
-    s.data[at] = value_run(value, 1);
-  } else {
-    const size_t before = index - first;
-    const size_t behind = first + length - 1 - index;
-    Runs runs;
-    if (is_value(b)) {
-      runs.values(run_value(b), before);
-      runs.values(value, 1);
-      runs.values(run_value(b), behind);
-    } else {
-      runs.zeros(before);
-      runs.values(value, 1);
-      runs.zeros(behind);
-    }
-    const size_t old_size = s.size;
-    const size_t old_bytes = is_long_zero(b) ? 2 : 1;
-    const size_t new_size = old_size - old_bytes + runs.size;
-    if (new_size > old_size && new_size > sparse_max_bytes) return raise_in_dense(s, index, value);
-    if (new_size > old_size) s.resize(new_size);
-    uint8_t* p = s.data + at;
-    memmove(p + runs.size, p + old_bytes, old_size - at - old_bytes);
-    memcpy(p, runs.bytes, runs.size);
-    if (new_size < old_size) s.resize(new_size);
+  // Split the run around the register. The size limit applies before any joining.
+  RunEncoder encoder;
+  if (previous.length != 0) encoder.append(previous);
+  size_t split_size = s.size - run.bytes;
+  const std::pair<uint8_t, size_t> pieces[] = {
+      {run.value, offset}, {value, 1}, {run.value, run.length - offset - 1}};
+  for (const auto& [piece_value, length] : pieces) {
+    if (length == 0) continue;
+    const size_t bytes = length > kMaxShortZeroRun ? 2 : 1;
+    encoder.append({piece_value, length, bytes});
+    split_size += bytes;
   }
-  join_runs(s, previous);
+  if (split_size > std::max(s.size, sparse_max_bytes)) return raise_in_dense(s, index, value);
+
+  size_t end = at + run.bytes;
+  for (; !encoder.full() && read_run(s, end, &run); end += run.bytes) encoder.append(run);
+  encoder.splice_into(s, at - previous.bytes, end);
   invalidate_cardinality(s.data);
   return Change::kChanged;
 }

@@ -138,6 +138,16 @@ export const rules = {
     reason: 'the order follows the hash seed, which every server draws at random',
     same: (a, b) => unorderedForm(a) === unorderedForm(b),
   },
+  'same distances': {
+    reason: 'which of several equally distant members COUNT keeps is unspecified',
+    same: (a, b) => {
+      const distances = (reply: Reply): string =>
+        items(reply)
+          .map((item) => text(items(item)[1]!))
+          .join();
+      return bothErrorsOrNeither(a, b) && distances(a) === distances(b);
+    },
+  },
   subscription: {
     reason: 'unsubscribing from everything goes in the order of the hash seed',
     same: (a, b) => {

@@ -32,7 +32,7 @@ const rest = options(
   ['WITHCOORD'],
   ['WITHHASH'],
   ['DESC'],
-  ['COUNT', oneOf('1', '5', '0')],
+  ['COUNT', oneOf('1000000', '0')],
   ['ANY'],
 );
 const centre = oneOf(['FROMMEMBER', member], ['FROMLONLAT', point]);
@@ -52,6 +52,14 @@ export const places: Group = {
     entry(2, ['GEOPOS', gkey, repeat(1, 3, member)]),
     entry(4, ['GEOSEARCH', gkey, centre, area, maybe(0.8, 'ASC'), rest]),
     entry(2, ['GEOSEARCH', gkey, 'BYPOLYGON', '4', point, point, point, point, maybe(0.8, 'ASC'), rest]),
+    entry(
+      3,
+      ['GEOSEARCH', gkey, centre, area, 'WITHDIST', 'COUNT', oneOf('1', '5'), options(['ASC'], ['DESC'])],
+      { rule: 'same distances', damage: false },
+    ),
+    entry(1, ['GEOSEARCH', gkey, centre, area, 'COUNT', oneOf('1', '5'), 'ANY', options(['ASC'], ['DESC'])], {
+      damage: false,
+    }),
     entry(2, ['GEOSEARCHSTORE', gkey, gkey, centre, area, options(['STOREDIST'])]),
     entry(2, [oneOf('GEORADIUS', 'GEORADIUS_RO'), gkey, point, length, unit, maybe(0.8, 'ASC'), rest]),
     entry(2, [
