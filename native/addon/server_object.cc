@@ -198,7 +198,7 @@ napi_value ServerObject::join_arguments(Call& call, int first, bool text) {
   }
   if (status == napi_ok) return joined;
   // V8's strings have at most 2^29 characters.
-  call.reply().error("ERR the arguments are too long together");
+  call.reply().error("ERR the total size of the arguments is too large for this command");
   return nullptr;
 }
 

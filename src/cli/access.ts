@@ -22,7 +22,7 @@ export interface AccessOptions {
 export function accessOf(options: AccessOptions): Access {
   const { user = null, timeout } = options;
   const password = options.password ?? fromEnvironment();
-  if (user !== null && password === null) throw new ToolError('--user takes a --password');
+  if (user !== null && password === null) throw new ToolError('--user needs --password');
   return { user: bytes(user), password: bytes(password), timeoutMs: timeout, tls: tlsOf(options) };
 }
 

@@ -13,7 +13,7 @@ import { processTerminal, reportStartFailure, runServer, type Serve, type Termin
 /** @param program the program's path, which a restart of `kvasir server` runs again. */
 export function createProgram(program: string, serve: Serve, terminal: Terminal = processTerminal): Command {
   const kvasir = new Command('kvasir')
-    .description('A Valkey-compatible in-memory data store that lives in Node.js.')
+    .description('A Valkey-compatible in-memory data store for Node.js.')
     .version(`kvasir ${KVASIR_VERSION} (Valkey ${VALKEY_VERSION})`, '-v, --version', 'print the version')
     .helpOption('-h, --help', 'print help')
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
@@ -22,7 +22,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 
   kvasir
     .command('server')
-    .description('run a server; takes what kvasir-server takes (kvasir server --help)')
+    .description('run a server, with the arguments of kvasir-server (see kvasir server --help)')
     .argument('[arguments...]', '[config file] [--option value ...] [-]')
     .helpOption(false)
     .allowUnknownOption()
@@ -38,7 +38,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 
   kvasir
     .command('check-aof')
-    .description('check an append-only file or its manifest, and cut off what is not whole')
+    .description('check an append-only file or its manifest; --fix truncates it at the first error')
     .argument('[arguments...]', '[--fix | --truncate-to-timestamp <unix time>] <file.manifest | file.aof>')
     .helpOption(false)
     .allowUnknownOption()
@@ -49,7 +49,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 
   kvasir
     .command('check-rdb')
-    .description('check an RDB file, and tell what is in it')
+    .description('check an RDB file; --stats summarises its contents')
     .argument('[arguments...]', '<file.rdb> [--stats] [--format table|info|csv] [--output <file>]')
     .helpOption(false)
     .allowUnknownOption()

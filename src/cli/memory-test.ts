@@ -95,8 +95,6 @@ export function testMemory(megabytes: number, passes: number, print: (text: stri
     }
   }
   print(`\nYour memory passed this test (${megabytes} MB, ${passes} passes).\n`);
-  print(
-    'If you are still in doubt, use memtest86 or memtester: they reach what the operating system holds.\n',
-  );
+  print('Only memory given to this process was tested. To test all RAM, boot memtest86.\n');
   return true;
 }

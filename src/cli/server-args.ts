@@ -29,7 +29,7 @@ export type ServerArgs =
 const SENTINEL_REFUSAL =
   'Kvasir does not run as Sentinel (it can be watched by one). Use valkey-sentinel, or the cluster mode.';
 const TEST_MEMORY_USAGE =
-  'Please specify the amount of memory to test in megabytes.\nExample: kvasir-server --test-memory 4096\n';
+  '--test-memory needs a size in megabytes, for example: kvasir-server --test-memory 1024';
 
 /**
  * @param args what follows the program's name.
@@ -64,19 +64,22 @@ export function parseServerArgs(args: readonly string[], program = 'kvasir-serve
 }
 
 export const SERVER_USAGE = `Usage: kvasir-server [/path/to/valkey.conf] [options] [-]
-       kvasir-server - (read config from stdin)
-       kvasir-server -v or --version
-       kvasir-server -h or --help
-       kvasir-server --test-memory <megabytes>
-       kvasir-server --check-system
+
+Runs a Valkey-compatible server. Configuration comes from the file, then standard input,
+then the options; the last value of a parameter wins.
+
+Options:
+  --<parameter> <value>...    set a configuration parameter (see docs/configuration.md)
+  -                           read configuration from standard input
+
+Instead of running a server:
+  --check-system              check the clock source and the kernel's memory settings
+  --test-memory <megabytes>   test that much RAM for faults
+  -v, --version               print the version
+  -h, --help                  print this help
 
 Examples:
-       kvasir-server (run the server with default conf)
-       echo 'maxmemory 128mb' | kvasir-server -
-       kvasir-server /etc/valkey/6379.conf
-       kvasir-server --port 7777
-       kvasir-server --port 7777 --replicaof 127.0.0.1 8888
-       kvasir-server /etc/myvalkey.conf --loglevel verbose -
-
-Every option is a parameter of valkey.conf.
+  kvasir-server --bind 127.0.0.1 --dir /var/lib/kvasir --appendonly yes
+  kvasir-server --save '' --maxmemory 2gb --maxmemory-policy allkeys-lfu
+  kvasir-server /etc/kvasir.conf --port 6380 --replicaof 10.0.0.1 6379
 `;

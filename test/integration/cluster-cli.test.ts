@@ -439,7 +439,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     }
     expect(await refused(['create', a.address, b.address, '--yes'])).toContain(`${a.address}: NOAUTH`);
     expect(await refused(['check', a.address, '--password', 'falsch'])).toContain(`${a.address}: WRONGPASS`);
-    expect(await refused(['check', a.address, '--user', 'default'])).toBe('--user takes a --password\n');
+    expect(await refused(['check', a.address, '--user', 'default'])).toBe('--user needs --password\n');
     await cli(['create', a.address, b.address, '--yes'], { env: { KVASIR_PASSWORD: password } });
     const count = await fill(started, 300);
     const args = ['reshard', a.address, '--from', a.id, '--to', b.id, '--slots', '100', '--yes', '--legacy'];

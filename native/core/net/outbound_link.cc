@@ -293,7 +293,7 @@ bool OutboundLink::deliver_line() {
   const Slice bytes = here();
   const void* const found = bytes.empty() ? nullptr : memchr(bytes.data, '\n', bytes.size);
   if (found == nullptr) {
-    if (bytes.size > kMostLine) fail("too long a line");
+    if (bytes.size > kMostLine) fail("reply line too long");
     return false;
   }
   const auto size = static_cast<size_t>(static_cast<const char*>(found) - bytes.data);

@@ -35,8 +35,7 @@ void Reactor::follow_io_uring() {
   if (!ring_wanted_) return;
   const std::string error = ring_.open();
   if (!error.empty()) {
-    core.log(LogLevel::kVerbose, "io_uring is not available, every socket has its own system calls: %s",
-             error.c_str());
+    core.log(LogLevel::kVerbose, "io_uring is not available, falling back to epoll: %s", error.c_str());
   }
 }
 

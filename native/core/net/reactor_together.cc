@@ -26,7 +26,7 @@ void Reactor::follow_io_threads() {
   }
   const std::string error = io_threads_.resize(wanted);
   if (!error.empty()) {
-    core.log(LogLevel::kWarning, "Can't create IO thread %zu, going on with those there are: %s",
+    core.log(LogLevel::kWarning, "Can't create IO thread %zu, continuing with fewer threads: %s",
              io_threads_.size(), error.c_str());
   }
   rooms_.resize(io_threads_.size());
