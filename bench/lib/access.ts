@@ -5,11 +5,11 @@
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { cpus, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ComparisonSettings, capture, parseBenchmarkOutput } from './load.js';
 import { until } from './nodes.js';
-import { publishTable } from './report.js';
+import { provenance, publishTable } from './report.js';
 import { infoField } from './resp.js';
 import { named } from './scenarios.js';
 import { BenchServer, freePort, type ServerProgram } from './server.js';
@@ -67,7 +67,7 @@ const COMPARISONS: readonly Comparison[] = [
   {
     ...{
       name: 'function',
-      title: 'FCALL of three calls, JavaScript beside Lua, depth 32',
+      title: 'FCALL of three calls, JavaScript against Lua, depth 32',
       limit: 0.45,
       depth: 32,
     },
@@ -82,12 +82,12 @@ const COMPARISONS: readonly Comparison[] = [
     [GET, SET].map((words): Comparison => {
       const command = words[0]!;
       const name = `tls-${command.toLowerCase()}-${depth}`;
-      const title = `${command} by TLS, depth ${depth}`;
+      const title = `${command} over TLS, depth ${depth}`;
       return { name, title, limit: 1, depth, words, tls: true, sides: alike };
     }),
   ),
   {
-    ...{ name: 'acl', title: 'GET by one of 20 users with rules, beside the default user, depth 32' },
+    ...{ name: 'acl', title: 'GET by one of 20 users with ACL rules, depth 32' },
     ...{ limit: 1.03, depth: 32, words: GET },
     sides: ([program]) => [
       { program: program!, setup: USERS, logins: [['--user', 'user:7', '-a', 'secret'], []] },
@@ -206,11 +206,11 @@ export async function accessBench(settings: ComparisonSettings): Promise<void> {
   const head = [
     '# TLS, users, I/O threads and functions',
     '',
-    `${cpus()[0]?.model.trim()}; the server on core ${cores[0]}, valkey-benchmark on core ${cores[1]}, with I/O threads both on both; ${CLIENTS} ` +
+    `${provenance('--access')}; the server on core ${cores[0]}, valkey-benchmark on core ${cores[1]}, with I/O threads both on both; ${CLIENTS} ` +
       `clients, 1 M keys, ${VALUE_BYTES} B; CPU time of the server per request, medians of ${rounds} rounds. Of several builds of Valkey ` +
       'the fastest counts.',
     '',
-    '| what | Kvasir, µs | beside, µs | ratio | limit |',
+    '| scenario | Kvasir, µs | baseline, µs | ratio | target |',
     '|---|---:|---:|---:|---:|',
   ];
   publishTable(folder, 'access.md', head, rows);

@@ -3,10 +3,9 @@
  * cluster mode; beside such a node, one that two others talk with, as in a cluster whose nodes have cores of their own;
  * and three nodes that share a core, per request.
  */
-import { cpus } from 'node:os';
 import { type ComparisonSettings, capture, parseBenchmarkOutput } from './load.js';
 import { type SlotRange, startCluster } from './nodes.js';
-import { publishTable } from './report.js';
+import { provenance, publishTable } from './report.js';
 import { named } from './scenarios.js';
 import { BenchServer, type ServerProgram } from './server.js';
 import { median } from './stats.js';
@@ -181,7 +180,7 @@ export async function clusterBench(settings: ComparisonSettings): Promise<void> 
         const rate = (list: readonly Figures[]) => median(list.map(({ throughput }) => throughput));
         const ratios = base!.map(({ cpuUs }, i) => cluster![i]!.cpuUs / cpuUs);
         return [
-          `${layouts[1].name} beside ${layouts[0].name}: ${row}`,
+          `${layouts[1].name} against ${layouts[0].name}: ${row}`,
           id,
           cpu(base!).toFixed(3),
           cpu(cluster!).toFixed(3),
@@ -192,14 +191,14 @@ export async function clusterBench(settings: ComparisonSettings): Promise<void> 
     ),
   );
   const head = [
-    '# What a cluster costs',
+    '# The overhead of cluster mode',
     '',
-    `${cpus()[0]?.model.trim()}; the server on core ${cores[0]}, valkey-benchmark on core ${cores[1]}; ${CLIENTS} clients, ` +
+    `${provenance('--cluster')}; the server on core ${cores[0]}, valkey-benchmark on core ${cores[1]}; ${CLIENTS} clients, ` +
       `1 M keys, ${VALUE_BYTES} B; CPU time of the servers per request, medians of ${rounds} rounds of ${seconds} s, ` +
       'smallest and largest ratio of a round. `alone` is without cluster mode; the other two of `one of three nodes` ' +
       'are on the core of the load, and have nothing to do.',
     '',
-    '| what | server | before, µs | after, µs | ratio (rounds) | k requests a second |',
+    '| scenario | server | before, µs | after, µs | ratio (rounds) | k requests a second |',
     '|---|---|---:|---:|---:|---:|',
   ];
   publishTable(folder, 'cluster.md', head, rows);

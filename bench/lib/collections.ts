@@ -2,7 +2,7 @@ import { type Dataset, type FillStep, numbered, oneCommandEach, strings } from '
 import type { LoadScenario, MemoryScenario, ScenarioSettings } from './scenarios.js';
 
 const DEPTHS = [1, 32] as const;
-/** Issue 3's: by pipeline depth. */
+/** Target ratios, by pipeline depth. */
 const TARGETS = { 1: 0.95, 32: 0.75 } as const;
 const CLIENTS = 50;
 const MILLION = 1_000_000;

@@ -16,10 +16,10 @@ import { describeProgram, killAllServers } from './server.js';
 
 const USAGE = `Usage: npm run bench -- [options]
 
-Measures Kvasir beside Valkey: the server on one core, the load on another, alternating.
+Compares Kvasir with Valkey: the server on one core, the load on another, alternating.
 
   --only NAMES       comma-separated scenario names, * for anything
-  --section NAMES    comma-separated beginnings of sections, such as lists,sets
+  --section NAMES    comma-separated prefixes of section titles, such as lists,sets
   --full             every scenario, not only the standard ones
   --list             show the scenarios, how long they take, and exit
   --kvasir PATH      Kvasir's server (bin/kvasir-server)
@@ -28,18 +28,18 @@ Measures Kvasir beside Valkey: the server on one core, the load on another, alte
   --load NAME        valkey-benchmark (the default where there is one) or own
   --rounds N         alternating rounds (5)
   --seconds S        measured time of each run (1)
-  --warmup S         time before it that does not count (0.25)
-  --expiry-seconds S over which the deadlines of expiring fields are spread (60)
-  --keys N           keys where the scenario does not say (1000000)
+  --warmup S         unmeasured time before each run (0.25)
+  --expiry-seconds S period over which hash fields expire (60)
+  --keys N           default number of keys (1000000)
   --saved-keys N     keys of the data sets that are saved and loaded (5000000)
-  --value-size N     bytes of a value where the scenario does not say (64)
-  --server-core N    (0)
-  --load-core N      (1)
-  --migration        slots that move under load instead; --only names its scenarios, --rounds and --tries how often
-  --tries N          moves of each of its rates (20)
-  --cluster          what cluster mode and three nodes cost instead; --only names its comparisons
-  --access           TLS, users, I/O threads and functions instead; --only names its comparisons
-  --results FOLDER   where the results are written (bench/results)
+  --value-size N     default value size in bytes (64)
+  --server-core N    CPU of the server (0)
+  --load-core N      CPU of the load generator (1)
+  --migration        measure slot migration under load instead
+  --tries N          migrations per write rate (20)
+  --cluster          measure the overhead of cluster mode instead
+  --access           measure TLS, ACL rules, I/O threads and functions instead
+  --results FOLDER   folder whose results are overwritten (bench/results)
 `;
 
 function executable(path: string): boolean {
@@ -180,7 +180,7 @@ async function run(argv: readonly string[], root: string): Promise<void> {
   }
   const kvasirPath = resolve(values.kvasir ?? join(root, 'bin', 'kvasir-server'));
   if (!executable(kvasirPath))
-    throw new Error(`${kvasirPath} is not there: npm run build, or name one with --kvasir`);
+    throw new Error(`${kvasirPath} not found: run npm run build, or give a path with --kvasir`);
   const valkeyPath = values.valkey === undefined ? findProgram('valkey-server', []) : resolve(values.valkey);
   if (!valkeyPath) throw new Error('no valkey-server found: name one with --valkey');
   const programs = [describeProgram('kvasir', kvasirPath), describeProgram('valkey', valkeyPath)];
@@ -244,20 +244,13 @@ async function run(argv: readonly string[], root: string): Promise<void> {
 
   const folder = resolve(values.results ?? join(root, 'bench', 'results'));
   mkdirSync(folder, { recursive: true });
-  const slug = host.cpu
-    .toLowerCase()
-    .replace(/[^a-z0-9]+/g, '-')
-    .replace(/^-|-$/g, '');
-  const json = `${JSON.stringify(results, null, 2)}\n`;
-  const text = textReport(results);
-  process.stdout.write(`\n${text}`);
-  const written = [`${date}-${slug}.json`, 'latest.json', 'latest.md', 'latest.svg'];
-  for (const [i, content] of [json, json, markdownReport(results), svgChart(results)].entries()) {
-    writeFileSync(join(folder, written[i]!), content);
-  }
-  process.stdout.write(
-    `\nWritten to ${folder}: ${written.filter((f) => existsSync(join(folder, f))).join(', ')}\n`,
-  );
+  process.stdout.write(`\n${textReport(results)}`);
+  const page = join(folder, 'latest.md');
+  writeFileSync(page, markdownReport(results, existsSync(page) ? readFileSync(page, 'utf8') : ''));
+  writeFileSync(join(folder, 'latest.json'), `${JSON.stringify(results, null, 2)}\n`);
+  const chart = svgChart(results);
+  if (chart !== null) writeFileSync(join(folder, 'latest.svg'), chart);
+  process.stdout.write(`\nUpdated ${page}\n`);
 }
 
 /** Runs the benchmark and returns the program's exit status. Nothing is written if any request failed. */

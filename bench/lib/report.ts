@@ -1,4 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { BenchResults, Metric, Sample, ScenarioResult } from './results.js';
 
@@ -46,15 +47,15 @@ function pair(result: ScenarioResult, field: keyof Sample, scale = 1): string {
 
 const HEADER = [
   'Scenario',
+  'k req/s K / V',
+  'p99 µs K / V',
   'metric',
   'Kvasir',
   'Valkey',
   'ratio',
   'rounds',
   'target',
-  'k req/s K / V',
   'p50 µs K / V',
-  'p99 µs K / V',
   'p99.9 µs K / V',
 ];
 
@@ -66,15 +67,15 @@ export function meets(ratio: number, target: number): boolean {
 function cells(r: ScenarioResult): string[] {
   return [
     r.title + (r.rate === null ? '' : ` at ${r.rate} req/s`),
+    pair(r, 'throughput', 1e-3),
+    pair(r, 'p99Us'),
     METRIC_LABEL[r.metric],
     significant(r.kvasir.median[r.metric]),
     significant(r.valkey.median[r.metric]),
     r.ratio.toFixed(2) + (r.noisy ? ' ~' : ''),
     `${r.ratioMin.toFixed(2)}..${r.ratioMax.toFixed(2)}`,
     r.target === null ? '' : `${r.target.toFixed(2)} ${meets(r.ratio, r.target) ? 'met' : 'missed'}`,
-    pair(r, 'throughput', 1e-3),
     pair(r, 'p50Us'),
-    pair(r, 'p99Us'),
     pair(r, 'p999Us'),
   ];
 }
@@ -89,16 +90,20 @@ export function sections<T extends { section: string }>(results: readonly T[]): 
   return out;
 }
 
+const LEGEND =
+  'K / V: Kvasir / Valkey. ratio: Kvasir / Valkey in the metric; above 1, Kvasir loses. ' +
+  'rounds: range of that ratio over single rounds. ~: noisy samples.';
+
 function caption(results: BenchResults): string[] {
   const { host, settings } = results;
-  const lines = results.servers.map((s) => `${s.id}: ${s.version}`);
+  // Long scenarios run fewer rounds than --rounds asks for.
+  const rounds = new Set(results.scenarios.map((s) => s.kvasir.samples.length));
+  const lines = results.servers.map((s) => `${s.id}: ${s.version.replace(/ bits=.*/, '')}`);
   lines.push(
     `${host.cpu}, ${host.cores} cores, ${host.memoryGb} GB, Linux ${host.kernel}, Node ${host.node}, ${results.date}`,
     `Server on core ${settings.serverCore}, load on core ${settings.loadCore} (${[...new Set(results.scenarios.map((s) => s.load))].join(', ')}); ` +
-      `medians of ${settings.rounds} alternating rounds of ${settings.seconds} s; ` +
-      `${settings.keys} keys of 16 B with values of ${settings.valueSize} B unless the row says otherwise.`,
-    'ratio: Kvasir / Valkey, smaller is better; rounds: smallest and largest ratio of a single round' +
-      (results.scenarios.some((s) => s.noisy) ? '; ~: disturbed or scattered samples' : ''),
+      `medians of alternating rounds: ${[...rounds].join(' or ')}; ` +
+      `${settings.keys} keys of 16 B with values of ${settings.valueSize} B unless the scenario has its own data set.`,
   );
   if (host.loadAverage > 0.5)
     lines.push(`The machine was not idle at the start (load average ${host.loadAverage}).`);
@@ -114,24 +119,45 @@ export function textReport(results: BenchResults): string {
       rows.push([`  ${title}`, ...rest]);
     }
   }
-  return `${alignedTable(HEADER, rows)}\n\n${caption(results).join('\n')}\n`;
+  return `${alignedTable(HEADER, rows)}\n\n${caption(results).join('\n')}\n${LEGEND}\n`;
 }
 
-export function markdownReport(results: BenchResults): string {
-  const cell = (text: string) => text.replace(/\|/g, '\\|');
-  const out = ['# Kvasir beside Valkey', '', '![CPU time per request relative to Valkey](latest.svg)', ''];
-  for (const [section, list] of sections(results.scenarios)) {
-    out.push(
-      `## ${section}`,
-      '',
-      `| ${HEADER.join(' | ')} |`,
-      `| :-- |${' --: |'.repeat(HEADER.length - 1)}`,
-    );
-    for (const r of list) out.push(`| ${cells(r).map(cell).join(' | ')} |`);
-    out.push('');
-  }
-  out.push(...caption(results).map((line) => `- ${line}`), '');
-  return out.join('\n');
+/** One section's table, without its empty columns, and the command and hardware that produced it. */
+function markdownSection(title: string, results: BenchResults): string {
+  const { scenarios, settings } = results;
+  const rows = scenarios.map(cells);
+  const used = HEADER.map((_, i) => rows.some((row) => row[i] !== '–' && row[i] !== ''));
+  const line = (row: readonly string[]) =>
+    `| ${row.flatMap((cell, i) => (used[i] ? cell.replaceAll('|', '\\|') : [])).join(' | ')} |`;
+  const names = scenarios.map(({ name }) => name).join(',');
+  return [
+    `## ${title}`,
+    '',
+    ...[HEADER, HEADER.map((_, i) => (i === 0 ? ':--' : '--:')), ...rows].map(line),
+    '',
+    '<details><summary>Command and hardware</summary>',
+    '',
+    `- \`npm run bench -- --rounds ${settings.rounds} --seconds ${settings.seconds} --only ${names}\``,
+    ...caption(results).map((text) => `- ${text}`),
+    '',
+    '</details>',
+  ].join('\n');
+}
+
+/** The results page. Sections of the `previous` page are replaced if they were measured again, and kept otherwise. */
+export function markdownReport(results: BenchResults, previous = ''): string {
+  const page = new Map<string, string>();
+  for (const section of previous.split(/^(?=## )/m).slice(1))
+    page.set(section.slice('## '.length, section.indexOf('\n')), section.trimEnd());
+  for (const [title, scenarios] of sections(results.scenarios))
+    page.set(title, markdownSection(title, { ...results, scenarios }));
+  return `${['# Kvasir compared with Valkey', LEGEND, ...page.values()].join('\n\n')}\n`;
+}
+
+/** The sentence that opens a results page of one of the separate benchmarks. */
+export function provenance(options: string): string {
+  const date = new Date().toISOString().slice(0, 10);
+  return `\`npm run bench -- ${options}\`, ${date}, ${cpus()[0]?.model.trim()}, ${cpus().length} cores`;
 }
 
 /** Prints a page that ends with a table, and writes it to a file. head: its lines up to the first row. */

@@ -15,7 +15,7 @@ const SIZES: { label: string; text: string; bytes: number }[] = [
 /** Large values: about this much data in all, so that it does not fit the CPU's caches. */
 const LARGE_DATASET_BYTES = 160 << 20;
 
-/** The ratios issue 2 sets; null where it sets none. */
+/** The target ratio of CPU time, if the scenario has one. */
 function loadTarget(command: CommandName, clients: number, pipeline: number): number | null {
   if (pipeline === 1) return command === 'get' || command === 'set' ? 0.93 : null;
   if (clients !== 50 || pipeline < 32) return null;

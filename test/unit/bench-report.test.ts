@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { axisEnd, svgChart } from '../../bench/lib/chart.js';
+import { HEADLINES, svgChart } from '../../bench/lib/chart.js';
 import { fillSeconds, numbered } from '../../bench/lib/dataset.js';
 import { deadlines, lateness } from '../../bench/lib/expiry.js';
 import { benchmarkCommand, parseBenchmarkOutput } from '../../bench/lib/load.js';
@@ -160,15 +160,15 @@ describe('reports', () => {
     const row = lines.find((l) => l.includes('GET, 50 clients'))!;
     expect(row.trim().split(/ {2,}/)).toEqual([
       'GET, 50 clients',
+      '1.00 / 1.00',
+      '200 / 200',
       'CPU µs/req',
       '8.00',
       '10.0',
       '0.80',
       '0.80..0.80',
       '0.93 met',
-      '1.00 / 1.00',
       '100 / 100',
-      '200 / 200',
       '300 / 300',
     ]);
     expect(lines.find((l) => l.includes('B/key'))).toContain('1.50..1.50  1.00 missed');
@@ -176,31 +176,30 @@ describe('reports', () => {
 
   it('writes Markdown tables whose cells cannot break them', () => {
     const markdown = markdownReport(fixedResults());
-    const row = markdown.split('\n').find((l) => l.includes('keys'))!;
+    const row = markdown.split('\n').find((l) => l.includes('B/key'))!;
     expect(row).toContain('1 M \\| keys');
-    const header = markdown.split('\n').find((l) => l.startsWith('| Scenario'))!;
+    const header = markdown.split('\n').findLast((l) => l.startsWith('| Scenario'))!;
     const bars = (line: string) => line.replaceAll('\\|', '').split('|').length;
     expect(bars(row)).toBe(bars(header));
   });
 
-  it('draws bars in proportion to the ratio, inside the picture', () => {
-    const svg = svgChart(fixedResults());
-    const bars = [...svg.matchAll(/<rect x="290.0" y="[\d.]+" width="([\d.]+)" height="12"/g)].map((m) =>
-      Number(m[1]),
-    );
-    const unit = Number(/<rect x="290.0" y="[\d.]+" width="([\d.]+)" height="5"/.exec(svg)![1]);
-    expect(bars[0]! / unit).toBeCloseTo(0.8, 2);
-    expect(bars[1]! / unit).toBeCloseTo(1.5, 2);
-    expect(svg).toContain('Test &lt;CPU&gt;');
-    expect(svg.match(/<text/g)!.length).toBe(svg.match(/<\/text>/g)!.length);
-    const height = Number(/viewBox="0 0 860 (\d+)"/.exec(svg)![1]);
-    for (const [, y] of svg.matchAll(/ y="([\d.]+)"/g)) expect(Number(y)).toBeLessThan(height);
+  it('replaces the sections that were measured again, and keeps the others', () => {
+    const first = fixedResults();
+    const page = markdownReport(first);
+    expect(markdownReport(first, page)).toBe(page);
+    const second = { ...first, date: '2026-03-04', scenarios: first.scenarios.slice(0, 1) };
+    expect(markdownReport(second, page)).toBe(page.replace('2026-01-02', '2026-03-04'));
   });
 
-  it('ends the axis beyond the longest bar, within limits', () => {
-    expect(axisEnd([0.5])).toBe(1.25);
-    expect(axisEnd([1.5])).toBe(1.75);
-    expect(axisEnd([9])).toBe(2.5);
+  it('draws bars in proportion to throughput, for a run with all headline scenarios', () => {
+    expect(svgChart(fixedResults())).toBeNull();
+    const sides = new Map(Object.entries({ kvasir: [sample(1, 3000)], valkey: [sample(1, 2000)] }));
+    const scenarios = Object.keys(HEADLINES).map((name) => compare({ ...about, name }, sides));
+    const svg = svgChart({ ...fixedResults(), scenarios })!;
+    const bars = [...svg.matchAll(/<rect x=.* width="([\d.]+)"/g)].map((m) => Number(m[1]));
+    expect(bars).toHaveLength(2 * scenarios.length);
+    expect(bars[0]! / bars[1]!).toBeCloseTo(1.5, 2);
+    expect(svg).toContain('Test &lt;CPU&gt;');
   });
 });
 

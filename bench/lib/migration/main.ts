@@ -3,9 +3,9 @@
  * notice, whether it comes to an end, and whether every acknowledged write is there afterwards.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { provenance } from '../report.js';
 import { named } from '../scenarios.js';
 import type { ServerProgram } from '../server.js';
 import { median } from '../stats.js';
@@ -54,7 +54,7 @@ function scenarios(tries: number, rounds: number): Scenario[] {
     },
     { ...small, name: 'rate-30k', title: '2 M strings of 200 B, 30,000 writes a second', rate: 30_000 },
     { ...small, name: 'rate-60k', title: '2 M strings of 200 B, 60,000 writes a second', rate: 60_000 },
-    { ...small, name: 'rate-most', title: '2 M strings of 200 B, as many writes as it takes', rate: 0 },
+    { ...small, name: 'rate-most', title: '2 M strings of 200 B, unthrottled writes', rate: 0 },
   ];
 }
 
@@ -107,7 +107,7 @@ async function measure(
 const figure = (value: number) => (value < 10 ? value.toFixed(1) : value.toFixed(0));
 
 function describe(one: Try): string {
-  const took = one.ms === null ? 'not to its end' : `${figure(one.ms)} ms`;
+  const took = one.ms === null ? 'not completed' : `${figure(one.ms)} ms`;
   return (
     `${took}, p99 ${figure(one.p99Ms)} ms, longest gap ${figure(one.gapMs)} ms (of the load itself ` +
     `${figure(one.stallMs)}), ${writesPerSecond(one)} writes/s, ${one.failure ?? `${one.wrong} wrong`}`
@@ -157,10 +157,10 @@ export async function migrationBench(settings: {
   const text = [
     `# ${MOVING_SLOTS} slots move while they are written to`,
     '',
-    `${cpus()[0]?.model.trim()}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
-      `Medians (least–most). Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
+    `${provenance('--migration')}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
+      `Medians (range). Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
     '',
-    '| what | server | ms | p99 ms | longest gap ms | writes/s | came to an end | acknowledged writes lost |',
+    '| scenario | server | ms | p99 ms | longest gap ms | writes/s | completed | acknowledged writes lost |',
     '|---|---|---:|---:|---:|---:|---:|---:|',
     ...rows,
     '',
