@@ -48,7 +48,7 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('bitfield', {
-    summary: 'Reads, writes and increments integers of any width at bit offsets of a string.',
+    summary: 'Reads, writes and increments integers of up to 64 bits at bit offsets of a string.',
     since: '3.2.0',
     complexity: 'O(1) per operation',
     arity: -2,

@@ -11,7 +11,8 @@ function formatArgument(argument: Argument): string {
   const { token, optional, multiple, multipleToken } = argument;
   const value = formatValue(argument);
   const once = [token === '' ? '""' : token, value].filter(Boolean).join(' ');
-  const text = multiple ? `${once} [${multipleToken ? once : value} ...]` : once;
+  const repeated = argument.type === 'oneof' ? '...' : `[${multipleToken ? once : value} ...]`;
+  const text = multiple ? `${once} ${repeated}` : once;
   return optional ? `[${text}]` : text;
 }
 
