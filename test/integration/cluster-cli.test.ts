@@ -116,7 +116,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     const plan = await cli([...args, '--dry-run']);
     expect(plan).toContain('3 primaries, 3 replicas');
     expect(plan).toContain(`${started[0]!.address}: slots 0-5460`);
-    expect(plan).toContain('On the host of their primary: 3 replicas');
+    expect(plan).toContain('On the same host as their primary: 3 replicas');
     expect(await refused(args, { stdin: 'no\n' })).toContain('Nothing was changed.');
     expect(await refused(args)).toContain('Nothing was changed.');
     expect(await Promise.all(started.map(slotsOf))).toEqual([0, 0, 0, 0, 0, 0]);
@@ -148,7 +148,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     const [a, b, c] = await start(kind, 3);
     const all = [a!.address, b!.address, c!.address];
     await c!.client.send('CLUSTER', 'ADDSLOTS', 1);
-    expect(await refused(['create', ...all, '--yes'])).toBe(`${c!.address}: it has slots already\n`);
+    expect(await refused(['create', ...all, '--yes'])).toBe(`${c!.address}: the node already has slots\n`);
     await c!.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 0, 2, 16383);
     await until(
       'a cluster of one',
@@ -159,15 +159,17 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     expect(await refused(['create', ...all, '--yes'])).toBe(`${c!.address}: it has 1 key\n`);
     const port = await freePort();
     expect(await refused(['create', a!.address, `127.0.0.1:${port}`, '--yes'])).toBe(
-      `127.0.0.1:${port}: no connection (ECONNREFUSED)\n`,
+      `127.0.0.1:${port}: could not connect (ECONNREFUSED)\n`,
     );
     expect(await refused(['create', a!.address, b!.address, '--replicas', '2', '--yes'])).toBe(
       '2 replicas for each primary take at least 3 nodes\n',
     );
-    expect(await refused(['create', a!.address, a!.address, '--yes'])).toBe(`${a!.address} is given twice\n`);
+    expect(await refused(['create', a!.address, a!.address, '--yes'])).toBe(
+      `${a!.address} is listed twice\n`,
+    );
     await cli(['create', a!.address, b!.address, '--yes']);
     expect(await refused(['create', a!.address, '--yes'])).toBe(
-      `${a!.address}: it is in a cluster already\n`,
+      `${a!.address}: the node is already in a cluster\n`,
     );
   });
 
@@ -208,7 +210,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     const order = (from: string, to: string) =>
       refused(['reshard', a.address, '--from', from, '--to', to, '--slots', '1', '--yes']);
     expect(await order('all', 'ffff')).toBe("the cluster has no node 'ffff'\n");
-    expect(await order(b.id, b.id)).toBe(`${b.address} cannot give slots to itself\n`);
+    expect(await order(b.id, b.id)).toBe(`${b.address} cannot be both source and target\n`);
     await c.client.send('CLUSTER', 'SETSLOT', SLOT_OF_FOO, 'MIGRATING', a.id);
     expect(await order('all', b.id)).toContain(`${c.address} is migrating 1 slot: ${SLOT_OF_FOO}`);
   });
@@ -294,7 +296,9 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
       expect(await sends(a.client, order)).toBe('OK');
     }
     const output = await refused(['fix', a.address, '--yes']);
-    expect(output).toContain(`${a.address}: it has keys already that are not the same on ${c.address}: foo.`);
+    expect(output).toContain(
+      `${a.address}: these keys already exist with a different value than on ${c.address}: foo.`,
+    );
     await cli(['fix', a.address, '--yes', '--replace']);
     expect(await a.client.send('GET', 'foo')).toBe('here');
     expect(await a.client.send('GET', '{foo}same')).toBe('both');
@@ -309,7 +313,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     await sends(a.client, `CLUSTER DELSLOTS ${SLOT_OF_FOO}`);
     await sends(a.client, `CLUSTER ADDSLOTS ${SLOT_OF_FOO}`);
     const output = await runCli(['fix', b.address, '--yes']);
-    expect(output.stdout).toContain('[OK] All nodes agree about who owns which slots.');
+    expect(output.stdout).toContain('[OK] All nodes agree on slot ownership.');
     const owners = started.map(async (node) => [await slotsOf(node), await node.client.send('GET', 'foo')]);
     const [atA, atB, atC] = await Promise.all(owners);
     expect(Number(atA![0]) + Number(atB![0]) + Number(atC![0])).toBe(16384);
@@ -353,7 +357,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
       await sends(client, `CLUSTER DELSLOTS 1 2 3 ${SLOT_OF_FOO}`);
     }
     expect(await refused(['check', a.address])).toContain(
-      `[ERR] nobody who answers has 4 slots: 1-3 ${SLOT_OF_FOO}`,
+      `[ERR] no reachable node owns 4 slots: 1-3 ${SLOT_OF_FOO}`,
     );
     await cli(['fix', a.address, '--yes']);
     const [atA, atB, atC] = await Promise.all(started.map(slotsOf));
@@ -372,11 +376,11 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     await d.stop();
     const check = await refused(['check', a.address]);
     expect(check).toContain(
-      `${d.address} (primary of 4096 slots) does not answer: no connection (ECONNREFUSED)`,
+      `${d.address} (primary of 4096 slots) does not answer: could not connect (ECONNREFUSED)`,
     );
-    expect(check).toContain('nobody who answers has 4096 slots: 12288-16383');
+    expect(check).toContain('no reachable node owns 4096 slots: 12288-16383');
     expect(await refused(['fix', a.address, '--yes'])).toContain(
-      `primaries with slots do not answer: ${d.address}`,
+      `Unreachable primaries own slots: ${d.address}`,
     );
     await cli(['fix', a.address, '--yes', '--with-unreachable-primaries']);
     expect(await Promise.all([a, b, c].map(slotsOf))).toEqual([5462, 5461, 5461]);
@@ -400,7 +404,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     await cli(['add-node', e.address, d.address, '--replica']);
     expect([a.port, c.port]).toContain(Number(await figure(e.client, 'master_port')));
     expect(await refused(['add-node', e.address, a.address])).toBe(
-      `${e.address}: it is in a cluster already\n`,
+      `${e.address}: the node is already in a cluster\n`,
     );
 
     // A primary goes: its replica is given to another one.

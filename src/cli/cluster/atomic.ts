@@ -1,6 +1,7 @@
 /** Atomic slot migration: the source is told once, and asked until it has come to an end. */
 import { ranges, type SlotSet } from '../../cluster/bus/slot-set.js';
 import { NodeError } from './errors.js';
+import { databases } from './keys.js';
 import { ReplyError, type Value } from './resp-reader.js';
 import { type Member, readMember } from './view.js';
 import { pause } from './waiting.js';
@@ -25,9 +26,23 @@ export async function migratesAtomically({ connection }: Member): Promise<boolea
 }
 
 /**
+ * Whether an atomic migration may put writes into the wrong database. After its snapshot, a Valkey 9.1 source sends writes to
+ * database 0 without a SELECT. A Kvasir target corrects this; a Valkey target does not.
+ */
+export async function mixesUpDatabases(from: Member, to: Member): Promise<boolean> {
+  return (await databases(from.connection)) > 1 && !(await isKvasir(from)) && !(await isKvasir(to));
+}
+
+/** INFO names both servers "valkey", but only Kvasir has this parameter. */
+async function isKvasir({ connection }: Member): Promise<boolean> {
+  const reply = await connection.request(['CONFIG', 'GET', 'io-uring']);
+  return Array.isArray(reply) && reply.length > 0;
+}
+
+/**
  * Resolves when the slots are the target's.
  * @param onState what the source is doing, whenever it was asked
- * @throws NodeError also where the migration has failed or was cancelled: then the slots are where they were
+ * @throws NodeError also where the migration has failed or was cancelled
  */
 export async function moveAtomically(
   from: Member,
@@ -49,7 +64,10 @@ export async function moveAtomically(
       // Who has given its last slot away follows the new owner, and drops what it knew together with its data.
       const { slots: owned } = await readMember(to.connection);
       if ([...slots].every((slot) => owned.has(slot))) return;
-      throw new NodeError(from.name, 'it knows nothing of the migration that it has begun');
+      throw new NodeError(
+        from.name,
+        'the migration is no longer listed, and the target does not own the slots',
+      );
     }
     const { state, message, remaining } = ours;
     if (state === 'success') return;

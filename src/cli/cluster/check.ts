@@ -35,7 +35,7 @@ export function findings(
     if (importing.size > 0) errors.push(`${name} is importing ${slotsText(importing.keys())}`);
   }
   if (disputed.count > 0) errors.push(`more than one node claims ${slotsText(disputed)}`);
-  if (uncovered.count > 0) errors.push(`nobody who answers has ${slotsText(uncovered)}`);
+  if (uncovered.count > 0) errors.push(`no reachable node owns ${slotsText(uncovered)}`);
   return { errors, warnings: warningsOf(members, absent), agreed, uncovered, open, disputed };
 }
 
@@ -91,7 +91,7 @@ function disagreement(members: readonly Witness[], errors: string[]): boolean {
   }
   if (camps.size <= 1) return true;
   const told = [...camps.values()].map((names) => names.join(' ')).join(' | ');
-  errors.push(`nodes do not agree about who owns which slots; these do among each other: ${told}`);
+  errors.push(`nodes disagree on slot ownership; groups with the same view: ${told}`);
   return false;
 }
 
@@ -107,7 +107,7 @@ function warningsOf(
   for (const { name, replica, primaryId } of members) {
     if (replica && !primaries.has(primaryId ?? '')) {
       warnings.push(
-        `${name} is a replica of ${shortId(primaryId ?? '-')}, which is no primary of this cluster`,
+        `${name} is a replica of ${shortId(primaryId ?? '-')}, which is not a primary of this cluster`,
       );
     }
   }
@@ -118,7 +118,7 @@ function warningsOf(
       lines.some((line) => line.id === id && (line.flags.has('fail') || line.flags.has('fail?'))),
     );
     if (accusers.length > 0)
-      warnings.push(`${name} answers, yet has failed in the eyes of ${names(accusers)}`);
+      warnings.push(`${name} is reachable, but marked as failing by ${names(accusers)}`);
   }
   return warnings;
 }

@@ -43,7 +43,7 @@ async function showNodes({ report }: Context, view: ClusterView): Promise<void> 
   const total = keys.reduce((a, b) => a + b, 0);
   const average = (total / SLOTS).toFixed(2);
   report.line(
-    `${counted(total, 'key')} in ${counted(primaries.length, 'primary')}; ${average} a slot on average.`,
+    `${counted(total, 'key')} in ${counted(primaries.length, 'primary')}; ${average} per slot on average.`,
   );
 }
 
@@ -51,7 +51,7 @@ export function showFindings({ report }: Context, view: ClusterView): Findings {
   const found = findings(view.members, view.absent);
   for (const text of found.warnings) report.warning(text);
   for (const text of found.errors) report.error(text);
-  if (found.agreed) report.ok('All nodes agree about who owns which slots.');
+  if (found.agreed) report.ok('All nodes agree on slot ownership.');
   if (found.open.count === 0) report.ok('No slot is open.');
   if (found.uncovered.count === 0) report.ok(`All ${SLOTS} slots are covered.`);
   return found;
@@ -62,5 +62,5 @@ export function requireSound(context: Context, view: ClusterView): void {
   const { errors } = findings(view.members, view.absent);
   if (errors.length === 0) return;
   for (const text of errors) context.report.error(text);
-  throw new ToolError('the cluster has to be sound first: kvasir cluster fix');
+  throw new ToolError('The cluster has errors. Run "kvasir cluster fix" first.');
 }

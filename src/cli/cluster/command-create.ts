@@ -19,15 +19,13 @@ export async function runCreate(
   replicas: number,
 ): Promise<boolean> {
   if (primaryCount(addresses.length, replicas) === 0) {
-    throw new ToolError(
-      `${counted(replicas, 'replica')} for each primary take at least ${replicas + 1} nodes`,
-    );
+    throw new ToolError(`--replicas ${replicas} needs at least ${replicas + 1} nodes`);
   }
   const nodes: Member[] = [];
   try {
     for (const address of addresses) nodes.push(await openEmpty(context, address));
     const twice = nodes.find(({ id }, i) => nodes.findIndex((node) => node.id === id) !== i);
-    if (twice !== undefined) throw new ToolError(`${twice.name} is given twice`);
+    if (twice !== undefined) throw new ToolError(`${twice.name} is listed twice`);
     return await create(context, nodes, replicas);
   } finally {
     for (const { connection } of nodes) connection.close();
@@ -51,13 +49,13 @@ async function create(context: Context, nodes: readonly Member[], replicas: numb
       node.connection.ask(['CLUSTER', 'ADDSLOTSRANGE', first, last]),
     ),
   );
-  report.step('Introducing the nodes to each other');
+  report.step('Joining the nodes');
   const [first, ...others] = nodes;
   const { connection, address, busPort } = first!;
   for (const node of others) await meet(node, { host: connection.ip, port: address.port }, busPort);
   const view = ClusterView.of(nodes);
   await requireJoined(context, view);
-  if (plan.replicas.length > 0) report.step('Telling the replicas whom to follow');
+  if (plan.replicas.length > 0) report.step('Configuring the replicas');
   for (const { node, primary } of plan.replicas) {
     await node.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
   }
@@ -66,9 +64,10 @@ async function create(context: Context, nodes: readonly Member[], replicas: numb
     primary: primary.id,
   }));
   if (!(await waitForReplicas(context, view, pairs))) {
-    throw new ToolError('not all nodes have heard of all replicas; look again with check');
+    throw new ToolError('The replica assignment has not reached every node. Run "kvasir cluster check".');
   }
-  if (!(await waitForService(context, view))) throw new ToolError('not all nodes serve requests yet');
+  if (!(await waitForService(context, view)))
+    throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
   return showFindings(context, await view.refresh()).errors.length === 0;
 }
 
@@ -82,11 +81,14 @@ function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
     }
   }
   if (primaries.length < FEWEST_FOR_FAILOVER) {
-    report.warning(`Failover takes at least ${FEWEST_FOR_FAILOVER} primaries.`);
+    report.warning(`Automatic failover needs at least ${FEWEST_FOR_FAILOVER} primaries.`);
   }
-  if (withPrimary > 0) report.warning(`On the host of their primary: ${counted(withPrimary, 'replica')}.`);
+  if (withPrimary > 0)
+    report.warning(`On the same host as their primary: ${counted(withPrimary, 'replica')}.`);
   if (withSibling > 0) {
-    report.warning(`On the host of another replica of their primary: ${counted(withSibling, 'replica')}.`);
+    report.warning(
+      `On the same host as another replica of their primary: ${counted(withSibling, 'replica')}.`,
+    );
   }
 }
 
@@ -94,10 +96,11 @@ function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
 export async function openEmpty({ access }: Context, address: Address): Promise<Member> {
   const member = await openMember(address, access);
   try {
-    if (member.lines.length > 1) throw new ToolError(`${member.name}: it is in a cluster already`);
-    if (member.slots.count > 0) throw new ToolError(`${member.name}: it has slots already`);
+    if (member.lines.length > 1) throw new ToolError(`${member.name}: the node is already in a cluster`);
+    if (member.slots.count > 0) throw new ToolError(`${member.name}: the node already has slots`);
     const keys = await totalKeys(member.connection);
-    if (keys > 0) throw new ToolError(`${member.name}: it has ${counted(keys, 'key')}`);
+    if (keys > 0)
+      throw new ToolError(`${member.name}: the node is not empty, it has ${counted(keys, 'key')}`);
     return member;
   } catch (error) {
     member.connection.close();
@@ -121,6 +124,6 @@ export async function requireJoined(context: Context, view: ClusterView): Promis
   );
   const told = apart.length > 0 ? apart.join(', ') : 'they do not agree about slots';
   throw new ToolError(
-    `the nodes have not come together: ${told}. Nodes have to reach each other's bus ports`,
+    `The nodes did not join: ${told}. Check that they can reach each other's cluster bus ports.`,
   );
 }

@@ -30,14 +30,14 @@ export function runFix(context: Context, seed: Address, options: FixOptions): Pr
     }
     refuseUnreachable(view, options);
     const steps = await planSteps(view, found, slots);
-    report.step(`To fix ${counted(slots.length, 'slot')}:`);
+    report.step(`Plan for fixing ${counted(slots.length, 'slot')}:`);
     for (const step of steps) report.line(`  ${describeStep(step)}`);
     if (context.dryRun) return true;
     if (!context.yes && !(await report.confirm('Fix these slots?'))) return false;
     await runSteps(context, view, steps, options);
     await waitForAgreement(context, view);
     const now = await view.refresh();
-    report.step('After that:');
+    report.step('Checking the result');
     return showFindings(context, now).errors.length === 0;
   });
 }
@@ -46,7 +46,8 @@ export function runFix(context: Context, seed: Address, options: FixOptions): Pr
 async function agree(context: Context, view: ClusterView): Promise<boolean> {
   if (context.dryRun) return true;
   context.report.step('Waiting for the nodes to agree');
-  if (!(await waitForAgreement(context, view))) throw new ToolError('the nodes have not come to agree');
+  if (!(await waitForAgreement(context, view)))
+    throw new ToolError('Timed out waiting for the nodes to agree on slot ownership.');
   return showFindings(context, await view.refresh()).errors.length === 0;
 }
 
@@ -55,8 +56,8 @@ function refuseUnreachable({ absentPrimaries }: ClusterView, { withUnreachable }
   if (owners.length === 0 || withUnreachable) return;
   const told = owners.map(({ name, reason }) => `${name} (${reason})`).join(', ');
   throw new ToolError(
-    `primaries with slots do not answer: ${told}. To give their slots to others loses what is in them; ` +
-      'with --with-unreachable-primaries that is done all the same',
+    `Unreachable primaries own slots: ${told}. Reassigning these slots loses their keys. ` +
+      'Use --with-unreachable-primaries to do it anyway.',
   );
 }
 
@@ -65,7 +66,7 @@ async function planSteps(
   { uncovered }: Findings,
   slots: readonly number[],
 ): Promise<FixStep[]> {
-  if (primaries.length === 0) throw new ToolError('no primary answers that could have the slots');
+  if (primaries.length === 0) throw new ToolError('No reachable primary can take the slots.');
   const counts = await Promise.all(primaries.map(({ connection }) => countKeys(connection, slots)));
   const steps: FixStep[] = [];
   const unused: number[] = [];

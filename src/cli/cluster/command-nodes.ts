@@ -38,8 +38,9 @@ export function runAddNode(
       const wider = ClusterView.of([...view.members, member]);
       await requireJoined(context, wider);
       if (primary !== null) await follow(context, wider, member, primary);
-      if (!(await waitForService(context, wider))) throw new ToolError('not all nodes serve requests yet');
-      report.ok(`${member.name} is in the cluster: ${member.id}`);
+      if (!(await waitForService(context, wider)))
+        throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
+      report.ok(`${member.name} joined the cluster with id ${member.id}`);
       return true;
     } finally {
       member.connection.close();
@@ -50,7 +51,7 @@ export function runAddNode(
 async function follow(context: Context, view: ClusterView, member: Member, primary: Member): Promise<void> {
   await member.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
   const known = await waitForReplicas(context, view, [{ replica: member.id, primary: primary.id }]);
-  if (!known) throw new ToolError(`not all nodes have heard that ${member.name} is a replica now`);
+  if (!known) throw new ToolError(`Timed out waiting for every node to see ${member.name} as a replica.`);
 }
 
 /** Where the others reach it; what the operator has called it may be a name, or localhost. */
@@ -68,12 +69,12 @@ async function copyFunctions({ report }: Context, from: Member, to: Member): Pro
   const dump = await from.connection.request(['FUNCTION', 'DUMP']);
   if (dump instanceof ReplyError) {
     const has = !/unknown (sub)?command/i.test(dump.message);
-    if (has) report.warning(`Functions are not copied: ${from.name}: ${dump.message}`);
+    if (has) report.warning(`Could not copy the functions from ${from.name}: ${dump.message}`);
     return;
   }
   const present = await to.connection.ask(['FUNCTION', 'LIST']);
   if (Array.isArray(present) && present.length > 0) {
-    throw new NodeError(to.name, 'it has functions already; FUNCTION FLUSH removes them');
+    throw new NodeError(to.name, 'the node already has functions; remove them with FUNCTION FLUSH');
   }
   await to.connection.ask(['FUNCTION', 'RESTORE', String(dump)]);
 }
@@ -90,7 +91,7 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
     const node = view.find(text);
     if (node.slots.count > 0) {
       throw new ToolError(
-        `${node.name} has ${counted(node.slots.count, 'slot')}; they have to go first (kvasir cluster reshard)`,
+        `${node.name} has ${counted(node.slots.count, 'slot')}. Move them first with "kvasir cluster reshard".`,
       );
     }
     const others = ClusterView.of(view.members.filter(({ id }) => id !== node.id));
@@ -101,7 +102,7 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
     if (context.dryRun) return true;
     for (const { name, reason } of view.absent.filter(({ id }) => id !== node.id)) {
       report.warning(
-        `${name} does not answer (${reason}) and still knows the node: CLUSTER FORGET there, later`,
+        `${name} does not answer (${reason}). Run CLUSTER FORGET ${node.id} on it when it is back.`,
       );
     }
     for (const member of others.members) await forget(member, node.id);
@@ -117,7 +118,8 @@ async function adopt(context: Context, view: ClusterView, others: ClusterView, i
   const more = new Map<string, number>();
   const load = (primary: Member) => view.replicasOf(primary.id).length + (more.get(primary.id) ?? 0);
   const primaries = others.primaries;
-  if (primaries.length === 0) throw new ToolError('its replicas have no other primary to follow');
+  if (primaries.length === 0)
+    throw new ToolError('Node not removed: there is no other primary for its replicas.');
   const pairs: { replica: string; primary: string }[] = [];
   for (const orphan of view.replicasOf(id)) {
     const primary = primaries.reduce((best, one) => (load(one) < load(best) ? one : best));
@@ -128,7 +130,7 @@ async function adopt(context: Context, view: ClusterView, others: ClusterView, i
   }
   if (context.dryRun) return;
   if (!(await waitForReplicas(context, others, pairs))) {
-    throw new ToolError('not all nodes have heard whom its replicas follow now; nothing was forgotten');
+    throw new ToolError('Node not removed: the replica reassignment has not reached every node. Try again.');
   }
 }
 

@@ -22,9 +22,9 @@ export function runReshard(context: Context, seed: Address, options: ReshardOpti
     const sources = sourcesOf(view, options.from, to);
     const moves = reshardPlan(sources, to, options.slots);
     const total = totalSlots(moves);
-    if (total === 0) throw new ToolError('the sources have no slots');
+    if (total === 0) throw new ToolError('The source nodes have no slots.');
     if (total < options.slots) {
-      context.report.warning(`The sources have no more than ${counted(total, 'slot')}.`);
+      context.report.warning(`The source nodes have only ${counted(total, 'slot')}.`);
     }
     return apply(context, view, moves, options, true);
   });
@@ -33,7 +33,7 @@ export function runReshard(context: Context, seed: Address, options: ReshardOpti
 function sourcesOf(view: ClusterView, from: readonly string[], to: Member): Member[] {
   if (from.includes('all')) return view.primaries.filter(({ id }) => id !== to.id);
   const sources = from.map((text) => view.findPrimary(text));
-  if (sources.includes(to)) throw new ToolError(`${to.name} cannot give slots to itself`);
+  if (sources.includes(to)) throw new ToolError(`${to.name} cannot be both source and target`);
   return [...new Set(sources)];
 }
 
@@ -50,7 +50,8 @@ export function runRebalance(context: Context, seed: Address, options: Rebalance
     const weights = new Map(options.weights.map(({ node, weight }) => [view.findPrimary(node).id, weight]));
     const { useEmpty, threshold } = options;
     const { nodes, moves } = rebalancePlan(view.primaries, { weights, useEmpty, threshold });
-    if (nodes.every(({ weight }) => weight === 0)) throw new ToolError('no node has a weight above 0');
+    if (nodes.every(({ weight }) => weight === 0))
+      throw new ToolError('At least one primary needs a weight above 0.');
     for (const { id, name } of view.primaries) {
       if (weights.has(id) && !nodes.some(({ node }) => node.id === id)) {
         report.warning(`${name} has no slots, and gets none without --use-empty`);
@@ -58,11 +59,11 @@ export function runRebalance(context: Context, seed: Address, options: Rebalance
     }
     for (const { node, weight, target } of nodes) {
       report.line(
-        `${node.name}: weight ${weight}, has ${counted(node.slots.count, 'slot')}, is to have ${target}`,
+        `${node.name}: weight ${weight}, has ${counted(node.slots.count, 'slot')}, should have ${target}`,
       );
     }
     if (moves.length > 0) return apply(context, view, moves, options, false);
-    report.ok(`Nobody is off by more than ${threshold}%: nothing to move.`);
+    report.ok(`No primary differs from its share by more than ${threshold}%: nothing to move.`);
     return true;
   });
 }
@@ -75,7 +76,7 @@ async function apply(
   ask: boolean,
 ): Promise<boolean> {
   const { report } = context;
-  report.step(`To move ${counted(totalSlots(moves), 'slot')}:`);
+  report.step(`Plan for moving ${counted(totalSlots(moves), 'slot')}:`);
   for (const move of moves) report.line(`  ${describeMove(move)}`);
   if (context.dryRun) return true;
   if (ask && !context.yes && !(await report.confirm('Move these slots?'))) return false;

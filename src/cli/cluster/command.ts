@@ -33,7 +33,7 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
   const report = new Report(screen);
   const cluster = program
     .command('cluster')
-    .description('make, look after and repair clusters')
+    .description('create, inspect, reshard and repair clusters')
     .addHelpText('after', EXAMPLES);
 
   /** @param changes whether the command changes something, and so can be tried out first */
@@ -42,53 +42,56 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       .command(usage)
       .description(description)
       .option('--user <name>', 'ACL user')
-      .option('--password <password>', `password (or in ${PASSWORD_VARIABLES.join(', ')})`)
-      .option('--tls', 'encrypted connections')
-      .option('--cacert <file>', 'with --tls: who may have signed the certificates of nodes')
-      .option('--cert <file>', 'with --tls: our certificate')
-      .option('--key <file>', 'with --tls: the key of our certificate')
-      .option('--insecure', 'with --tls: take any certificate')
-      .option('--timeout <ms>', 'to connect to a node, and for each of its answers', positive, 10_000)
-      .option('--wait <seconds>', 'for nodes to agree about what was ordered', positive, 60);
-    return changes ? command.option('--dry-run', 'say what would be done, and change nothing') : command;
+      .option(
+        '--password <password>',
+        `password (default: the first that is set of ${PASSWORD_VARIABLES.join(', ')})`,
+      )
+      .option('--tls', 'connect with TLS')
+      .option('--cacert <file>', 'with --tls: CA certificate to verify the nodes with')
+      .option('--cert <file>', 'with --tls: client certificate')
+      .option('--key <file>', 'with --tls: private key of the client certificate')
+      .option('--insecure', 'with --tls: do not verify certificates')
+      .option('--timeout <ms>', 'timeout for connecting to a node and for each reply', positive, 10_000)
+      .option('--wait <seconds>', 'how long to wait for a change to reach every node', positive, 60);
+    return changes ? command.option('--dry-run', 'print the plan without changing anything') : command;
   };
 
   const run = (work: (context: Context) => Promise<boolean>, options: CommonOptions) =>
     finish(report, () => work(contextOf(report, options)));
 
-  add('create', 'make a cluster of empty nodes', true)
-    .argument('<host:port...>', 'the nodes', addressList)
-    .option('--replicas <n>', 'replicas for each primary', count, 0)
-    .option('-y, --yes', 'do not ask')
+  add('create', 'create a cluster from empty nodes', true)
+    .argument('<host:port...>', 'addresses of the nodes', addressList)
+    .option('--replicas <n>', 'number of replicas per primary', count, 0)
+    .option('-y, --yes', 'do not ask for confirmation')
     .action((addresses: Address[], options: CommonOptions & { replicas: number }) =>
       run((context) => runCreate(context, addresses, options.replicas), options),
     );
 
-  add('check', 'look whether slots are covered and nodes agree; exit code 1 if something is wrong', false)
-    .argument('<host:port>', 'a node of the cluster', address)
+  add('check', 'check slot coverage and agreement between nodes; exit code 1 on errors', false)
+    .argument('<host:port>', 'any node of the cluster', address)
     .action((seed: Address, options: CommonOptions) => run((context) => runCheck(context, seed), options));
 
-  add('info', 'primaries with their slots, keys and replicas', false)
-    .argument('<host:port>', 'a node of the cluster', address)
+  add('info', 'list the primaries with their slots, keys and replicas', false)
+    .argument('<host:port>', 'any node of the cluster', address)
     .action((seed: Address, options: CommonOptions) => run((context) => runInfo(context, seed), options));
 
-  keyOptions(add('fix', 'give slots that are open, disputed or not covered one owner', true))
-    .argument('<host:port>', 'a node of the cluster', address)
+  keyOptions(add('fix', 'repair slots that are half-migrated, claimed by several nodes or unassigned', true))
+    .argument('<host:port>', 'any node of the cluster', address)
     .option(
       '--with-unreachable-primaries',
-      'take slots from primaries that do not answer: their keys are lost',
+      'reassign the slots of unreachable primaries (their keys are lost)',
     )
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask for confirmation')
     .action((seed: Address, options: CommonOptions & KeyOptions & { withUnreachablePrimaries?: boolean }) => {
       const withUnreachable = options.withUnreachablePrimaries ?? false;
       return run((context) => runFix(context, seed, { ...moveOptions(options), withUnreachable }), options);
     });
 
-  add('add-node', 'let an empty node join', true)
+  add('add-node', 'add an empty node to the cluster', true)
     .argument('<new-host:port>', 'the new node', address)
-    .argument('<host:port>', 'a node of the cluster', address)
-    .option('--replica', 'as a replica of the primary that has fewest')
-    .addOption(new Option('--replica-of <node>', 'as a replica of this primary (id or host:port)'))
+    .argument('<host:port>', 'any node of the cluster', address)
+    .option('--replica', 'add it as a replica of the primary with the fewest replicas')
+    .addOption(new Option('--replica-of <node>', 'add it as a replica of this primary (id or host:port)'))
     .action(
       (node: Address, seed: Address, options: CommonOptions & { replica?: boolean; replicaOf?: string }) => {
         const { replica = false, replicaOf = null } = options;
@@ -96,19 +99,19 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       },
     );
 
-  add('del-node', 'remove a node that has no slots: the others forget it, and it is reset', true)
-    .argument('<host:port>', 'a node of the cluster', address)
-    .argument('<node>', 'the one to remove (id or host:port)')
+  add('del-node', 'remove a node without slots from the cluster and reset it', true)
+    .argument('<host:port>', 'any node of the cluster', address)
+    .argument('<node>', 'the node to remove (id or host:port)')
     .action((seed: Address, node: string, options: CommonOptions) =>
       run((context) => runDelNode(context, seed, node), options),
     );
 
   moving(add('reshard', 'move slots to a node', true))
-    .argument('<host:port>', 'a node of the cluster', address)
-    .requiredOption('--from <nodes>', 'who gives (ids or host:port, with commas between), or: all')
-    .requiredOption('--to <node>', 'who gets them (id or host:port)')
-    .requiredOption('--slots <n>', 'how many', slotCount)
-    .option('-y, --yes', 'do not ask')
+    .argument('<host:port>', 'any node of the cluster', address)
+    .requiredOption('--from <nodes>', 'source primaries (comma-separated ids or host:port), or "all"')
+    .requiredOption('--to <node>', 'target primary (id or host:port)')
+    .requiredOption('--slots <n>', 'number of slots to move', slotCount)
+    .option('-y, --yes', 'do not ask for confirmation')
     .action(
       (seed: Address, options: CommonOptions & KeyOptions & { from: string; to: string; slots: number }) => {
         const from = options.from.split(',').filter((text) => text !== '');
@@ -120,17 +123,17 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       },
     );
 
-  moving(add('rebalance', 'move slots until all have their share', true))
-    .argument('<host:port>', 'a node of the cluster', address)
+  moving(add('rebalance', 'distribute the slots over the primaries, evenly or by weight', true))
+    .argument('<host:port>', 'any node of the cluster', address)
     .option(
       '--weight <node=weight...>',
-      'of a node (id or host:port); others have 1, and 0 empties it',
+      'weight of a primary (id or host:port); unlisted primaries have 1, and 0 removes all slots',
       weight,
       [],
     )
-    .option('--use-empty', 'primaries without slots get some, too')
-    .option('--threshold <percent>', 'by how much somebody has to be off', percent, 2)
-    .addOption(new Option('--simulate', 'the same as --dry-run').implies({ dryRun: true }))
+    .option('--use-empty', 'include primaries that have no slots')
+    .option('--threshold <percent>', 'minimum imbalance that triggers a rebalance', percent, 2)
+    .addOption(new Option('--simulate', 'alias for --dry-run').implies({ dryRun: true }))
     .action((seed: Address, options: CommonOptions & KeyOptions & RebalanceFlags) => {
       const { weight: weights, useEmpty = false, threshold } = options;
       const wishes = { ...moveOptions(options), weights, useEmpty, threshold };
@@ -153,14 +156,17 @@ interface KeyOptions {
 
 function keyOptions(command: Command): Command {
   return command
-    .option('--pipeline <n>', 'key by key: how many keys in one MIGRATE', positive, 10)
-    .option('--migrate-timeout <ms>', 'key by key: how long MIGRATE may stand still', positive, 60_000)
-    .option('--replace', 'key by key: overwrite keys that the target has already');
+    .option('--pipeline <n>', 'key-by-key moves: number of keys per MIGRATE', positive, 10)
+    .option('--migrate-timeout <ms>', 'key-by-key moves: idle timeout of MIGRATE', positive, 60_000)
+    .option('--replace', 'key-by-key moves: overwrite keys that exist on the target');
 }
 
 function moving(command: Command): Command {
   return keyOptions(
-    command.option('--legacy', 'key by key, instead of slots as a whole (CLUSTER MIGRATESLOTS)'),
+    command.option(
+      '--legacy',
+      'move key by key with MIGRATE instead of atomically with CLUSTER MIGRATESLOTS',
+    ),
   );
 }
 
@@ -189,7 +195,7 @@ async function finish(report: Report, work: () => Promise<boolean>): Promise<voi
 
 function address(text: string): Address {
   const parsed = parseAddress(text);
-  if (parsed === null) throw new InvalidArgumentError('It has to be host:port ([address]:port for IPv6).');
+  if (parsed === null) throw new InvalidArgumentError('Expected host:port ([address]:port for IPv6).');
   return parsed;
 }
 
@@ -200,7 +206,7 @@ function addressList(text: string, before: Address[] | undefined): Address[] {
 function integer(text: string, lowest: number, highest = 2 ** 31 - 1): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= lowest && number <= highest) return number;
-  throw new InvalidArgumentError(`It has to be a number from ${lowest} to ${highest}.`);
+  throw new InvalidArgumentError(`Expected a number from ${lowest} to ${highest}.`);
 }
 
 const count = (text: string) => integer(text, 0);
@@ -209,7 +215,7 @@ const slotCount = (text: string) => integer(text, 1, SLOTS);
 
 function percent(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It has to be a number of percent.');
+  throw new InvalidArgumentError('Expected a percentage, such as 2 or 0.5.');
 }
 
 interface Weight {
@@ -219,6 +225,6 @@ interface Weight {
 
 function weight(text: string, before: Weight[]): Weight[] {
   const [, node, number] = /^(.+)=(\d+(?:\.\d+)?)$/.exec(text) ?? [];
-  if (node === undefined) throw new InvalidArgumentError('It has to be <node>=<number>.');
+  if (node === undefined) throw new InvalidArgumentError('Expected <node>=<number>.');
   return [...before, { node, weight: Number(number) }];
 }

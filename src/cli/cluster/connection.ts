@@ -42,7 +42,7 @@ export class Connection {
     this.#socket = socket;
     socket.on('data', (chunk) => this.#received(chunk));
     socket.on('error', (error) => this.#fail(error.message));
-    socket.on('close', () => this.#fail('it has closed the connection'));
+    socket.on('close', () => this.#fail('the node closed the connection'));
   }
 
   /** @throws NodeError */
@@ -117,8 +117,8 @@ function dial(address: Address, { timeoutMs, tls = null }: Access): Promise<Sock
       socket.destroy();
       reject(new NodeError(formatAddress(address), said));
     };
-    socket.setTimeout(timeoutMs, () => fail(`no connection in ${timeoutMs} ms`));
-    socket.once('error', (error: NodeJS.ErrnoException) => fail(`no connection (${error.code})`));
+    socket.setTimeout(timeoutMs, () => fail(`could not connect within ${timeoutMs} ms`));
+    socket.once('error', (error: NodeJS.ErrnoException) => fail(`could not connect (${error.code})`));
     socket.once(tls === null ? 'connect' : 'secureConnect', () => {
       socket.setTimeout(0);
       socket.removeAllListeners();

@@ -18,7 +18,7 @@ export function describeStep(step: FixStep): string {
     case 'assign':
       return `${step.node.name} is told that slot ${step.slot} belongs to ${step.owner.name}`;
     case 'open':
-      return `${step.node.name} opens slot ${step.slot}, for its keys to be moved to ${step.owner.name}`;
+      return `${step.node.name} opens slot ${step.slot} to move its keys to ${step.owner.name}`;
     case 'close':
       return `${step.node.name} closes slot ${step.slot}`;
     case 'move-keys':

@@ -103,7 +103,7 @@ async function requireSameValues(
   if (different.length === 0) return;
   throw new NodeError(
     target.name,
-    `it has keys already that are not the same on ${source.name}: ${different.join(' ')}. ` +
-      `Remove one of each, or let those of ${source.name} win with --replace.`,
+    `these keys already exist with a different value than on ${source.name}: ${different.join(' ')}. ` +
+      `Delete one copy of each, or use --replace to keep the values of ${source.name}.`,
   );
 }

@@ -1,12 +1,12 @@
 /** Keys of slots on one node, in all of its databases. */
 import type { Connection } from './connection.js';
-import { ReplyError } from './resp-reader.js';
 
-/** How many databases it has in cluster mode; one where it does not tell. */
-async function databases(connection: Connection): Promise<number> {
+/** The number of databases in cluster mode. Without access to CONFIG, it counts up to the last one that has keys. */
+export async function databases(connection: Connection): Promise<number> {
   const reply = await connection.request(['CONFIG', 'GET', 'cluster-databases']);
-  if (reply instanceof ReplyError || !Array.isArray(reply)) return 1;
-  return Math.max(1, Number(reply[1] ?? 1));
+  if (Array.isArray(reply)) return Math.max(1, Number(reply[1] ?? 1));
+  const info = String(await connection.ask(['INFO', 'keyspace']));
+  return 1 + Math.max(0, ...[...info.matchAll(/^db(\d+):/gm)].map(([, db]) => Number(db)));
 }
 
 /** Runs something with each database selected. */

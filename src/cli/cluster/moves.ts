@@ -1,5 +1,5 @@
 /** Carries out moves of slots, in the best way that the two nodes of each know. */
-import { migratesAtomically, moveAtomically } from './atomic.js';
+import { migratesAtomically, mixesUpDatabases, moveAtomically } from './atomic.js';
 import type { Context, MoveOptions } from './context.js';
 import { ToolError } from './errors.js';
 import { KeyMover } from './key-mover.js';
@@ -36,7 +36,9 @@ export async function runMoves(
     progress.end();
   }
   if (!(await waitForAgreement(context, view))) {
-    throw new ToolError('the slots are moved, yet not all nodes have heard of it; look again with check');
+    throw new ToolError(
+      'The slots were moved, but the change has not reached every node. Run "kvasir cluster check".',
+    );
   }
   report.ok(`${counted(totalSlots(moves), 'slot')} moved.`);
 }
@@ -57,10 +59,25 @@ async function keyByKey(
   }
   if (unable.length > 0) {
     const names = unable.map(({ name }) => name).join(' ');
-    report.warning(`No CLUSTER MIGRATESLOTS on ${names}: slots from and to there are moved key by key.`);
+    report.warning(
+      `No CLUSTER MIGRATESLOTS on ${names}: slots from and to these nodes are moved key by key.`,
+    );
   }
   const ids = unable.map(({ id }) => id);
-  return new Set(moves.filter(({ from, to }) => ids.includes(from.id) || ids.includes(to.id)));
+  const byKeys = new Set<Move>();
+  for (const move of moves) {
+    const { from, to } = move;
+    if (ids.includes(from.id) || ids.includes(to.id)) {
+      byKeys.add(move);
+    } else if (await mixesUpDatabases(view.member(from.id), view.member(to.id))) {
+      report.warning(
+        `Moving slots from ${from.name} to ${to.name} key by key: between Valkey nodes with several databases, ` +
+          'atomic migration can put writes into the wrong database.',
+      );
+      byKeys.add(move);
+    }
+  }
+  return byKeys;
 }
 
 async function moveAtOnce(view: ClusterView, { from, to, slots }: Move, progress: Progress): Promise<void> {
@@ -85,7 +102,7 @@ async function moveByKeys(
       await mover.moveSlot(slot, view.member(from.id), view.member(to.id));
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
-      throw new ToolError(`${error.message} (slot ${slot} may be left open: kvasir cluster fix closes it)`);
+      throw new ToolError(`${error.message} (slot ${slot} may be left open; run "kvasir cluster fix")`);
     }
     progress.advance(1);
   }

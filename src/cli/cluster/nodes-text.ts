@@ -33,7 +33,7 @@ export function isReplica(line: NodeLine): boolean {
 function parseLine(line: string): NodeLine {
   const [id, where, flags, primary, , , epoch, , ...slotWords] = line.split(' ');
   if (id === undefined || where === undefined || flags === undefined || epoch === undefined) {
-    throw new Error(`this is no line of CLUSTER NODES: ${line}`);
+    throw new Error(`invalid line in CLUSTER NODES: ${line}`);
   }
   const at = /^(.*?)(?:@(\d+))?(?:,.*)?$/.exec(where)!;
   const slots = new SlotSet();

@@ -45,7 +45,7 @@ export class RespReader {
       case '*':
         return line === '-1' ? null : this.#array(Number(line));
       default:
-        throw new Error('what it answers is no RESP');
+        throw new Error('the reply is not valid RESP');
     }
   }
 

@@ -66,7 +66,7 @@ export class Report {
 
   /** Only `yes` is one. */
   async confirm(question: string): Promise<boolean> {
-    const answer = await this.screen.ask(`${question} (type 'yes' to go on): `);
+    const answer = await this.screen.ask(`${question} (type 'yes' to continue): `);
     if (answer?.trim().toLowerCase() === 'yes') return true;
     this.line('Nothing was changed.');
     return false;

@@ -90,7 +90,7 @@ export class ClusterView {
     throw new ToolError(
       found.length === 0
         ? `the cluster has no node '${text}'`
-        : `'${text}' is the beginning of ${found.length} ids: ${found.map(({ id }) => id).join(', ')}`,
+        : `'${text}' matches ${found.length} node ids: ${found.map(({ id }) => id).join(', ')}`,
     );
   }
 
@@ -125,7 +125,7 @@ export async function readMember(connection: Connection): Promise<Member> {
   const { name, address } = connection;
   const lines = parseNodes(String(await connection.ask(['CLUSTER', 'NODES'])));
   const own = lines.find(({ flags }) => flags.has('myself'));
-  if (own === undefined) throw new NodeError(name, 'it does not stand in its own CLUSTER NODES');
+  if (own === undefined) throw new NodeError(name, 'CLUSTER NODES has no line with the myself flag');
   return { ...stateOf(own, name), address, busPort: own.busPort, connection, lines };
 }
 

@@ -1,4 +1,5 @@
 /** The bus takes its time: what was ordered is looked for until it is there. */
+import { monotonicMs } from '../../base/clock.js';
 import { agreed, joined } from './check.js';
 import type { Context } from './context.js';
 import type { ClusterView } from './view.js';
@@ -11,11 +12,11 @@ export function pause(ms = PERIOD_MS): Promise<void> {
 
 /** False: it was not so within the time that there is for waiting. */
 async function until({ waitMs }: Context, view: ClusterView, good: (view: ClusterView) => boolean) {
-  const deadline = Date.now() + waitMs;
+  const deadline = monotonicMs() + waitMs;
   for (;;) {
     const now = await view.refresh();
     if (good(now)) return true;
-    if (Date.now() > deadline) return false;
+    if (monotonicMs() > deadline) return false;
     await pause();
   }
 }
@@ -45,11 +46,11 @@ export function waitForReplicas(
 
 /** Everybody serves requests. */
 export async function waitForService({ waitMs }: Context, { members }: ClusterView): Promise<boolean> {
-  const deadline = Date.now() + waitMs;
+  const deadline = monotonicMs() + waitMs;
   for (;;) {
     const infos = await Promise.all(members.map(({ connection }) => connection.ask(['CLUSTER', 'INFO'])));
     if (infos.every((info) => /^cluster_state:ok\r?$/m.test(String(info)))) return true;
-    if (Date.now() > deadline) return false;
+    if (monotonicMs() > deadline) return false;
     await pause();
   }
 }

@@ -101,7 +101,7 @@ describe('a migration', () => {
 
   test('that the source has forgotten has succeeded when the target owns every slot, and else is an error', async () => {
     const some = member('target', [], [], '5-7 10');
-    await expect(moveTo(some, [[], []])).rejects.toThrow('source: it knows nothing of the migration');
+    await expect(moveTo(some, [[], []])).rejects.toThrow('source: the migration is no longer listed');
     const all = member('target', [], [], '0-7 9');
     expect((await moveTo(all, [[], []])).states).toEqual([]);
   });

@@ -94,12 +94,12 @@ describe('a node', () => {
     });
     const connection = await Connection.open(address, ACCESS);
     const both = [connection.ask(['A'], 0), connection.ask(['B'], 0)];
-    for (const one of both) expect(await failure(one)).toBe(`${name}: it has closed the connection`);
+    for (const one of both) expect(await failure(one)).toBe(`${name}: the node closed the connection`);
   });
 
   test('that is something else is found out', async () => {
     const { address, name } = await node(() => 'HTTP/1.1 400 Bad Request\r\n\r\n');
     const connection = await Connection.open(address, ACCESS);
-    expect(await failure(connection.ask(['PING']))).toBe(`${name}: what it answers is no RESP`);
+    expect(await failure(connection.ask(['PING']))).toBe(`${name}: the reply is not valid RESP`);
   });
 });

@@ -95,7 +95,7 @@ describe('check', () => {
   test('slots of a primary that does not answer are covered by nobody', () => {
     const absent = { ...node('gone', { slots: [[0, 8000]] }), reason: 'no connection' };
     const found = findings(witnesses(`${lineB}\n${lineA}`), [absent]);
-    expect(found.errors).toEqual(['nobody who answers has 8001 slots: 0-8000']);
+    expect(found.errors).toEqual(['no reachable node owns 8001 slots: 0-8000']);
     expect(found.warnings).toEqual(['gone (primary of 8001 slots) does not answer: no connection']);
   });
 
@@ -119,8 +119,8 @@ describe('check', () => {
     );
     expect(found.errors).toEqual([]);
     expect(found.warnings).toEqual([
-      '10.0.0.1:3 is a replica of dddddddd…, which is no primary of this cluster',
-      '10.0.0.1:2 answers, yet has failed in the eyes of 10.0.0.1:1',
+      '10.0.0.1:3 is a replica of dddddddd…, which is not a primary of this cluster',
+      '10.0.0.1:2 is reachable, but marked as failing by 10.0.0.1:1',
       '10.0.0.1:3 is not known to 10.0.0.1:2',
     ]);
   });
@@ -153,6 +153,6 @@ describe('replies', () => {
   test('what is none is refused', () => {
     const reader = new RespReader();
     reader.append(Buffer.from('HTTP/1.1 400\r\n'));
-    expect(() => reader.next()).toThrow('no RESP');
+    expect(() => reader.next()).toThrow('not valid RESP');
   });
 });

@@ -88,6 +88,6 @@ test.each([
 ])('the answer %j to a question', async (answer, agreed) => {
   const { report, written } = screen(null, answer);
   expect(await report.confirm('Do it?')).toBe(agreed);
-  expect(written[0]).toBe("Do it? (type 'yes' to go on): ");
+  expect(written[0]).toBe("Do it? (type 'yes' to continue): ");
   expect(written.includes('Nothing was changed.\n')).toBe(!agreed);
 });
