@@ -208,13 +208,18 @@ Napi::Value export_applied(const Door& d) {
 
 // ("export-gate", client)
 Napi::Value export_gate(const Door& d) {
-  if (Client* c = client_of(d, 1)) d.engine.exports.close_gate(c);
+  if (Client* c = client_of(d, 1)) {
+    d.engine.exports.close_gate(c);
+    d.engine.handovers.push_back(c->id);
+  }
   return d.undefined();
 }
 
 // ("export-end", client)
 Napi::Value export_end(const Door& d) {
-  d.engine.exports.end(static_cast<uint64_t>(d.info[1].ToNumber().Int64Value()));
+  const auto id = static_cast<uint64_t>(d.info[1].ToNumber().Int64Value());
+  d.engine.exports.end(id);
+  std::erase(d.engine.handovers, id);
   return d.undefined();
 }
 
@@ -230,11 +235,16 @@ Napi::Value close_client(const Door& d) {
   return d.undefined();
 }
 
-// ("last-heard", client): Unix time in s; 0: it is gone.
-Napi::Value last_heard(const Door& d) {
+// ("select-zero", client): as if it had sent SELECT 0.
+Napi::Value select_zero(const Door& d) {
+  if (Client* c = client_of(d, 1)) c->db = 0;
+  return d.undefined();
+}
+
+// ("bytes-received", client)
+Napi::Value bytes_received(const Door& d) {
   const Client* const c = client_of(d, 1);
-  const int64_t heard_s = c == nullptr ? 0 : wall_ms() / 1000 - seconds_since(c->last_interaction_s);
-  return Napi::Number::New(d.env(), static_cast<double>(heard_s));
+  return Napi::Number::New(d.env(), c == nullptr ? 0 : static_cast<double>(c->net_in));
 }
 
 const std::unordered_map<std::string, std::function<Napi::Value(const Door&)>>& calls() {
@@ -262,7 +272,8 @@ const std::unordered_map<std::string, std::function<Napi::Value(const Door&)>>& 
       {"export-end", export_end},
       {"export-rest", export_rest},
       {"close-client", close_client},
-      {"last-heard", last_heard},
+      {"select-zero", select_zero},
+      {"bytes-received", bytes_received},
   };
   return table;
 }

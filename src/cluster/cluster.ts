@@ -3,6 +3,7 @@
  * replication. What the core decides is made known to the data plane as a map (native/core/commands/cluster_map.h),
  * which judges requests by it.
  */
+import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer, SlotFields } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
@@ -16,11 +17,14 @@ import { parseNodesConf, type SavedCluster } from './bus/nodes-conf.js';
 import type { BusSettings, BusWorld, Level, PrimaryAddress } from './bus/world.js';
 import { BusSockets } from './bus-sockets.js';
 import { ClusterMapWriter } from './map.js';
+import { receiveModuleMessage } from './migration/bus-world.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
 
 const TICK = 100;
+/** Added to the monotonic clock, because the bus takes the time 0 for long ago. */
+const BUS_CLOCK_START = 2 ** 40;
 /** Of lines about nodes.conf that cannot be written, where that is tolerated: ms. */
 const SAVE_ERROR_PERIOD = 30_000;
 /** Lines of a log that are written at a time: 25 µs each. */
@@ -61,9 +65,10 @@ export class Cluster {
   #mapChanged = false;
   #settling = false;
   #closed = false;
+  #wallOffset = 0;
   /** What came of writing nodes.conf last: null, or the text of an error. */
   #saveError: string | null = null;
-  #saveErrorLogged = 0;
+  #saveErrorLogged = Number.NEGATIVE_INFINITY;
 
   /** @throws ClusterFatal */
   constructor(around: ClusterSurroundings) {
@@ -96,6 +101,7 @@ export class Cluster {
         native,
         bus: this.bus,
         settle: () => this.settle(),
+        settleSoon: () => this.#settleSoon(),
         restoring: () => this.restoring,
         swept: () => this.migrations.swept(),
       }),
@@ -259,6 +265,7 @@ export class Cluster {
       this.#map.write(this.bus, this.#around.config.choice('cluster-preferred-endpoint-type'));
       this.#tellMigrations();
     }
+    this.migrations.busSettled();
   }
 
   #tellMigrations(): void {
@@ -282,23 +289,23 @@ export class Cluster {
   /** False: it is none of the cluster's. */
   event(event: string, detail: string): boolean {
     const [first, second, third] = detail.split(' ', 3) as [string, string?, string?];
+    const rest = () => detail.slice(first.length + (second ?? '').length + 2);
     switch (event) {
       case 'publish':
       case 'spublish':
         this.#publish(detail, event === 'spublish');
         return true;
       case 'link':
-        return this.migrations.linkEvent(
-          Number(first),
-          second ?? '',
-          detail.slice(first.length + (second ?? '').length + 2),
-        );
+        return this.migrations.linkEvent(Number(first), second ?? '', rest());
       case 'slot-export':
         if (second === 'snapshot') this.migrations.snapshotDone(Number(first));
         else this.migrations.low(Number(first), Number(third));
         return true;
       case 'slot-import':
-        this.migrations.importRefused(Number(first), second === 'oom');
+        this.migrations.importRefused(Number(first), second ?? '', rest());
+        return true;
+      case 'slot-client-closing':
+        this.migrations.clientClosing(Number(first), detail.slice(first.length + 1));
         return true;
       case 'slot-client-gone':
         this.migrations.clientGone(Number(first));
@@ -307,7 +314,7 @@ export class Cluster {
         this.migrations.swept();
         return true;
       case 'flushed':
-        this.migrations.flushed();
+        this.migrations.flushed(detail === '' ? undefined : Number(detail));
         return true;
       default:
         return false;
@@ -385,7 +392,8 @@ export class Cluster {
       this.#mapChanged = true;
     };
     return {
-      now: () => Date.now(),
+      now: () => BUS_CLOCK_START + monotonicMs(),
+      wallOffset: () => this.#readWallOffset(),
       random: (below) => Math.floor(Math.random() * below),
       get verbosity(): Level {
         const level = config.choice('loglevel');
@@ -423,9 +431,15 @@ export class Cluster {
       resumeWrites: () => native.replication('unpause', 'failover'),
       publish: (channel, message, sharded) =>
         native.cluster('publish', channel.toString('latin1'), message.toString('latin1'), sharded),
-      // Messages between C modules, of which we have none.
-      moduleMessage: () => {},
+      moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };
+  }
+
+  /** Ignores the rounding of the two clocks, so that replies show the same Unix time for the same event. */
+  #readWallOffset(): number {
+    const offset = Date.now() - BUS_CLOCK_START - monotonicMs();
+    if (Math.abs(offset - this.#wallOffset) > TICK) this.#wallOffset = offset;
+    return this.#wallOffset;
   }
 
   #follow({ host, port }: PrimaryAddress, unrelated: boolean): void {
@@ -448,7 +462,7 @@ export class Cluster {
     this.#saveError = this.#file.save(this.bus.nodesConf(), fsync);
     if (this.#saveError === null) return;
     if (config.choice('cluster-config-save-behavior') === 'best-effort') {
-      const now = Date.now();
+      const now = monotonicMs();
       if (now - this.#saveErrorLogged < SAVE_ERROR_PERIOD) return;
       this.#saveErrorLogged = now;
       log.warning('Cluster config updated even though writing the cluster config file to disk failed.');

@@ -1,14 +1,14 @@
 /** Slot migrations among the other parts of a server: what migration/world.ts asks for. */
 import { randomBytes } from 'node:crypto';
+import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
 import type { ClusterBus } from './bus/core.js';
+import { HANDOVER_PAUSE } from './bus/doubtful.js';
 import type { ClusterNode } from './bus/node.js';
+import { migrationBus } from './migration/bus-world.js';
 import type { MigrationWorld, Peer } from './migration/world.js';
-
-/** What pauses for a hand-over last, in units of cluster-manual-failover-timeout. */
-const PAUSE = 2;
 
 export interface MigrationSurroundings {
   config: Config;
@@ -17,6 +17,7 @@ export interface MigrationSurroundings {
   bus: ClusterBus;
   /** Does what has become due on the bus. */
   settle: () => void;
+  settleSoon: () => void;
   /** Data of an earlier run are being read. */
   restoring: () => boolean;
   swept: () => void;
@@ -32,7 +33,9 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
   });
   const known = (id: string): ClusterNode | undefined => bus.commands.find(id);
   return {
-    now: () => Date.now(),
+    ...migrationBus(bus, around.settleSoon),
+    now: monotonicMs,
+    wallClock: () => Date.now(),
     randomId: () => randomBytes(20).toString('hex'),
     log: (level, text) => log.write(level, text),
     get myId() {
@@ -48,11 +51,6 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
       const node = known(id);
       return node === undefined ? undefined : peer(node);
     },
-    ownerOf: (slot) => bus.table.owner(slot)?.id ?? null,
-    sameShard: (a, b) => {
-      const [one, two] = [known(a), known(b)];
-      return one !== undefined && two !== undefined && one.shardId === two.shardId;
-    },
     get importingByHand() {
       return bus.table.importing.size > 0;
     },
@@ -62,12 +60,11 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     get configEpoch() {
       return bus.myself.configEpoch;
     },
-    heardOfEpoch: (epoch) => bus.heardOfEpoch(epoch),
     get nodeTimeout() {
       return config.int('cluster-node-timeout');
     },
     get pauseTimeout() {
-      return PAUSE * config.int('cluster-manual-failover-timeout');
+      return HANDOVER_PAUSE * config.int('cluster-manual-failover-timeout');
     },
     get replicationTimeout() {
       return config.int('repl-timeout') * 1000;
@@ -105,16 +102,12 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     endExport: (client) => native.cluster('export-end', client),
     remaining: (client) => native.cluster('export-rest', client),
     closeClient: (client) => native.cluster('close-client', client),
-    mayTake: (target) => {
-      const node = known(target);
-      return node !== undefined && bus.mayTake(node);
+    doubt: (slots) => {
+      bus.doubt(slots);
+      settle();
     },
-    grant: (slots, target) => {
-      const node = known(target);
-      if (node !== undefined) bus.grant(slots, node);
-    },
-    revoke: (slots) => bus.revoke(slots),
-    lastHeard: (client) => native.cluster('last-heard', client),
+    bytesReceived: (client) => native.cluster('bytes-received', client),
+    selectDatabaseZero: (client) => native.cluster('select-zero', client),
     markImport: (client) => native.cluster('import', client),
     hide: (slots, hidden) => native.cluster('hide', slots, hidden),
     deleteKeys: (slots) => {

@@ -531,8 +531,8 @@ export interface NativeServer {
   cluster(what: 'export-applied', client: number, place: number): void;
   cluster(what: 'export-gate' | 'export-end' | 'close-client', client: number): void;
   cluster(what: 'export-rest', client: number): number;
-  /** Unix time in s; 0: it is gone. */
-  cluster(what: 'last-heard', client: number): number;
+  cluster(what: 'select-zero', client: number): void;
+  cluster(what: 'bytes-received', client: number): number;
   /** To the clients of this server. */
   cluster(what: 'publish', channel: string, message: string, sharded: boolean): void;
   /** '': the file is this server's alone until it stops; 'busy': it is another's; or the text of errno. */

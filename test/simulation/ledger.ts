@@ -4,11 +4,12 @@
  * replication does not promise to anybody, in Valkey neither. Such a key is excused until it is written again (and not by
  * the late word of replicas about a write from before):
  *
- *   doomed    another node had a newer claim to the slot already, of which the one that was written to had not heard, or
+ *   doomed    another node of the shard had a newer claim to the slot already, of which the one that was written to had not heard, or
  *             that one did not reach a majority of the primaries
  *   handover  a node that had taken slots over was lost before a replica of it had what the migration brought
  *   empty     its shard came to be led by a replica that had just come from another and had no data of it yet, as none
  *             was left that had
+ *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
  */
 import type { ClusterBus } from '../../src/cluster/bus/core.js';
 import { ExportJob } from '../../src/cluster/migration/export.js';
@@ -26,7 +27,7 @@ export interface Entry {
   excusedAt: number;
 }
 
-export type Excuse = 'doomed' | 'handover' | 'empty';
+export type Excuse = 'doomed' | 'handover' | 'empty' | 'stale';
 
 interface Handover {
   readonly node: SimNode;
@@ -41,15 +42,18 @@ const LOOK_EVERY = 10;
 export class Ledger {
   readonly entries = new Map<string, Entry>();
   acknowledged = 0;
-  readonly excuses: Record<Excuse, number> = { doomed: 0, handover: 0, empty: 0 };
+  readonly excuses: Record<Excuse, number> = { doomed: 0, handover: 0, empty: 0, stale: 0 };
   /** Slots that were taken over. */
   handovers = 0;
   #pending: Handover[] = [];
+  /** Replicas that do not know of a grant. */
+  #uninformed: { readonly node: SimNode; readonly slot: number }[] = [];
 
   constructor(private readonly simulation: Simulation) {
     simulation.ledger = this;
     const look = () => {
       this.#pending = this.#pending.filter((handover) => this.#unsafe(handover));
+      this.#excuseStale();
       simulation.clock.after(LOOK_EVERY, look);
     };
     look();
@@ -68,6 +72,7 @@ export class Ledger {
   /** Its primary says that all its replicas have the write. */
   confirmed(key: string, entry: Entry, value: number | null, { before, counts, at }: Confirmed): void {
     this.acknowledged++;
+    this.#excuseStale();
     if (counts && entry.excused === null && before !== entry.value)
       throw new Violation(
         `key ${key} of slot ${entry.slot} was ${before}, and should have been ${entry.value}`,
@@ -83,6 +88,26 @@ export class Ledger {
     entry.excused = excuse;
     entry.excusedAt = this.simulation.clock.now;
     this.excuses[excuse]++;
+  }
+
+  /** A source has granted slots. It does not wait for replicas that are marked as failed. */
+  granted(source: SimNode, slots: readonly number[]): void {
+    for (const { id, failed } of source.bus!.myself.replicas) {
+      const node = this.simulation.nodes.find((one) => one.id === id)!;
+      if (failed) this.#uninformed.push(...slots.map((slot) => ({ node, slot })));
+    }
+  }
+
+  /** From the promotion of an uninformed replica until it is the only node that claims the slot. */
+  #excuseStale(): void {
+    this.#uninformed = this.#uninformed.filter(({ node, slot }) => {
+      if (node.bus === null) return true;
+      const { myself, table } = node.bus;
+      if (table.isUnclaimed(slot) || table.owner(slot)!.shardId !== myself.shardId) return false;
+      if (myself.isReplica) return true;
+      for (const entry of this.entries.values()) if (entry.slot === slot) this.#excuse(entry, 'stale');
+      return this.simulation.nodes.some((other) => other !== node && claimOf(other, slot) >= 0);
+    });
   }
 
   /** A node has made slots its own. */
@@ -105,10 +130,18 @@ export class Ledger {
     return false;
   }
 
-  /** No other node has a newer claim, be it dead with the claim on its disk. */
+  /**
+   * No other node of its shard has a newer claim, not even a dead one on its disk. A newer claim from another shard excuses
+   * nothing: that is a migration.
+   */
   #newest(node: SimNode, slot: number): boolean {
-    const { configEpoch } = node.bus!.myself;
-    return this.simulation.nodes.every((other) => other === node || claimOf(other, slot) < configEpoch);
+    const { myself, table } = node.bus!;
+    return this.simulation.nodes.every(
+      (other) =>
+        other === node ||
+        table.find(other.id)?.shardId !== myself.shardId ||
+        claimOf(other, slot) < myself.configEpoch,
+    );
   }
 
   #reachesMajority(node: SimNode): boolean {

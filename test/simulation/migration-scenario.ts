@@ -3,6 +3,7 @@
  * when a migration has come a step further. Then there is peace: each slot must have exactly one owner, with all that
  * was acknowledged (ledger.ts), no migration may be under way, and nobody may keep keys of slots that are not its own.
  */
+import { HANDOVER_PAUSE } from '../../src/cluster/bus/doubtful.js';
 import type { KeyedData } from './keyed-data.js';
 import { type Excuse, Ledger } from './ledger.js';
 import { migrate } from './migration-world.js';
@@ -37,15 +38,20 @@ const LOG = / state transition: (\S+) -> (\S+)$/;
 export function migrationSettings(seed: number): SimulationSettings {
   const random = new Random(seed ^ 0x310c5);
   const nodeTimeout = random.pick([1000, 2000, 5000]);
+  const pauseTimeout = random.pick([1000, 4000, 10_000]);
   return {
     seed,
     shards: SHARDS,
     replicas: random.pick([1, 1, 2]),
-    bus: { nodeTimeout, allowReplicaMigration: random.chance(0.3), manualFailoverTimeout: 2000 },
+    bus: {
+      nodeTimeout,
+      allowReplicaMigration: random.chance(0.3),
+      manualFailoverTimeout: pauseTimeout / HANDOVER_PAUSE,
+    },
     ...likeRealOnes(random),
     longestOverlap: Number.POSITIVE_INFINITY,
     keys: {
-      pauseTimeout: random.pick([1000, 4000, 10_000]),
+      pauseTimeout,
       replicationTimeout: random.pick([3000, 10_000, 60_000]),
       mostRest: random.pick([0, 0, 3, -1]),
     },
@@ -265,12 +271,7 @@ export class MigrationScenario {
       case 7: {
         const replica = random.pick([node, ...this.#replicasOf(node)]);
         if (replica.bus === null || !(replica.data as KeyedData).stream.connected) return;
-        const how = random.pick(['default', 'force'] as const);
-        // With FORCE nobody asks the primary, which may just have granted slots to another node: what its replica accepts
-        // for those before they are taken is lost.
-        const primary = simulation.nodes.find(({ id }) => id === replica.bus!.myself.primary?.id);
-        const jobs = (primary?.data as KeyedData | undefined)?.migrations?.jobs ?? [];
-        if (how === 'force' && jobs.some(({ operation, ended }) => operation === 'EXPORT' && !ended)) return;
+        const how = random.pick(['default', 'force', 'force', 'takeover'] as const);
         replica.turn((bus) => {
           if (bus.commands.failover(how, 'simulation') === null)
             this.#note(`failover ${how} of ${replica.number}`);
@@ -280,14 +281,6 @@ export class MigrationScenario {
       case 8:
         node.turn(() => {
           const { migrations } = node.data as KeyedData;
-          // Whoever cancels what has been granted opens the gate while the target takes the slots. That loses writes, in
-          // Valkey too, whose tests want it so.
-          if (
-            migrations!.jobs.some(
-              ({ operation, state }) => operation === 'EXPORT' && state === 'failover-granted',
-            )
-          )
-            return;
           if (migrations!.cancel('simulation') === null)
             this.#note(`migrations of ${node.number} are cancelled`);
         });
@@ -315,6 +308,7 @@ export class MigrationScenario {
       const data = node.data as KeyedData;
       const { myself } = node.bus!;
       if (data.migrations!.jobs.some((job) => !job.ended)) return false;
+      if (node.bus!.table.unclaimedOf(myself).length > 0) return false;
       // Who does not hear of its primary has not noticed yet that it has lost it.
       return myself.isPrimary || (data.stream.connected && data.stream.age < 1000);
     });

@@ -1,4 +1,5 @@
 /** The world of slot migrations (src/cluster/migration/world.ts) among simulated nodes. */
+import { migrationBus } from '../../src/cluster/migration/bus-world.js';
 import type { MigrationWorld, Peer } from '../../src/cluster/migration/world.js';
 import type { KeyedData } from './keyed-data.js';
 import type { End, Holder } from './network.js';
@@ -12,8 +13,7 @@ export interface Doorman {
 
 interface Client {
   readonly end: End;
-  /** Unix time in ms. */
-  heard: number;
+  received: number;
 }
 
 function words(text: string): string[] {
@@ -36,7 +36,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
   let numbers = 0;
 
   const newClient = (end: End): number => {
-    clients.set(++numbers, { end, heard: node.now });
+    clients.set(++numbers, { end, received: 0 });
     return numbers;
   };
   const gone = (client: number) => {
@@ -48,7 +48,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     const { migrations } = data;
     const known = clients.get(client);
     if (known === undefined) return;
-    known.heard = node.now;
+    known.received++;
     if (typeof what !== 'string') {
       data.change(what);
       return;
@@ -111,8 +111,11 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     return number;
   };
 
+  const onBus = migrationBus(bus, () => simulation.clock.after(0, () => node.turn(() => {})));
   const world: MigrationWorld = {
+    ...onBus,
     now: () => node.now,
+    wallClock: () => node.now,
     randomId: () => random.id(),
     log: (level, text) => {
       simulation.trace?.(node, level, text);
@@ -128,17 +131,11 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       return data.loading;
     },
     find: peerOf,
-    ownerOf: (slot) => bus.table.owner(slot)?.id ?? null,
-    sameShard: (a, b) => {
-      const [one, two] = [bus.table.find(a), bus.table.find(b)];
-      return one !== undefined && two !== undefined && one.shardId === two.shardId;
-    },
     importingByHand: false,
     migratingByHand: false,
     get configEpoch() {
       return bus.myself.configEpoch;
     },
-    heardOfEpoch: (epoch) => bus.heardOfEpoch(epoch),
     nodeTimeout: simulation.settings.bus.nodeTimeout ?? 15_000,
     pauseTimeout: settings.pauseTimeout,
     replicationTimeout: settings.replicationTimeout,
@@ -189,17 +186,17 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       clients.delete(client);
       if (known !== undefined) network.shut(known.end);
     },
-    mayTake: (target) => {
-      const found = bus.table.find(target);
-      return found !== undefined && bus.mayTake(found);
-    },
     grant: (slots, target) => {
-      const found = bus.table.find(target);
-      if (found !== undefined) bus.grant(slots, found);
+      onBus.grant(slots, target);
+      simulation.ledger?.granted(node, slots);
     },
-    revoke: (slots) => bus.revoke(slots),
+    doubt: (slots) => {
+      bus.doubt(slots);
+      node.settle();
+    },
 
-    lastHeard: (client) => Math.floor((clients.get(client)?.heard ?? 0) / 1000),
+    bytesReceived: (client) => clients.get(client)?.received ?? 0,
+    selectDatabaseZero: () => {},
     markImport: () => {},
     hide: (slots, hidden) => data.hide(slots, hidden),
     deleteKeys: (slots) => data.sweep(slots),

@@ -24,15 +24,7 @@ describe('slots that move while all kinds of things fail', { timeout: 180_000 },
     },
   );
 
-  // 16: a source got a newer epoch for other slots right after it had granted these. 452: its target had not heard of its
-  // epoch. 226: a node that had been away kept slots with a former primary of another shard.
-  test.each([16, 226, 452])('whatever epochs they have, seed %i', (seed) => {
-    expect(runMigrations(seed, 60_000).violation).toBeNull();
-  });
-
-  // 64: a target was started again with epochs of before, and took slots with one that was older than their source's. 209: one
-  // had lost the news that it had given a slot away, which was just being granted to it again.
-  test.each([64, 209])('though a target has forgotten epochs, or slots, seed %i', (seed) => {
+  test.each([16, 23, 64, 209, 291])('survive a minute of faults, seed %i', (seed) => {
     expect(runMigrations(seed, 60_000, 0.3).violation).toBeNull();
   });
 

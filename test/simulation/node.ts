@@ -4,6 +4,7 @@ import { NOTHING_ANNOUNCED } from '../../src/cluster/bus/extensions.js';
 import { parseNodesConf, type SavedCluster, type SavedNode } from '../../src/cluster/bus/nodes-conf.js';
 import { Flag } from '../../src/cluster/bus/wire.js';
 import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/bus/world.js';
+import { receiveModuleMessage } from '../../src/cluster/migration/bus-world.js';
 import { CountedData, type NodeData } from './data.js';
 import { KeyedData } from './keyed-data.js';
 import type { End } from './network.js';
@@ -111,9 +112,11 @@ export class SimNode {
   /** What a turn has led to; the data hear of it. */
   settle(): void {
     if (this.bus?.unsettled) this.bus.settle();
-    if (!this.#slotsChanged) return;
-    this.#slotsChanged = false;
-    this.data.slotsChanged();
+    if (this.#slotsChanged) {
+      this.#slotsChanged = false;
+      this.data.slotsChanged();
+    }
+    if (this.data instanceof KeyedData) this.data.migrations?.busSettled();
   }
 
   // ------------------------------------------------------------------ the world of its bus
@@ -133,6 +136,7 @@ export class SimNode {
     const { network, random, settings } = simulation;
     return {
       now: () => this.now,
+      wallOffset: () => 0,
       random: (below) => random.below(below),
       verbosity: settings.verbosity,
       log: (level, text) => {
@@ -157,7 +161,9 @@ export class SimNode {
         this.#slotsChanged = true;
       },
       publish: () => {},
-      moduleMessage: () => {},
+      moduleMessage: (...message) => {
+        if (this.data instanceof KeyedData) receiveModuleMessage(this.data.migrations!, ...message);
+      },
     };
   }
 
@@ -181,6 +187,8 @@ export class SimNode {
         createdAt: now - 10 * timeout,
         up: true,
         extensions: true,
+        pings: 0,
+        pongs: 0,
         peerIp: node.ip,
         localIp: this.ip,
         closed: false,

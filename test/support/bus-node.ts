@@ -66,6 +66,7 @@ export async function startBusNode(
   };
   const world: BusWorld = {
     now: () => Date.now(),
+    wallOffset: () => 0,
     random: (below) => Math.floor(Math.random() * below),
     verbosity: 'verbose',
     log: (_level, text) => log.push(text),

@@ -67,6 +67,8 @@ void flushslot_command(Call& call) {
     lazy = equals_nocase(call.arg(3), "async");
     if (!lazy && !equals_nocase(call.arg(3), "sync")) return call.syntax_error();
   }
+  // A migration of the slot would bring the keys back, or finish without them.
+  if (!call.must_obey()) call.core.hooks->control("flushed", std::to_string(slot));
   Keyspace& ks = call.ks();
   // The command itself is propagated, whether there were keys or not.
   call.propagation().force();

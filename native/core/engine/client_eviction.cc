@@ -30,6 +30,7 @@ void Engine::evict_clients() {
     core.log(LogLevel::kNotice, "Evicting client: %s",
              client_info(core, *c, core.settings.hide_user_data_from_log).c_str());
     core.counters.evicted_clients++;
+    report_close_reason(*c, "Client memory limit reached (maxmemory-clients)");
     core.hooks->close(*c);
     // The client itself is freed when the turn ends: too late for the keys that would have to go meanwhile.
     c->out.clear();

@@ -232,7 +232,8 @@ Executed Engine::judge(Client& c, Pending& p) {
     reject(c, cmd, "ERR Command '" + cmd->fullname + "' not allowed inside a transaction");
     return Executed::kDone;
   }
-  if (c.user != nullptr && c.user->restricted && !obeying_ && refuse_by_acl(c, p)) return Executed::kDone;
+  if (c.user != nullptr && c.user->restricted && !c.flags.primary && refuse_by_acl(c, p))
+    return Executed::kDone;
   // Before the redirect: ASK for a key that expired in flight would let a write overtake its RESTORE.
   if (core.migration != nullptr && waits_for_migration(c, p)) [[unlikely]] {
     c.blocked = Blocked::kPostponed;
@@ -269,7 +270,7 @@ Executed Engine::judge(Client& c, Pending& p) {
     return Executed::kDone;
   }
   if (disk_failed() && ((flags & kCmdWrite) != 0 || cmd->fullname == "ping")) [[unlikely]] {
-    if (!obeying_) {
+    if (!c.flags.primary) {
       // A replica's disk is of no concern to who reads from it.
       if (!core.replica || cmd->fullname != "ping") {
         reject(c, cmd, disk_error());
@@ -330,7 +331,7 @@ Executed Engine::judge(Client& c, Pending& p) {
   }
   if (exports.any() && (flags & (kCmdWrite | kCmdMayReplicate)) != 0 && !obeying_ && !c.flags.fake)
       [[unlikely]] {
-    if (exports.gated(slot_of_request(c, p))) {
+    if (waits_for_export(c, p, flags)) {
       c.blocked = Blocked::kPostponed;
       return Executed::kPostponed;
     }
@@ -682,6 +683,7 @@ bool Engine::enforce_output_limit(Client& c) {
            "Client %s scheduled to be closed ASAP for overcoming of output buffer limits.",
            client_info(core, c, core.settings.hide_user_data_from_log).c_str());
   core.counters.output_buffer_limit_disconnections++;
+  report_close_reason(c, "Output buffer limit reached (client-output-buffer-limit)");
   core.hooks->close(c);
   return true;
 }

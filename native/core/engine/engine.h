@@ -48,6 +48,8 @@ class Engine final : public Signals, public Executor, private AofListener {
   Eviction eviction;
   SlotSweeper sweeper;
   SlotExports exports;
+  // The client ids of the exports whose slots are paused for the handover.
+  std::vector<uint64_t> handovers;
   Scripts scripts;
 
   // Reads the clocks. Once at the start of a turn, and by execute() after a command that took long.
@@ -245,6 +247,10 @@ class Engine final : public Signals, public Executor, private AofListener {
   // Queues or runs a request that has passed the checks.
   Executed dispatch(Client& c, Pending& p);
   // True: the client's user may not do that, and has been told so.
+  // Whether a request that may write has to wait for a slot export.
+  [[nodiscard]] bool waits_for_export(const Client& c, const Pending& p, uint64_t flags) const;
+  // Tells the slot migration that uses the client, if any, why the client is about to be closed.
+  void report_close_reason(const Client& c, const char* reason) const;
   bool refuse_by_acl(Client& c, const Pending& p);
   void run(Client& c, Pending& p);
   void run_command(Client& c, Pending& p);

@@ -56,8 +56,22 @@ Executed Engine::import(Client& c, Pending& p) {
            "== CRITICAL == This slot-import-target is sending an error to its slot-import-source: '%s' after "
            "processing the command '%s'",
            error.c_str(), name);
-  core.hooks->control("slot-import", std::to_string(c.id) + (error.starts_with("OOM ") ? " oom" : " error"));
+  core.hooks->control("slot-import", std::to_string(c.id) + " " + name + " " + error);
   return how;
+}
+
+bool Engine::waits_for_export(const Client& c, const Pending& p, uint64_t flags) const {
+  const int slot = slot_of_request(c, p);
+  if (exports.gated(slot)) return true;
+  if (handovers.empty()) return false;
+  // FLUSHALL and scripts, also inside a transaction, can write to slots that the request does not name.
+  return (slot < 0 && (flags & kCmdWrite) != 0) || p.command->program != Program::kNone ||
+         p.command->fullname == "exec";
+}
+
+void Engine::report_close_reason(const Client& c, const char* reason) const {
+  if (!c.flags.slot_export && !c.flags.slot_import) return;
+  core.hooks->control("slot-client-closing", std::to_string(c.id) + " " + reason);
 }
 
 void Engine::forget_primary() {

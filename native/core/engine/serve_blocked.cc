@@ -162,6 +162,7 @@ void Engine::forget(Client& c) {
     core.hooks->control("primary-gone",
                         std::to_string(c.db) + (c.flags.protocol_error ? " broken" : " whole"));
   }
+  if (c.flags.protocol_error) report_close_reason(c, "Protocol error, or a value above proto-max-bulk-len");
   if (c.flags.slot_export) exports.forget(&c);
   if (c.flags.slot_export || c.flags.slot_import) {
     core.hooks->control("slot-client-gone", std::to_string(c.id));

@@ -26,6 +26,8 @@ RequestParser::Limits limits_of(const Core& core, const Connection& c) {
   limits.max_bulk = core.settings.proto_max_bulk_len;
   limits.authenticated = !core.settings.auth_required || c.flags.authenticated;
   limits.replicated = c.flags.primary;
+  // A lowered proto-max-bulk-len must not keep out values that the source has accepted.
+  if (c.flags.slot_import) limits.max_bulk = std::max(limits.max_bulk, RequestParser::Limits().max_bulk);
   return limits;
 }
 
@@ -361,7 +363,7 @@ void Reactor::parse_rest(Connection& c) {
 
 bool Reactor::too_much_input(Connection& c) {
   Core& core = engine_->core;
-  if (c.flags.primary) return false;
+  if (c.obeyed()) return false;
   const size_t unauthenticated = 1 << 20;
   const size_t used = c.parser.held();
   const bool over = used > static_cast<size_t>(core.settings.client_query_buffer_limit) ||

@@ -22,6 +22,14 @@ export class Claims {
     const claim = new Claim(context, this.roles, claimer, epoch, slots);
     claim.run();
   }
+
+  /** An owner claims these slots, some of which it may have left out before. */
+  claimAgain(owner: ClusterNode, slots: Uint8Array): void {
+    const { context } = this;
+    const { count } = context.table.unclaimed;
+    context.table.claimAgain(owner, slots);
+    if (context.table.unclaimed.count !== count) context.saveLater();
+  }
 }
 
 class Claim {
@@ -51,7 +59,6 @@ class Claim {
     const gained = claimer.slots.missing(this.slots);
     const ceded = claimer.slots.surplus(this.slots);
     this.#claimed = claimer.slots.count + countOf(gained) - countOf(ceded);
-    table.claimAgain(claimer, this.slots);
     for (const [first, last] of gained) {
       for (let from = first; from <= last; ) {
         const to = this.#lastAlike(from, last);
@@ -61,9 +68,27 @@ class Claim {
     }
     // What it had and claims no longer stays its own, so that clients find somebody, until another claims it.
     for (const [first, last] of ceded) table.unclaim(first, last);
+    // A replica has to remember across a restart which slots its primary has offered.
+    if (ceded.length > 0 && claimer === this.#ours) this.context.save();
+    this.#passOnDoubts();
     this.#logRun();
     this.#movedByHand();
     this.#consequences();
+  }
+
+  /** A new primary of our shard inherits the slots in doubt, although it does not claim them (doubtful.ts). */
+  #passOnDoubts(): void {
+    const { context, claimer } = this;
+    const old = this.#ours;
+    if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
+    // A second primary in the shard, with slots of its own, has replaced nobody.
+    if (this.#lost === 0 && this.#claimed > 0) return;
+    for (const slot of [...context.table.unclaimedOf(old), ...context.offered]) {
+      context.setOwner(slot, claimer);
+      context.table.unclaim(slot);
+      context.saveAndJudge(true);
+      this.#lost++;
+    }
   }
 
   /** The last slot up to `end` of those from `first` on of which the same holds. One that is moved by hand is for itself. */

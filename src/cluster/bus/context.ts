@@ -3,6 +3,7 @@
 import { Election, ManualFailover } from './failover-state.js';
 import { ClusterNode, type Link } from './node.js';
 import { NodeTable } from './node-table.js';
+import { SlotSet } from './slot-set.js';
 import { Flag } from './wire.js';
 import type { BusSettings, BusWorld, Level } from './world.js';
 
@@ -50,6 +51,8 @@ export class BusContext {
   readonly manual: ManualFailover;
   /** Slots that another node may claim whatever its epoch, because we have handed them over to it. By slot, its id. */
   readonly granted = new Map<number, { readonly id: string; readonly epoch: number }>();
+  /** Slots of ours that are granted, or about to be: see handover.ts. */
+  readonly offered = new SlotSet();
 
   constructor(
     readonly world: BusWorld,
@@ -156,6 +159,7 @@ export class BusContext {
   /** Both ends belong to the range. */
   setOwners(first: number, last: number, node: ClusterNode | null): void {
     this.table.setOwners(first, last, node);
+    this.offered.deleteRange(first, last);
     this.todo.slots = true;
   }
 

@@ -13,6 +13,7 @@ import { DoubtfulSlots } from './doubtful.js';
 import { Failover } from './failover.js';
 import { Failures } from './failures.js';
 import { GossipReader } from './gossip.js';
+import { Handover } from './handover.js';
 import { Links } from './links.js';
 import type { ClusterNode, Link } from './node.js';
 import type { NodeTable } from './node-table.js';
@@ -23,7 +24,7 @@ import { type BusStats, Sender } from './sender.js';
 import { ranges } from './slot-set.js';
 import { ClusterState } from './state.js';
 import { Views } from './views.js';
-import { Flag, MessageType } from './wire.js';
+import { Flag } from './wire.js';
 import type { BusSettings, BusWorld } from './world.js';
 
 const TICKS_PER_SECOND = 10;
@@ -32,6 +33,7 @@ const OURS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
 export class ClusterBus {
   readonly commands: Commands;
   readonly views: Views;
+  readonly handover: Handover;
   readonly #context: BusContext;
   readonly #sender: Sender;
   readonly #links: Links;
@@ -60,6 +62,7 @@ export class ClusterBus {
     this.#failures = new Failures(context, this.#sender, this.#links);
     this.#failover = new Failover(context, this.#sender, this.#roles);
     this.#doubtful = new DoubtfulSlots(context, this.#sender);
+    this.handover = new Handover(context, this.#sender);
     const claims = new Claims(context, this.#roles);
     this.#receiver = new Receiver(context, {
       sender: this.#sender,
@@ -140,9 +143,8 @@ export class ClusterBus {
       this.#failover.proceedManual();
       this.#failover.proceed();
       if (everySecond) this.#failover.migrate();
-    } else {
-      this.#doubtful.tick();
     }
+    this.#doubtful.tick();
     if (!context.up) context.todo.state = true;
   }
 
@@ -260,36 +262,15 @@ export class ClusterBus {
 
   // ------------------------------------------------------------------ atomic slot migration
 
-  /**
-   * We have handed slots over to a node: its claim, or that of a replica which takes over from it, counts even if we have got
-   * a newer epoch since.
-   */
-  grant(slots: Iterable<number>, to: ClusterNode): void {
-    const { granted, myself } = this.#context;
-    const grant = { id: to.id, epoch: myself.configEpoch };
-    for (const slot of slots) granted.set(slot, grant);
-  }
-
-  /**
-   * Whether slots of ours may be handed over to a node now. Not while a replica of ours is taking over, which would claim
-   * them, too. And the node must have heard of our epoch, as far as it has told us; if not, it is asked. What it claims
-   * before that may have an older one: the others would leave the slots with us, who give them up.
-   */
-  mayTake(node: ClusterNode): boolean {
-    if (this.handingOver) return false;
-    if (node.currentEpoch >= this.#context.myself.configEpoch) return true;
-    if (node.link !== null) this.#sender.ping(node.link, MessageType.ping);
-    return false;
+  /** A grant has expired without an answer: the slots are not served until their owner is known. */
+  doubt(slots: readonly number[]): void {
+    this.#doubtful.add(slots);
   }
 
   /** The source of slots that come to us has this epoch: ours will have to be newer. */
   heardOfEpoch(epoch: number): void {
     const context = this.#context;
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
-  }
-
-  revoke(slots: Iterable<number>): void {
-    for (const slot of slots) this.#context.granted.delete(slot);
   }
 
   /** Slots that were handed over to us, ascending, are ours, under a new epoch, and all are told. */

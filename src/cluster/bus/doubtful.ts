@@ -1,54 +1,79 @@
 /**
- * Slots that came to us with a failover although the primary that we replace had ceased to claim them. It had handed
- * them to another shard, and we have not heard yet whether they were taken. If so, they have been written to there since:
- * we neither serve nor claim them until every primary has had the time to say that they are its.
+ * Slots that our shard may have handed to another shard (handover.ts): we replaced the source, restarted, or got no answer to
+ * a grant. If the target took them, it has accepted writes since. So we neither serve nor claim them until the grant has
+ * expired and every primary has answered a ping without claiming them.
  *
  * In the table they are ours and unclaimed, so that any claim to them counts.
  */
-import type { BusContext } from './context.js';
+import { type BusContext, sameShard } from './context.js';
 import type { ClusterNode } from './node.js';
+import { PingBarrier } from './ping-barrier.js';
 import type { Sender } from './sender.js';
-import { MessageType } from './wire.js';
 
-/** How long a slot that was handed over can still be taken: in times of the manual failover's timeout. */
-const TAKEN_WITHIN = 2;
+/** A grant is valid for at least this long, in ms. */
+export const SHORTEST_GRANT = 2000;
+/** The write pause of a handover, in units of cluster-manual-failover-timeout. A grant is valid until it ends. */
+export const HANDOVER_PAUSE = 2;
 
 export class DoubtfulSlots {
-  /** Who had not taken them by then has not been given them. */
-  #decidedAt = 0;
+  /** null: no slot is in doubt. */
+  #inquiry: { readonly notBefore: number; readonly barrier: PingBarrier } | null = null;
 
   constructor(
     private readonly context: BusContext,
     private readonly sender: Sender,
   ) {}
 
+  /** Puts slots in doubt whose grant has expired without an answer. */
+  add(slots: readonly number[]): void {
+    const { context } = this;
+    for (const slot of slots) if (context.myself.slots.has(slot)) context.table.unclaim(slot);
+    this.#inquire(this.#inquiry?.notBefore ?? context.now);
+    context.todo.slots = true;
+  }
+
+  #inquire(notBefore: number): void {
+    this.#inquiry = { notBefore, barrier: new PingBarrier(this.context, this.sender) };
+    this.context.warn('Not serving the slots of an interrupted migration until every primary has answered.');
+  }
+
   /** Every 100 ms. */
   tick(): void {
-    const { context } = this;
-    const { table, myself, now, settings } = context;
+    const { table, myself, now, settings } = this.context;
     const slots = table.unclaimedOf(myself);
-    if (slots.length === 0) {
-      this.#decidedAt = 0;
-      return;
+    if (slots.length === 0 || myself.isReplica) {
+      this.#inquiry = null;
+    } else if (this.#inquiry === null) {
+      this.#inquire(now + Math.max(HANDOVER_PAUSE * settings.manualFailoverTimeout, SHORTEST_GRANT));
+    } else if (now >= this.#inquiry.notBefore) {
+      const { barrier } = this.#inquiry;
+      const silent = table.nodes.filter(
+        (node) => node.isPrimary && node !== myself && !barrier.answered(node.link),
+      );
+      if (!silent.some((node) => this.#mustAnswer(node))) this.#reclaim(slots, silent);
     }
-    if (this.#decidedAt === 0) this.#decidedAt = now + TAKEN_WITHIN * settings.manualFailoverTimeout;
-    if (now < this.#decidedAt) return;
-    const unheard = table.nodes.filter((node) => this.#mayHaveThem(node));
-    for (const { link, pingSent } of unheard) {
-      if (link !== null && pingSent === 0) this.sender.ping(link, MessageType.ping);
-    }
-    if (unheard.length > 0) return;
+  }
+
+  /** A failed primary is awaited until a replica has replaced it, unless it has neither slots nor a working replica. */
+  #mustAnswer(node: ClusterNode): boolean {
+    if (!node.failed) return true;
+    if (this.context.table.rivalEpoch(node) > node.configEpoch) return false;
+    return node.slots.count > 0 || node.workingReplicas > 0;
+  }
+
+  #reclaim(slots: readonly number[], silent: readonly ClusterNode[]): void {
+    const { context } = this;
+    const { myself } = context;
     context.notice(
-      `Nobody has claimed ${slots.length} slot(s) that my old primary had given up. Taking responsibility.`,
+      `No node has claimed ${slots.length} slot(s) of an interrupted migration. Serving them again.`,
     );
+    if (silent.some((node) => !sameShard(node, myself))) {
+      // A failed target may have saved a claim with the next epoch. Ours must win when it comes back.
+      context.currentEpoch++;
+      context.bumpEpoch();
+    }
     for (const slot of slots) context.setOwner(slot, myself);
     context.saveAndJudge(true);
     context.todo.broadcast = true;
-  }
-
-  /** One that has failed with slots of its own comes back, or a replica of it speaks for it. */
-  #mayHaveThem(node: ClusterNode): boolean {
-    if (node === this.context.myself || node.isReplica || node.pongReceived > this.#decidedAt) return false;
-    return !node.failed || node.slots.count > 0;
   }
 }

@@ -6,6 +6,7 @@
  */
 import type { ClusterNode } from './node.js';
 import { GOSSIP_ENTRY, Gossip, ID_BYTES, IP_BYTES } from './wire.js';
+import { unixTime } from './world.js';
 
 const FIRST_CAPACITY = 16;
 const WORD = 4;
@@ -54,14 +55,14 @@ export class GossipRecords {
   }
 
   /** Writes what is gossiped of a node at byte `at`, a multiple of four. */
-  write(target: WordBuffer, at: number, node: ClusterNode): void {
+  write(target: WordBuffer, at: number, node: ClusterNode, wallOffset: number): void {
     const from = node.index * ENTRY_WORDS;
     const to = at / WORD;
     const { words } = this.#records;
     for (let i = 0; i < ENTRY_WORDS; i++) target.words[to + i] = words[from + i]!;
     const { bytes } = target;
-    bytes.writeUInt32BE((node.pingSent / 1000) >>> 0, at + Gossip.pingSent);
-    bytes.writeUInt32BE((node.pongReceived / 1000) >>> 0, at + Gossip.pongReceived);
+    bytes.writeUInt32BE((unixTime(node.pingSent, wallOffset) / 1000) >>> 0, at + Gossip.pingSent);
+    bytes.writeUInt32BE((unixTime(node.pongReceived, wallOffset) / 1000) >>> 0, at + Gossip.pongReceived);
     bytes.writeUInt16BE(node.flags & 0xffff, at + Gossip.flags);
   }
 

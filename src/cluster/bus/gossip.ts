@@ -30,6 +30,7 @@ export class GossipReader {
   gossip(gossip: Buffer, sender: ClusterNode | null): void {
     const { context } = this;
     if (!this.#sound(gossip, sender)) return;
+    const wallOffset = context.world.wallOffset();
     const debugging = context.logs('debug');
     for (let i = 0, at = 0; at < gossip.length; i++, at += GOSSIP_ENTRY) {
       if (debugging) this.#logEntry(gossip, at);
@@ -37,7 +38,7 @@ export class GossipReader {
       if (node === undefined) {
         if (sender !== null) this.#add(gossip, at);
       } else if (node !== context.myself) {
-        this.#about(node, gossip, at, sender);
+        this.#about(node, gossip, at, sender, wallOffset);
       }
     }
   }
@@ -61,7 +62,13 @@ export class GossipReader {
     return false;
   }
 
-  #about(node: ClusterNode, gossip: Buffer, at: number, sender: ClusterNode | null): void {
+  #about(
+    node: ClusterNode,
+    gossip: Buffer,
+    at: number,
+    sender: ClusterNode | null,
+    wallOffset: number,
+  ): void {
     const { context } = this;
     const flags = gossip.readUInt16BE(at + Gossip.flags);
     if (sender !== null) this.#report(node, flags, sender);
@@ -69,8 +76,9 @@ export class GossipReader {
     const unsettled = Flag.handshake | Flag.meet | Flag.pfail | Flag.fail;
     if (node.pingSent === 0 && !node.is(unsettled)) {
       // Somebody else has heard of it: we need not ping it so soon.
-      const heard = gossip.readUInt32BE(at + Gossip.pongReceived) * 1000;
-      const credible = heard > node.pongReceived && heard <= context.now + CLOCK_TOLERANCE;
+      const seconds = gossip.readUInt32BE(at + Gossip.pongReceived);
+      const heard = seconds * 1000 - wallOffset;
+      const credible = seconds !== 0 && heard > node.pongReceived && heard <= context.now + CLOCK_TOLERANCE;
       if (credible && this.failures.reports(node) === 0) node.pongReceived = heard;
     }
     // We cannot reach it, who can tells us another address.

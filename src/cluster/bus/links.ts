@@ -32,6 +32,8 @@ export class Links {
       createdAt,
       up: inbound || !this.context.settings.tls,
       extensions: false,
+      pings: 0,
+      pongs: 0,
       peerIp,
       localIp,
       closed: false,
@@ -44,10 +46,7 @@ export class Links {
     const { node } = link;
     if (link.closed || node === null) return;
     link.up = true;
-    const { pingSent } = node;
     this.sender.ping(link, node.is(Flag.meet) ? MessageType.meet : MessageType.ping);
-    // Since when there has been no answer does not change with the connection.
-    if (pingSent !== 0) node.pingSent = pingSent;
     this.context.log('debug', `Connecting with Node ${node.id} at ${node.ip}:${node.busPort}`);
   }
 

@@ -135,8 +135,8 @@ export class NodeTable {
   // ------------------------------------------------------------------ gossip
 
   /** Writes what is gossiped of a node at a place in a message, a multiple of four. */
-  writeGossip(target: WordBuffer, at: number, node: ClusterNode): void {
-    this.#records.write(target, at, node);
+  writeGossip(target: WordBuffer, at: number, node: ClusterNode, wallOffset: number): void {
+    this.#records.write(target, at, node, wallOffset);
   }
 
   #record(node: ClusterNode): void {
@@ -179,6 +179,14 @@ export class NodeTable {
   /** By shard id, each with its nodes. */
   get shards(): ReadonlyMap<string, readonly ClusterNode[]> {
     return this.#shards;
+  }
+
+  /** The greatest epoch among the other primaries of the node's shard, which a failover raises; -1: there are none. */
+  rivalEpoch(node: ClusterNode): number {
+    const rivals = (this.#shards.get(node.shardId) ?? []).filter(
+      (other) => other !== node && other.isPrimary,
+    );
+    return Math.max(-1, ...rivals.map(({ configEpoch }) => configEpoch));
   }
 
   joinShard(node: ClusterNode, shardId: string): void {

@@ -14,6 +14,9 @@ export interface Link {
   up: boolean;
   /** The peer knows ping extensions. */
   extensions: boolean;
+  /** Counts of PINGs and MEETs sent, and of PONGs received: see PingBarrier. */
+  pings: number;
+  pongs: number;
   /** Addresses as the socket knows them; '' where it does not. */
   peerIp: string;
   localIp: string;

@@ -12,6 +12,7 @@ import { type Announced, NOTHING_ANNOUNCED } from './extensions.js';
 import { ClusterNode, flagNames } from './node.js';
 import { ranges, SlotSet, validSlot } from './slot-set.js';
 import { Flag, isNodeId } from './wire.js';
+import { unixTime } from './world.js';
 
 export interface SavedNode {
   readonly id: string;
@@ -40,7 +41,7 @@ export interface SavedCluster {
   readonly importing: ReadonlyMap<number, string>;
   readonly currentEpoch: number;
   readonly lastVoteEpoch: number;
-  /** Slots of ours that we do not claim: see doubtful.ts. */
+  /** Slots that their owner does not claim, or has offered (doubtful.ts). Those on no node's line are ours. */
   readonly doubtful: readonly number[];
 }
 
@@ -57,8 +58,8 @@ export function writeNodesConf(context: BusContext): string {
   for (const node of context.table.nodes) {
     if (!node.is(Flag.handshake)) lines.push(savedLine(context, node));
   }
-  const { currentEpoch, lastVoteEpoch, table, myself } = context;
-  const doubtful = ranges(table.unclaimedOf(myself));
+  const { currentEpoch, lastVoteEpoch, table, offered } = context;
+  const doubtful = [...table.unclaimed.ranges(), ...offered.ranges()];
   const also = doubtful.length === 0 ? '' : ` doubtfulSlots ${doubtful.map(rangeText).join(',')}`;
   lines.push(`vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${also}`);
   return `${lines.join('\n')}\n`;
@@ -75,9 +76,12 @@ function savedLine(context: BusContext, node: ClusterNode): string {
   address += `,tls-port=${node.tlsPort}`;
   if (announced.nodename !== '') address += `,nodename=${announced.nodename}`;
   address += `,shard-id=${node.shardId}`;
-  // What a node has ceased to claim would be its claim after a restart.
+  // A server that does not know doubtfulSlots would claim them.
   const { unclaimed } = context.table;
-  const slots = unclaimed.count === 0 ? node.slots : [...node.slots].filter((slot) => !unclaimed.has(slot));
+  const slots =
+    node !== context.myself || unclaimed.count === 0
+      ? node.slots
+      : [...node.slots].filter((slot) => !unclaimed.has(slot));
   return `${node.id} ${address} ${nodeState(context, node, slots)}`;
 }
 
@@ -88,11 +92,12 @@ export function nodeState(
   slots: SlotSet | readonly number[] = node.slots,
 ): string {
   const link = node.link !== null || node.is(Flag.myself) ? 'connected' : 'disconnected';
+  const wallOffset = context.world.wallOffset();
   const fields = [
     flagNames(node.flags),
     node.primary?.id ?? '-',
-    `${node.pingSent}`,
-    `${node.pongReceived}`,
+    `${unixTime(node.pingSent, wallOffset)}`,
+    `${unixTime(node.pongReceived, wallOffset)}`,
     `${node.epoch}`,
     link,
   ];
@@ -409,8 +414,10 @@ export function restore(context: BusContext, saved: SavedCluster): void {
     }
   }
   for (const slot of saved.doubtful) {
-    if (table.owner(slot) !== null || context.myself.isReplica) continue;
-    table.setOwners(slot, slot, context.myself);
+    if (table.owner(slot) === null) {
+      if (context.myself.isReplica) continue;
+      table.setOwners(slot, slot, context.myself);
+    }
     table.unclaim(slot);
   }
   for (const [slot, id] of saved.migrating) table.migrating.set(slot, table.find(id) ?? make(id));

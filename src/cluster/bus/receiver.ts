@@ -158,7 +158,9 @@ export class Receiver {
 
   #ping(link: Link, message: Message, header: Header, sender: ClusterNode | null): void {
     const { context, parts } = this;
-    if (message.type !== MessageType.pong) {
+    if (message.type === MessageType.pong) {
+      link.pongs++;
+    } else {
       this.#learnOurAddress(link, message.type);
       if (message.type === MessageType.meet && !this.#met(link, message, header, sender)) return;
       parts.sender.ping(link, MessageType.pong);
@@ -187,7 +189,7 @@ export class Receiver {
     } else if (!this.#isReplica(sender, header, header.replicaOf)) {
       return;
     }
-    this.#slots(sender, header, wasReplica);
+    this.#slots(link, sender, header, wasReplica);
     if (context.myself.isPrimary && sender.isPrimary && header.configEpoch === context.myself.configEpoch) {
       parts.roles.resolveCollision(sender);
     }
@@ -397,15 +399,12 @@ export class Receiver {
   }
 
   /** What a primary claims, and what it should know better. */
-  #slots(sender: ClusterNode, header: Header, wasReplica: boolean): void {
+  #slots(link: Link, sender: ClusterNode, header: Header, wasReplica: boolean): void {
     const { context, parts } = this;
     if (header.replicaOf !== null) return;
-    if (!wasReplica && sender.slots.equals(header.slots)) {
-      // What it had ceased to claim, it claims again.
-      const { table } = context;
-      table.claimAgain(sender, header.slots);
-      return;
-    }
+    // Our primary offers slots on the link that it opened (handover.ts). A claim on the other link may be older than that.
+    if (link.inbound || sender !== context.myPrimary) parts.claims.claimAgain(sender, header.slots);
+    if (!wasReplica && sender.slots.equals(header.slots)) return;
     context.notice(
       `Mismatch in topology information for sender node ${context.name(sender)} in shard ${sender.shardId}`,
     );
@@ -449,6 +448,8 @@ export class Receiver {
     if (node !== context.myself) parts.roles.setAsPrimary(node);
     node.configEpoch = epoch;
     context.save(true);
+    // Other nodes do not know which slots our primary has offered (handover.ts).
+    if (node !== context.myPrimary) parts.claims.claimAgain(node, slots);
     parts.claims.claim(node, epoch, slots);
   }
 

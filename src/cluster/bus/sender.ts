@@ -77,9 +77,11 @@ export class Sender {
       );
     }
     const { node } = link;
+    if (type !== MessageType.pong) link.pings++;
     if (!link.inbound && node !== null) {
       if (type === MessageType.ping) {
-        node.pingSent = context.now;
+        // Failure detection counts from the oldest unanswered ping.
+        node.pingSent ||= context.now;
         context.table.wake(node);
       } else if (type === MessageType.meet) {
         node.meetSent = context.now;
@@ -100,7 +102,7 @@ export class Sender {
       extensions = encoded.count;
     }
     // That we understand extensions is said in any case.
-    this.#writeHeader(this.#scratch.bytes, type, length, MessageFlag.extensions);
+    this.#writeHeader(this.#scratch.bytes, type, length, MessageFlag.extensions, node);
     writeCounts(this.#scratch.bytes, count, extensions);
     this.#send(link, type, this.#copy(length));
   }
@@ -108,6 +110,7 @@ export class Sender {
   /** Some nodes at random, and all that we cannot reach: others are to hear of those soon. */
   #writeGossip(receiver: ClusterNode | null): { count: number; end: number } {
     const { table, myself, settings } = this.context;
+    const wallOffset = this.context.world.wallOffset();
     const number = ++this.#pings;
     const wanted = Math.min(
       Math.max(3, Math.floor((table.count * settings.gossipPercent) / 100)),
@@ -124,13 +127,13 @@ export class Sender {
       const node = nodes[place < nodes.length ? place : place - nodes.length]!;
       if (node === myself || node === receiver || !worthGossip(node) || node.gossipedIn === number) continue;
       node.gossipedIn = number;
-      table.writeGossip(this.#scratch, end, node);
+      table.writeGossip(this.#scratch, end, node, wallOffset);
       end += GOSSIP_ENTRY;
       count++;
     }
     for (const node of table.pfail) {
       if (node.is(Flag.handshake | Flag.noaddr)) continue;
-      table.writeGossip(this.#scratch, end, node);
+      table.writeGossip(this.#scratch, end, node, wallOffset);
       end += GOSSIP_ENTRY;
       count++;
     }
@@ -250,41 +253,49 @@ export class Sender {
   /**
    * What we have granted to another is ours until we hear that it has taken it. But with an epoch that is newer than the
    * grant, got for slots that came to us meanwhile, we would take it back from who has it already. The same goes for what
-   * our former primary may have granted (doubtful.ts).
+   * our former primary may have granted (doubtful.ts). Messages to our replicas also leave out offered slots (handover.ts).
    */
-  readonly #surelyOurs = {
-    writeTo: (target: Uint8Array, at: number): void => {
-      const { granted, myself, table } = this.context;
-      const leaveOut = (slot: number) => {
-        target[at + (slot >> 3)]! &= ~(1 << (slot & 7));
-      };
-      myself.slots.writeTo(target, at);
-      for (const [slot, { epoch }] of granted) if (epoch < myself.configEpoch) leaveOut(slot);
-      for (const slot of table.unclaimedOf(myself)) leaveOut(slot);
-    },
-  };
+  #writeClaims(target: Uint8Array, at: number, receiver: ClusterNode | null): void {
+    const { granted, offered, myself, table } = this.context;
+    const leaveOut = (slot: number) => {
+      target[at + (slot >> 3)]! &= ~(1 << (slot & 7));
+    };
+    myself.slots.writeTo(target, at);
+    for (const [slot, { epoch }] of granted) if (epoch < myself.configEpoch) leaveOut(slot);
+    for (const slot of table.unclaimedOf(myself)) leaveOut(slot);
+    if (receiver?.primary === myself) for (const slot of offered) leaveOut(slot);
+  }
 
   /**
    * The replica that wants to take over may do so with all that we have written. Not before those have taken their slots
    * to whom we have granted some: it would claim them, too.
    */
   get #stoppedForReplica(): boolean {
-    const { manual, myself, granted } = this.context;
-    return manual.active && myself.isPrimary && granted.size === 0;
+    const { manual, myself, offered } = this.context;
+    return manual.active && myself.isPrimary && offered.count === 0;
   }
 
   /** A replica shows the slots and the epoch of its primary. */
-  #writeHeader(target: Buffer, type: number, length: number, flags: number): void {
+  #writeHeader(
+    target: Buffer,
+    type: number,
+    length: number,
+    flags: number,
+    receiver: ClusterNode | null = null,
+  ): void {
     const { context } = this;
     const { myself, settings, table } = context;
     const shown = (myself.isReplica ? myself.primary : null) ?? myself;
-    const doubts = context.granted.size > 0 || table.unclaimed.count > 0;
+    const doubts = context.offered.count > 0 || table.unclaimed.count > 0;
     writeHeader(target, type, length, {
       currentEpoch: context.currentEpoch,
       configEpoch: shown.configEpoch,
       offset: context.world.offset(),
       sender: myself.id,
-      slots: shown !== myself || !doubts ? shown.slots : this.#surelyOurs,
+      slots:
+        shown !== myself || !doubts
+          ? shown.slots
+          : { writeTo: (bytes, at) => this.#writeClaims(bytes, at, receiver) },
       replicaOf: myself.primary?.id ?? null,
       ip: settings.ip,
       port: settings.tls ? settings.tlsPort : settings.tcpPort,

@@ -202,7 +202,7 @@ export class Views {
     return {
       direction: link.inbound ? 'from' : 'to',
       node: link.node!.id,
-      createTime: link.createdAt,
+      createTime: link.createdAt + this.context.world.wallOffset(),
       events: used > 0 ? 'rw' : 'r',
       sendBufferAllocated: used,
       sendBufferUsed: used,

@@ -5,6 +5,11 @@ import type { SlotRange } from './slot-set.js';
 
 export type Level = 'debug' | 'verbose' | 'notice' | 'warning';
 
+/** Converts a time of `BusWorld.now` to Unix time. 0 means never on both clocks. */
+export function unixTime(time: number, wallOffset: number): number {
+  return time === 0 ? 0 : time + wallOffset;
+}
+
 /** From the configuration. A change takes effect when `ClusterBus.configured` is called. Times are in ms. */
 export interface BusSettings {
   /** cluster-node-timeout */
@@ -69,8 +74,10 @@ export interface PrimaryAddress {
  * the core later (`ClusterBus`).
  */
 export interface BusWorld {
-  /** Unix time in ms. */
+  /** Monotonic time in ms, so far from 0 that 0 is older than any timeout. */
   now(): number;
+  /** Unix time minus `now()`, for the times in gossip and replies. It changes when the wall clock steps. */
+  wallOffset(): number;
   /** An integer in [0, below). */
   random(below: number): number;
   /** The least level that is worth saying. */
@@ -119,5 +126,6 @@ export interface BusWorld {
   pauseWrites(until: number): void;
   resumeWrites(): void;
   publish(channel: Buffer, message: Buffer, sharded: boolean): void;
+  /** The last step in handling a message, so it may call the core. */
   moduleMessage(sender: string, module: bigint, event: number, payload: Buffer): void;
 }

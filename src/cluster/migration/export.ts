@@ -4,13 +4,17 @@
  *   connecting -> [auth] -> establish -> waiting-to-snapshot -> snapshotting -> replicating -> waiting-to-pause
  *     -> failover-paused -> failover-granted -> success
  *
- * Writes to the slots stop in failover-paused and go on when the job ends, whatever its end. From failover-granted on the
- * slots are the target's as soon as it says so: until then, or until the pause is over, nothing is known.
+ * Writes to the slots stop in failover-paused. From failover-granted on the target may take the slots at any moment, so the
+ * job can end in three ways only: the target claims the slots; it confirms that it has aborted; or the grant expires without
+ * an answer, which leaves the slots in doubt (bus/doubtful.ts). A cancellation or failure waits for one of these.
  */
-import { type EndState, EPOCH, Job, type JobOrigin, LEAST_AFTER_GRANT, syncSlots } from './job.js';
+import { SHORTEST_GRANT } from '../bus/doubtful.js';
+import { type EndState, EPOCH, Job, type JobOrigin, LEASE, syncSlots } from './job.js';
 import type { MigrationWorld, Peer } from './world.js';
 
 const LONGEST_ANSWER = 1024;
+/** How long after the expiry of a grant the target may take to confirm the abort, in ms. */
+const ABORT_GRACE = 1000;
 
 function command(...words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
@@ -28,13 +32,13 @@ export class ExportJob extends Job {
   #requested = false;
   /** The client whose gate is closed, there or gone; 0: none. */
   #exporting = 0;
+  /** Since when the offer has kept the pause from starting; null: it does not. */
+  #blockedSince: number | null = null;
+  /** How the job ends unless the target has taken the granted slots. */
+  #pendingEnd: { state: EndState; message: string } | null = null;
 
   constructor(world: MigrationWorld, origin: JobOrigin) {
     super(world, origin, 'connecting');
-  }
-
-  get lastHeard(): number {
-    return this.acknowledgedAt;
   }
 
   override get remaining(): number {
@@ -47,7 +51,7 @@ export class ExportJob extends Job {
   }
 
   protected get acknowledges(): boolean {
-    return this.client !== 0 && this.state !== 'snapshotting' && this.state !== 'failover-granted';
+    return this.client !== 0 && this.state !== 'failover-granted';
   }
 
   // ------------------------------------------------------------------ the handshake
@@ -127,15 +131,14 @@ export class ExportJob extends Job {
       return;
     }
     this.acknowledged();
-    // It answers long before that matters.
-    world.mayTake(this.target);
+    world.shareEpoch(this.target);
     this.become('waiting-to-snapshot');
     this.say('ACK');
     world.log('notice', `Beginning snapshot of slot migration ${this.description}.`);
     const error = world.exportSlots(this.client, this.slots, syncSlots('SNAPSHOT-EOF'));
     if (error !== '') {
       world.log('warning', `Slot migration ${this.description} failed to start slot snapshot`);
-      this.fail('Failed to start snapshot');
+      this.fail(`Failed to start snapshot: ${error}`);
       return;
     }
     this.#exporting = this.client;
@@ -209,34 +212,55 @@ export class ExportJob extends Job {
 
   #grant(): void {
     const { world } = this;
-    if (!world.mayTake(this.target)) return;
-    this.#pauseEnd = Math.max(this.#pauseEnd, world.now() + LEAST_AFTER_GRANT);
+    if (world.offer(this.slots, this.target) !== null) return;
+    this.#pauseEnd = Math.max(this.#pauseEnd, world.now() + SHORTEST_GRANT);
     world.grant(this.slots, this.target);
     this.become('failover-granted');
     this.say('CAPA', EPOCH, `${world.configEpoch}`);
+    this.say('CAPA', LEASE, `${this.pauseLeft}`);
     this.say('FAILOVER-GRANTED');
   }
 
-  protected proceed(): void {
+  /** Writers are not paused before a grant is possible. */
+  #preparePause(): void {
+    const { world } = this;
+    const obstacle = world.offer(this.slots, this.target);
+    if (obstacle !== null) {
+      this.#blockedSince ??= world.now();
+      // Long enough for a dead replica to be marked as failed.
+      const timeout = Math.max(world.replicationTimeout, 2 * world.nodeTimeout);
+      if (world.now() - this.#blockedSince > timeout) this.fail(`Timed out before the handover: ${obstacle}`);
+      return;
+    }
+    this.#blockedSince = null;
+    if (this.#awaiting) return;
+    this.#awaiting = true;
+    world.awaitLow(this.client, world.mostRest);
+  }
+
+  proceed(): void {
     const { world } = this;
     const late = this.#pauseEnd !== 0 && world.now() >= this.#pauseEnd;
     if (this.state === 'waiting-to-pause') {
-      // Nobody may take over yet: no reason to have writers wait.
-      if (this.#awaiting || this.preventPause() || !world.mayTake(this.target)) return;
-      this.#awaiting = true;
-      world.awaitLow(this.client, world.mostRest);
+      if (!this.preventPause()) this.#preparePause();
     } else if (this.state === 'failover-paused' && late) {
       world.log('warning', `Slot migration ${this.description} timed out during slot failover.`);
       this.fail('Timed out before streaming completed');
     } else if (this.state === 'failover-paused' && this.#requested) {
       this.#grant();
     } else if (this.state === 'failover-granted' && late) {
-      world.log(
-        'warning',
-        `Write loss risk! During slot migration ${this.description}, new owner did not broadcast ownership before we ` +
-          'unpaused ourselves. Any writes we have recorded since unpausing may be lost!',
-      );
-      this.fail('Unpaused before migration completed (migration may have succeeded with lost writes)');
+      this.#grantExpired();
+    }
+  }
+
+  #grantExpired(): void {
+    const { world } = this;
+    if (this.#pendingEnd === null) {
+      this.fail('Unpaused before migration completed: the target did not claim the slots in time');
+    } else if (world.now() >= this.#pauseEnd + ABORT_GRACE) {
+      const { state, message } = this.#pendingEnd;
+      world.doubt(this.slots);
+      if (this.inProgress) this.#end(state, message);
     }
   }
 
@@ -256,9 +280,10 @@ export class ExportJob extends Job {
       (owner === this.target || world.sameShard(owner, this.target));
     if (done) {
       world.log('notice', `Slot migration ${this.description} slots are now owned by target node.`);
-      this.finish('success', '');
+      this.#end('success', '');
       return;
     }
+    if (this.#pendingEnd !== null && this.#mayLoseSlots) return;
     world.log(
       'warning',
       `Slot migration ${this.description} contains slots that are no longer all owned by myself`,
@@ -271,14 +296,33 @@ export class ExportJob extends Job {
     this.client = 0;
     if (!this.inProgress) return;
     world.log('notice', `Slot migration ${this.description} connection lost`);
-    // The target may have taken the slots: that is found out, or the pause ends.
-    if (this.state === 'failover-granted') return;
-    this.fail(
-      'Connection lost to target. Check CLUSTER GETSLOTMIGRATIONS on the target node for more information.',
-    );
+    this.fail(this.connectionLost());
+  }
+
+  override peerAborted(reason: string): void {
+    if (this.state !== 'failover-granted') {
+      super.peerAborted(reason);
+      return;
+    }
+    const pending = this.#pendingEnd;
+    if (pending === null || pending.message === this.connectionLost())
+      this.#end('failed', this.connectionLost(reason));
+    else this.#end(pending.state, pending.message);
+  }
+
+  /** The target may still take slots that we would serve. */
+  get #mayLoseSlots(): boolean {
+    const { world } = this;
+    return this.state === 'failover-granted' && this.slots.some((slot) => world.ownerOf(slot) === world.myId);
   }
 
   finish(state: EndState, message: string): void {
+    if (this.#mayLoseSlots) this.#pendingEnd ??= { state, message };
+    else this.#end(state, message);
+    this.sendAbort(state, message);
+  }
+
+  #end(state: EndState, message: string): void {
     const { world, client } = this;
     this.message = message;
     this.#pauseEnd = 0;

@@ -7,7 +7,8 @@
  * Until they are ours their keys are hidden from all who do not name them. What the source sends is obeyed, and passed on
  * to our replicas, who follow the job (`occurring-on-primary`) from its ESTABLISH to its FINISH.
  */
-import { type EndState, Job, type JobOrigin, LEAST_AFTER_GRANT, PLACE } from './job.js';
+import { SHORTEST_GRANT } from '../bus/doubtful.js';
+import { type EndState, Job, type JobOrigin, PLACE } from './job.js';
 import type { MigrationWorld } from './world.js';
 
 /** That the news of a new owner may take to the source: ms. */
@@ -21,18 +22,27 @@ export class ImportJob extends Job {
   /** When we asked the source, in ms: for an end of writes, and then for the slots. */
   #pauseAsked = 0;
   #failoverAsked = 0;
+  /** See LEASE; null: the source has not sent one. */
+  #lease: number | null = null;
+  #bytesReceived = 0;
+  readonly #rivalEpochAtStart: number;
 
   /** client 0: it follows a job of our primary, or of a file. */
   constructor(world: MigrationWorld, origin: JobOrigin, client: number) {
     super(world, origin, client === 0 ? 'occurring-on-primary' : 'waiting-for-ack');
     this.client = client;
+    this.#rivalEpochAtStart = world.rivalEpoch(this.source);
     world.hide(this.slots, true);
     world.log('notice', `New slot import job created: ${this.description}.`);
     if (client !== 0) world.markImport(client);
   }
 
-  get lastHeard(): number {
-    return this.client === 0 ? 0 : this.world.lastHeard(this.client);
+  override tick(second: boolean): void {
+    // Any input is a sign of life, also a part of a large value.
+    const bytes = this.client === 0 ? 0 : this.world.bytesReceived(this.client);
+    if (bytes !== this.#bytesReceived) this.heardAt = this.world.now();
+    this.#bytesReceived = bytes;
+    super.tick(second);
   }
 
   protected get acknowledges(): boolean {
@@ -55,6 +65,8 @@ export class ImportJob extends Job {
       'notice',
       `Slot migration ${this.description} successfully received slot snapshot. Beginning incremental stream...`,
     );
+    // Valkey 9.1 assumes database 0 from here on, wherever its snapshot ended. Kvasir always sends a SELECT.
+    this.world.selectDatabaseZero(this.client);
     this.become('waiting-for-paused');
     this.#pauseAsked = this.world.now();
     this.say('REQUEST-PAUSE');
@@ -67,6 +79,10 @@ export class ImportJob extends Job {
 
   epochTold(epoch: string): void {
     if (/^\d{1,15}$/.test(epoch)) this.world.heardOfEpoch(Number(epoch));
+  }
+
+  leaseTold(ms: string): void {
+    if (/^\d{1,15}$/.test(ms)) this.#lease = Number(ms);
   }
 
   paused(): void {
@@ -91,6 +107,11 @@ export class ImportJob extends Job {
   protected proceed(): void {
     const { world } = this;
     if (this.state !== 'failover-granted' || this.preventFailover()) return;
+    // A promoted replica does not claim offered slots, so their owner looks unchanged.
+    if (world.rivalEpoch(this.source) > this.#rivalEpochAtStart) {
+      this.fail('Slots are no longer owned by source node');
+      return;
+    }
     if (world.now() > this.#latest) {
       world.log(
         'warning',
@@ -109,15 +130,15 @@ export class ImportJob extends Job {
   }
 
   /**
-   * Until when the source's writers wait for certain. It may be that we were held up, or what it sent us: writes that it
-   * has accepted since would be lost. It counts from the grant, and as long as its configuration says (ours, we take it)
-   * from its pause; of either we know only when we asked for it. Nor may a replica of the source have replaced it by then.
+   * The last moment at which the slots may be taken: the source's writers are still paused, and no replica has replaced it
+   * automatically. Both are counted from our requests, which precede the source's timers. A source that sends no lease is
+   * assumed to have our configuration.
    */
   get #latest(): number {
-    const paused = Math.max(
-      this.#failoverAsked + LEAST_AFTER_GRANT,
-      this.#pauseAsked + this.world.pauseTimeout,
-    );
+    const paused =
+      this.#lease === null
+        ? Math.max(this.#failoverAsked + SHORTEST_GRANT, this.#pauseAsked + this.world.pauseTimeout)
+        : this.#failoverAsked + this.#lease;
     return Math.min(paused - NEWS, this.#failoverAsked + this.world.nodeTimeout);
   }
 
@@ -128,6 +149,7 @@ export class ImportJob extends Job {
     if (!this.inProgress || this.state === 'occurring-on-primary' || this.#taking) return;
     if (!world.primary) {
       // Our new primary knows nothing of it, and will send us what is to be here.
+      this.sendAbort('failed', 'A failover occurred during slot import');
       this.#letGo();
       this.trackingOnly = true;
       this.become('occurring-on-primary');
@@ -149,9 +171,7 @@ export class ImportJob extends Job {
     this.client = 0;
     if (!this.inProgress || this.state === 'occurring-on-primary') return;
     this.world.log('notice', `Slot migration ${this.description} connection lost`);
-    this.fail(
-      'Connection lost to source. Check CLUSTER GETSLOTMIGRATIONS on the source node for more information.',
-    );
+    this.fail(this.connectionLost());
   }
 
   #letGo(): void {
@@ -165,6 +185,7 @@ export class ImportJob extends Job {
     this.message = message;
     if (state !== 'success' && world.primary && !world.loading && this.state !== 'cleaning-up') {
       this.#endAfterCleaning = state;
+      if (!this.trackingOnly) this.sendAbort(state, message);
       this.become('cleaning-up');
       this.#letGo();
       world.log('notice', `Cleaning up slot migration ${this.description} after ${state}`);

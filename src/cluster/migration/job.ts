@@ -37,9 +37,6 @@ export interface JobOrigin {
   readonly source: string;
 }
 
-/** Once the source has let the slots go, their writers wait so long at least: ms. */
-export const LEAST_AFTER_GRANT = 2000;
-
 /**
  * Of our kind only, and behind SYNCSLOTS CAPA, which Valkey ignores: a source names a place in what it sends, and a target
  * says the same when it has obeyed everything up to there. What the kernels of both hold is not seen otherwise.
@@ -51,6 +48,12 @@ export const PLACE = 'kvasir-at';
  * whose successor has not caught up yet.
  */
 export const EPOCH = 'kvasir-epoch';
+
+/** Likewise, for how many ms the source keeps its writers paused after the grant that follows. */
+export const LEASE = 'kvasir-lease';
+
+/** Silence for this long is normal, in ms. */
+const ACK_PERIOD = 1000;
 
 const ENDS: ReadonlySet<JobState> = new Set<JobState>(['success', 'failed', 'cancelled']);
 
@@ -78,6 +81,10 @@ export abstract class Job {
   trackingOnly: boolean;
   /** The connection with the other node; 0: there is none (yet, or any more). */
   client = 0;
+  /** Why this node is closing the connection; '': it is not. */
+  closeReason = '';
+  /** Monotonic time of the last sign of life from the other node. */
+  protected heardAt: number;
 
   constructor(
     protected readonly world: MigrationWorld,
@@ -93,6 +100,7 @@ export abstract class Job {
     this.state = state;
     this.trackingOnly = state === 'occurring-on-primary';
     this.createdAt = this.updatedAt = this.acknowledgedAt = this.seconds;
+    this.heardAt = world.now();
     this.description = this.#describe();
   }
 
@@ -109,7 +117,7 @@ export abstract class Job {
   }
 
   protected get seconds(): number {
-    return Math.floor(this.world.now() / 1000);
+    return Math.floor(this.world.wallClock() / 1000);
   }
 
   get ended(): boolean {
@@ -163,17 +171,48 @@ export abstract class Job {
   /** The other side is there. */
   acknowledged(): void {
     this.acknowledgedAt = this.seconds;
+    this.heardAt = this.world.now();
   }
 
-  abstract get lastHeard(): number;
+  /** The id of the other node. */
+  get peer(): string {
+    return this.operation === 'EXPORT' ? this.target : this.source;
+  }
+
+  /** The message for a lost connection. It always begins like Valkey's, which tools match. */
+  protected connectionLost(peerReason = ''): string {
+    const role = this.operation === 'EXPORT' ? 'target' : 'source';
+    const lost = `Connection lost to ${role}.`;
+    if (this.closeReason !== '') return `${lost} Closed by this node: ${this.closeReason}`;
+    if (peerReason !== '') return `${lost} The ${role} reported: ${peerReason}`;
+    return `${lost} Check CLUSTER GETSLOTMIGRATIONS on the ${role} node for more information.`;
+  }
+
+  /** Tells the other node that the job is being aborted, with the cause if that lies on this node. */
+  protected sendAbort(state: EndState, message: string): void {
+    const cause = message.startsWith('Connection lost') ? this.closeReason : message;
+    this.world.sendAbort(this.peer, this.name, state === 'cancelled' ? 'Migration was cancelled' : cause);
+  }
+
+  /** The other node has aborted the job. The news may come before or after the end of the connection. */
+  peerAborted(reason: string): void {
+    if (this.inProgress) {
+      this.fail(this.connectionLost(reason));
+    } else if (reason !== '' && this.message === this.connectionLost()) {
+      this.message = this.connectionLost(reason);
+      this.world.log(
+        'warning',
+        `Slot migration ${this.description} was aborted by the other node: ${reason}`,
+      );
+    }
+  }
 
   /** Ten times a second; `second`: once a second, ACKs are due. */
   tick(second: boolean): void {
     const { world } = this;
     if (!this.inProgress || this.state === 'occurring-on-primary') return;
     if (this.operation === 'IMPORT' || this.state !== 'failover-granted') {
-      const { lastHeard } = this;
-      if (lastHeard > 0 && (this.seconds - lastHeard) * 1000 > world.replicationTimeout) {
+      if (world.now() - this.heardAt > world.replicationTimeout + ACK_PERIOD) {
         world.log(
           'warning',
           `Timing out slot migration ${this.description} after not receiving ack for too long`,

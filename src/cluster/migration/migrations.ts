@@ -4,7 +4,7 @@ import type { SlotImportRecord } from '../../native/addon.js';
 import type { SlotRange } from '../bus/slot-set.js';
 import { ExportJob } from './export.js';
 import { ImportJob } from './import.js';
-import { EPOCH, type Job, PLACE } from './job.js';
+import { EPOCH, type Job, LEASE, PLACE } from './job.js';
 import { anyOverlap, parseRanges } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
@@ -251,9 +251,11 @@ export class Migrations {
         return undefined;
       case 'capa': {
         const [capability, value] = more;
-        if ((capability !== PLACE && capability !== EPOCH) || value === undefined) return null;
+        if ((capability !== PLACE && capability !== EPOCH && capability !== LEASE) || value === undefined)
+          return null;
         if (job instanceof ImportJob) {
           if (capability === EPOCH) job.epochTold(value);
+          else if (capability === LEASE) job.leaseTold(value);
           else job.placeAsked(value);
         } else if (job instanceof ExportJob && capability === PLACE) {
           job.placeReached(value);
@@ -297,14 +299,30 @@ export class Migrations {
     }
   }
 
+  /** The bus has ended a turn, which may have brought the answer that an offer waits for. */
+  busSettled(): void {
+    for (const job of this.#jobs) {
+      const waits = job.state === 'waiting-to-pause' || job.state === 'failover-paused';
+      if (waits && job instanceof ExportJob) job.proceed();
+    }
+  }
+
+  peerAborted(sender: string, name: string, reason: string): void {
+    this.#jobs
+      .find((job) => job.name === name && job.peer === sender && !job.trackingOnly)
+      ?.peerAborted(reason);
+  }
+
   promoted(): void {
     this.#failImports('A failover occurred during slot import');
   }
 
-  flushed(): void {
+  /** A database was flushed, or one slot. */
+  flushed(slot?: number): void {
     // Commands that are loaded tell of the end themselves.
     if (this.#world.loading) return;
     for (const job of [...this.#jobs]) {
+      if (slot !== undefined && !job.has(slot)) continue;
       if (job.inProgress && (this.#world.primary || job.client !== 0)) job.fail('Data was flushed');
     }
   }
@@ -359,20 +377,26 @@ export class Migrations {
     for (const job of [...this.#jobs]) if (job instanceof ImportJob) job.cleaned();
   }
 
+  /** The data plane is about to close the client of a job because of a limit. */
+  clientClosing(client: number, reason: string): void {
+    const job = this.#of(client);
+    if (job !== undefined) job.closeReason = reason;
+  }
+
   /** A client of a job is gone. */
   clientGone(client: number): void {
     this.#of(client)?.lost();
   }
 
   /** The source's command was refused by our own data plane. */
-  importRefused(client: number, outOfMemory: boolean): void {
+  importRefused(client: number, command: string, error: string): void {
     const job = this.#of(client);
     if (job === undefined) return;
-    if (outOfMemory) {
+    if (error.startsWith('OOM ')) {
       this.#world.log('warning', `Slot migration ${job.description} failed due to OOM`);
       job.fail('Ran out of memory (OOM) during slot import');
     } else {
-      job.fail('Failed to process command during slot migration. Check logs for more information');
+      job.fail(`Failed to process command during slot migration. '${command}' failed with: ${error}`);
     }
   }
 

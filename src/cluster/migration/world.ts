@@ -14,9 +14,30 @@ export interface Peer {
   readonly port: number;
 }
 
-export interface MigrationWorld {
-  /** Unix time in ms. */
+/** See bus/handover.ts for the steps of a handover. */
+export interface MigrationBus {
+  readonly ownerOf: OwnerOf;
+  sameShard(a: string, b: string): boolean;
+  /** Grows when a replica of the node is promoted. */
+  rivalEpoch(id: string): number;
+  /** The source has this epoch: the slots must be taken with a newer one. */
+  heardOfEpoch(epoch: number): void;
+  /** Tells the target our epoch early, so that `offer` need not wait for it. */
+  shareEpoch(target: string): void;
+  /** Prepares a grant. Returns what it still has to wait for, or null. */
+  offer(slots: readonly number[], target: string): string | null;
+  grant(slots: readonly number[], target: string): void;
+  /** Ends an offer or a grant. */
+  revoke(slots: readonly number[]): void;
+  /** Best effort: calls `Migrations.peerAborted` on the other node of a job. */
+  sendAbort(peer: string, name: string, reason: string): void;
+}
+
+export interface MigrationWorld extends MigrationBus {
+  /** Monotonic time in ms. */
   now(): number;
+  /** Unix time in ms, for replies only. */
+  wallClock(): number;
   randomId(): string;
   log(level: Level, text: string): void;
 
@@ -25,9 +46,6 @@ export interface MigrationWorld {
   /** A file is being loaded, or a stream of commands replayed. */
   readonly loading: boolean;
   find(id: string): Peer | undefined;
-  readonly ownerOf: OwnerOf;
-  /** Two nodes are of one shard. */
-  sameShard(a: string, b: string): boolean;
   /** Slots are being moved by hand. */
   readonly importingByHand: boolean;
   readonly migratingByHand: boolean;
@@ -65,18 +83,13 @@ export interface MigrationWorld {
   endExport(client: number): void;
   remaining(client: number): number;
   closeClient(client: number): void;
-  /** Whether the target may be granted slots now. Not if it does not know our epoch, and would claim them with an older one. */
-  mayTake(target: string): boolean;
   readonly configEpoch: number;
-  /** The source has this one: what we take is to have a newer one. */
-  heardOfEpoch(epoch: number): void;
-  /** The target may claim the slots, though we may get a newer epoch meanwhile; and may not. */
-  grant(slots: readonly number[], target: string): void;
-  revoke(slots: readonly number[]): void;
+  /** Stops serving the slots, before it returns, until their owner is known (bus/doubtful.ts). */
+  doubt(slots: readonly number[]): void;
 
   // ---- as the target
-  /** Unix time in s of what came last; 0: it is gone. */
-  lastHeard(client: number): number;
+  bytesReceived(client: number): number;
+  selectDatabaseZero(client: number): void;
   markImport(client: number): void;
   hide(slots: readonly number[], hidden: boolean): void;
   /** Those that are not ours: `swept` is told when the last of their keys is gone. */

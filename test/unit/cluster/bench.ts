@@ -78,6 +78,7 @@ export interface Words extends Partial<Omit<Header, 'slots'>> {
 
 export class Bench {
   now = START;
+  wallOffset = 0;
   offset = 0;
   dataAge = 0;
   keys = new Map<number, number>();
@@ -105,6 +106,7 @@ export class Bench {
     };
     const world: BusWorld = {
       now: () => this.now,
+      wallOffset: () => this.wallOffset,
       random: (below) => random.below(below),
       verbosity: 'debug',
       log: (_level, text) => this.log.push(text),
@@ -192,7 +194,7 @@ export class Bench {
       for (const name of this.links.keys()) {
         const { out } = this.links.get(name)!;
         if (silent.includes(name) || out.closed) continue;
-        if (out.node!.pingSent !== 0) this.say(name, MessageType.pong);
+        if (out.node!.pingSent !== 0 || out.pongs < out.pings) this.say(name, MessageType.pong);
       }
       this.bus.settle();
     }

@@ -10,7 +10,7 @@ const CLUSTER = [
   { name: 'c', slots: [10001, 16383], epoch: 3 },
   { name: 'r', of: 'a' },
 ] as const;
-const TIMEOUT = 200;
+const TIMEOUT = 1000;
 
 function bitmap(first: number, last: number): Buffer {
   const bytes = Buffer.alloc(2048);
@@ -50,12 +50,13 @@ describe('a slot that our former primary had given up', () => {
 
   test('is ours when every primary has had the time to claim it', () => {
     const bench = inDoubt();
-    bench.pass(2 * TIMEOUT + 200, ['b']);
+    bench.pass(2 * TIMEOUT);
+    bench.pass(400, ['b']);
     expect(bench.bus.table.isUnclaimed(7)).toBe(true);
     bench.pass(1000);
     expect(bench.bus.table.isUnclaimed(7)).toBe(false);
     expect(claimed(bench)).toEqual([6, 7, 8]);
-    expect(bench.logged(/^Nobody has claimed 1 slot\(s\) that my old primary had given up\./)).toBe(true);
+    expect(bench.logged(/^No node has claimed 1 slot\(s\) of an interrupted migration\./)).toBe(true);
   });
 
   test('is not left to it when it comes back and claims it', () => {
@@ -81,10 +82,11 @@ test('a slot in doubt is still so after a restart', () => {
   expect(claimed(bench)).toEqual([6, 7, 8]);
 });
 
-test('nodes.conf has no slots that their owner has ceased to claim', () => {
+test('nodes.conf marks slots that their owner has ceased to claim', () => {
   const bench = Bench.up('a', CLUSTER);
   bench.say('b', MessageType.pong, { slots: slotRange(5002, 10000) });
-  expect(bench.bus.nodesConf()).toMatch(/^b{40} .* 5002-10000$/m);
+  expect(bench.bus.nodesConf()).toMatch(/^b{40} .* 5001-10000$/m);
+  expect(bench.bus.nodesConf()).toMatch(/ doubtfulSlots 5001$/m);
 });
 
 test('a primary that has just started takes no new epoch for a collision: it may have been replaced', () => {

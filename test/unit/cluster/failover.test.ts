@@ -430,10 +430,10 @@ describe('a manual failover', () => {
   test('the replica does not claim slots that were granted to another node, and none are granted meanwhile', () => {
     const bench = Bench.up('a', CLUSTER);
     const target = bench.node('b');
-    expect(bench.bus.mayTake(target)).toBe(true);
-    bench.bus.grant([1], target);
+    bench.bus.handover.offer([1], target);
+    bench.bus.handover.grant([1], target);
     bench.sayIn('r', MessageType.mfstart);
-    expect(bench.bus.mayTake(target)).toBe(false);
+    expect(bench.bus.handover.offer([2], target)).toBe('a manual failover is in progress');
     const paused = () => bench.lastTo('r', 'ping').header!.messageFlags & MessageFlag.paused;
     expect(paused()).toBe(0);
     bench.pass(200);

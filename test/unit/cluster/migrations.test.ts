@@ -15,6 +15,9 @@ function words(bytes: string): string[] {
 /** A cluster of nodes that know everything of each other at once. */
 class Town {
   clock = 1_000_000;
+  wallStep = 0;
+  /** Abort messages that the cluster bus has not delivered yet. */
+  readonly aborts: (() => void)[] = [];
   readonly owners = new Map<number, string>();
   readonly nodes = new Map<string, Node>();
 
@@ -31,6 +34,10 @@ class Town {
   own(slots: readonly number[], owner: string): void {
     for (const slot of slots) this.owners.set(slot, owner);
     for (const node of this.nodes.values()) node.migrations.ownershipChanged();
+  }
+
+  deliverAborts(): void {
+    while (this.aborts.length > 0) this.aborts.shift()!();
   }
 
   pass(ms: number): void {
@@ -54,6 +61,7 @@ class Node {
   rest = 0;
   heard = 0;
   mayTake = true;
+  rivalEpoch = -1;
   #holding: { low: number } | null = null;
 
   constructor(
@@ -71,7 +79,7 @@ class Node {
   deliver(bytes: string): void {
     const { peer } = this;
     if (peer === null) return;
-    peer.heard = Math.floor(this.town.clock / 1000);
+    peer.heard += bytes.length;
     const [, , word, ...more] = words(bytes);
     peer.migrations.message(word!.toLowerCase(), 1, more);
   }
@@ -101,6 +109,7 @@ class Node {
     const me = this;
     return {
       now: () => town.clock,
+      wallClock: () => town.clock + town.wallStep,
       randomId: () => 'f'.repeat(40),
       log: (_level, text) => this.log.push(text),
       get myId() {
@@ -152,10 +161,16 @@ class Node {
         peer.peer = null;
         peer.migrations.clientGone(1);
       },
-      mayTake: () => this.mayTake,
+      offer: () => (this.mayTake ? null : 'no answer'),
+      shareEpoch: () => {},
+      rivalEpoch: () => this.rivalEpoch,
+      doubt: () => done.push('doubt'),
+      sendAbort: (peer, name, reason) =>
+        town.aborts.push(() => town.node(peer).migrations.peerAborted(this.name, name, reason)),
+      selectDatabaseZero: () => {},
       grant: (slots, target) => done.push(`grant ${slots.join()} ${target[0]}`),
       revoke: () => done.push('revoke'),
-      lastHeard: () => this.heard,
+      bytesReceived: () => this.heard,
       markImport: () => {},
       hide: (slots, hidden) => done.push(`${hidden ? 'hide' : 'show'} ${slots.join()}`),
       deleteKeys: (slots) => done.push(`delete ${slots.join()}`),
@@ -184,7 +199,6 @@ describe('atomic slot migration', () => {
     expect(order('SLOTSRANGE', ...slots, 'NODE', B)).toBe(null);
     source.migrations.linkEvent(7, 'connected', '');
     const establish = source.done.at(-1)!.split(' ');
-    target.heard = Math.floor(town.clock / 1000);
     expect(target.migrations.establish(establish, 1)).toBe(null);
     source.peer = target;
     target.peer = source;
@@ -306,8 +320,8 @@ describe('atomic slot migration', () => {
     });
     expect(town.owners.get(3)).toBe(A);
     expect(source.newest.state).toBe('failover-granted');
-    town.pass(500);
-    expect(source.newest.message).toContain('Unpaused before migration completed');
+    town.deliverAborts();
+    expect(source.newest.message).toContain('The target reported: Granted too late');
   });
 
   test('a target that was held up for a while takes the slots', () => {
@@ -410,6 +424,84 @@ describe('atomic slot migration', () => {
     expect(source.newest.message).toContain('Unpaused before migration completed');
     expect(source.done).toContain('revoke');
     expect(target.newest.state).toBe('cleaning-up');
+  });
+
+  describe('after the grant', () => {
+    beforeEach(() => {
+      target.migrations.debug.preventFailover = true;
+      begin('3', '3');
+      source.snapshotSent();
+      source.drained();
+      source.done.length = 0;
+    });
+
+    describe.each([
+      ['a cancellation', () => source.migrations.cancel('me'), 'cancelled'],
+      ['a flush', () => source.migrations.flushed(), 'failed'],
+      ['a reload', () => source.migrations.replaced(), 'failed'],
+      ['a lost connection', () => source.migrations.clientGone(1), 'failed'],
+      ['a stray message', () => source.migrations.message('request-pause', 1), 'failed'],
+    ])('%s keeps writers paused', (_name, interrupt, state) => {
+      beforeEach(() => {
+        interrupt();
+        town.pass(1000);
+        expect(source.done).not.toContain('open');
+      });
+
+      test('until the target confirms', () => {
+        town.deliverAborts();
+        expect([source.newest.state, target.newest.state]).toEqual([state, 'cleaning-up']);
+        expect(source.done).not.toContain('doubt');
+      });
+
+      test('until the target has taken the slots', () => {
+        target.migrations.debug.preventFailover = false;
+        town.pass(100);
+        town.deliverAborts();
+        expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
+      });
+
+      test('until the slots are put in doubt', () => {
+        town.pass(10_000);
+        expect(source.newest.state).toBe(state);
+        expect(source.done.slice(-3)).toEqual(['doubt', 'revoke', 'open']);
+      });
+    });
+
+    test.each([
+      ['the source was replaced', () => (target.rivalEpoch = 9)],
+      ['a short lease has expired', () => target.migrations.message('capa', 1, ['kvasir-lease', '2000'])],
+    ])('the target takes nothing if %s', (_name, happen) => {
+      happen();
+      town.pass(2000);
+      target.migrations.debug.preventFailover = false;
+      town.pass(100);
+      expect([target.newest.state, town.owners.get(3)]).toEqual(['cleaning-up', A]);
+    });
+  });
+
+  test('both sides name a limit that closed the connection', () => {
+    begin('3', '3');
+    source.migrations.clientClosing(1, 'Output limit');
+    source.cut();
+    town.deliverAborts();
+    expect(source.newest.message).toBe('Connection lost to target. Closed by this node: Output limit');
+    expect(target.newest.message).toBe('Connection lost to source. The source reported: Output limit');
+  });
+
+  test('an offer that gets no answer fails the job', () => {
+    source.mayTake = false;
+    begin('3', '3');
+    source.snapshotSent();
+    town.pass(61_000);
+    expect(source.newest.message).toBe('Timed out before the handover: no answer');
+  });
+
+  test('neither a slow snapshot nor a step of the wall clock times out', () => {
+    begin('3', '3');
+    town.wallStep = 3_600_000;
+    town.pass(200_000);
+    expect([source.newest.state, target.newest.state]).toEqual(['snapshotting', 'receiving-snapshot']);
   });
 
   test('silence ends it', () => {

@@ -101,8 +101,8 @@ describe('a claim', () => {
     const bench = Bench.up('a', CLUSTER);
     bench.bus.take([]);
     expect(bench.myself.configEpoch).toBe(4);
-    bench.bus.grant([1, 2, 3, 7], bench.node('b'));
-    bench.bus.revoke([3]);
+    bench.bus.handover.grant([1, 2, 3, 7], bench.node('b'));
+    bench.bus.handover.revoke([3]);
     bench.say('c', MessageType.pong, { slots: slotRange(10002, 16383), configEpoch: 8 });
     bench.bus.take([]);
     expect(bench.myself.configEpoch).toBe(9);
@@ -129,7 +129,8 @@ describe('a claim', () => {
       return slotsOf(bench.lastTo('b', 'pong').header!.slots).next().value;
     };
     bench.bus.take([]);
-    bench.bus.grant([0], bench.node('b'));
+    bench.bus.handover.offer([0], bench.node('b'));
+    bench.bus.handover.grant([0], bench.node('b'));
     bench.bus.commands.bumpEpoch();
     bench.say('c', MessageType.pong, { configEpoch: 9, currentEpoch: 9 });
     expect(claimed()).toBe(0);
@@ -137,7 +138,7 @@ describe('a claim', () => {
     expect(bench.myself.configEpoch).toBe(10);
     expect(claimed()).toBe(1);
     // Nobody took it.
-    bench.bus.revoke([0]);
+    bench.bus.handover.revoke([0]);
     bench.say('c', MessageType.pong, { configEpoch: 11, currentEpoch: 11 });
     bench.bus.take([]);
     expect(claimed()).toBe(0);
@@ -159,10 +160,10 @@ describe('a claim', () => {
     bench.say('b', MessageType.pong);
     bench.bus.take([]);
     bench.forget();
-    expect(bench.bus.mayTake(bench.node('b'))).toBe(false);
+    expect(bench.bus.handover.shareEpoch(bench.node('b'))).toBe(false);
     expect(bench.sentTo('b')).toEqual(['ping']);
     bench.say('b', MessageType.pong);
-    expect(bench.bus.mayTake(bench.node('b'))).toBe(true);
+    expect(bench.bus.handover.shareEpoch(bench.node('b'))).toBe(true);
   });
 
   test('to slots that we hold keys of has them deleted', () => {

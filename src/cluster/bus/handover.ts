@@ -1,0 +1,78 @@
+/**
+ * The source's part on the bus in handing slots to another shard.
+ *
+ * Once slots are granted, no node of the source's shard may accept a write to them until it knows that the target has not
+ * taken them. That includes this node after a restart, and a replica after any kind of failover. So slots are *offered*
+ * before they are granted: nodes.conf lists them as doubtful, and pings to our replicas stop claiming them. The next primary
+ * of the shard then starts with these slots in doubt (doubtful.ts).
+ */
+import type { BusContext } from './context.js';
+import type { ClusterNode } from './node.js';
+import { PingBarrier } from './ping-barrier.js';
+import type { Sender } from './sender.js';
+import { MessageType } from './wire.js';
+
+export class Handover {
+  /** Replaced with every new offer. */
+  #barrier: PingBarrier;
+
+  constructor(
+    private readonly context: BusContext,
+    private readonly sender: Sender,
+  ) {
+    this.#barrier = new PingBarrier(context, sender);
+  }
+
+  /** Offers the slots. Returns what a grant still has to wait for, or null. To be called again until then. */
+  offer(slots: readonly number[], target: ClusterNode): string | null {
+    const { context } = this;
+    const { myself, offered, table } = context;
+    if (context.manual.active) {
+      this.revoke(slots);
+      return 'a manual failover is in progress';
+    }
+    if (table.unclaimed.count > 0 && slots.some((slot) => table.isUnclaimed(slot))) {
+      return 'the outcome of an earlier migration of these slots is unknown';
+    }
+    if (!offered.has(slots[0]!)) {
+      for (const slot of slots) offered.add(slot);
+      this.#barrier = new PingBarrier(context, this.sender);
+      context.save(true);
+    }
+    const [silent] = myself.replicas.filter((node) => !this.#barrier.answered(node.link) && !node.failed);
+    if (!this.shareEpoch(target)) return 'the target does not answer on the cluster bus';
+    if (silent !== undefined) return `replica ${silent.id} does not answer on the cluster bus`;
+    return context.todo.fsync ? 'the cluster configuration file is not saved yet' : null;
+  }
+
+  /**
+   * Whether the target knows our epoch; pings it if not. A claim with an older epoch would be accepted by us and rejected by
+   * all other nodes.
+   */
+  shareEpoch(target: ClusterNode): boolean {
+    if (target.currentEpoch >= this.context.myself.configEpoch) return true;
+    if (target.link !== null && target.pingSent === 0) this.sender.ping(target.link, MessageType.ping);
+    return false;
+  }
+
+  /** From now on a claim from the target's shard is accepted, even if we get a newer epoch meanwhile. */
+  grant(slots: readonly number[], target: ClusterNode): void {
+    const { granted, myself } = this.context;
+    const grant = { id: target.id, epoch: myself.configEpoch };
+    for (const slot of slots) granted.set(slot, grant);
+  }
+
+  /** Ends the offer and the grant. */
+  revoke(slots: readonly number[]): void {
+    const { context } = this;
+    const { granted, offered, myself } = context;
+    const before = offered.count;
+    for (const slot of slots) {
+      granted.delete(slot);
+      offered.delete(slot);
+    }
+    if (offered.count === before) return;
+    context.save();
+    this.sender.broadcastPong((node) => node.primary === myself);
+  }
+}

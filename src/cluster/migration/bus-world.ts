@@ -1,0 +1,63 @@
+/** The part of MigrationWorld that the cluster bus provides. The server and the simulator share it. */
+import type { ClusterBus } from '../bus/core.js';
+import type { BusWorld } from '../bus/world.js';
+import type { Migrations } from './migrations.js';
+import type { MigrationBus } from './world.js';
+
+/**
+ * A node that aborts a job tells the other node in a MODULE message: the job's name, then the reason. The job's own connection
+ * may be full or broken by then. Valkey ignores messages for modules that it has not loaded. The id is "kvasir" in ASCII.
+ */
+const MODULE_ID = 0x6b7661736972n;
+const ABORT = 1;
+const NAME_LENGTH = 40;
+const LONGEST_REASON = 1024;
+
+/** `settleSoon` schedules the end of the bus's turn, which saves nodes.conf and sends the messages. */
+export function migrationBus(bus: ClusterBus, settleSoon: () => void): MigrationBus {
+  const find = (id: string) => bus.commands.find(id);
+  return {
+    ownerOf: (slot) => bus.table.owner(slot)?.id ?? null,
+    sameShard: (a, b) => find(a) !== undefined && find(a)?.shardId === find(b)?.shardId,
+    rivalEpoch: (id) => {
+      const node = find(id);
+      return node === undefined ? -1 : bus.table.rivalEpoch(node);
+    },
+    heardOfEpoch: (epoch) => bus.heardOfEpoch(epoch),
+    shareEpoch: (target) => {
+      const node = find(target);
+      if (node !== undefined && !bus.handover.shareEpoch(node)) settleSoon();
+    },
+    offer: (slots, target) => {
+      const node = find(target);
+      const obstacle =
+        node === undefined ? 'the target has left the cluster' : bus.handover.offer(slots, node);
+      if (bus.unsettled) settleSoon();
+      return obstacle;
+    },
+    grant: (slots, target) => {
+      const node = find(target);
+      if (node !== undefined) bus.handover.grant(slots, node);
+    },
+    revoke: (slots) => {
+      bus.handover.revoke(slots);
+      settleSoon();
+    },
+    sendAbort: (peer, name, reason) => {
+      const node = find(peer);
+      if (node === undefined) return;
+      bus.sendModule(node, MODULE_ID, ABORT, Buffer.from(name + reason, 'latin1'));
+      settleSoon();
+    },
+  };
+}
+
+/** Passes a MODULE message to the job that it is about, if any. */
+export function receiveModuleMessage(
+  migrations: Migrations,
+  ...[sender, module, event, payload]: Parameters<BusWorld['moduleMessage']>
+): void {
+  if (module !== MODULE_ID || event !== ABORT) return;
+  const text = payload.toString('latin1', 0, NAME_LENGTH + LONGEST_REASON);
+  migrations.peerAborted(sender, text.slice(0, NAME_LENGTH), text.slice(NAME_LENGTH));
+}

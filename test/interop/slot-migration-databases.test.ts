@@ -1,0 +1,78 @@
+/** After its snapshot, a Valkey 9.1 source sends writes to database 0 without a SELECT. */
+import { afterEach, describe, expect, test } from 'vitest';
+import { type CliNode, kvasirNode, runCli, valkeyNode } from '../support/cluster-cli.js';
+import { linked, same } from '../support/replication.js';
+import { jobReaches, startMigration } from '../support/slot-migration.js';
+import { findValkeyServer } from '../support/valkey.js';
+
+const binary = findValkeyServer();
+const OPTIONS = ['--cluster-databases', '2', '--cluster-node-timeout', '15000'];
+
+describe.skipIf(binary === undefined)('a Valkey source with two databases', () => {
+  const nodes: CliNode[] = [];
+  afterEach(async () => {
+    for (const node of nodes.splice(0)) await node.stop();
+  });
+
+  async function sourceFor(target: CliNode, key: string): Promise<CliNode> {
+    nodes.push(target);
+    const source = await valkeyNode(binary!, ...OPTIONS);
+    nodes.push(source);
+    expect((await runCli(['create', source.address, target.address, '--yes'])).code).toBe(0);
+    await source.client.pipeline([
+      ['SELECT', 1],
+      ['SET', key, 100],
+      ['SELECT', 0],
+      ['SET', key, 10],
+    ]);
+    return source;
+  }
+
+  async function values({ client }: CliNode, key: string): Promise<unknown[]> {
+    const [zero, , one] = await client.pipeline([
+      ['GET', key],
+      ['SELECT', 1],
+      ['GET', key],
+      ['SELECT', 0],
+    ]);
+    return [zero, one];
+  }
+
+  test('writes reach the right database of a Kvasir target, its replica and its AOF', async () => {
+    const target = await kvasirNode(...OPTIONS, '--appendonly', 'yes');
+    const source = await sourceFor(target, 'b');
+    const replica = await kvasirNode(...OPTIONS);
+    nodes.push(replica);
+    await runCli(['add-node', replica.address, target.address, '--replica-of', target.id]);
+    await linked(replica.client);
+    await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+    await startMigration(source, target);
+    await jobReaches(source, /^waiting-to-pause/);
+    expect(await source.client.send('INCR', 'b')).toBe(11);
+    await source.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 0);
+    await jobReaches(source, /^success/);
+    expect(await values(target, 'b')).toEqual(['11', '100']);
+    await same(target.client, replica.client);
+    expect(await target.client.send('DEBUG', 'LOADAOF')).toBe('OK');
+    expect(await values(target, 'b')).toEqual(['11', '100']);
+  });
+
+  test.each(['valkey', 'kvasir'])('kvasir cluster moves key by key only to Valkey: %s', async (kind) => {
+    const keyInSlotZero = '06S';
+    const target = await (kind === 'valkey' ? valkeyNode(binary!, ...OPTIONS) : kvasirNode(...OPTIONS));
+    const source = await sourceFor(target, keyInSlotZero);
+    const { stdout } = await runCli([
+      'reshard',
+      source.address,
+      '--from',
+      source.id,
+      '--to',
+      target.id,
+      '--slots',
+      '1',
+      '--yes',
+    ]);
+    expect(stdout.includes('key by key')).toBe(kind === 'valkey');
+    expect(await values(target, keyInSlotZero)).toEqual(['10', '100']);
+  });
+});

@@ -1,0 +1,106 @@
+/** One fault at the moment of the grant, while the target is cut off from the source's shard. */
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Handover } from '../../src/cluster/bus/handover.js';
+import type { KeyedData } from './keyed-data.js';
+import { Ledger } from './ledger.js';
+import { migrationSettings } from './migration-scenario.js';
+import { migrate } from './migration-world.js';
+import { Simulation, Violation } from './simulation.js';
+import { Writers } from './writers.js';
+
+const SLOT = 100;
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+function start() {
+  const simulation = new Simulation({
+    ...migrationSettings(1),
+    replicas: 2,
+    bus: { nodeTimeout: 2000, allowReplicaMigration: false, manualFailoverTimeout: 1000 },
+    keys: { pauseTimeout: 2000, replicationTimeout: 10_000, mostRest: 0 },
+  });
+  const { nodes } = simulation;
+  simulation.until(() => simulation.covered() && simulation.agreed(), 30_000);
+  const ledger = new Ledger(simulation);
+  const writers = new Writers(simulation, ledger, simulation.random, [SLOT], 8);
+  simulation.run(2000);
+  const owner = (slot: number) => nodes.find((node) => node.bus!.myself.slots.has(slot))!;
+  const [source, target] = [owner(SLOT), owner(9000)];
+  const replicas = nodes.filter((node) => node.bus!.myself.primary?.id === source.id);
+  const migrations = (node: typeof source) => (node.data as KeyedData).migrations!;
+  const begin = () => source.turn(() => migrate(source.data as KeyedData, [[SLOT, SLOT]], target.id));
+  const finish = () => {
+    simulation.network.heal();
+    if (source.bus === null) source.start();
+    simulation.run(10_000);
+    writers.stop();
+    simulation.run(3000);
+    expect(simulation.agreed()).toBe(true);
+    const lost = ledger.judge(owner);
+    if (lost !== null) throw new Violation(lost);
+  };
+  return { simulation, ledger, source, target, replicas, migrations, begin, finish };
+}
+
+type Scene = ReturnType<typeof start>;
+
+const FAULTS = {
+  cancel: ({ source, migrations }: Scene) => source.turn(() => migrations(source).cancel('test')),
+  timeout: () => {},
+  force: ({ replicas }: Scene) => replicas[0]!.turn((bus) => bus.commands.failover('force', 'test')),
+  takeover: ({ replicas }: Scene) => replicas[0]!.turn((bus) => bus.commands.failover('takeover', 'test')),
+  crash: ({ source }: Scene) => source.kill(true),
+  restart: ({ source }: Scene) => {
+    source.kill(true);
+    source.start();
+  },
+};
+
+/** The target takes the slot after the fault, and the source's shard cannot hear of it from the target. */
+function interrupt(fault: keyof typeof FAULTS): Ledger {
+  const scene = start();
+  const { simulation, source, target, replicas, migrations } = scene;
+  migrations(target).debug.preventFailover = true;
+  scene.begin();
+  simulation.until(() => migrations(target).jobs[0]?.state === 'failover-granted', 5000);
+  for (const node of [source, ...replicas]) {
+    simulation.network.cut(node, target);
+    simulation.network.cut(target, node);
+  }
+  FAULTS[fault](scene);
+  simulation.run(900);
+  migrations(target).debug.preventFailover = false;
+  simulation.run(8000);
+  scene.finish();
+  return scene.ledger;
+}
+
+describe('a migration that is interrupted after the grant', () => {
+  test.each(Object.keys(FAULTS) as (keyof typeof FAULTS)[])('loses no write: %s', (fault) => {
+    const { handovers, excuses } = interrupt(fault);
+    expect(handovers).toBe(1);
+    expect(excuses).toEqual({ doomed: 0, handover: 0, empty: 0, stale: 0 });
+  });
+
+  test('loses writes if the replicas are not told of the offer', () => {
+    vi.spyOn(Handover.prototype, 'offer').mockReturnValue(null);
+    expect(() => interrupt('force')).toThrow(Violation);
+  });
+
+  test('a takeover by a replica that was cut off before the offer is counted', () => {
+    const scene = start();
+    const { simulation, ledger, replicas } = scene;
+    for (const node of simulation.nodes) {
+      simulation.network.cut(node, replicas[0]!);
+      simulation.network.cut(replicas[0]!, node);
+    }
+    scene.begin();
+    simulation.until(() => ledger.handovers === 1, 20_000);
+    simulation.run(1000);
+    FAULTS.takeover(scene);
+    scene.finish();
+    expect(ledger.excuses.stale).toBeGreaterThan(0);
+  });
+});
