@@ -88,6 +88,7 @@ class Claim {
       context.table.unclaim(slot);
       context.saveAndJudge(true);
       this.#lost++;
+      if (old === context.myself) this.#given.push([slot, slot]);
     }
   }
 
