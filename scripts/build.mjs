@@ -51,7 +51,7 @@ async function buildInfo() {
 }
 
 /** What programs and other packages load: `dist/bundle` has them under the names that they have in `dist`. */
-const ENTRIES = ['index.js', 'cli/heap.js', 'cli/main.js', 'cli/server.js', 'server/program.js'];
+const ENTRIES = ['index.js', 'cli/heap.js', 'cli/main.js', 'cli/server.js', 'cli/process/program.js'];
 
 /** A few files in place of more than two hundred: Node takes as long to find and link those as the server to start. */
 async function bundle() {

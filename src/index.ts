@@ -10,10 +10,10 @@
 import { Config, findParameter } from './config/config.js';
 import { PrivateDirectory } from './config/directory.js';
 import { Log, type LogLevel } from './observability/log.js';
-import { Shutdown } from './server/lifecycle.js';
+import { Shutdown } from './server/shutdown.js';
 import { bindAll, rebindOnChange } from './server/listen.js';
 import { Server } from './server/server.js';
-import { PidFile } from './server/startup.js';
+import { PidFile } from './cli/process/startup.js';
 
 /** Configuration parameters by their names in valkey.conf. Several words are given as an array. */
 export type ServerConfig = Record<string, string | number | boolean | readonly string[]>;

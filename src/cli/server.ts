@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { runSystemChecks } from '../server/system-checks.js';
+import { runSystemChecks } from './process/system-checks.js';
 import { VALKEY_VERSION, versionLine } from '../version.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';

@@ -7,7 +7,7 @@ import type { NativeCommand } from '../commands/registry.js';
 import type { CommandArgument } from '../scripting/js/realm.js';
 import type { ProgramKind, ProgramReply } from '../scripting/program.js';
 import type { ReplyValue } from '../scripting/reply-value.js';
-import type { ProcessCalls } from '../server/startup.js';
+import type { ProcessCalls } from '../cli/process/startup.js';
 import { loadAddon } from './load.js';
 
 export interface NativeOptions {

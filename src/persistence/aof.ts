@@ -11,7 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Config } from '../config/config.js';
 import type { AofWriterState, NativeServer } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
-import type { ShutdownStep } from '../server/lifecycle.js';
+import type { ShutdownStep } from '../server/shutdown.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { type AofLoadResult, loadAof, loadAofNow, type RdbPart } from './aof-load.js';
 import { Manifest } from './aof-manifest.js';

@@ -20,8 +20,8 @@ import type {
   SignalLine,
 } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
-import { parseCpuList } from '../server/cpu-affinity.js';
-import { INSISTED, type ShutdownStep } from '../server/lifecycle.js';
+import { parseCpuList } from '../cli/process/cpu-affinity.js';
+import { INSISTED, type ShutdownStep } from '../server/shutdown.js';
 import { NO_SAVE, type SaveEffect, type SaveEvent, saveStep } from './background-save.js';
 import { error, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { removeFile, replaceFile } from './replace-file.js';

@@ -12,7 +12,7 @@ import { replyOf } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { SnapshotFiles } from '../persistence/snapshot-files.js';
 import { ErrorReply, NO_REPLY, type Reply, Status } from '../resp/reply.js';
-import type { ReplicaDrain } from '../server/lifecycle.js';
+import type { ReplicaDrain } from '../server/shutdown.js';
 import { DebugPause } from './debug-pause.js';
 import {
   FAILOVER_PHASES,

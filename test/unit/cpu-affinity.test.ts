@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { applyCpuLists, parseCpuList } from '../../src/server/cpu-affinity.js';
+import { applyCpuLists, parseCpuList } from '../../src/cli/process/cpu-affinity.js';
 
 test.each([
   ['0', [0]],

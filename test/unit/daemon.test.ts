@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DaemonSide, startDaemon } from '../../src/server/daemon.js';
+import { DaemonSide, startDaemon } from '../../src/cli/process/daemon.js';
 
 /** A daemon in a few lines; it says where it runs and what it was given, then is ready. */
 const DAEMON = `

@@ -9,9 +9,9 @@ import {
   type ShutdownStep,
   type ShutdownWord,
   takeSignals,
-} from '../../src/server/lifecycle.js';
-import { PidFile } from '../../src/server/startup.js';
-import { notifyMessages, Supervisor } from '../../src/server/supervise.js';
+} from '../../src/server/shutdown.js';
+import { PidFile } from '../../src/cli/process/startup.js';
+import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
 
 let events: string[];
 let log: Log;

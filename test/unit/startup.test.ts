@@ -14,7 +14,7 @@ import {
   openFilesLimit,
   PidFile,
   showBanner,
-} from '../../src/server/startup.js';
+} from '../../src/cli/process/startup.js';
 import {
   checkClocksource,
   checkTransparentHugePages,
@@ -23,7 +23,7 @@ import {
   logSystemWarnings,
   runSystemChecks,
   type SystemFiles,
-} from '../../src/server/system-checks.js';
+} from '../../src/cli/process/system-checks.js';
 
 let lines: string[];
 let log: Log;

@@ -4,7 +4,7 @@
  * systemd is told through the datagram socket that NOTIFY_SOCKET names (sd_notify(3)): a path or, with a
  * leading `@`, a name in the abstract namespace. upstart is told by stopping ourselves once.
  */
-import type { Log } from '../observability/log.js';
+import type { Log } from '../../observability/log.js';
 import type { ProcessCalls } from './startup.js';
 
 export type SupervisedMode = 'no' | 'upstart' | 'systemd' | 'auto';

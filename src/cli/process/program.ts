@@ -4,22 +4,22 @@
  */
 
 import { resolve } from 'node:path';
-import { AclFatal, ruleContext } from '../acl/acl.js';
-import { UserDeclarations } from '../acl/declarations.js';
-import type { ServerStart } from '../cli/server.js';
-import { ClusterFatal } from '../cluster/cluster.js';
-import { CommandTable } from '../commands/registry.js';
-import { fromUtf8 } from '../config/bytes.js';
-import { Config } from '../config/config.js';
-import { ConfigError, loadConfig } from '../config/file.js';
-import { openAddon } from '../native/addon.js';
-import { Log } from '../observability/log.js';
-import { VALKEY_VERSION } from '../version.js';
+import { AclFatal, ruleContext } from '../../acl/acl.js';
+import { UserDeclarations } from '../../acl/declarations.js';
+import type { ServerStart } from '../server.js';
+import { ClusterFatal } from '../../cluster/cluster.js';
+import { CommandTable } from '../../commands/registry.js';
+import { fromUtf8 } from '../../config/bytes.js';
+import { Config } from '../../config/config.js';
+import { ConfigError, loadConfig } from '../../config/file.js';
+import { openAddon } from '../../native/addon.js';
+import { Log } from '../../observability/log.js';
+import { VALKEY_VERSION } from '../../version.js';
 import { applyCpuLists } from './cpu-affinity.js';
 import { DaemonSide, startDaemon } from './daemon.js';
-import { Shutdown, type ShutdownStep, type ShutdownWord, takeSignals } from './lifecycle.js';
-import { bindAll, ListenError, type ListenerKind, rebindOnChange } from './listen.js';
-import { LocaleError, Server } from './server.js';
+import { Shutdown, type ShutdownStep, type ShutdownWord, takeSignals } from '../../server/shutdown.js';
+import { bindAll, ListenError, type ListenerKind, rebindOnChange } from '../../server/listen.js';
+import { LocaleError, Server } from '../../server/server.js';
 import {
   adjustOpenFilesLimit,
   logConfigured,

@@ -8,11 +8,11 @@
  * Tools wait for these lines, so their wording is part of the interface.
  */
 import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
-import { toPath } from '../config/bytes.js';
-import { strerror } from '../config/errno.js';
-import type { Log } from '../observability/log.js';
-import { BUILD, KVASIR_VERSION, VALKEY_VERSION } from '../version.js';
-import type { ListenerKind } from './listen.js';
+import { toPath } from '../../config/bytes.js';
+import { strerror } from '../../config/errno.js';
+import type { Log } from '../../observability/log.js';
+import { BUILD, KVASIR_VERSION, VALKEY_VERSION } from '../../version.js';
+import type { ListenerKind } from '../../server/listen.js';
 
 /** Descriptors kept for files, listening sockets and logs on top of `maxclients`. */
 export const RESERVED_DESCRIPTORS = 32;
