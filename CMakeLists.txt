@@ -85,9 +85,11 @@ if(KVASIR_ADDON)
   set_target_properties(kvasir PROPERTIES PREFIX "" SUFFIX ".node" UNITY_BUILD ${KVASIR_UNITY} UNITY_BUILD_BATCH_SIZE 8)
   target_include_directories(kvasir PRIVATE native/core)
   target_include_directories(kvasir SYSTEM PRIVATE ${NODE_ADDON_API_INC} ${CMAKE_JS_INC} ${UV_INC})
-  target_compile_definitions(kvasir PRIVATE NAPI_VERSION=9 NAPI_CPP_EXCEPTIONS NODE_GYP_MODULE_NAME=kvasir)
+  target_compile_definitions(kvasir PRIVATE NAPI_VERSION=9 NAPI_CPP_EXCEPTIONS NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS
+    NODE_GYP_MODULE_NAME=kvasir)
   target_link_libraries(kvasir PRIVATE kvasir_core ${CMAKE_JS_LIB})
-  target_link_options(kvasir PRIVATE -Wl,--gc-sections)
+  # nodelete: Node unloads an addon when the worker that loaded it ends, but the background thread lives on.
+  target_link_options(kvasir PRIVATE -Wl,--gc-sections -Wl,-z,nodelete)
 endif()
 
 if(KVASIR_TESTS OR KVASIR_FUZZ)

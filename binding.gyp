@@ -5,12 +5,12 @@
       "target_name": "kvasir",
       "sources": ["<!@(grep \"^[^#]\" native/sources.txt)"],
       "include_dirs": ["native/core", "<!(node -p \"require('node-addon-api').include_dir\")"],
-      "defines": ["NAPI_VERSION=9", "NAPI_CPP_EXCEPTIONS", "NDEBUG"],
+      "defines": ["NAPI_VERSION=9", "NAPI_CPP_EXCEPTIONS", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS", "NDEBUG"],
       "cflags!": ["-fno-exceptions"],
       "cflags_cc!": ["-fno-exceptions", "-fno-rtti", "-std=gnu++17", "-std=gnu++20"],
       "cflags": ["-O3", "-fno-strict-aliasing", "-fvisibility=hidden", "-flto=auto"],
       "cflags_cc": ["-std=c++20", "-fvisibility-inlines-hidden"],
-      "ldflags": ["-flto=auto", "-Wl,--gc-sections"],
+      "ldflags": ["-flto=auto", "-Wl,--gc-sections", "-Wl,-z,nodelete"],
       "conditions": [
         ["target_arch=='x64'", {"cflags": ["-march=x86-64-v2"]}]
       ]

@@ -6,7 +6,7 @@
  * Without --native or --ts it builds both. --install first installs missing dependencies.
  */
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import {
@@ -51,26 +51,52 @@ async function buildInfo() {
 }
 
 /** What programs and other packages load: `dist/bundle` has them under the names that they have in `dist`. */
-const ENTRIES = ['index.js', 'cli/heap.js', 'cli/main.js', 'cli/server.js', 'cli/process/program.js'];
+const ENTRIES = [
+  'index.js',
+  'embedded/worker.js',
+  'cli/heap.js',
+  'cli/main.js',
+  'cli/server.js',
+  'cli/process/program.js',
+];
 
 /** A few files in place of more than two hundred: Node takes as long to find and link those as the server to start. */
 async function bundle() {
   const esbuild = findTool('esbuild');
   if (esbuild === null) throw new Error('esbuild is not installed: run npm ci');
   const { build } = await import(pathToFileURL(esbuild).href);
-  await build({
+  const common = {
     absWorkingDir: join(root, 'dist'),
-    entryPoints: ENTRIES,
-    outdir: 'bundle',
     bundle: true,
-    splitting: true,
-    format: 'esm',
     platform: 'node',
     target: 'node20',
     packages: 'external',
+    inject: ['./base/timers.js'],
     sourcemap: true,
     logLevel: 'error',
+  };
+  await build({ ...common, entryPoints: ENTRIES, outdir: 'bundle', splitting: true, format: 'esm' });
+  await build({
+    ...common,
+    entryPoints: ['index.js'],
+    outfile: 'bundle/index.cjs',
+    format: 'cjs',
+    define: { 'import.meta.url': 'moduleUrl' },
+    banner: { js: "'use strict';\nconst moduleUrl = require('node:url').pathToFileURL(__filename).href;" },
   });
+}
+
+/** TypeScript takes the module format of a declaration from the nearest package.json, so `require` gets a copy. */
+function copyDeclarationsForCommonJs() {
+  const files = new Set(['index.d.ts']);
+  for (const file of files) {
+    const source = join(root, 'dist', file);
+    cpSync(source, join(root, 'dist/cjs', file));
+    for (const [, imported] of readFileSync(source, 'utf8').matchAll(/['"](\.\.?\/.*?)\.js['"]/g)) {
+      files.add(join(file, '..', `${imported}.d.ts`));
+    }
+  }
+  writeFileSync(join(root, 'dist/cjs/package.json'), '{ "type": "commonjs" }\n');
 }
 
 export async function buildTypeScript(force = false) {
@@ -83,6 +109,7 @@ export async function buildTypeScript(force = false) {
     const { code, output } = await run([process.execPath, tsc, '-p', 'tsconfig.build.json']);
     if (code !== 0) throw new Error(output);
     await bundle();
+    copyDeclarationsForCommonJs();
     writeFileSync(STAMP, `${JSON.stringify(await buildInfo())}\n`);
   });
 }

@@ -9,5 +9,10 @@ function findRoot(folder: string): string {
     : findRoot(dirname(folder));
 }
 
-/** Kvasir's own folder, wherever in it this runs: as a module of `src/` or of `dist/`, or as a part of a bundle. */
-export const packageRoot = findRoot(dirname(fileURLToPath(import.meta.url)));
+/**
+ * Kvasir's own folder, whether this runs from `src/`, `dist/` or `dist/bundle/`. Inside an application's bundle it is that
+ * application's folder, and `import.meta.url` may be missing.
+ */
+export const packageRoot = findRoot(
+  import.meta.url ? dirname(fileURLToPath(import.meta.url)) : process.cwd(),
+);

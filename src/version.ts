@@ -30,8 +30,13 @@ function readJson(name: string): Record<string, unknown> {
   }
 }
 
+const manifest = readJson('package.json');
+
+/** A bundler has copied this code out of the package, away from the native addon. */
+export const IS_RELOCATED = manifest.name !== 'kvasir';
+
 /** Kvasir's own version: package.json's. */
-export const KVASIR_VERSION = String(readJson('package.json').version ?? '0.0.0');
+export const KVASIR_VERSION = String(manifest.version ?? '0.0.0');
 
 const info = readJson('dist/build-info.json');
 

@@ -41,9 +41,9 @@ struct Watch {
 // The epoll set of a loop with the handles that tie it to that loop. Lives as long as it has pollers.
 class EpollHub : public std::enable_shared_from_this<EpollHub> {
  public:
-  static std::shared_ptr<EpollHub> of(uv_loop_t* loop);
+  static std::shared_ptr<EpollHub> of(uv_loop_t* loop, bool owns_thread);
   ~EpollHub();
-  explicit EpollHub(uv_loop_t* loop);
+  EpollHub(uv_loop_t* loop, bool owns_thread);
   EpollHub(const EpollHub&) = delete;
   EpollHub& operator=(const EpollHub&) = delete;
 
@@ -57,11 +57,12 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   void leave(EpollPoller* p) {
     std::replace(pollers_.begin(), pollers_.end(), p, static_cast<EpollPoller*>(nullptr));
   }
-  Watch* add(EpollPoller* poller, int fd, Pollable* target, bool edge);
+  Watch* add(EpollPoller* poller, int fd, Pollable* target, bool edge) const;
   void watch(Watch* w, bool read, bool write) const;
   void remove(Watch* w);
   void ignore(Watch* w) const;
-  [[nodiscard]] bool alone() const { return pollers_.size() == 1; }
+  // One poller decides how the thread waits.
+  [[nodiscard]] bool alone() const { return owns_thread_ && pollers_.size() == 1; }
   [[nodiscard]] bool waits_next() const { return waits_next_; }
   void js_follows() { waits_next_ = false; }
   // Without waiting, and without looking after Node's loop. Not while events are being dispatched.
@@ -69,21 +70,32 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   [[nodiscard]] uint64_t now_ms() const { return uv_now(loop_); }
 
  private:
-  // Freed when libuv has let go of both.
+  // Freed when libuv has closed all that were opened.
   struct Handles {
     uv_prepare_t prepare;
-    uv_idle_t idle;
+    uv_idle_t idle;    // on an owned thread
+    uv_poll_t poll;    // on a shared thread
+    uv_timer_t timer;  // on a shared thread
     EpollHub* hub;
-    int open = 2;
+    std::vector<uv_handle_t*> opened;
+    size_t closed_count = 0;
+    template <class Handle>
+    void adopt(Handle* handle) {
+      handle->data = this;
+      uv_unref(opened.emplace_back(reinterpret_cast<uv_handle_t*>(handle)));
+    }
     static void closed(uv_handle_t* h) {
       auto* self = static_cast<Handles*>(h->data);
-      if (--self->open == 0) delete self;
+      if (++self->closed_count == self->opened.size()) delete self;
     }
   };
 
-  // Stays in turns for clients until Node's loop has something to do.
-  void run();
-  int timeout_ms();
+  void on_prepare();
+  // Runs turns until Node's loop has work.
+  void run_owned();
+  // Runs one turn and tells Node's loop when the next is due.
+  void run_shared();
+  int timeout_ms(int ms);
   int wait(int ms);
   bool dispatch(int n);
   void run_turns(bool all);
@@ -91,58 +103,64 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   uv_loop_t* loop_;
   int epoll_;
   Handles* handles_;
-  size_t watches_ = 0;
+  bool owns_thread_;
+  bool readable_ = false;              // Node's loop has reported events in our set
   bool waits_next_ = false;            // behind the turns that are running
   std::vector<EpollPoller*> pollers_;  // nullptr where one has left
   std::vector<Watch*> removed_;        // freed when no event of the last call can name them
   epoll_event events_[kMaxEvents];
 };
 
-std::shared_ptr<EpollHub> EpollHub::of(uv_loop_t* loop) {
+std::shared_ptr<EpollHub> EpollHub::of(uv_loop_t* loop, bool owns_thread) {
   // Node has one loop a thread.
   static thread_local std::weak_ptr<EpollHub> current;
   std::shared_ptr<EpollHub> hub = current.lock();
   if (!hub || hub->loop_ != loop) {
-    hub = std::make_shared<EpollHub>(loop);
+    hub = std::make_shared<EpollHub>(loop, owns_thread);
     current = hub;
   }
   return hub;
 }
 
-EpollHub::EpollHub(uv_loop_t* loop)
-    : loop_(loop), epoll_(epoll_create1(EPOLL_CLOEXEC)), handles_(new Handles) {
-  epoll_event ev{};
-  ev.events = EPOLLIN;
-  ev.data.ptr = nullptr;
-  epoll_ctl(epoll_, EPOLL_CTL_ADD, uv_backend_fd(loop), &ev);
-  uv_prepare_init(loop, &handles_->prepare);
-  uv_idle_init(loop, &handles_->idle);
+EpollHub::EpollHub(uv_loop_t* loop, bool owns_thread)
+    : loop_(loop), epoll_(epoll_create1(EPOLL_CLOEXEC)), handles_(new Handles), owns_thread_(owns_thread) {
   handles_->hub = this;
-  handles_->prepare.data = handles_;
-  handles_->idle.data = handles_;
-  uv_prepare_start(&handles_->prepare, [](uv_prepare_t* h) { static_cast<Handles*>(h->data)->hub->run(); });
-  // Descriptors keep the process alive (add), the hub does not.
-  uv_unref(reinterpret_cast<uv_handle_t*>(&handles_->prepare));
-  uv_unref(reinterpret_cast<uv_handle_t*>(&handles_->idle));
+  uv_prepare_init(loop, &handles_->prepare);
+  handles_->adopt(&handles_->prepare);
+  uv_prepare_start(&handles_->prepare,
+                   [](uv_prepare_t* h) { static_cast<Handles*>(h->data)->hub->on_prepare(); });
+  if (owns_thread) {
+    epoll_event ev{};
+    ev.events = EPOLLIN;
+    ev.data.ptr = nullptr;
+    epoll_ctl(epoll_, EPOLL_CTL_ADD, uv_backend_fd(loop), &ev);
+    uv_idle_init(loop, &handles_->idle);
+    handles_->adopt(&handles_->idle);
+    return;
+  }
+  uv_timer_init(loop, &handles_->timer);
+  handles_->adopt(&handles_->timer);
+  // Without an epoll set (out of descriptors), add() fails and the server does not start.
+  if (epoll_ < 0 || uv_poll_init(loop, &handles_->poll, epoll_) != 0) return;
+  handles_->adopt(&handles_->poll);
+  uv_poll_start(&handles_->poll, UV_READABLE, [](uv_poll_t* h, int /*status*/, int /*events*/) {
+    static_cast<Handles*>(h->data)->hub->readable_ = true;
+  });
 }
 
 EpollHub::~EpollHub() {
   for (Watch* w : removed_) delete w;
-  uv_prepare_stop(&handles_->prepare);
-  uv_idle_stop(&handles_->idle);
-  uv_close(reinterpret_cast<uv_handle_t*>(&handles_->prepare), Handles::closed);
-  uv_close(reinterpret_cast<uv_handle_t*>(&handles_->idle), Handles::closed);
+  for (uv_handle_t* handle : handles_->opened) uv_close(handle, Handles::closed);
   close(epoll_);
 }
 
-Watch* EpollHub::add(EpollPoller* poller, int fd, Pollable* target, bool edge) {
+Watch* EpollHub::add(EpollPoller* poller, int fd, Pollable* target, bool edge) const {
   auto* w = new Watch{fd, target, poller, edge ? static_cast<uint32_t>(EPOLLET) : 0U};
   epoll_event ev = w->event(true, false);
   if (epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &ev) != 0) {
     delete w;
     return nullptr;
   }
-  if (watches_++ == 0) uv_ref(reinterpret_cast<uv_handle_t*>(&handles_->prepare));
   return w;
 }
 
@@ -159,12 +177,10 @@ void EpollHub::remove(Watch* w) {
   ignore(w);
   w->target = nullptr;
   removed_.push_back(w);
-  if (--watches_ == 0) uv_unref(reinterpret_cast<uv_handle_t*>(&handles_->prepare));
 }
 
-// How long we may wait: until Node's loop or a poller wants to go on. -1: for ever.
-int EpollHub::timeout_ms() {
-  int ms = uv_backend_timeout(loop_);
+// Shortens a wait of `ms` to the earliest deadline of a poller. -1: no limit.
+int EpollHub::timeout_ms(int ms) {
   const uint64_t now = now_ms();
   for (const EpollPoller* p : pollers_) {
     if (p == nullptr) continue;
@@ -228,33 +244,52 @@ void EpollHub::run_turns(bool all) {
     turn();
   }
   pollers_.erase(std::remove(pollers_.begin(), pollers_.end(), nullptr), pollers_.end());
+  for (Watch* w : removed_) delete w;
+  removed_.clear();
 }
 
-void EpollHub::run() {
+void EpollHub::on_prepare() {
   // The last poller may go while we are in its turn.
   const std::shared_ptr<EpollHub> alive = shared_from_this();
-  uv_idle_stop(&handles_->idle);
   uv_update_time(loop_);
+  if (owns_thread_) {
+    run_owned();
+  } else {
+    run_shared();
+  }
+}
+
+void EpollHub::run_shared() {
+  if (std::exchange(readable_, false)) poll();
+  // For every poller: JavaScript has run since the last turn, and it need not have called wake().
+  run_turns(true);
+  uv_update_time(loop_);
+  const int ms = timeout_ms(-1);
+  if (ms >= 0)
+    uv_timer_start(
+        &handles_->timer, [](uv_timer_t*) {}, static_cast<uint64_t>(ms), 0);
+}
+
+void EpollHub::run_owned() {
+  uv_idle_stop(&handles_->idle);
   // JavaScript has run since the last turn, and it need not have called wake().
   bool all = true;
   while (!pollers_.empty()) {
     const bool due = uv_backend_timeout(loop_) == 0;
-    const int n = wait(due ? 0 : timeout_ms());
+    const int n = wait(due ? 0 : timeout_ms(uv_backend_timeout(loop_)));
     uv_update_time(loop_);
     const bool node = dispatch(n);
     waits_next_ = !node && !due;
     run_turns(all);
     waits_next_ = false;
     all = false;
-    for (Watch* w : removed_) delete w;
-    removed_.clear();
     if (node || due) break;
   }
   uv_idle_start(&handles_->idle, [](uv_idle_t*) {});
 }
 
-EpollPoller::EpollPoller(uv_loop_t* loop, std::function<void()> turn)
-    : hub_(EpollHub::of(loop)), turn_(std::move(turn)) {
+EpollPoller::EpollPoller(uv_loop_t* loop, bool owns_thread, std::function<void()> turn)
+    : hub_(EpollHub::of(loop, owns_thread)), turn_(std::move(turn)) {
   hub_->join(this);
 }
 

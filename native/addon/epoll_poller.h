@@ -1,15 +1,17 @@
-// The reactor's Poller: descriptors are watched by an epoll set of our own, and Node's loop is a member of
-// it.
+// The reactor's Poller: an epoll set of our own, combined with Node's event loop in one of two ways. Turns
+// run in the loop's prepare phase in both.
 //
-// libuv lets its loop be embedded in another: its backend descriptor becomes readable when it has something
-// to do, and uv_backend_timeout() tells how long it can be left alone. So we wait for clients and for Node at
-// once, inside the loop's prepare phase, and stay there turn after turn; only when Node has work (an I/O
-// event, a timer, an immediate, a watcher to register) do we return and let one iteration of its loop run.
-// That iteration never waits, because an idle handle is active while it runs. A turn for clients then costs
-// one epoll_wait and nothing of Node's.
+// On a thread that the server owns, Node's loop is a member of our set. Its backend descriptor becomes
+// readable when it has work, and uv_backend_timeout() tells how long it can be left alone. We stay in the
+// prepare phase turn after turn and return only when Node has work (an I/O event, a timer, an immediate, a
+// watcher to register). That iteration never blocks, because an idle handle is active. A turn then costs one
+// epoll_wait and nothing of Node's.
 //
-// All pollers of a thread's loop share one set, since whoever waits must wait for everybody (several embedded
-// servers in a process).
+// On a thread shared with an application, our set is a member of Node's loop, and each iteration runs one
+// turn. This costs a second epoll_wait, but libuv does the waiting and counts it as idle time, which
+// performance.eventLoopUtilization() reports.
+//
+// All pollers of a thread share one set. None of them keeps the loop alive.
 #pragma once
 
 #include <uv.h>
@@ -25,8 +27,9 @@ class EpollHub;
 
 class EpollPoller final : public Poller {
  public:
-  // turn runs after the ready descriptors have been reported.
-  EpollPoller(uv_loop_t* loop, std::function<void()> turn);
+  // turn runs after the ready descriptors have been reported. The first poller of a thread decides
+  // owns_thread.
+  EpollPoller(uv_loop_t* loop, bool owns_thread, std::function<void()> turn);
   ~EpollPoller() override;
   EpollPoller(const EpollPoller&) = delete;
   EpollPoller& operator=(const EpollPoller&) = delete;

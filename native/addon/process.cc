@@ -101,12 +101,19 @@ Napi::Value set_thread_cpus(const Napi::CallbackInfo& info) {
   return Napi::String::New(info.Env(), !main || run_thread_on(cpus) == 0 ? "" : strerror(errno));
 }
 
-// setHashSeed(bytes): 16 of them (latin1), before the first server of this process.
-void set_seed(const Napi::CallbackInfo& info) {
-  const std::string bytes = latin1_bytes(info[0]);
-  HashSeed seed{};
-  memcpy(&seed, bytes.data(), std::min(bytes.size(), sizeof seed));
-  set_hash_seed(seed);
+// claimHashSeed(bytes): 16 latin1 bytes, or '' for any seed. The first call in the process, from any thread,
+// fixes the seed. False: a different seed is in use.
+Napi::Value claim_hash_seed(const Napi::CallbackInfo& info) {
+  const std::string wanted = latin1_bytes(info[0]);
+  static const std::string claimed = [&wanted] {
+    if (wanted.size() == sizeof(HashSeed)) {
+      HashSeed seed{};
+      memcpy(&seed, wanted.data(), sizeof seed);
+      set_hash_seed(seed);
+    }
+    return std::string(wanted);
+  }();
+  return Napi::Boolean::New(info.Env(), wanted.empty() || wanted == claimed);
 }
 
 // execute(path, argv): replaces this process (DEBUG RESTART). Returns the text of errno if that failed.
@@ -211,7 +218,7 @@ void define_process_functions(Napi::Env env, Napi::Object exports) {
   exports.Set("keepLargeObjectsInHeap", Napi::Function::New(env, keep_large_objects_in_heap));
   exports.Set("deepenStack", Napi::Function::New(env, deepen_stack));
   exports.Set("disableTransparentHugePages", Napi::Function::New(env, disable_transparent_huge_pages));
-  exports.Set("setHashSeed", Napi::Function::New(env, set_seed));
+  exports.Set("claimHashSeed", Napi::Function::New(env, claim_hash_seed));
   exports.Set("setTitle", Napi::Function::New(env, set_title));
   exports.Set("cpuUsage", Napi::Function::New(env, cpu_usage));
   exports.Set("compilerVersion", Napi::String::New(env, compiler_version()));

@@ -26,6 +26,13 @@ void run_upcall(Call& call) {
   write_reply(call.reply(), task->answer);
 }
 
+// False once the thread is being terminated (worker.terminate(), process.exit()). Node-API has no query for
+// this, but then refuses every call that could run JavaScript.
+bool can_run_js(Napi::Env env) {
+  bool equal = false;
+  return napi_strict_equals(env, env.Undefined(), env.Undefined(), &equal) == napi_ok;
+}
+
 }  // namespace
 
 void write_reply(Reply& reply, const std::string& bytes) {
@@ -72,6 +79,8 @@ Napi::Function ServerObject::define(Napi::Env env) {
                          InstanceMethod<&ServerObject::identity>("identity"),
                          InstanceMethod<&ServerObject::answer_task>("answerTask"),
                          InstanceMethod<&ServerObject::halt>("halt"),
+                         InstanceMethod<&ServerObject::drop_connections>("dropConnections"),
+                         InstanceMethod<&ServerObject::connect_local>("connectLocal"),
                          InstanceMethod<&ServerObject::debug>("debug"),
                          InstanceMethod<&ServerObject::aof>("aof"),
                          InstanceMethod<&ServerObject::load_aof_begin>("loadAofBegin"),
@@ -105,7 +114,8 @@ ServerObject::ServerObject(const Napi::CallbackInfo& info)
                                      options.Get("clustered").ToBoolean().Value(), this);
   uv_loop_t* loop = nullptr;
   napi_get_uv_event_loop(env, &loop);
-  poller_ = std::make_unique<EpollPoller>(loop, [this] { turn(); });
+  poller_ =
+      std::make_unique<EpollPoller>(loop, options.Get("ownsThread").ToBoolean().Value(), [this] { turn(); });
   reactor_ = std::make_unique<Reactor>(engine_.get(), poller_.get());
   reactor_->secure(&tls_);
   engine_->load.sample_memory();
@@ -114,7 +124,7 @@ ServerObject::ServerObject(const Napi::CallbackInfo& info)
 }
 
 ServerObject::~ServerObject() {
-  if (crash_subject() == &engine_->core) set_crash_subject(nullptr);
+  if (engine_ && crash_subject() == &engine_->core) set_crash_subject(nullptr);
   aof_loader_.reset();
   reactor_.reset();
   poller_.reset();
@@ -140,12 +150,46 @@ void ServerObject::enter_js() {
   poller_->js_follows();
 }
 
+template <class Notify>
+void ServerObject::notify_js(const Notify& notify) {
+  enter_js();
+  const Napi::HandleScope inner(Env());
+  try {
+    notify(Env());
+  } catch (const Napi::Error&) {  // NOLINT(bugprone-empty-catch)
+    // The callbacks handle their own errors, so JavaScript could not run at all and cannot be told.
+  }
+}
+
 void ServerObject::upcall(Call& call) {
-  if (call.command.program == Program::kNone) return enter_handler(call);
-  const std::optional<ProgramCall> program = engine_->scripts.begin(call);
-  if (!program) return;
-  enter_program(call, *program);
-  engine_->scripts.end();
+  std::optional<ProgramCall> program;
+  if (call.command.program != Program::kNone) {
+    program = engine_->scripts.begin(call);
+    if (!program) return;
+  }
+  try {
+    if (program) {
+      enter_program(call, *program);
+    } else {
+      enter_handler(call);
+    }
+  } catch (const Napi::Error& error) {
+    command_threw(call, error);
+  }
+  if (program) engine_->scripts.end();
+}
+
+void ServerObject::command_threw(Call& call, const Napi::Error& error) {
+  if (!can_run_js(Env())) {
+    // A script may have stopped halfway. As after a crash, its writes reach no client, replica or file.
+    reactor_->drop_connections();
+    engine_->aof.discard();
+    return;
+  }
+  const std::string& text = error.Message();
+  engine_->core.log(LogLevel::kWarning, "Command '%s' failed: %s", call.command.fullname.c_str(),
+                    text.c_str());
+  call.reply().error("ERR internal error: " + text);
 }
 
 void ServerObject::enter_handler(Call& call) {
@@ -210,21 +254,14 @@ napi_value ServerObject::enter(const Napi::FunctionReference& function, std::spa
       napi_ok) {
     return result;
   }
-  napi_value error = nullptr;
-  napi_get_and_clear_last_exception(env, &error);
-  std::string text = "unknown error";
-  if (error != nullptr) text = Napi::Value(env, error).ToString().Utf8Value();
-  engine_->core.log(LogLevel::kWarning, "Command '%s' failed: %s", call.command.fullname.c_str(),
-                    text.c_str());
-  call.reply().error("ERR internal error: " + text);
+  command_threw(call, Napi::Error::New(env));
   return nullptr;
 }
 
 void ServerObject::log(LogLevel level, Slice message) {
-  enter_js();
-  const Napi::Env env = Env();
-  const Napi::HandleScope inner(env);
-  on_log_.Call({Napi::Number::New(env, static_cast<int>(level)), latin1(env, message)});
+  notify_js([&](Napi::Env env) {
+    on_log_.Call({Napi::Number::New(env, static_cast<int>(level)), latin1(env, message)});
+  });
 }
 
 void ServerObject::await_reply(const Call& call) {
@@ -240,10 +277,7 @@ void ServerObject::await_reply(const Call& call) {
 void ServerObject::close(Client& c) { reactor_->close(static_cast<Connection&>(c)); }
 
 void ServerObject::control(const char* event, Slice detail) {
-  enter_js();
-  const Napi::Env env = Env();
-  const Napi::HandleScope inner(env);
-  on_control_.Call({Napi::String::New(env, event), latin1(env, detail)});
+  notify_js([&](Napi::Env env) { on_control_.Call({Napi::String::New(env, event), latin1(env, detail)}); });
 }
 
 // ------------------------------------------------------------------ set-up
@@ -328,6 +362,7 @@ static Napi::Value listen_result(Napi::Env env, const ListenResult& r) {
   Napi::Object o = Napi::Object::New(env);
   o.Set("port", Napi::Number::New(env, r.port));
   o.Set("error", Napi::String::New(env, r.error));
+  o.Set("errno", Napi::Number::New(env, -r.error_number));
   o.Set("familyMissing", Napi::Boolean::New(env, r.family_missing));
   o.Set("addressMissing", Napi::Boolean::New(env, r.address_missing));
   return o;
@@ -342,7 +377,7 @@ Napi::Value ServerObject::listen_tcp(const Napi::CallbackInfo& info) {
 
 Napi::Value ServerObject::listen_unix(const Napi::CallbackInfo& info) {
   return listen_result(
-      info.Env(), reactor(info).listen_unix(info[0].ToString().Utf8Value(), info[1].ToNumber().Int32Value(),
+      info.Env(), reactor(info).listen_unix(latin1_bytes(info[0]), info[1].ToNumber().Int32Value(),
                                             info[2].ToString().Utf8Value(), info[3].ToNumber().Int32Value()));
 }
 
@@ -377,6 +412,15 @@ Napi::Value ServerObject::halt(const Napi::CallbackInfo& info) {
   return info.Env().Undefined();
 }
 
+Napi::Value ServerObject::drop_connections(const Napi::CallbackInfo& info) {
+  reactor(info).drop_connections();
+  return info.Env().Undefined();
+}
+
+Napi::Value ServerObject::connect_local(const Napi::CallbackInfo& info) {
+  return Napi::Number::New(info.Env(), reactor(info).connect_local());
+}
+
 Napi::Value ServerObject::redact(const Napi::CallbackInfo& info) {
   engine(info).core.redact(info[0].ToNumber().Int32Value());
   return info.Env().Undefined();
@@ -397,6 +441,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     on_control_.Reset();
     offsets_.Reset();
     ok_.Reset();
+    if (crash_subject() == &engine_->core) set_crash_subject(nullptr);
     engine_.reset();
     cluster_lock_.release();
   }

@@ -63,6 +63,8 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   Napi::Value identity(const Napi::CallbackInfo& info);
   Napi::Value answer_task(const Napi::CallbackInfo& info);
   Napi::Value halt(const Napi::CallbackInfo& info);
+  Napi::Value drop_connections(const Napi::CallbackInfo& info);
+  Napi::Value connect_local(const Napi::CallbackInfo& info);
   Napi::Value debug(const Napi::CallbackInfo& info);  // server_debug.cc
   // server_aof.cc
   Napi::Value aof(const Napi::CallbackInfo& info);
@@ -99,7 +101,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   // The arguments from `first` on as one string; ends_ has where each of them ends. text: as base/text.h
   // decodes them. nullptr: it cannot be, and the client has been told why.
   napi_value join_arguments(Call& call, int first, bool text);
-  // nullptr: it has thrown, and that was the reply.
+  // nullptr: it has thrown, and command_threw() has dealt with that.
   napi_value enter(const Napi::FunctionReference& function, std::span<const napi_value> args, Call& call);
   void turn();
   // The scope in which JavaScript is entered: opened by the first entry of a turn, closed after the turn, so
@@ -108,6 +110,11 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   void enter_js();
   // Lets the client wait for the reply that an upcall has promised.
   void await_reply(const Call& call);
+  // Runs `notify`, which calls a callback that returns nothing. No exception reaches the core.
+  template <class Notify>
+  void notify_js(const Notify& notify);
+  // Handles an exception out of a command's handler or script.
+  void command_threw(Call& call, const Napi::Error& error);
 
   HeapScope heap_;
   std::unique_ptr<Engine> engine_;

@@ -5,10 +5,10 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { ServerError } from '../base/server-error.js';
 import type { CommandTable } from '../commands/registry.js';
 import { toPath } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
-import { joinPath } from '../config/directory.js';
 import { strerror } from '../config/errno.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
@@ -20,7 +20,11 @@ import type { RuleContext } from './selector.js';
 import { DEFAULT_USER, User } from './user.js';
 
 /** The users that the configuration or the ACL file declares cannot be had: the server must not start. */
-export class AclFatal extends Error {}
+export class AclFatal extends ServerError {
+  constructor(message: string) {
+    super('ERR_KVASIR_CONFIG', message);
+  }
+}
 
 export interface AclOptions {
   config: Config;
@@ -162,7 +166,7 @@ export class Acl {
   }
 
   #path(file: string): string {
-    return joinPath(this.#options.config.directory.path, file);
+    return this.#options.config.directory.resolve(file);
   }
 
   #put(user: User): void {

@@ -4,11 +4,12 @@
  */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { runSystemChecks } from './process/system-checks.js';
+import { AddonError } from '../native/load.js';
 import { VALKEY_VERSION, versionLine } from '../version.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { testMemory } from './memory-test.js';
+import { runSystemChecks } from './process/system-checks.js';
 import { parseServerArgs, SERVER_USAGE } from './server-args.js';
 
 /** What a server is started from. */
@@ -122,7 +123,7 @@ export function reportStartFailure(error: unknown): never {
   const text = error instanceof Error ? error.message : String(error);
   const marker = 'FATAL CONFIG FILE ERROR';
   process.stderr.write(
-    text.includes(marker)
+    text.includes(marker) || error instanceof AddonError
       ? `${text}\n`
       : `*** ${marker} or other failure at start-up (Version ${VALKEY_VERSION}) ***\n${text}\n`,
   );

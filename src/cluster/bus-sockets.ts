@@ -54,7 +54,7 @@ export class BusSockets {
         server.off('error', resolve);
         // What goes wrong with one connection that is to be accepted does not end the others.
         server.on('error', () => {});
-        this.#servers.push(server);
+        this.#servers.push(server.unref());
         resolve(null);
       });
     });
@@ -107,7 +107,7 @@ export class BusSockets {
   #serve(link: Link, socket: Socket): void {
     const links = this.#links;
     const framer = new Framer();
-    this.#sockets.add(socket);
+    this.#sockets.add(socket.unref());
     link.handle = socket;
     socket.on('data', (chunk) => {
       const sound = framer.push(chunk, (bytes) => {

@@ -4,12 +4,13 @@
  * which judges requests by it.
  */
 import { monotonicMs } from '../base/clock.js';
+import { ServerError } from '../base/server-error.js';
+import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer, SlotFields } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
-import { parseBindAddress } from '../server/listen.js';
 import type { PeerTls } from '../server/tls.js';
 import { ClusterBus } from './bus/core.js';
 import type { Link } from './bus/node.js';
@@ -36,7 +37,11 @@ const HIGHEST_PORT = 65_535;
 const FIRST_VERSION_TO_HAND_OVER = 0x090000;
 
 /** A server that cannot be a node of a cluster; `message` is for the log. */
-export class ClusterFatal extends Error {}
+export class ClusterFatal extends ServerError {
+  constructor(message: string, code = 'ERR_KVASIR_CONFIG') {
+    super(code, message);
+  }
+}
 
 export interface ClusterSurroundings {
   config: Config;
@@ -145,18 +150,20 @@ export class Cluster {
       throw new ClusterFatal(
         'Port number too high for cluster mode. Cluster bus port number is calculated by adding 10000 to base port. ' +
           'Your port number must be 55535 or less.',
+        'ERANGE',
       );
     }
     let bound = 0;
     for (const address of config.value('bind')) {
       const { name, host, optional } = parseBindAddress(address);
       const error = await this.#sockets.listen(host, port);
+      if (this.#closed) return this.#sockets.end();
       if (error === null) bound++;
       else if (!missing(error, optional)) {
         log.warning(
           `Warning: Could not create server TCP listening socket ${name}:${port}: ${error.message}`,
         );
-        throw new ClusterFatal(`Failed listening on port ${port} (cluster), aborting.`);
+        throw new ClusterFatal(`Failed listening on port ${port} (cluster), aborting.`, error.code);
       }
     }
     if (bound === 0) throw new ClusterFatal(`Failed listening on port ${port} (cluster), aborting.`);
@@ -175,7 +182,7 @@ export class Cluster {
       this.bus.tick();
       this.settle();
       this.migrations.tick();
-    }, TICK);
+    }, TICK).unref();
   }
 
   /** What a file is to say of slots that are changing hands. forReplicas: it is a data set for replicas. */

@@ -1,18 +1,32 @@
 // The directory that `dir` names and that relative paths of the configuration start from. A server of its own uses
 // that of the process; one embedded in a program must not move its host, and keeps a private one.
 
-import { accessSync, constants, realpathSync, statSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { accessSync, constants, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { fromUtf8, toPath, toUtf8 } from './bytes.js';
 import { strerror } from './errno.js';
 
 export interface WorkingDirectory {
   /** Absolute, latin1 bytes; empty when the directory no longer exists. */
   readonly path: string;
+  /** The server keeps no files: reading `path` creates a throwaway directory. */
+  readonly isScratch: boolean;
+  /** Part of the name of every temporary file, so that servers can share a directory. */
+  readonly tempTag: string;
+  /** The path under which the process can open a file that the configuration names. '' stays ''. */
+  resolve(path: string): string;
   /** Moves to `path`, absolute or relative to the present directory. Returns the error text, or null. */
   change(path: string): string | null;
 }
 
 export class ProcessDirectory implements WorkingDirectory {
+  readonly isScratch = false;
+  readonly tempTag: string = String(process.pid);
+
+  resolve(path: string): string {
+    return path;
+  }
+
   get path(): string {
     try {
       return fromUtf8(process.cwd());
@@ -32,14 +46,35 @@ export class ProcessDirectory implements WorkingDirectory {
 }
 
 export class PrivateDirectory implements WorkingDirectory {
+  readonly tempTag: string = `${process.pid}-${randomBytes(4).toString('hex')}`;
   #path: string;
+  #scratch: string | null = null;
 
   constructor(path: string = fromUtf8(process.cwd())) {
     this.#path = path;
   }
 
   get path(): string {
-    return this.#path;
+    if (this.#scratch === null) return this.#path;
+    try {
+      mkdirSync(toPath(this.#scratch), 0o700);
+    } catch {
+      // It exists already, or the file operation that follows reports the failure.
+    }
+    return this.#scratch;
+  }
+
+  resolve(path: string): string {
+    return path === '' ? '' : joinPath(this.#path, path);
+  }
+
+  get isScratch(): boolean {
+    return this.#scratch !== null;
+  }
+
+  /** Until the next change(), data files go to `scratch`, which is created on first use. resolve() is unaffected. */
+  divertTo(scratch: string): void {
+    this.#scratch = scratch;
   }
 
   change(path: string): string | null {
@@ -48,6 +83,7 @@ export class PrivateDirectory implements WorkingDirectory {
       if (!statSync(target).isDirectory()) return strerror({ code: 'ENOTDIR' });
       accessSync(target, constants.X_OK);
       this.#path = realpathSync(target, { encoding: 'buffer' }).toString('latin1');
+      this.#scratch = null;
       return null;
     } catch (error) {
       return strerror(error);

@@ -145,6 +145,29 @@ export function loadConfig(config: Config, sources: Sources, directives: Directi
   new Loader(config, directives).load(text, 0);
 }
 
+/**
+ * Applies directives that are already split into words, as if they were the lines of a file. Returns the names of the
+ * parameters they set, included files too. Throws ConfigError, whose source is the directive's name or an included file.
+ */
+export function loadDirectives(
+  config: Config,
+  lines: readonly (readonly string[])[],
+  directives: Directives,
+): ReadonlySet<string> {
+  const text = new SourceText();
+  for (const words of lines) text.add(words[0]!, `${words.map(quote).join(' ')}\n`);
+  const loader = new Loader(config, directives);
+  loader.load(text, 0);
+  return loader.given;
+}
+
+/** Whether a line of a configuration file may begin with this name. */
+export function isDirective(name: string): boolean {
+  return (
+    findParameter(name) !== null || retired.has(name) || ['include', 'rename-command', 'user'].includes(name)
+  );
+}
+
 /** Concatenated texts that still know where each line came from. */
 class SourceText {
   #text = '';
@@ -187,6 +210,7 @@ function readConfigFile(path: string, shown: string): string {
 }
 
 class Loader {
+  readonly given = new Set<string>();
   readonly #config: Config;
   readonly #directives: Directives;
   /** The first `save` replaces the default points; those after it add to it. */
@@ -217,6 +241,7 @@ class Loader {
   #directive(name: string, values: readonly string[], depth: number, place: ConfigErrorPlace): string | null {
     const parameter = findParameter(name);
     if (parameter !== null) {
+      this.given.add(parameter.name);
       if (!isMultiple(parameter)) {
         if (values.length !== 1) return 'wrong number of arguments';
         return this.#config.load(parameter, values, false);

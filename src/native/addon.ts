@@ -7,12 +7,13 @@ import type { NativeCommand } from '../commands/registry.js';
 import type { CommandArgument } from '../scripting/js/realm.js';
 import type { ProgramKind, ProgramReply } from '../scripting/program.js';
 import type { ReplyValue } from '../scripting/reply-value.js';
-import type { ProcessCalls } from '../cli/process/startup.js';
 import { loadAddon } from './load.js';
 
 export interface NativeOptions {
   databases: number;
   clustered: boolean;
+  /** No application shares the thread: see native/addon/epoll_poller.h. */
+  ownsThread: boolean;
 }
 
 export interface NativeCallbacks {
@@ -57,6 +58,8 @@ export interface ListenResult {
   port: number;
   /** '' on success, else the text of errno. */
   error: string;
+  /** Negated, as in Node. */
+  errno: number;
   /** The address family, or Multipath TCP, does not exist on this machine. */
   familyMissing: boolean;
   /** The address belongs to no interface of this machine. */
@@ -590,6 +593,10 @@ export interface NativeServer {
   answerTask(clientId: number, taskId: number, reply: string): void;
   /** Stops accepting, reading and executing, beginning with the request after the running one. */
   halt(): void;
+  /** halt(), and closes every connection without sending its pending replies. */
+  dropConnections(): void;
+  /** Connects a client that may run every command. Returns its end of a socket pair, or a negated errno. */
+  connectLocal(): number;
   stop(): void;
   stats(): NativeStats;
   resetStats(): void;
@@ -680,12 +687,40 @@ export interface RdbFindings {
   readonly profiles: readonly (readonly RdbProfile[])[];
 }
 
+/** What only native code can do to the process. */
+export interface ProcessCalls {
+  /**
+   * Sends one datagram to a Unix socket; a path that begins with `@` is in the abstract namespace.
+   * False when it could not be delivered.
+   */
+  unixDatagramSend(path: string, data: string): boolean;
+  /** setrlimit(RLIMIT_NOFILE) of both limits; '' or the text of errno. */
+  setOpenFilesLimit(limit: number): string;
+  /** What ps shows as the command line; bytes. False: there is no room for it. */
+  setTitle(title: string): boolean;
+  /** Where reports of signals go ('' is standard output); fatal: whether signals that end the process are reported. */
+  installCrashReport(logfile: string, version: string, fatal: boolean): void;
+  /** Has the stack logged after so many ms unless it is set again before; 0: no longer. */
+  setWatchdog(ms: number): void;
+  /** prctl(PR_SET_THP_DISABLE); true on success. */
+  disableTransparentHugePages(): boolean;
+  /** Large objects of the whole process from malloc's heap rather than from mappings of their own. */
+  keepLargeObjectsInHeap(): void;
+  /** JavaScript may use most of this thread's stack, not just the 984 KB that V8 takes. */
+  deepenStack(): void;
+  /** Where a thread may run; '' or the text of errno. */
+  setThreadCpus(thread: 'main' | 'background', cpus: number[]): string;
+}
+
 export interface Addon extends ProcessCalls {
   NativeServer: new (options: NativeOptions, callbacks: NativeCallbacks) => NativeServer;
   /** Replaces this process by another program; returns the text of errno if that failed. */
   execute(path: string, argv: readonly string[]): string;
-  /** 16 bytes (latin1), before the first server of this process. */
-  setHashSeed(bytes: string): void;
+  /** 16 latin1 bytes, or '' for any seed. The first call in the process decides. False: a different seed is in use. */
+  claimHashSeed(bytes: string): boolean;
+  /** See descriptors.ts. Returns a descriptor, or a negated errno. */
+  openDescriptor(path: string, flags: number): number;
+  closeDescriptor(fd: number): void;
   /** µs of system and user time: of the process, of its ended children, of this thread. */
   cpuUsage(): [number, number, number, number, number, number];
   /** The clock that measures durations, as Valkey names it. */

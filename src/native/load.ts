@@ -4,12 +4,14 @@
  */
 import { createRequire } from 'node:module';
 import { packageRoot } from '../package-root.js';
+import { IS_RELOCATED } from '../version.js';
 
 type Loader = ((dir: string) => unknown) & { resolve(dir: string): string };
 
 /** Why the addon could not be loaded, and what to do about it. */
 export class AddonError extends Error {
   override name = 'AddonError';
+  readonly code = 'ERR_KVASIR_ADDON';
 }
 
 function explain(root: string, found: string | null, cause: unknown): AddonError {
@@ -28,6 +30,17 @@ function explain(root: string, found: string | null, cause: unknown): AddonError
 
 /** @throws AddonError */
 export function loadAddon(root = packageRoot): unknown {
+  if (process.platform !== 'linux') {
+    throw new AddonError(
+      'The Kvasir server needs Linux: on macOS or Windows, run it in a container or under WSL 2.',
+    );
+  }
+  if (IS_RELOCATED) {
+    throw new AddonError(
+      'Kvasir cannot be bundled, because it loads a native addon. Mark "kvasir" as external (esbuild: --external:kvasir, ' +
+        'webpack: externals, Vite: ssr.external, Next.js: serverExternalPackages) and deploy it in node_modules.',
+    );
+  }
   const load = createRequire(import.meta.url)('node-gyp-build') as Loader;
   let found: string | null = null;
   try {

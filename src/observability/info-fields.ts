@@ -49,8 +49,7 @@ function serverFields(server: ObservedServer): InfoField[] {
   const { config } = server;
   const stats = server.native.stats();
   const addon = openAddon();
-  const now = Date.now();
-  const uptime = Math.floor(now / 1000) - Math.floor(server.startedAt / 1000);
+  const uptime = Math.floor(server.uptimeMs / 1000);
   const hz = config.int('hz');
   const fields: InfoField[] = [
     ['redis_version', REDIS_VERSION],

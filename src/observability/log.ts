@@ -149,6 +149,8 @@ export class Log {
   role: LogRole = 'primary';
   /** Part of every line; a daemon sets it again after it has left its parent. */
   pid: number = process.pid;
+  /** Receives every warning, whatever the log level. */
+  onWarning: ((text: string) => void) | null = null;
 
   #settings: LogSettings;
   #threshold = 0;
@@ -203,6 +205,7 @@ export class Log {
   }
 
   write(level: LogLevel, message: LogMessage): void {
+    if (level === 'warning') this.onWarning?.(Buffer.from(message).toString());
     const rank = LEVELS[level];
     if (rank < this.#threshold || rank > LEVELS.warning) return;
     const text = toBytes(message).slice(0, MAX_MESSAGE_BYTES);

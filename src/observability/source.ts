@@ -18,8 +18,7 @@ export interface ObservedServer {
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;
   readonly programs: Pick<Programs, 'scripts' | 'functions'>;
   readonly cluster: Pick<Cluster, 'bus' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
-  /** Milliseconds since the epoch. */
-  readonly startedAt: number;
+  readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */
   readonly port: number;
   readonly tls: Pick<Tls, 'certificates'>;

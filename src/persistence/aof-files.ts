@@ -14,12 +14,13 @@ import {
   renameSync,
   statSync,
   truncateSync,
-  unlink,
   writeSync,
 } from 'node:fs';
+import { ServerError } from '../base/server-error.js';
 import { toPath } from '../config/bytes.js';
 import { joinPath } from '../config/directory.js';
 import { errorCode, strerror } from '../config/errno.js';
+import { openForCore } from '../native/descriptors.js';
 import type { Log } from '../observability/log.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
 import { removeFile } from './replace-file.js';
@@ -33,7 +34,11 @@ export interface AofPlace {
 }
 
 /** The server cannot start, or go on: the reason has been logged. */
-export class AofFatal extends Error {}
+export class AofFatal extends ServerError {
+  constructor() {
+    super('ERR_KVASIR_LOAD', 'The append-only file cannot be loaded.');
+  }
+}
 
 export class AofFiles {
   readonly #place: AofPlace;
@@ -147,7 +152,7 @@ export class AofFiles {
     const { O_WRONLY, O_APPEND, O_CREAT, O_TRUNC } = constants;
     try {
       const flags = O_WRONLY | O_APPEND | O_CREAT | (fresh ? O_TRUNC : 0);
-      return openSync(this.absolute(this.inside(name)), flags, 0o666);
+      return openForCore(this.absolute(this.inside(name)), flags);
     } catch (error) {
       this.#log.warning(`Can't open the append-only file ${name}: ${strerror(error)}`);
       return null;
@@ -156,7 +161,7 @@ export class AofFiles {
 
   openForReading(name: string): number | 'missing' | 'failed' {
     try {
-      return openSync(this.absolute(this.inside(name)), 'r');
+      return openForCore(this.absolute(this.inside(name)), constants.O_RDONLY);
     } catch (error) {
       if (errorCode(error) === 'ENOENT') {
         this.#log.warning(`The append log file ${name} doesn't exist: ${strerror(error)}`);
@@ -199,11 +204,7 @@ export class AofFiles {
     }
   }
 
-  /** Off the loop: freeing the blocks of a large file takes its time. Errors do not matter. */
-  removeLater(path: string): void {
-    unlink(this.absolute(path), () => {});
-  }
-
+  /** The name is free at once, so that a new file can take it; the blocks are freed off the loop. */
   remove(path: string): void {
     try {
       removeFile(this.absolute(path));

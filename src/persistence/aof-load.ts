@@ -3,8 +3,9 @@
  * its log lines. The commands are run by the core (native/core/engine/aof_loader.h), in slices between which clients
  * are served what may be served meanwhile.
  */
-import { closeSync, readSync } from 'node:fs';
+import { readSync } from 'node:fs';
 import type { AofLoadStep, NativeServer } from '../native/addon.js';
+import { closeUnused } from '../native/descriptors.js';
 import type { Log } from '../observability/log.js';
 import type { AofFiles } from './aof-files.js';
 import type { AofFile, Manifest } from './aof-manifest.js';
@@ -100,14 +101,13 @@ function* loadAll(manifest: Manifest, around: AofLoadSurroundings, now: boolean)
 
 function* loadFile(file: AofFile, around: AofLoadSurroundings, now: boolean): Steps<AofLoaded> {
   const { files, log, native } = around;
-  const fd = files.openForReading(file.name);
-  if (typeof fd === 'string') return fd;
+  const probe = files.openForReading(file.name);
+  if (typeof probe === 'string') return probe;
   const head = Buffer.alloc(6);
-  const read = readSync(fd, head, 0, 6, 0);
-  if (read === 0) {
-    closeSync(fd);
-    return 'empty';
-  }
+  const read = readSync(probe, head, 0, 6, 0);
+  // Not kept over the RDB part: this generator is never resumed if the server is closed meanwhile.
+  closeUnused(probe);
+  if (read === 0) return 'empty';
   let offset = 0;
   const magic = head.toString('latin1', 0, read);
   if (magic === 'VALKEY' || magic === 'REDIS0') {
@@ -116,7 +116,6 @@ function* loadFile(file: AofFile, around: AofLoadSurroundings, now: boolean): St
     const part = around.loadRdb(files.absolute(files.inside(file.name)), now);
     const end = part instanceof Promise ? yield part : part;
     if (end === null || end === undefined) {
-      closeSync(fd);
       log.warning(
         old
           ? `Error reading the RDB preamble of the AOF file ${file.name}, AOF loading aborted`
@@ -127,6 +126,8 @@ function* loadFile(file: AofFile, around: AofLoadSurroundings, now: boolean): St
     offset = end;
     if (old) log.notice('Reading the remaining AOF tail...');
   }
+  const fd = files.openForReading(file.name);
+  if (typeof fd === 'string') return fd;
   native.loadAofBegin(fd, offset);
   let step: AofLoadStep;
   for (;;) {

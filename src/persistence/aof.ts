@@ -6,16 +6,16 @@
  * is on disk before the next one relies on it, so that a crash between any two leaves a manifest whose files hold all
  * that was acknowledged.
  */
-import { closeSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '../base/timers.js';
+import type { ShutdownFlags } from '../commands/shutdown.js';
 import type { Config } from '../config/config.js';
 import type { AofWriterState, NativeServer } from '../native/addon.js';
+import { closeUnused } from '../native/descriptors.js';
 import type { Log } from '../observability/log.js';
-import type { ShutdownStep } from '../server/shutdown.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { type AofLoadResult, loadAof, loadAofNow, type RdbPart } from './aof-load.js';
 import { Manifest } from './aof-manifest.js';
-import { error, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
+import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
 import {
   INITIAL,
   type RewriteEffect,
@@ -32,7 +32,7 @@ export type BaseFormat = 'rdb' | 'aof';
 
 /** A rewrite that is under way. */
 export interface RunningRewrite {
-  /** Ends it; the file is removed. `ended` is not called any more. */
+  /** Ends it, leaving the partial file. `ended` is not called any more. */
   cancel(): void;
 }
 
@@ -90,6 +90,7 @@ export class AppendOnlyFile {
   /** Bytes of all files but the one that is being written, and of all of them after the last rewrite. */
   #closedSize = 0;
   #baseSize = 0;
+  #closed = false;
 
   constructor(around: AofSurroundings) {
     const { config, log } = around;
@@ -117,7 +118,7 @@ export class AppendOnlyFile {
       rewriting: this.#state.rewriting,
       scheduled: this.#state.scheduled,
       lastRewriteSeconds: this.#lastRewriteSeconds,
-      currentRewriteSeconds: this.#state.rewriting ? unixTime() - this.#rewriteBegan : -1,
+      currentRewriteSeconds: this.#state.rewriting ? monotonicSeconds() - this.#rewriteBegan : -1,
       lastRewriteOk: this.#state.lastOk,
       rewrites: this.#rewrites,
       failures: this.#state.failures,
@@ -132,6 +133,11 @@ export class AppendOnlyFile {
 
   get rewriting(): boolean {
     return this.#state.rewriting;
+  }
+
+  /** The AOF was just enabled, and its first rewrite has neither finished nor failed. */
+  get awaitingFirstBase(): boolean {
+    return this.#state.mode === 'waiting' && this.#state.lastOk;
   }
 
   // ------------------------------------------------------------------ start
@@ -249,7 +255,7 @@ export class AppendOnlyFile {
       const format = this.#baseFormat();
       manifest = manifest.withBase(this.#appendfilename, format);
       const { name } = manifest.base!;
-      const temporary = `temp-rewriteaof-${process.pid}.aof`;
+      const temporary = `temp-rewriteaof-${this.#around.config.directory.tempTag}.aof`;
       if (!rewriteNow(temporary, format)) throw new AofFatal();
       const error = files.rename(temporary, files.inside(name));
       if (error !== null) {
@@ -292,7 +298,7 @@ export class AppendOnlyFile {
     this.#step({
       type: 'tick',
       saving: this.#around.saving(),
-      now: unixTime(),
+      now: monotonicSeconds(),
       size: this.#closedSize + this.#writer().size,
       baseSize: this.#baseSize,
       percentage: config.int('auto-aof-rewrite-percentage'),
@@ -332,7 +338,7 @@ export class AppendOnlyFile {
   /** They have; reuse: `dbfilename` has them too, and nothing has changed since. */
   async restartAfterSync(reuse: boolean): Promise<void> {
     const { config, log, fatal } = this.#around;
-    const stopped = () => config.bool('appendonly') && this.#state.mode === 'off';
+    const stopped = () => !this.#closed && config.bool('appendonly') && this.#state.mode === 'off';
     if (stopped() && reuse && config.bool('aof-use-rdb-preamble') && this.#beginBehindRdb()) return;
     for (let tries = 0; stopped() && this.#switched() !== undefined; tries++) {
       if (tries === RESTART_TRIES) {
@@ -346,7 +352,7 @@ export class AppendOnlyFile {
       log.warning(
         'Failed enabling the AOF after successful primary synchronization! Trying it again in one second.',
       );
-      await delay(1000);
+      await sleep(1000);
     }
   }
 
@@ -368,7 +374,7 @@ export class AppendOnlyFile {
     }
     const fd = files.openIncrement(manifest.increments.at(-1)!.name, true);
     if (fd === null || !files.writeManifest(manifest) || !native.aof('open', fd)) {
-      if (fd !== null) closeSync(fd);
+      if (fd !== null) closeUnused(fd);
       files.rename(files.inside(name), rdb);
       return false;
     }
@@ -397,8 +403,7 @@ export class AppendOnlyFile {
       case 'cancel':
         // Valkey's line, which operators and tests wait for; here the child is a walk in the same process.
         log.notice(`Killing running AOF rewrite child: ${process.pid}`);
-        this.#running?.cancel();
-        this.#running = null;
+        this.#cancelRewrite();
         this.#noteEnd();
         break;
       case 'stop-writing':
@@ -409,7 +414,7 @@ export class AppendOnlyFile {
         const name = this.#files.temporaryIncrement;
         native.aof('discard');
         log.notice(`Removing the temp incr aof file ${name} in the background`);
-        this.#files.removeLater(this.#files.inside(name));
+        this.#files.remove(this.#files.inside(name));
         break;
       }
       case 'forget-errors':
@@ -429,7 +434,7 @@ export class AppendOnlyFile {
     if (!this.#files.makeDirectory()) return false;
     if (this.#state.mode !== 'off' && !this.#openIncrement()) return false;
     this.#rewrites++;
-    this.#rewriteBegan = unixTime();
+    this.#rewriteBegan = monotonicSeconds();
     this.#format = this.#baseFormat();
     native.aof('saving', true);
     const ended = (ok: boolean) => {
@@ -458,7 +463,7 @@ export class AppendOnlyFile {
     const fd = files.openIncrement(name, true);
     if (fd === null) return false;
     if ((!waiting && !files.writeManifest(manifest)) || !native.aof('open', fd)) {
-      closeSync(fd);
+      closeUnused(fd);
       return false;
     }
     this.#closedSize += before.size;
@@ -472,7 +477,7 @@ export class AppendOnlyFile {
     if (ok) log.notice('Background AOF rewrite terminated with success');
     else log.warning('Background AOF rewrite terminated with error');
     const replaced = ok && this.#replaceBase();
-    this.#files.removeLater(this.#temporaryBase);
+    this.#files.remove(this.#temporaryBase);
     this.#noteEnd();
     this.#step({ type: replaced ? 'rewritten' : 'failed' });
     if (!replaced) return;
@@ -482,7 +487,7 @@ export class AppendOnlyFile {
 
   #noteEnd(): void {
     this.#around.native.aof('saving', false);
-    this.#lastRewriteSeconds = unixTime() - this.#rewriteBegan;
+    this.#lastRewriteSeconds = monotonicSeconds() - this.#rewriteBegan;
   }
 
   /** Puts the new base in the place of the old one and of all increments that it holds. */
@@ -510,7 +515,7 @@ export class AppendOnlyFile {
       error = this.#timed(() => files.rename(from, to));
       if (error !== null) {
         log.warning(`Error trying to rename the temporary AOF incr file ${from} into ${to}: ${error}`);
-        files.removeLater(basePath);
+        files.remove(basePath);
         return false;
       }
       incrementPath = to;
@@ -518,8 +523,8 @@ export class AppendOnlyFile {
     }
     manifest = manifest.withRewritten(this.#state.mode !== 'off');
     if (!files.writeManifest(manifest)) {
-      files.removeLater(basePath);
-      if (incrementPath !== null) files.removeLater(incrementPath);
+      files.remove(basePath);
+      if (incrementPath !== null) files.remove(incrementPath);
       return false;
     }
     this.#manifest = manifest;
@@ -546,7 +551,7 @@ export class AppendOnlyFile {
     if (history.length === 0 || this.#around.config.bool('aof-disable-auto-gc')) return;
     for (const { name } of history) {
       this.#around.log.notice(`Removing the history file ${name} in the background`);
-      this.#files.removeLater(this.#files.inside(name));
+      this.#files.remove(this.#files.inside(name));
     }
     this.#manifest = this.#manifest.withoutHistory();
     this.#files.writeManifest(this.#manifest);
@@ -554,38 +559,41 @@ export class AppendOnlyFile {
 
   // ------------------------------------------------------------------ end
 
-  /** Everything is put on disk; a first rewrite that is not done yet holds the end up. */
-  finalSync(): ShutdownStep {
-    return {
-      run: (flags) => {
-        const { log, native } = this.#around;
-        if (this.#state.rewriting) {
-          if (this.#state.mode === 'waiting') {
-            if (!flags.has('force')) return 'Writing initial AOF';
-            log.warning('Writing initial AOF. Exit anyway.');
-          }
-          log.warning('There is a child rewriting the AOF. Killing it!');
-          this.#apply({ type: 'cancel' });
-          this.#state = { ...this.#state, rewriting: false };
-        }
-        if (this.#state.mode !== 'off') {
-          log.notice('Calling fsync() on the AOF file.');
-          native.aof('sync');
-        }
-        return null;
-      },
-    };
+  /** A shutdown step: syncs the file. Refuses while the first rewrite runs, because nothing loadable is on disk yet. */
+  finalSync(flags: ShutdownFlags): string | null {
+    const { log, native } = this.#around;
+    if (this.#state.rewriting) {
+      if (this.#state.mode === 'waiting') {
+        if (!flags.has('force')) return 'Writing initial AOF';
+        log.warning('Writing initial AOF. Exit anyway.');
+      }
+      log.warning('There is a child rewriting the AOF. Killing it!');
+      this.#apply({ type: 'cancel' });
+      this.#state = { ...this.#state, rewriting: false };
+    }
+    if (this.#state.mode !== 'off') {
+      log.notice('Calling fsync() on the AOF file.');
+      native.aof('sync');
+    }
+    return null;
   }
 
-  /** The server is closed, asked to or not: what it has acknowledged is not lost. */
+  /** Syncs what was acknowledged, however the server ends. */
   close(): void {
-    this.#running?.cancel();
-    this.#running = null;
+    this.#closed = true;
+    this.#cancelRewrite();
     if (this.#state.mode !== 'off') this.#around.native.aof('sync');
   }
 
+  #cancelRewrite(): void {
+    if (this.#running === null) return;
+    this.#running.cancel();
+    this.#running = null;
+    this.#files.remove(this.#temporaryBase);
+  }
+
   get #temporaryBase(): string {
-    return `temp-rewriteaof-bg-${process.pid}.aof`;
+    return `temp-rewriteaof-bg-${this.#around.config.directory.tempTag}.aof`;
   }
 
   #baseFormat(): BaseFormat {

@@ -9,11 +9,11 @@ import { error, type LogEffect, notice, type ReplyEffect, status, warning } from
 const RETRY_DELAY = 5;
 
 export interface SaveState {
-  /** When the save that is under way began (Unix time, seconds), null: none is. */
+  /** When the save that is under way began (monotonic seconds), null: none is. */
   readonly began: number | null;
   /** One is to begin as soon as nothing is in the way. */
   readonly scheduled: boolean;
-  /** When the last one was tried. */
+  /** When the last attempt began or ended. */
   readonly lastTry: number;
   readonly lastOk: boolean;
   /** How long the last one took, seconds; -1: there was none. */
@@ -93,6 +93,7 @@ export function saveStep(state: SaveState, event: SaveEvent): SaveTransition {
         state: {
           ...state,
           began: null,
+          lastTry: event.now,
           lastOk: event.ok,
           lastSeconds: event.now - (state.began ?? event.now),
         },

@@ -1,4 +1,5 @@
 /** What the state machines of persistence say: to the client that asked, and to the log. */
+import { monotonicMs } from '../base/clock.js';
 
 export interface ReplyEffect {
   readonly type: 'reply';
@@ -22,5 +23,8 @@ export function replyOf(effects: readonly { readonly type: string }[]): ReplyEff
   return effects.find((effect): effect is ReplyEffect => effect.type === 'reply');
 }
 
-/** Seconds. */
+/** Whole seconds on the monotonic clock, for intervals. */
+export const monotonicSeconds = (): number => Math.floor(monotonicMs() / 1000);
+
+/** Seconds since 1970, for times shown to clients. */
 export const unixTime = (): number => Math.floor(Date.now() / 1000);

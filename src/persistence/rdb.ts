@@ -5,8 +5,12 @@
  *
  * A file is replaced whole or not at all: it is written under another name, synced, renamed, and the directory synced.
  */
+
+import { ServerError } from '../base/server-error.js';
+import type { ShutdownFlags } from '../commands/shutdown.js';
 import { toPath } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
+import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath } from '../config/directory.js';
 import { strerror } from '../config/errno.js';
 import type { SavePoint } from '../config/special.js';
@@ -20,10 +24,8 @@ import type {
   SignalLine,
 } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
-import { parseCpuList } from '../cli/process/cpu-affinity.js';
-import { INSISTED, type ShutdownStep } from '../server/shutdown.js';
 import { NO_SAVE, type SaveEffect, type SaveEvent, saveStep } from './background-save.js';
-import { error, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
+import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { removeFile, replaceFile } from './replace-file.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import type { RunningWrite, SnapshotFiles } from './snapshot-files.js';
@@ -78,8 +80,14 @@ export interface SaveFigures {
   readonly walks: number;
 }
 
+/** LASTSAVE reports the wall clock; save points count on the monotonic one. */
+const saveTime = (): { unix: number; monotonic: number } => ({
+  unix: unixTime(),
+  monotonic: monotonicSeconds(),
+});
+
 export class Rdb {
-  #lastSave = unixTime();
+  #lastSave = saveTime();
   #saves = 0;
   #state = NO_SAVE;
   #running: RunningWrite | null = null;
@@ -99,7 +107,7 @@ export class Rdb {
 
   /** Unix time of the last successful save, at first that of the start. */
   get lastSave(): number {
-    return this.#lastSave;
+    return this.#lastSave.unix;
   }
 
   /** Writes `dbfilename` while everything else waits. False: it could not, and the log says why. */
@@ -111,7 +119,7 @@ export class Rdb {
     const how = { ...this.#fileOptions(keepCache, false), installAs: this.#path(name), interrupt };
     if (!this.#written(native.saveNow(this.#path(temporary), how) ?? null, temporary, name)) return false;
     native.saved(Number.MAX_SAFE_INTEGER);
-    this.#lastSave = unixTime();
+    this.#lastSave = saveTime();
     this.#state = { ...this.#state, lastOk: true };
     this.#judgeWrites();
     return true;
@@ -135,15 +143,15 @@ export class Rdb {
 
   /** BGSAVE CANCEL */
   cancel(): ReplyEffect {
-    return this.#answer({ type: 'cancel', now: unixTime() });
+    return this.#answer({ type: 'cancel', now: monotonicSeconds() });
   }
 
   /** FLUSHALL: what is being saved is gone, and a file with points of `save` is to say so at once. */
   flushed(): void {
     this.#step({
       type: 'abandon',
-      now: unixTime(),
-      why: 'Background saving is given up: all databases were flushed',
+      now: monotonicSeconds(),
+      why: 'Background saving cancelled: all databases were flushed',
     });
     if (this.#around.config.value('save').length > 0) this.save();
   }
@@ -153,9 +161,9 @@ export class Rdb {
     const { config, rewriting } = this.#around;
     const points = config.value('save') as readonly SavePoint[];
     if (changes === null || (points.length === 0 && !this.#state.scheduled)) return;
-    const lastSave = this.lastSave;
+    const lastSave = this.#lastSave.monotonic;
     const busy = rewriting() || this.#around.transferring();
-    this.#step({ type: 'tick', now: unixTime(), rewriting: busy, changes, lastSave, points });
+    this.#step({ type: 'tick', now: monotonicSeconds(), rewriting: busy, changes, lastSave, points });
   }
 
   get saving(): boolean {
@@ -171,7 +179,7 @@ export class Rdb {
       lastOk,
       lastSeconds,
       walks: this.#around.files.begun,
-      currentSeconds: began === null ? -1 : unixTime() - began,
+      currentSeconds: began === null ? -1 : monotonicSeconds() - began,
       ...(this.#running?.progress() ?? { keys: 0, delivered: 0 }),
     };
   }
@@ -213,7 +221,7 @@ export class Rdb {
   /** Nobody waits for the save under way any more. */
   abandonForReplicas(): void {
     if (this.saving) this.#abort();
-    this.#step({ type: 'ended', now: unixTime(), ok: true });
+    this.#step({ type: 'ended', now: monotonicSeconds(), ok: true });
   }
 
   /** How a data set is written into the connections of replicas. */
@@ -221,7 +229,7 @@ export class Rdb {
     return this.#fileOptions(false, true);
   }
 
-  /** The process ends without a shutdown: no half-written file stays. */
+  /** Cancels a background save and removes its partial file. */
   dropTemporary(): void {
     if (this.saving) this.#abort();
   }
@@ -229,7 +237,7 @@ export class Rdb {
   /** The data are about to be replaced: a save of the old ones is of no use. */
   giveWay(): void {
     this.#abort();
-    this.#step({ type: 'ended', now: unixTime(), ok: false });
+    this.#step({ type: 'ended', now: monotonicSeconds(), ok: false });
     this.#around.ended(false);
   }
 
@@ -268,19 +276,19 @@ export class Rdb {
       const ok = this.#written(failure, temporary, name);
       if (ok) {
         native.saved(changes);
-        this.#lastSave = unixTime();
+        this.#lastSave = saveTime();
       }
-      this.#step({ type: 'ended', now: unixTime(), ok });
+      this.#step({ type: 'ended', now: monotonicSeconds(), ok });
       this.#around.ended(ok);
     });
     if ('operation' in running) {
       this.#written(running, temporary, name);
-      this.#step({ type: 'not-started', now: unixTime() });
+      this.#step({ type: 'not-started', now: monotonicSeconds() });
       return;
     }
     this.#running = running;
     log.notice(`Background saving started by pid ${process.pid}`);
-    this.#step({ type: 'started', now: unixTime() });
+    this.#step({ type: 'started', now: monotonicSeconds() });
   }
 
   #abort(): void {
@@ -299,7 +307,7 @@ export class Rdb {
   // ------------------------------------------------------------------ the file
 
   get #temporary(): string {
-    return `temp-${process.pid}.rdb`;
+    return `temp-${this.#around.config.directory.tempTag}.rdb`;
   }
 
   #fileOptions(keepCache: boolean, forReplicas: boolean): SaveFileOptions {
@@ -432,10 +440,10 @@ export class Rdb {
   }
 
   /**
-   * Brings the data back that the last run left, if it left any. Returns false when they are there and cannot be had:
-   * then the server must not serve.
+   * Loads `dbfilename` at start-up, if it exists.
+   * @throws ServerError if it cannot be loaded.
    */
-  async restore(): Promise<boolean> {
+  async restore(): Promise<void> {
     const { log } = this.#around;
     const began = performance.now();
     const result = await this.load({ propagate: true });
@@ -443,29 +451,23 @@ export class Rdb {
       log.notice(`DB loaded from disk: ${((performance.now() - began) / 1000).toFixed(3)} seconds`);
     } else if (result !== 'missing') {
       log.warning('Fatal error loading the DB, check server logs. Exiting.');
-      return false;
+      throw new ServerError('ERR_KVASIR_LOAD', 'The RDB file cannot be loaded.');
     }
-    return true;
   }
 
-  /** The last snapshot before exiting, if there are points at which to save, or somebody asked for it. */
-  finalSave(): ShutdownStep {
-    return {
-      run: (flags, report) => {
-        const { config, log } = this.#around;
-        this.#step({
-          type: 'abandon',
-          now: unixTime(),
-          why: 'There is a child saving an .rdb. Killing it!',
-        });
-        const wanted = config.value('save').length > 0 && !flags.has('nosave');
-        if (!wanted && !flags.has('save')) return null;
-        log.notice('Saving the final RDB snapshot before exiting.');
-        report('Saving the final RDB snapshot');
-        const interrupt = log.signalLine('warning', INSISTED);
-        return this.save({ keepCache: true, interrupt }) ? null : 'Error trying to save the DB';
-      },
-    };
+  /** A shutdown step: takes the last snapshot if there are save points or the SAVE flag. Returns why it failed, or null. */
+  finalSave(flags: ShutdownFlags, report: (status: string) => void, interrupt?: SignalLine): string | null {
+    const { config, log } = this.#around;
+    this.#step({
+      type: 'abandon',
+      now: monotonicSeconds(),
+      why: 'There is a child saving an .rdb. Killing it!',
+    });
+    const wanted = config.value('save').length > 0 && !flags.has('nosave');
+    if (!wanted && !flags.has('save')) return null;
+    log.notice('Saving the final RDB snapshot before exiting.');
+    report('Saving the final RDB snapshot');
+    return this.save({ keepCache: true, interrupt }) ? null : 'Error trying to save the DB';
   }
 
   get #file(): { name: string; path: string } {
@@ -476,7 +478,7 @@ export class Rdb {
   #idle(): boolean {
     const { active, aside } = this.#around.native.loading();
     if (!active && !aside) return true;
-    this.#warn('A data set is being loaded already');
+    this.#warn('A load is already in progress');
     return false;
   }
 

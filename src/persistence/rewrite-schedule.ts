@@ -56,7 +56,7 @@ export type RewriteEvent =
   | {
       readonly type: 'tick';
       readonly saving: boolean;
-      /** Unix time, seconds. */
+      /** Monotonic seconds. */
       readonly now: number;
       /** Bytes: of all files, and of them after the last rewrite. */
       readonly size: number;
@@ -107,7 +107,7 @@ export function rewriteStep(state: RewriteState, event: RewriteEvent): Transitio
     case 'started':
       return { state: { ...state, rewriting: true, scheduled: false }, effects: [] };
     case 'not-started':
-      return { state: { ...state, lastOk: false }, effects: [] };
+      return { state: { ...state, lastOk: false, failures: state.failures + 1 }, effects: [] };
     case 'rewritten':
       return {
         state: {

@@ -1,7 +1,7 @@
 /** Runs the state machine of a replica (replica-core.ts) on the core's link to the primary, on files and on loads. */
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns';
-import { openSync, unlink } from 'node:fs';
+import { constants, unlink } from 'node:fs';
 import { isIP } from 'node:net';
 import { monotonicMs } from '../base/clock.js';
 import { toPath } from '../config/bytes.js';
@@ -9,6 +9,7 @@ import type { Config } from '../config/config.js';
 import { joinPath } from '../config/directory.js';
 import { strerror } from '../config/errno.js';
 import type { NativeServer } from '../native/addon.js';
+import { openForCore } from '../native/descriptors.js';
 import type { InfoField } from '../observability/info-fields.js';
 import type { Log } from '../observability/log.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
@@ -166,7 +167,7 @@ export class ReplicaSide implements ReplicaWorld {
 
   close(): void {
     this.#closed = true;
-    this.#attempt++;
+    this.#disconnect();
   }
 
   // ------------------------------------------------------------------ the world of the state machine
@@ -479,10 +480,10 @@ export class ReplicaSide implements ReplicaWorld {
   }
 
   #receiveFile(link: number, length: number, mark: string): void {
-    const name = `temp-${unixTime()}.${process.pid}.rdb`;
+    const name = `temp-${unixTime()}.${this.#around.config.directory.tempTag}.rdb`;
     let fd: number;
     try {
-      fd = openSync(this.#path(name), 'wx', 0o666);
+      fd = openForCore(this.#path(name), constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL);
     } catch (error) {
       this.#transfer = null;
       this.#event({ type: 'unopened', error: strerror(error) });

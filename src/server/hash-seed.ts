@@ -1,26 +1,18 @@
 /**
- * hash-seed: servers that have the same one keep keys in the same order, so that SCAN can go on at another server. All
- * servers of a process hash alike: what the first one asks for.
+ * hash-seed: servers with the same seed keep keys in the same order, so a SCAN can continue on another server. The first
+ * server of a process fixes the seed for all.
  */
 import { createHash } from 'node:crypto';
+import { ServerError } from '../base/server-error.js';
 import { openAddon } from '../native/addon.js';
 
-/** undefined: no server has been made. */
-let first: string | null | undefined;
-
-/**
- * Before a server is made.
- * @param seed Latin1 bytes; null or '': a random one
- * @throws Error if the process has another one already
- */
-export function seedHashes(seed: string | null): void {
-  const wanted = seed === '' ? null : seed;
-  if (first === undefined) {
-    first = wanted;
-    if (wanted === null) return;
-    const bytes = createHash('sha256').update(Buffer.from(wanted, 'latin1')).digest().subarray(0, 16);
-    openAddon().setHashSeed(bytes.toString('latin1'));
-  } else if (wanted !== null && wanted !== first) {
-    throw new Error('hash-seed: there is a server in this process already that has another one');
-  }
+/** @param seed Latin1 bytes; '' accepts any seed. */
+export function seedHashes(seed: string): void {
+  const bytes =
+    seed === '' ? '' : createHash('sha256').update(seed, 'latin1').digest().toString('latin1', 0, 16);
+  if (openAddon().claimHashSeed(bytes)) return;
+  throw new ServerError(
+    'ERR_KVASIR_CONFIG',
+    'hash-seed: an earlier server in this process uses a different seed.',
+  );
 }

@@ -2,7 +2,29 @@
  * The listening sockets that the configuration asks for: opened at start, and opened again when CONFIG SET changes
  * `port` or `bind`. (`tcp-backlog`, `unixsocket` and `unixsocketperm` cannot be changed at run time.)
  */
-import type { Server } from './server.js';
+import { relative } from 'node:path';
+import { getSystemErrorName } from 'node:util';
+import { ServerError } from '../base/server-error.js';
+import type { Cluster } from '../cluster/cluster.js';
+import { parseBindAddress } from '../config/bind-address.js';
+import { fromUtf8 } from '../config/bytes.js';
+import type { Config } from '../config/config.js';
+import { errorCode } from '../config/errno.js';
+import type { NativeServer } from '../native/addon.js';
+import type { Log } from '../observability/log.js';
+import type { Tls } from './tls.js';
+
+/** Of `sun_path`, without its NUL. */
+const MAX_SOCKET_PATH = 107;
+const EPHEMERAL_PORT_ATTEMPTS = 100;
+
+interface ListenDependencies {
+  readonly config: Config;
+  readonly log: Log;
+  readonly native: NativeServer;
+  readonly tls: Tls;
+  readonly cluster: Cluster | null;
+}
 
 const NO_MPTCP =
   'WARNING: mptcp is enabled, but this kernel has no Multipath TCP, or sysctl net.mptcp.enabled is 0. ' +
@@ -10,26 +32,19 @@ const NO_MPTCP =
 
 export type ListenerKind = 'tcp' | 'unix' | 'tls';
 
-export class ListenError extends Error {
-  override name = 'ListenError';
-}
-
-/** '*' and '::*' are the wildcard addresses; a leading '-' marks an address that may be missing on this machine. */
-export function parseBindAddress(address: string): { name: string; host: string; optional: boolean } {
-  const optional = address.startsWith('-');
-  const name = optional ? address.slice(1) : address;
-  const host = name === '*' ? '0.0.0.0' : name === '::*' ? '::' : name;
-  return { name, host, optional };
-}
+export class ListenError extends ServerError {}
 
 type TcpKind = 'tcp' | 'tls';
 
 /**
- * Binds `bind` x a port and returns how many sockets that are and the port, or null when an address that must be there
- * cannot be bound: then none is left. Port 0: one that the system chooses.
+ * Listens on `port` at every `bind` address; 0 lets the system choose. Returns the number of sockets and the port.
+ * @throws ListenError if a required address cannot be bound; no socket of this kind is then left open.
  */
-function bindPort(server: Server, kind: TcpKind, port: number): { bound: number; port: number } | null {
-  const { config, log, native } = server;
+function bindPort(
+  { config, log, native }: ListenDependencies,
+  kind: TcpKind,
+  port: number,
+): { bound: number; port: number } {
   let bound = 0;
   let mptcp = config.bool('mptcp');
   for (const address of config.value('bind')) {
@@ -59,80 +74,105 @@ function bindPort(server: Server, kind: TcpKind, port: number): { bound: number;
     log.warning(`Warning: Could not create server TCP listening socket ${name}:${port}: ${result.error}`);
     if (result.familyMissing || (optional && result.addressMissing)) continue;
     native.closeListeners(kind);
-    return null;
+    throw new ListenError(
+      getSystemErrorName(result.errno),
+      `Failed listening on port ${port} (${kind}), aborting.`,
+    );
   }
   return { bound, port };
 }
 
-/** The sockets of `port`, or null as above. Without addresses, or with port 0, there is nothing to bind. */
-function bindTcp(server: Server): number | null {
-  const configured = server.config.int('port');
-  server.port = 0;
-  if (configured === 0 && !server.ephemeral) return 0;
-  const result = bindPort(server, 'tcp', configured);
-  if (result === null) return null;
-  server.port = result.bound === 0 ? configured : result.port;
-  return result.bound;
+/** Listens on `port` or `tls-port`. False: the configuration asks for no such socket. */
+function bindConfigured(deps: ListenDependencies, kind: TcpKind): boolean {
+  const port = deps.config.int(kind === 'tcp' ? 'port' : 'tls-port');
+  return port !== 0 && bindPort(deps, kind, port).bound > 0;
 }
 
-/** The same for `tls-port`. */
-function bindTls(server: Server): number | null {
-  const port = server.config.int('tls-port');
-  return port === 0 ? 0 : (bindPort(server, 'tls', port)?.bound ?? null);
+/** Listens on a port that the system chooses, which becomes the value of `port`. */
+function bindEphemeral(deps: ListenDependencies): boolean {
+  deps.native.closeListeners('tcp');
+  const { bound, port } = bindPort(deps, 'tcp', 0);
+  deps.config.assign('port', String(port));
+  return bound > 0;
+}
+
+function bindUnix({ config, log, native }: ListenDependencies): boolean {
+  let path = config.directory.resolve(config.str('unixsocket'));
+  if (path === '') return false;
+  if (path.length > MAX_SOCKET_PATH) {
+    const shorter = relative(fromUtf8(process.cwd()), path);
+    if (shorter.length <= MAX_SOCKET_PATH) path = shorter;
+  }
+  const result = native.listenUnix(
+    path,
+    config.int('unixsocketperm'),
+    config.str('unixsocketgroup'),
+    config.int('tcp-backlog'),
+  );
+  if (result.error === '') return true;
+  log.warning(`Failed opening Unix socket: ${result.error}`);
+  // An unknown `unixsocketgroup` sets no errno.
+  const code = result.errno === 0 ? 'EINVAL' : getSystemErrorName(result.errno);
+  throw new ListenError(code, 'Failed listening on port 0 (unix), aborting.');
+}
+
+/** The bus port follows from the client port, so an ephemeral client port is chosen again until both are usable. */
+async function openClusterBus(
+  deps: ListenDependencies,
+  cluster: Cluster,
+  ephemeralPort: boolean,
+): Promise<void> {
+  const { config } = deps;
+  const movable = ephemeralPort && config.int('cluster-port') === 0 && !config.bool('tls-cluster');
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await cluster.start();
+    } catch (error) {
+      const unusable = errorCode(error) === 'EADDRINUSE' || errorCode(error) === 'ERANGE';
+      if (!movable || !unusable || attempt === EPHEMERAL_PORT_ATTEMPTS) throw error;
+      bindEphemeral(deps);
+    }
+  }
 }
 
 /**
- * Opens everything. Returns the kinds of listeners there are now.
- * @throws ListenError when an address that must be there cannot be bound, or there is nothing to listen on.
+ * Opens the listeners for clients and the cluster bus. Returns the kinds of client listeners.
+ * @throws ServerError if a required address cannot be bound, or there is nothing to listen on.
  */
-export function bindAll(server: Server): ListenerKind[] {
-  const { config, log, native, tls } = server;
-  if (tls.ensure() !== undefined) throw new ListenError('Failed to configure TLS. Check logs for more info.');
-  const kinds: ListenerKind[] = [];
-  const bound = bindTcp(server);
-  if (bound === null)
-    throw new ListenError(`Failed listening on port ${config.int('port')} (tcp), aborting.`);
-  if (bound > 0) kinds.push('tcp');
-  const path = config.str('unixsocket');
-  if (path !== '') {
-    const result = native.listenUnix(
-      path,
-      config.int('unixsocketperm'),
-      config.str('unixsocketgroup'),
-      config.int('tcp-backlog'),
-    );
-    if (result.error !== '') {
-      log.warning(`Failed opening Unix socket: ${result.error}`);
-      throw new ListenError('Failed listening on port 0 (unix), aborting.');
-    }
-    kinds.push('unix');
+export async function openListeners(
+  deps: ListenDependencies,
+  ephemeralPort: boolean,
+): Promise<ListenerKind[]> {
+  if (deps.tls.ensure() !== undefined) {
+    throw new ListenError('ERR_KVASIR_CONFIG', 'Failed to configure TLS. Check logs for more info.');
   }
-  const encrypted = bindTls(server);
-  if (encrypted === null)
-    throw new ListenError(`Failed listening on port ${config.int('tls-port')} (tls), aborting.`);
-  if (encrypted > 0) kinds.push('tls');
-  if (kinds.length === 0) throw new ListenError('Configured to not listen anywhere, exiting.');
+  const kinds: ListenerKind[] = [];
+  if (ephemeralPort ? bindEphemeral(deps) : bindConfigured(deps, 'tcp')) kinds.push('tcp');
+  if (bindUnix(deps)) kinds.push('unix');
+  if (bindConfigured(deps, 'tls')) kinds.push('tls');
+  if (kinds.length === 0)
+    throw new ListenError('ERR_KVASIR_CONFIG', 'Configured to not listen anywhere, exiting.');
+  rebindOnChange(deps);
+  if (deps.cluster !== null) await openClusterBus(deps, deps.cluster, ephemeralPort);
   return kinds;
 }
 
-/**
- * Lets CONFIG SET of `port`, `tls-port` and `bind` take effect. A change that fails is undone by the configuration, through
- * here.
- */
-export function rebindOnChange(server: Server): void {
-  const { config, native, tls } = server;
-  const rebindTcp = () => {
-    native.closeListeners('tcp');
-    return bindTcp(server);
+/** Applies CONFIG SET of `port`, `tls-port` and `bind`. After a failure the same hooks run again with the old values. */
+function rebindOnChange(deps: ListenDependencies): void {
+  const { config, native, tls } = deps;
+  const rebind = (kind: TcpKind, failure: string): string | undefined => {
+    native.closeListeners(kind);
+    try {
+      bindConfigured(deps, kind);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof ListenError)) throw error;
+      return failure;
+    }
   };
-  const rebindTls = () => {
-    native.closeListeners('tls');
-    return bindTls(server);
-  };
-  const taken = 'Unable to listen on this port. Check server logs.';
-  config.onApply('port', () => (rebindTcp() === null ? taken : undefined));
-  config.onApply('tls-port', () => tls.ensure() ?? (rebindTls() === null ? taken : undefined));
-  config.onApply('bind', () =>
-    rebindTcp() === null || rebindTls() === null ? 'Failed to bind to specified addresses.' : undefined,
-  );
+  const badPort = 'Unable to listen on this port. Check server logs.';
+  const badAddress = 'Failed to bind to specified addresses.';
+  config.onApply('port', () => rebind('tcp', badPort));
+  config.onApply('tls-port', () => tls.ensure() ?? rebind('tls', badPort));
+  config.onApply('bind', () => rebind('tcp', badAddress) ?? rebind('tls', badAddress));
 }

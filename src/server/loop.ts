@@ -6,6 +6,7 @@
  * commands that are implemented in TypeScript when the reactor calls up (in their place in the order), drives the
  * periodic work, and starts and ends the whole.
  */
+import { monotonicMs } from '../base/clock.js';
 import type { ClientContext, CommandCall } from '../commands/context.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { NativeServer } from '../native/addon.js';
@@ -28,6 +29,8 @@ const MOST_ARGUMENTS = 1024 * 1024;
 export interface LoopOptions {
   databases: number;
   clustered: boolean;
+  /** See ServerHost.ownsThread. */
+  ownsThread: boolean;
   commands: CommandTable;
   log: Log;
   /** The server that handlers see; called once per upcall, so that the loop can be made before the server. */
@@ -38,6 +41,8 @@ export interface LoopOptions {
    * has to follow in 1/hz seconds.
    */
   onCron: (changes: number | null) => boolean;
+  /** onControl or onCron threw. */
+  onError: (error: Error) => void;
 }
 
 export class Loop {
@@ -60,7 +65,7 @@ export class Loop {
     this.#options = options;
     const { NativeServer } = openAddon();
     this.native = new NativeServer(
-      { databases: options.databases, clustered: options.clustered },
+      { databases: options.databases, clustered: options.clustered, ownsThread: options.ownsThread },
       {
         upcall: (commandId, clientId, resp, db, local, mayBlock, argc, joined) =>
           this.#upcall(
@@ -76,7 +81,7 @@ export class Loop {
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
         control: (event, detail) => {
           this.stir();
-          options.onControl(event, detail);
+          this.#guard(() => options.onControl(event, detail));
         },
         offsets: this.#offsets,
       },
@@ -101,7 +106,23 @@ export class Loop {
   /** One round of the periodic work at once. */
   tick(): void {
     this.native.cron(this.#hz);
-    this.round();
+    this.#round();
+  }
+
+  /** Runs a round as soon as the current turn is over. */
+  roundSoon(): void {
+    this.stir();
+    setImmediate(() => this.#guard(() => this.#round()));
+  }
+
+  /** Keeps an exception from reaching the core, or the application that embeds the server. */
+  #guard(work: () => void): void {
+    if (this.#stopped) return;
+    try {
+      work();
+    } catch (error) {
+      this.#options.onError(error as Error);
+    }
   }
 
   /** Something begins that a round has to look after. */
@@ -112,21 +133,22 @@ export class Loop {
 
   #pace(rounds: number): void {
     this.#rounds = rounds;
-    this.#calmSince = Date.now();
+    this.#calmSince = monotonicMs();
     clearInterval(this.#timer);
-    this.#timer = setInterval(() => this.round(), 1000 / rounds);
+    this.#timer = setInterval(() => this.#guard(() => this.#round()), 1000 / rounds);
+    if (!this.#options.ownsThread) this.#timer.unref();
   }
 
   /** One round of what TypeScript does, unless DEBUG PAUSE-CRON stops them. */
-  round(): void {
+  #round(): void {
     const changes = this.native.changes();
     if (changes === undefined) return;
     const stirred = this.#stirred;
     this.#stirred = false;
     if (this.#options.onCron(changes) || stirred) {
-      this.#calmSince = Date.now();
+      this.#calmSince = monotonicMs();
       if (this.#rounds !== this.#hz) this.#pace(this.#hz);
-    } else if (this.#rounds > CALM_HZ && Date.now() - this.#calmSince >= CALM_AFTER_MS) {
+    } else if (this.#rounds > CALM_HZ && monotonicMs() - this.#calmSince >= CALM_AFTER_MS) {
       this.#pace(CALM_HZ);
     }
   }

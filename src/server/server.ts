@@ -1,403 +1,368 @@
 /**
- * One server: the composition of configuration, command table, event loop and native core. It knows nothing of the
- * process it runs in (signals, files of its own, exit): that is program.ts; a program that embeds it is index.ts.
+ * One server: the composition root and the lifecycle behind both entry points (src/cli/process, src/embedded).
+ *
+ *   configure() -> new Server() -> start(): listen, load -> serving -> shutdown or fatal error -> released
+ *
+ * A shutdown or a fatal error may come in any state. From then on no command runs, and `stopped` resolves once every socket,
+ * timer and file is released. A Server is never started twice.
  */
 import { randomBytes } from 'node:crypto';
 import { Acl } from '../acl/acl.js';
-import type { UserDeclaration } from '../acl/declarations.js';
+import { monotonicMs } from '../base/clock.js';
+import { ServerError } from '../base/server-error.js';
+import { nextIteration, sleep } from '../base/timers.js';
 import { Cluster } from '../cluster/cluster.js';
-import type { CommandCall, ServerContext, ShutdownControl } from '../commands/context.js';
-import { CommandTable } from '../commands/registry.js';
+import type { ServerContext } from '../commands/context.js';
+import type { CommandTable } from '../commands/registry.js';
+import type { ShutdownFlags } from '../commands/shutdown.js';
 import type { Config } from '../config/config.js';
-import { findParameter } from '../config/config.js';
-import type { ParameterName } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
 import { AppendOnlyFile } from '../persistence/aof.js';
-import { AofFatal } from '../persistence/aof-files.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
 import { SnapshotFiles } from '../persistence/snapshot-files.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
-import { REDIS_VERSION, VALKEY_VERSION } from '../version.js';
+import type { ServerSetup } from './configure.js';
 import { seedHashes } from './hash-seed.js';
+import type { ServerHost } from './host.js';
+import { openListeners } from './listen.js';
 import { Loop } from './loop.js';
+import { followConfig } from './native-settings.js';
+import { Shutdown } from './shutdown.js';
 import { Tls } from './tls.js';
 
-/** Parameters whose value the data plane reads as it is, by name. */
-const NATIVE_PARAMETERS: readonly ParameterName[] = [
-  'maxclients',
-  'proto-max-bulk-len',
-  'tls-cluster',
-  'hash-max-listpack-entries',
-  'hash-max-listpack-value',
-  'list-max-listpack-size',
-  'list-compress-depth',
-  'set-max-intset-entries',
-  'set-max-listpack-entries',
-  'set-max-listpack-value',
-  'zset-max-listpack-entries',
-  'zset-max-listpack-value',
-  'stream-node-max-bytes',
-  'stream-node-max-entries',
-  'hll-sparse-max-bytes',
-  'appendfsync',
-  'no-appendfsync-on-rewrite',
-  'aof-timestamp-enabled',
-  'appendonly',
-  'propagation-error-behavior',
-  'repl-backlog-size',
-  'repl-diskless-sync',
-  'dual-channel-replication-enabled',
-  'cluster-slot-stats-enabled',
-  'cluster-allow-reads-when-down',
-  'cluster-allow-pubsubshard-when-down',
-  'replica-serve-stale-data',
-  'replica-ignore-disk-write-errors',
-  'rdbcompression',
-  'rdbchecksum',
-  'rdb-version-check',
-  'rdb-key-save-delay',
-  'snapshot-memory-limit',
-  'key-load-delay',
-  'loading-process-events-interval-bytes',
-  'client-query-buffer-limit',
-  'timeout',
-  'client-default-resp',
-  'tcp-keepalive',
-  'io-threads',
-  'io-threads-always-active',
-  'io-uring',
-  'prefetch-batch-max-size',
-  'min-string-size-avoid-copy-reply',
-  'max-new-connections-per-cycle',
-  'max-new-tls-connections-per-cycle',
-  'active-expire-effort',
-  'protected-mode',
-  'latency-tracking',
-  'activerehashing',
-  'latency-monitor-threshold',
-  'commandlog-execution-slower-than',
-  'commandlog-request-larger-than',
-  'commandlog-reply-larger-than',
-  'commandlog-slow-execution-max-len',
-  'commandlog-large-request-max-len',
-  'commandlog-large-reply-max-len',
-  'enable-debug-command',
-  'enable-module-command',
-  'hide-user-data-from-log',
-  'loglevel',
-  'lazyfree-lazy-user-del',
-  'lazyfree-lazy-user-flush',
-  'lazyfree-lazy-expire',
-  'lazyfree-lazy-server-del',
-  'lfu-log-factor',
-  'lfu-decay-time',
-  'maxmemory',
-  'maxmemory-clients',
-  'maxmemory-policy',
-  'maxmemory-samples',
-  'maxmemory-eviction-tenacity',
-  'lazyfree-lazy-eviction',
-  'replica-ignore-maxmemory',
-  'min-replicas-to-write',
-  'min-replicas-max-lag',
-  'replica-read-only',
-  'import-mode',
-  'extended-redis-compatibility',
-  'availability-zone',
-  'notify-keyspace-events',
-  'tracking-table-max-keys',
-];
+/** How often stop() checks on replicas and on the first AOF rewrite. */
+const STOP_POLL_MS = 10;
 
-export interface ServerOptions {
-  config: Config;
-  log: Log;
-  commands?: CommandTable;
-  onControl?: (event: string, detail: string) => void;
-  /** True: as of LoopOptions.onCron. */
-  onCron?: () => boolean;
-  /** What a file of data holds leaves nothing but to end. */
-  onFatal?: () => void;
-  /** `port 0` means a port that the system chooses, instead of none. */
-  ephemeral?: boolean;
-  /** Absolute path of the program, latin1 bytes; '' (the default) for a server inside of another program. */
-  executable?: string;
-  supervised?: ServerContext['supervised'];
-  /** Users of the configuration. */
-  users?: readonly UserDeclaration[];
+export interface StartOptions {
+  /** Listen on a free TCP port that the system chooses. */
+  readonly ephemeralPort?: boolean;
+  /** Start empty without looking for data files. */
+  readonly skipLoad?: boolean;
 }
-
-/** A server that nobody runs: clients cannot end it. */
-const NOBODY: ShutdownControl = {
-  request: () => 'failed',
-  failure: () => Promise.resolve(),
-  abort: () => false,
-  remainingMs: null,
-};
-
-/** The logs of COMMANDLOG: the index of each with the parameters of its threshold and its length. */
-const COMMANDLOGS = [
-  ['commandlog-execution-slower-than', 'commandlog-slow-execution-max-len'],
-  ['commandlog-request-larger-than', 'commandlog-large-request-max-len'],
-  ['commandlog-reply-larger-than', 'commandlog-large-reply-max-len'],
-] as const;
-
-/** `locale-collate` names no locale of this system. */
-export class LocaleError extends Error {}
 
 export class Server implements ServerContext {
   readonly config: Config;
   readonly log: Log;
   readonly commands: CommandTable;
-  readonly runId = randomBytes(20).toString('hex');
-  readonly startedAt = Date.now();
-  readonly loop: Loop;
+  readonly runId: string = randomBytes(20).toString('hex');
+  readonly executable: string;
+  readonly supervised: ServerContext['supervised'];
+  readonly restart: ServerContext['restart'];
+  readonly native: NativeServer;
   readonly acl: Acl;
   readonly aof: AppendOnlyFile;
   readonly rdb: Rdb;
   readonly replication: Replication;
   readonly programs: Programs;
-  readonly cluster: Cluster | null;
+  readonly cluster: Cluster | null = null;
   readonly tls: Tls;
-  readonly ephemeral: boolean;
-  readonly executable: string;
-  readonly supervised: ServerContext['supervised'];
-  port = 0;
-  /** Set by whoever runs the server, before it serves. */
-  shutdown: ShutdownControl = NOBODY;
-  /** The same: ends and starts the program again; false: it could not be ended. */
-  restart: ServerContext['restart'] = () => false;
-  /** The same: it has become a replica, or a primary. */
-  onRole: () => void = () => {};
+  readonly shutdown: Shutdown;
+  /** Resolves when everything is released: to the error that ended the server, or to null after a shutdown. */
+  readonly stopped: Promise<Error | null>;
 
-  constructor(options: ServerOptions) {
-    const { config, log } = options;
+  readonly #host: ServerHost;
+  readonly #loop: Loop;
+  readonly #snapshots: SnapshotFiles;
+  readonly #createdAt = monotonicMs();
+  #state: 'starting' | 'serving' | 'ended' = 'starting';
+  #resolveStopped!: (outcome: Promise<Error | null>) => void;
+
+  /** @throws ServerError if the ACL users, nodes.conf, the locale or the hash seed are unusable. */
+  constructor({ config, log, commands, users }: ServerSetup, host: ServerHost) {
     this.config = config;
     this.log = log;
-    this.ephemeral = options.ephemeral ?? false;
-    this.executable = options.executable ?? '';
-    this.supervised = options.supervised ?? 'no';
-    this.commands = options.commands ?? new CommandTable();
+    this.commands = commands;
+    this.#host = host;
+    this.executable = host.executable ?? '';
+    this.supervised = host.supervised ?? 'no';
+    this.restart = host.restart ?? (() => false);
+    this.stopped = new Promise((resolve) => {
+      this.#resolveStopped = resolve;
+    });
     seedHashes(config.str('hash-seed'));
-    this.loop = new Loop({
-      databases: config.bool('cluster-enabled') ? config.int('cluster-databases') : config.int('databases'),
-      clustered: config.bool('cluster-enabled'),
-      commands: this.commands,
-      log,
-      context: (): CommandCall['server'] => this,
-      onControl: (event, detail) => {
-        if (event === 'loaded') this.rdb.loadEnded(detail);
-        else if (event === 'saved') snapshots.report(detail);
-        else if (event === 'flushall') this.rdb.flushed();
-        else if (event === 'panic') options.onFatal?.();
-        else if (event === 'acl-denied') this.acl.refused(detail);
-        else if (this.cluster?.event(event, detail)) return;
-        else if (!this.replication.event(event, detail)) options.onControl?.(event, detail);
-      },
-      onCron: (changes) => {
-        this.aof.tick();
-        this.rdb.tick(changes);
-        const replicating = this.replication.tick();
-        this.tls.tick();
-        return options.onCron?.() || replicating;
-      },
-    });
-    this.programs = new Programs({ config, log, native: this.native });
-    this.tls = new Tls(config, log, this.native);
-    const snapshots = new SnapshotFiles(this.native);
-    const slots: SlotsInFiles = {
-      fields: (forReplicas) => this.cluster?.slotFields(forReplicas) ?? {},
-      loadBegins: () => this.cluster?.loadBegins(),
-      rdbLoaded: () => this.cluster?.rdbLoaded(),
-      loadEnded: () => this.cluster?.loadEnded(),
-    };
-    this.aof = new AppendOnlyFile({
-      config,
-      log,
-      native: this.native,
-      saving: () => this.rdb.saving || this.replication.primarySide.transferring,
-      rewrite: (path, format, ended) => this.rdb.rewriteBase(path, format === 'aof', ended),
-      rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
-      loadRdb: (path, now) => this.rdb.loadBase(path, now),
-      emptied: () => this.programs.functions.flush(),
-      slots,
-      fatal: options.onFatal ?? (() => {}),
-    });
-    this.rdb = new Rdb({
-      config,
-      log,
-      native: this.native,
-      files: snapshots,
-      rewriting: () => this.aof.rewriting,
-      transferring: () => this.replication.primarySide.transferring,
-      history: () => this.replication.fields(),
-      slots,
-      librariesLoaded: () => this.programs.functions.adopt(),
-      ended: (ok) => this.replication.primarySide.saved(ok),
-      fatal: options.onFatal ?? (() => {}),
-    });
-    this.replication = new Replication({
-      config,
-      log,
-      native: this.native,
-      aof: this.aof,
-      rdb: this.rdb,
-      port: () => (config.bool('tls-replication') && config.int('tls-port')) || this.port,
-      nodeId: () => this.cluster?.bus.myself.id ?? null,
-      clusterReplica: () => this.cluster?.bus.myself.isReplica ?? false,
-      roleChanged: (replica) => {
-        log.role = replica ? 'replica' : 'primary';
-        this.onRole();
-      },
-      dataReplaced: () => this.cluster?.migrations.resynchronised(),
-      files: snapshots,
-      rewriting: () => this.aof.rewriting,
-    });
-    for (const name of NATIVE_PARAMETERS) this.#push(name);
-    this.acl = this.#admit(options);
-    this.cluster = config.bool('cluster-enabled') ? this.#joinCluster(options) : null;
-    this.native.setting('server-version', VALKEY_VERSION);
-    this.native.setting('redis-version', REDIS_VERSION);
-    this.native.setting('snapshot-spill-directory', config.directory.path);
-    this.#pushOutputLimits();
-    this.loop.hz = config.int('hz');
-    this.#collate(config.str('locale-collate'));
-    config.onApply('locale-collate', () =>
-      this.native.collate(config.str('locale-collate')) ? undefined : 'Invalid locale name',
-    );
+    this.#loop = this.#createLoop();
+    const { native } = this.#loop;
+    this.native = native;
+    try {
+      this.programs = new Programs({ config, log, native });
+      this.tls = new Tls(config, log, native);
+      this.#snapshots = new SnapshotFiles(native);
+      const slots: SlotsInFiles = {
+        fields: (forReplicas) => this.cluster?.slotFields(forReplicas) ?? {},
+        loadBegins: () => this.cluster?.loadBegins(),
+        rdbLoaded: () => this.cluster?.rdbLoaded(),
+        loadEnded: () => this.cluster?.loadEnded(),
+      };
+      this.aof = this.#createAof(slots);
+      this.rdb = this.#createRdb(slots);
+      this.replication = this.#createReplication();
+      this.shutdown = this.#createShutdown();
+      followConfig(native, config, log);
+      this.acl = new Acl({ config, log, commands, native });
+      this.acl.start(users);
+      if (config.bool('cluster-enabled')) this.cluster = this.#createCluster();
+    } catch (error) {
+      this.#loop.stop();
+      throw error;
+    }
+    this.#loop.hz = config.int('hz');
     config.onChange((names) => {
-      for (const name of names) {
-        if (NATIVE_PARAMETERS.includes(name)) this.#push(name);
-        if (name === 'client-output-buffer-limit') this.#pushOutputLimits();
-        if (name === 'dir') this.native.setting('snapshot-spill-directory', config.directory.path);
-        if (name === 'hz') this.loop.hz = config.int('hz');
-      }
+      if (names.includes('hz')) this.#loop.hz = config.int('hz');
       if (names.includes('requirepass')) this.acl.followPassword();
-      this.#trimCommandlogs(names);
-      if (names.includes('maxmemory')) this.#warnOfEviction();
     });
     this.replication.replicaSide.configure();
   }
 
-  #admit({ config, log, users = [] }: ServerOptions): Acl {
-    const acl = new Acl({ config, log, commands: this.commands, native: this.native });
-    try {
-      acl.start(users);
-      return acl;
-    } catch (error) {
-      this.loop.stop();
-      throw error;
-    }
+  get port(): number {
+    return this.config.int('port');
   }
 
-  #joinCluster({ config, log, onFatal }: ServerOptions): Cluster {
-    try {
-      return new Cluster({
-        config,
-        log,
-        native: this.native,
-        rdb: this.rdb,
-        replication: this.replication,
-        port: () => this.port || config.int('port'),
-        tls: () => this.tls.peer,
-        fatal: onFatal ?? (() => {}),
-      });
-    } catch (error) {
-      this.loop.stop();
-      throw error;
-    }
+  get uptimeMs(): number {
+    return monotonicMs() - this.#createdAt;
   }
 
   get shutdownRemainingMs(): number | null {
     return this.shutdown.remainingMs;
   }
 
+  /** The keyspace is incomplete, so it must not be saved. Also true before loading has begun. */
   get loading(): boolean {
-    return this.native.loading().active;
+    return this.#state !== 'serving' || this.native.loading().active;
   }
 
-  get native(): NativeServer {
-    return this.loop.native;
+  get ended(): boolean {
+    return this.#state === 'ended';
   }
 
-  start(): void {
-    this.loop.start();
+  // ------------------------------------------------------------------ lifecycle
+
+  /**
+   * Listens, loads the data and begins to serve. Resolves to false if a shutdown came first.
+   * @throws ServerError, after releasing everything.
+   */
+  async start(options: StartOptions = {}): Promise<boolean> {
+    // A load that is cut short never reports its end, hence the race.
+    const started = this.#listenAndLoad(options).catch((error: Error) => this.#end(error));
+    await Promise.race([started, this.stopped]);
+    if (!this.ended) return true;
+    const error = await this.stopped;
+    if (error !== null) throw error;
+    return false;
   }
 
-  /** Brings back what the last run left. False: it cannot be had, and the log says why. */
-  async restore(): Promise<boolean> {
-    try {
-      if (!this.config.bool('appendonly')) {
-        this.replication.restoring();
-        if (!(await this.rdb.restore())) return false;
-        this.replication.restored();
-      }
-      await this.aof.start();
-      this.cluster?.loaded();
-      // What fell due while nothing ran goes before the first client, who may turn active expiry off.
-      this.loop.tick();
-      return true;
-    } catch (error) {
-      if (!(error instanceof AofFatal)) throw error;
-      return false;
+  /** Shuts down as SHUTDOWN does and waits for the outcome. False: it was refused or aborted, and the server keeps serving. */
+  async stop(flags: ShutdownFlags): Promise<boolean> {
+    // SHUTDOWN refuses in this state and leaves the retry to the operator.
+    while (!this.ended && !flags.has('force') && this.aof.awaitingFirstBase) await sleep(STOP_POLL_MS);
+    if (!this.ended) this.shutdown.request(flags, null);
+    while (!this.ended && this.shutdown.draining) {
+      await sleep(STOP_POLL_MS);
+      if (!this.ended) this.shutdown.tick();
+    }
+    if (this.ended) await this.stopped;
+    return this.ended;
+  }
+
+  async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
+    const { config, log } = this;
+    if (this.ended) return;
+    this.#loop.start();
+    const kinds = await openListeners(this, ephemeralPort);
+    if (this.ended) return;
+    log.notice('Server initialized');
+    if (!skipLoad) await this.#load();
+    if (this.ended) return;
+    this.cluster?.loaded();
+    // Keys that expired while the server was down go before the first client can turn active expiry off.
+    this.#loop.tick();
+    if (this.ended) return;
+    this.#state = 'serving';
+    for (const kind of kinds) log.notice(`Ready to accept connections ${kind}`);
+    const maxmemory = config.int('maxmemory');
+    if (maxmemory > 0 && maxmemory < 1024 * 1024) {
+      log.warning(
+        `WARNING: You specified a maxmemory value of ${maxmemory} bytes, less than 1MB. Is a unit missing?`,
+      );
     }
   }
 
-  close(): void {
+  async #load(): Promise<void> {
+    if (!this.config.bool('appendonly')) {
+      this.replication.restoring();
+      await this.rdb.restore();
+      this.replication.restored();
+    }
+    await this.aof.start();
+  }
+
+  /** Ends the server as a crash would: nothing is saved, and no pending reply or cluster vote leaves. */
+  #fail(code: string, message: string): void {
+    if (this.ended) return;
+    this.#host.onFatal?.();
+    this.native.dropConnections();
+    this.#end(new ServerError(code, message));
+  }
+
+  #end(error: Error | null): void {
+    if (this.ended) return;
+    this.#state = 'ended';
+    this.native.halt();
+    this.programs.execution.abandon();
+    if (error !== null) this.cluster?.close();
+    this.#resolveStopped(this.#release().then(() => error));
+  }
+
+  async #release(): Promise<void> {
+    // The end may have been decided inside a turn, which must finish and send its replies first.
+    await nextIteration();
     this.cluster?.close();
     this.replication.replicaSide.close();
+    this.rdb.dropTemporary();
     this.aof.close();
-    this.loop.stop();
+    this.#loop.stop();
+    // libuv frees closed handles at the end of this iteration.
+    await nextIteration();
   }
 
-  /** The new limit is below what is in use already. */
-  #warnOfEviction(): void {
-    const limit = this.config.int('maxmemory');
-    const { used } = this.native.memory();
-    if (limit === 0 || limit >= used) return;
-    this.log.warning(
-      `WARNING: the new maxmemory value set via CONFIG SET (${limit}) is smaller than the current memory usage ` +
-        `(${used}). This will result in key eviction and/or the inability to accept new write commands depending on ` +
-        'the maxmemory-policy.',
-    );
+  // ------------------------------------------------------------------ calls from the loop
+
+  #onControl(event: string, detail: string): void {
+    if (event === 'loaded') this.rdb.loadEnded(detail);
+    else if (event === 'saved') this.#snapshots.report(detail);
+    else if (event === 'flushall') this.rdb.flushed();
+    else if (event === 'acl-denied') this.acl.refused(detail);
+    else if (event === 'aof-failed')
+      this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.');
+    else if (event === 'panic') this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.');
+    else if (!this.cluster?.event(event, detail)) this.replication.event(event, detail);
   }
 
-  /** @throws Error for a locale that was named and does not exist; one of the environment may be missing. */
-  #collate(locale: string): void {
-    if (this.native.collate(locale)) return;
-    if (locale !== '') {
-      this.loop.stop();
-      throw new LocaleError(`Failed to configure LOCALE for invalid locale name: '${locale}'.`);
-    }
-    this.log.warning(
-      'Warning: Failed to configure LOCALE derived from the environment variables, using the default locale ' +
-        "'C'.",
-    );
+  #onCron(changes: number | null): boolean {
+    if (this.ended) return false;
+    this.aof.tick();
+    this.rdb.tick(changes);
+    const replicating = this.replication.tick();
+    this.tls.tick();
+    this.shutdown.tick();
+    return this.#host.onCron?.() || this.shutdown.draining || replicating;
   }
 
-  #push(name: ParameterName): void {
-    const value = this.config.raw(findParameter(name)!);
-    if (!this.native.setting(name, typeof value === 'bigint' ? Number(value) : (value ?? ''))) {
-      throw new Error(`the native core has no setting '${name}'`);
-    }
+  // ------------------------------------------------------------------ composition
+
+  #createLoop(): Loop {
+    const { config, log, commands } = this;
+    const clustered = config.bool('cluster-enabled');
+    return new Loop({
+      databases: config.int(clustered ? 'cluster-databases' : 'databases'),
+      clustered,
+      ownsThread: this.#host.ownsThread,
+      commands,
+      log,
+      context: () => this,
+      onControl: (event, detail) => this.#onControl(event, detail),
+      onCron: (changes) => this.#onCron(changes),
+      onError: (error) => {
+        if (!this.ended) log.warning(`Internal error: ${error.stack}`);
+        this.#fail('ERR_KVASIR_FATAL', 'The server stopped after an internal error.');
+      },
+    });
   }
 
-  /** A shorter log loses its oldest entries at once; one that is switched off keeps what it has. */
-  #trimCommandlogs(changed: readonly ParameterName[]): void {
-    for (const [type, [threshold, length]] of COMMANDLOGS.entries()) {
-      if (!changed.includes(threshold) && !changed.includes(length)) continue;
-      if (this.config.int(threshold) < 0 || this.config.int(length) === 0) continue;
-      this.native.commandlog('trim', type, this.config.int(length));
-    }
+  #createAof(slots: SlotsInFiles): AppendOnlyFile {
+    const { config, log, native } = this;
+    return new AppendOnlyFile({
+      config,
+      log,
+      native,
+      saving: () => this.rdb.saving || this.replication.primarySide.transferring,
+      rewrite: (path, format, ended) => this.rdb.rewriteBase(path, format === 'aof', ended),
+      rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
+      loadRdb: (path, now) => this.rdb.loadBase(path, now),
+      emptied: () => this.programs.functions.flush(),
+      slots,
+      fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be opened.'),
+    });
   }
 
-  #pushOutputLimits(): void {
-    const { normal, replica, pubsub } = this.config.value('client-output-buffer-limit');
-    this.native.setting(
-      'client-output-buffer-limit',
-      [normal, replica, pubsub].map((l) => [Number(l.hard), Number(l.soft), l.softSeconds]),
-    );
+  #createRdb(slots: SlotsInFiles): Rdb {
+    const { config, log, native } = this;
+    return new Rdb({
+      config,
+      log,
+      native,
+      files: this.#snapshots,
+      rewriting: () => this.aof.rewriting,
+      transferring: () => this.replication.primarySide.transferring,
+      history: () => this.replication.fields(),
+      slots,
+      librariesLoaded: () => this.programs.functions.adopt(),
+      ended: (ok) => this.replication.primarySide.saved(ok),
+      fatal: () => this.#fail('ERR_KVASIR_LOAD', 'The RDB file cannot be loaded.'),
+    });
+  }
+
+  #createReplication(): Replication {
+    const { config, log, native, aof, rdb } = this;
+    return new Replication({
+      config,
+      log,
+      native,
+      aof,
+      rdb,
+      port: () => (config.bool('tls-replication') && config.int('tls-port')) || this.port,
+      nodeId: () => this.cluster?.bus.myself.id ?? null,
+      clusterReplica: () => this.cluster?.bus.myself.isReplica ?? false,
+      roleChanged: (replica) => {
+        log.role = replica ? 'replica' : 'primary';
+        this.#host.onRoleChange?.();
+      },
+      dataReplaced: () => this.cluster?.migrations.resynchronised(),
+      files: this.#snapshots,
+      rewriting: () => aof.rewriting,
+    });
+  }
+
+  #createCluster(): Cluster {
+    const { config, log, native, rdb, replication } = this;
+    return new Cluster({
+      config,
+      log,
+      native,
+      rdb,
+      replication,
+      port: () => this.port,
+      tls: () => this.tls.peer,
+      fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The cluster configuration file cannot be written.'),
+    });
+  }
+
+  #createShutdown(): Shutdown {
+    const host = this.#host;
+    return new Shutdown({
+      log: this.log,
+      now: monotonicMs,
+      requestTick: () => this.#loop.roundSoon(),
+      isLoading: () => this.loading,
+      timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
+      drain: this.replication.drain,
+      steps: [
+        (flags) =>
+          flags.has('safe') && this.cluster?.bus.myself.votes
+            ? 'This is a voting primary. Shutting down may cause the cluster to go down.'
+            : null,
+        (flags) => this.aof.finalSync(flags),
+        (flags, report) => this.rdb.finalSave(flags, report, host.finalSaveInterrupt?.()),
+      ],
+      onRequested: () => host.onShutdownRequested?.(),
+      onStatus: (status) => host.onShutdownStatus?.(status),
+      commit: (flags) => {
+        this.cluster?.leave(flags.has('failover'));
+        this.#end(null);
+        host.onShutdownCommitted?.();
+      },
+    });
   }
 }

@@ -1,33 +1,17 @@
 /**
- * How a server ends (Valkey: sigShutdownHandler, prepareForShutdown, finishShutdown, abortShutdown).
+ * The orderly end of a server, for SHUTDOWN, a signal and close().
  *
- *   serving --signal--> asked --tick--> draining --in sync or timeout--> finishing --> exit(0)
- *   serving --SHUTDOWN---------------->                                      |
- *      ^---------------- abort, or a step that refuses ----------------------'
+ *   serving --request--> draining --replicas in sync, or timeout--> steps --> commit
+ *      ^------------------ abort, or a step refuses ------------------'
  *
- * Invariants: the process exits only after every step agreed or FORCE overruled it; a refused or aborted
- * shutdown leaves a server that serves; a second SIGINT always ends the process at once.
- *
- * The steps (fsync the AOF, save the RDB, stop background jobs ...) belong to the rooms that own the data:
- * each hands in one `ShutdownStep`, and they run in the order given.
+ * It commits only after every step has agreed or FORCE has overruled it. After a refusal or an abort the server keeps serving.
  */
 import type { ShutdownControl } from '../commands/context.js';
-import type { ShutdownFlags, ShutdownOutcome, ShutdownWord } from '../commands/shutdown.js';
+import type { ShutdownFlags, ShutdownOutcome } from '../commands/shutdown.js';
 import type { Log } from '../observability/log.js';
-import type { PidFile } from './startup.js';
-import { notifyMessages } from './supervise.js';
 
-export type { ShutdownFlags, ShutdownOutcome, ShutdownWord };
-
-export interface ShutdownStep {
-  /**
-   * Does its part of the end, synchronously.
-   * @param report tells the supervisor what is going on ("Saving the final RDB snapshot").
-   * @returns null when done; a reason like "Error trying to save the DB" when ending now would lose data, or a whole
-   * sentence.
-   */
-  run(flags: ShutdownFlags, report: (status: string) => void): string | null;
-}
+/** Runs synchronously. Returns null, or the reason why ending now is unsafe. `report` publishes progress. */
+export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => void) => string | null;
 
 /** Replicas get time to catch up before a shutdown, unless NOW. */
 export interface ReplicaDrain {
@@ -43,41 +27,30 @@ export interface ReplicaDrain {
 
 export interface ShutdownHooks {
   log: Log;
-  /** Supervisor.notify. */
-  notify: (message: string) => void;
   /** Milliseconds, monotonic. */
   now: () => number;
-  /** tick() is wanted soon. */
-  stir: () => void;
+  /** Has tick() called soon, between two commands. */
+  requestTick: () => void;
   isLoading: () => boolean;
   /** `shutdown-timeout` in milliseconds; 0 does not wait. */
   timeoutMs: () => number;
-  /** `shutdown-on-sigint`, `shutdown-on-sigterm`. */
-  signalFlags: (signal: ShutdownSignal) => ShutdownFlags;
-  drain: ReplicaDrain | null;
+  drain: ReplicaDrain;
   steps: readonly ShutdownStep[];
-  pidFile: PidFile;
-  /** Last flush to replicas, then close the listeners. Cannot fail. */
-  close: (flags: ShutdownFlags) => void;
-  /** Remove temporary files; the process dies right after. */
-  abandon: () => void;
-  exit: (code: number) => void;
+  onRequested: () => void;
+  onStatus: (status: string) => void;
+  /** Ends the server. Cannot fail. */
+  commit: (flags: ShutdownFlags) => void;
 }
-
-export type ShutdownSignal = 'SIGTERM' | 'SIGINT';
-
-/** What the log says when SIGINT comes for the second time. */
-export const INSISTED = 'You insist... exiting now.';
 
 const NO_FLAGS: ShutdownFlags = new Set();
 
 export class Shutdown implements ShutdownControl {
-  /** A signal came and tick() has not acted on it yet, or the shutdown it asked for is under way. */
-  #asked: ShutdownSignal | null = null;
+  /** The flags given to schedule(), until that shutdown commits or fails. */
+  #scheduled: ShutdownFlags | null = null;
   /** Draining until then (milliseconds); null when not. */
   #deadline: number | null = null;
   #flags: ShutdownFlags = NO_FLAGS;
-  /** Who has to hear that it does not happen: clients that wait in SHUTDOWN. */
+  /** Clients blocked in SHUTDOWN, to be told if it fails. */
   #waiting: (() => void)[] = [];
   readonly #hooks: ShutdownHooks;
 
@@ -85,9 +58,8 @@ export class Shutdown implements ShutdownControl {
     this.#hooks = hooks;
   }
 
-  /** tick() has something to do. */
-  get underWay(): boolean {
-    return this.#asked !== null || this.#deadline !== null;
+  get scheduled(): boolean {
+    return this.#scheduled !== null;
   }
 
   get draining(): boolean {
@@ -99,58 +71,34 @@ export class Shutdown implements ShutdownControl {
     return this.#deadline === null ? null : Math.max(0, Math.round(this.#deadline - this.#hooks.now()));
   }
 
-  /** Called for SIGTERM and SIGINT; acts in the next tick(), so that no command is cut in half. */
-  signal(signal: ShutdownSignal): void {
-    const { log, abandon, exit, isLoading } = this.#hooks;
-    // Somebody pressed Ctrl+C twice: they want out, without saving and without waiting for replicas.
-    if (this.#asked !== null && signal === 'SIGINT') {
-      log.fromSignal('warning', INSISTED);
-      abandon();
-      exit(1);
-      return;
-    }
-    log.fromSignal(
-      'warning',
-      isLoading()
-        ? 'Received shutdown signal during loading, scheduling shutdown.'
-        : `Received ${signal} scheduling shutdown...`,
-    );
-    this.#asked = signal;
-    this.#hooks.stir();
+  /** Requests a shutdown in the next tick(). */
+  schedule(flags: ShutdownFlags): void {
+    this.#scheduled = flags;
+    this.#hooks.requestTick();
   }
 
-  /** Part of every cron, also of the one that runs while data are loaded. */
+  /** Part of every cron round, also while data are loaded. */
   tick(): void {
-    const { log, isLoading, now, drain, signalFlags } = this.#hooks;
+    const { now, drain } = this.#hooks;
     if (this.#deadline !== null) {
-      if (now() >= this.#deadline || drain === null || drain.inSync()) this.#finish();
-    } else if (this.#asked !== null) {
-      const loading = isLoading();
-      const outcome = this.request(loading ? new Set(['nosave']) : signalFlags(this.#asked), null);
-      if (loading && outcome === 'failed') {
-        log.warning(
-          'SIGTERM received but errors trying to shut down the server, check the logs for more information',
-        );
-      }
+      if (now() >= this.#deadline || drain.inSync()) this.#finish();
+    } else if (this.#scheduled !== null) {
+      this.request(this.#scheduled, null);
     }
   }
 
-  /**
-   * Starts the shutdown.
-   * @param client short description of the client that sent SHUTDOWN, null for a signal.
-   */
+  /** @param client Describes the client that sent SHUTDOWN. Null is the host, whose NOW also ends a drain in progress. */
   request(flags: ShutdownFlags, client: string | null): ShutdownOutcome {
-    const { log, notify, isLoading, now, timeoutMs, drain } = this.#hooks;
-    if (this.#deadline !== null) return 'draining';
-    // Half-loaded data must never overwrite the file they come from.
-    this.#flags = isLoading() ? new Set([...flags].filter((f) => f !== 'save').concat('nosave')) : flags;
+    const { log, onRequested, now, timeoutMs, drain } = this.#hooks;
+    if (this.draining && !(client === null && flags.has('now'))) return 'draining';
+    this.#flags = flags;
     log.notice(
       client === null
         ? 'User requested shutdown...'
         : `User requested shutdown... (user request from '${client}')`,
     );
-    notify(notifyMessages.stopping);
-    if (drain !== null && !flags.has('now') && timeoutMs() !== 0 && !drain.inSync()) {
+    onRequested();
+    if (!flags.has('now') && timeoutMs() !== 0 && !drain.inSync()) {
       this.#deadline = now() + timeoutMs();
       drain.begin();
       log.notice('Waiting for replicas before shutting down.');
@@ -166,18 +114,20 @@ export class Shutdown implements ShutdownControl {
   /** SHUTDOWN ABORT. @returns false when there was nothing to abort. */
   abort(): boolean {
     if (this.#deadline !== null) this.#cancel();
-    else if (this.#asked !== null) this.#asked = null;
+    else if (this.#scheduled !== null) this.#scheduled = null;
     else return false;
     this.#hooks.log.notice('Shutdown manually aborted.');
     return true;
   }
 
   #finish(): ShutdownOutcome {
-    const { log, notify, drain, steps, pidFile, close, exit } = this.#hooks;
+    const { log, onStatus, isLoading, drain, steps, commit } = this.#hooks;
+    // Half-loaded data must never overwrite the file they come from.
+    if (isLoading()) this.#flags = new Set([...this.#flags].filter((f) => f !== 'save').concat('nosave'));
     const force = this.#flags.has('force');
-    drain?.report();
+    drain.report();
     for (const step of steps) {
-      const reason = step.run(this.#flags, (status) => notify(notifyMessages.status(status)));
+      const reason = step(this.#flags, onStatus);
       if (reason === null) continue;
       if (force) {
         log.warning(`${sentence(reason)} Exit anyway.`);
@@ -185,54 +135,25 @@ export class Shutdown implements ShutdownControl {
       }
       const refusal = reason.endsWith('.') ? `${reason} Can't exit.` : `${reason}, can't exit.`;
       log.warning(refusal);
-      notify(notifyMessages.status(refusal));
+      onStatus(refusal);
       log.warning('Errors trying to shut down the server. Check the logs for more information.');
       this.#cancel();
       return 'failed';
     }
-    pidFile.remove();
-    close(this.#flags);
-    log.warning('Valkey is now ready to exit, bye bye...');
-    // An exit hook that returns (an embedded server, a test) must not be asked again by the next tick.
-    this.#asked = null;
+    this.#scheduled = null;
     this.#deadline = null;
-    exit(0);
+    commit(this.#flags);
     return 'exited';
   }
 
   #cancel(): void {
     const wasDraining = this.#deadline !== null;
-    this.#asked = null;
+    this.#scheduled = null;
     this.#flags = NO_FLAGS;
     this.#deadline = null;
     for (const tell of this.#waiting.splice(0)) tell();
-    if (wasDraining) this.#hooks.drain?.cancel();
+    if (wasDraining) this.#hooks.drain.cancel();
   }
 }
 
 const sentence = (reason: string) => (reason.endsWith('.') ? reason : `${reason}.`);
-
-const ignore = () => {};
-
-/**
- * Takes the process's signals over for a server program (an embedded server leaves them to its host).
- * SIGPIPE is ignored by Node already. SIGHUP is ignored as in Valkey. SIGUSR1 would make Node open its
- * inspector's port: a server must not do that because somebody mistook its pid for a child's.
- *
- * Node runs signal handlers from the event loop: a signal that comes during a long command is seen after it.
- * @returns undoes it.
- */
-export function takeSignals(shutdown: Shutdown, target: NodeJS.EventEmitter = process): () => void {
-  const term = () => shutdown.signal('SIGTERM');
-  const int = () => shutdown.signal('SIGINT');
-  const handlers: [string, () => void][] = [
-    ['SIGTERM', term],
-    ['SIGINT', int],
-    ['SIGHUP', ignore],
-    ['SIGUSR1', ignore],
-  ];
-  for (const [name, handler] of handlers) target.on(name, handler);
-  return () => {
-    for (const [name, handler] of handlers) target.off(name, handler);
-  };
-}

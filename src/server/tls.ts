@@ -3,7 +3,7 @@
  * long the certificates hold, and reads them again when they change (`tls-auto-reload-interval`).
  */
 import { X509Certificate } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type ConnectionOptions,
@@ -12,6 +12,7 @@ import {
   type SecureContextOptions,
   type SecureVersion,
 } from 'node:tls';
+import { monotonicMs } from '../base/clock.js';
 import { toPath, toUtf8 } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
@@ -135,7 +136,7 @@ export class Tls {
   #peer: PeerTls | null = null;
   /** What marked the files when they were read, and when that was compared last. */
   #seen = '';
-  #compared = 0;
+  #compared = Number.NEGATIVE_INFINITY;
 
   constructor(config: Config, log: Log, native: NativeServer) {
     this.#config = config;
@@ -179,16 +180,23 @@ export class Tls {
   /** Called often; looks at the files as often as `tls-auto-reload-interval` says. */
   tick(): void {
     const interval = this.#config.int('tls-auto-reload-interval') * 1000;
-    const now = Date.now();
+    const now = monotonicMs();
     if (interval === 0 || !this.#configured || !this.#wanted || now - this.#compared < interval) return;
     this.#compared = now;
     if (this.#marks() === this.#seen) this.#log.debug('TLS reload skipped: materials unchanged');
     else if (this.configure() === undefined) this.#log.notice('TLS materials reloaded successfully');
   }
 
+  /** A relative path starts at `dir` or, if nothing is there, at the working directory of the process. */
+  #path(name: (typeof FILES)[number]): string {
+    const configured = this.#config.str(name);
+    const inDir = this.#config.directory.resolve(configured);
+    return existsSync(toPath(inDir)) ? inDir : configured;
+  }
+
   #marks(): string {
-    const files = FILES.map((name) => this.#config.str(name)).filter((file) => file !== '');
-    return [...files, ...filesIn(this.#config.str('tls-ca-cert-dir'))].map(mark).join();
+    const files = FILES.map((name) => this.#path(name)).filter((file) => file !== '');
+    return [...files, ...filesIn(this.#path('tls-ca-cert-dir'))].map(mark).join();
   }
 
   #missing(): string | undefined {
@@ -207,8 +215,8 @@ export class Tls {
   #identity(side: '' | 'client-'): TlsIdentity {
     const config = this.#config;
     return {
-      certificate: config.str(`tls-${side}cert-file`),
-      key: config.str(`tls-${side}key-file`),
+      certificate: this.#path(`tls-${side}cert-file`),
+      key: this.#path(`tls-${side}key-file`),
       password: config.str(`tls-${side}key-file-pass`),
     };
   }
@@ -218,9 +226,9 @@ export class Tls {
     return {
       server: this.#identity(''),
       client: this.#identity('client-'),
-      caFile: config.str('tls-ca-cert-file'),
-      caDirectory: config.str('tls-ca-cert-dir'),
-      dhParameters: config.str('tls-dh-params-file'),
+      caFile: this.#path('tls-ca-cert-file'),
+      caDirectory: this.#path('tls-ca-cert-dir'),
+      dhParameters: this.#path('tls-dh-params-file'),
       protocols: config.str('tls-protocols'),
       ciphers: config.str('tls-ciphers'),
       ciphersuites: config.str('tls-ciphersuites'),
@@ -271,12 +279,12 @@ export class Tls {
   #readFiles(): void {
     const config = this.#config;
     const authorities = certificatesIn([
-      config.str('tls-ca-cert-file'),
-      ...filesIn(config.str('tls-ca-cert-dir')),
+      this.#path('tls-ca-cert-file'),
+      ...filesIn(this.#path('tls-ca-cert-dir')),
     ]);
     this.#certificates = {
-      server: leaf(config.str('tls-cert-file')),
-      client: leaf(config.str('tls-client-cert-file')),
+      server: leaf(this.#path('tls-cert-file')),
+      client: leaf(this.#path('tls-client-cert-file')),
       ca: firstToExpire(authorities),
     };
     this.#peer = config.bool('tls-cluster') ? this.#readPeer(authorities) : null;

@@ -47,7 +47,7 @@ test('BGSAVE begins at once, and only one at a time', () => {
     '-Background save already in progress',
     'Background saving terminated with success',
   ]);
-  expect(state).toEqual({ ...NO_SAVE, lastTry: 100, lastSeconds: 3 });
+  expect(state).toEqual({ ...NO_SAVE, lastTry: 103, lastSeconds: 3 });
 });
 
 test('beside a rewrite it is refused, or waits for its end if that is wanted', () => {
@@ -109,9 +109,9 @@ test('after a failure the next try waits a little', () => {
     { ...tick, changes: 100 },
     { type: 'ended', now: 1002, ok: false },
   ]);
-  expect(failed.state).toMatchObject({ lastOk: false, lastTry: 1000 });
-  expect(run([{ ...tick, changes: 100, now: 1005 }], failed.state).said).toEqual([]);
-  expect(run([{ ...tick, changes: 100, now: 1006 }], failed.state).said).toContain('start');
+  expect(failed.state).toMatchObject({ lastOk: false, lastTry: 1002 });
+  expect(run([{ ...tick, changes: 100, now: 1007 }], failed.state).said).toEqual([]);
+  expect(run([{ ...tick, changes: 100, now: 1008 }], failed.state).said).toContain('start');
 });
 
 test('a save of no use any more is given up without a failure', () => {

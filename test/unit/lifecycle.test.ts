@@ -1,17 +1,16 @@
 import { EventEmitter } from 'node:events';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { takeSignals } from '../../src/cli/process/signals.js';
+import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
+import type { ShutdownFlags, ShutdownWord } from '../../src/commands/shutdown.js';
+import { Config } from '../../src/config/config.js';
 import { Log } from '../../src/observability/log.js';
 import {
   type ReplicaDrain,
   Shutdown,
-  type ShutdownFlags,
   type ShutdownHooks,
   type ShutdownStep,
-  type ShutdownWord,
-  takeSignals,
 } from '../../src/server/shutdown.js';
-import { PidFile } from '../../src/cli/process/startup.js';
-import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
 
 let events: string[];
 let log: Log;
@@ -41,11 +40,9 @@ let stirred = 0;
 
 /** A step that agrees after it did something. */
 function step(run: (flags: ShutdownFlags, report: (status: string) => void) => void): ShutdownStep {
-  return {
-    run: (given, report) => {
-      run(given, report);
-      return null;
-    },
+  return (given, report) => {
+    run(given, report);
+    return null;
   };
 }
 
@@ -56,34 +53,40 @@ function flags(...words: ShutdownWord[]): ShutdownFlags {
 function shutdown(change: Partial<ShutdownHooks> = {}): Shutdown {
   return new Shutdown({
     log,
-    notify: (message) => events.push(`notify ${message.trimEnd()}`),
+    onRequested: () => events.push('requested'),
+    onStatus: (status) => events.push(`status ${status}`),
     now: () => now,
-    stir: () => void stirred++,
+    requestTick: () => void stirred++,
     isLoading: () => loading,
     timeoutMs: () => 10_000,
-    signalFlags: () => flags(),
-    drain: null,
+    drain: { inSync: () => true, begin: () => {}, cancel: () => {}, report: () => {} },
     steps: [],
-    pidFile: new PidFile(log, '', false),
-    close: () => events.push('close'),
-    abandon: () => events.push('abandon'),
-    exit: (code) => events.push(`exit ${code}`),
+    commit: () => events.push('commit'),
     ...change,
   });
 }
 
-const END = ['close', 'Valkey is now ready to exit, bye bye...', 'exit 0'];
-const BEGIN = ['User requested shutdown...', 'notify STOPPING=1'];
+function signal(it: Shutdown, name: string): boolean {
+  const target = new EventEmitter();
+  const config = new Config();
+  config.assign('shutdown-on-sigint', 'nosave', 'now');
+  config.assign('shutdown-on-sigterm', 'save');
+  takeSignals({ config, log, loading, shutdown: it }, () => events.push('exit 1'), target);
+  return target.emit(name);
+}
+
+const END = ['commit'];
+const BEGIN = ['User requested shutdown...', 'requested'];
 
 describe('signals', () => {
   test('act in the next tick', () => {
     const it = shutdown();
     it.tick();
     stirred = 0;
-    expect(it.underWay).toBe(false);
-    it.signal('SIGTERM');
+    expect(it.scheduled).toBe(false);
+    signal(it, 'SIGTERM');
     expect(events).toEqual(['Received SIGTERM scheduling shutdown...']);
-    expect([it.underWay, stirred]).toEqual([true, 1]);
+    expect([it.scheduled, stirred]).toEqual([true, 1]);
     it.tick();
     it.tick();
     expect(events.slice(1)).toEqual([...BEGIN, ...END]);
@@ -93,22 +96,21 @@ describe('signals', () => {
     const seen: string[][] = [];
     const it = shutdown({
       steps: [step((given) => seen.push([...given]))],
-      signalFlags: (signal) => (signal === 'SIGINT' ? flags('nosave', 'now') : flags('save')),
     });
-    it.signal('SIGINT');
+    signal(it, 'SIGINT');
     it.tick();
-    it.signal('SIGTERM');
+    signal(it, 'SIGTERM');
     it.tick();
     expect(seen).toEqual([['nosave', 'now'], ['save']]);
   });
 
   test('a second SIGINT ends at once, a second SIGTERM does not', () => {
     const it = shutdown();
-    it.signal('SIGTERM');
-    it.signal('SIGTERM');
+    signal(it, 'SIGTERM');
+    signal(it, 'SIGTERM');
     expect(events).not.toContain('exit 1');
-    it.signal('SIGINT');
-    expect(events.slice(2)).toEqual(['You insist... exiting now.', 'abandon', 'exit 1']);
+    signal(it, 'SIGINT');
+    expect(events.slice(2)).toEqual(['You insist... exiting now.', 'exit 1']);
   });
 
   test('during loading nothing is saved', () => {
@@ -120,28 +122,22 @@ describe('signals', () => {
           seen = given;
         }),
       ],
-      signalFlags: () => flags('save'),
     });
-    it.signal('SIGINT');
+    signal(it, 'SIGINT');
     it.tick();
     expect(events[0]).toBe('Received shutdown signal during loading, scheduling shutdown.');
     expect([...seen]).toEqual(['nosave']);
   });
 
-  test('SIGHUP and SIGUSR1 do nothing, and all are given back', () => {
-    const target = new EventEmitter();
-    const giveBack = takeSignals(shutdown(), target);
-    expect(target.emit('SIGHUP') && target.emit('SIGUSR1')).toBe(true);
+  test('SIGHUP and SIGUSR1 do nothing', () => {
+    const it = shutdown();
+    expect(signal(it, 'SIGHUP') && signal(it, 'SIGUSR1')).toBe(true);
     expect(events).toEqual([]);
-    target.emit('SIGTERM');
-    expect(events).toEqual(['Received SIGTERM scheduling shutdown...']);
-    giveBack();
-    expect(target.eventNames()).toEqual([]);
   });
 });
 
 describe('steps', () => {
-  const refuses = { run: () => 'Error trying to save the DB' };
+  const refuses = () => 'Error trying to save the DB';
 
   test('run in order and report to the supervisor', () => {
     const it = shutdown({
@@ -153,37 +149,32 @@ describe('steps', () => {
     expect(it.request(flags(), 'id=3 addr=x')).toBe('exited');
     expect(events).toEqual([
       "User requested shutdown... (user request from 'id=3 addr=x')",
-      'notify STOPPING=1',
+      'requested',
       'one',
-      'notify STATUS=Saving the final RDB snapshot',
+      'status Saving the final RDB snapshot',
       ...END,
     ]);
   });
 
   test('one that refuses keeps the server alive, and it can be asked again', () => {
     const it = shutdown({ steps: [refuses, step(() => events.push('never'))] });
-    it.signal('SIGTERM');
+    signal(it, 'SIGTERM');
     it.tick();
     expect(events.slice(3)).toEqual([
       "Error trying to save the DB, can't exit.",
-      "notify STATUS=Error trying to save the DB, can't exit.",
+      "status Error trying to save the DB, can't exit.",
       'Errors trying to shut down the server. Check the logs for more information.',
     ]);
     const before = events.length;
     it.tick();
     expect(events).toHaveLength(before);
-    it.signal('SIGINT');
+    signal(it, 'SIGINT');
     expect(events).not.toContain('You insist... exiting now.');
   });
 
   test('FORCE overrules them', () => {
     expect(shutdown({ steps: [refuses] }).request(flags('force'), null)).toBe('exited');
     expect(events.slice(2)).toEqual(['Error trying to save the DB. Exit anyway.', ...END]);
-  });
-
-  test('the pid file goes before the end', () => {
-    shutdown({ pidFile: new PidFile(log, '/nonexistent/pid', false) }).request(flags(), null);
-    expect(events.slice(2)).toEqual(['Removing the pid file.', ...END]);
   });
 });
 
@@ -216,10 +207,10 @@ describe('lagging replicas', () => {
     it.request(flags(), null);
     now += 9_999;
     it.tick();
-    expect(events).not.toContain('exit 0');
+    expect(events).not.toContain('commit');
     now += 1;
     it.tick();
-    expect(events).toContain('exit 0');
+    expect(events).toContain('commit');
   });
 
   test.each([
@@ -244,7 +235,7 @@ describe('lagging replicas', () => {
 
   test('an abort before the tick takes the signal back', () => {
     const it = shutdown();
-    it.signal('SIGTERM');
+    signal(it, 'SIGTERM');
     expect(it.abort()).toBe(true);
     it.tick();
     expect(events).toEqual(['Received SIGTERM scheduling shutdown...', 'Shutdown manually aborted.']);

@@ -3,6 +3,8 @@ import { CommandTable } from '../../src/commands/registry.js';
 import { Log } from '../../src/observability/log.js';
 import { Loop } from '../../src/server/loop.js';
 
+vi.mock('../../src/base/clock.js', () => ({ monotonicMs: () => Date.now() }));
+
 let rounds = 0;
 let busy = false;
 let loop: Loop;
@@ -14,6 +16,10 @@ beforeEach(() => {
   loop = new Loop({
     databases: 16,
     clustered: false,
+    ownsThread: false,
+    onError: (error) => {
+      throw error;
+    },
     commands: new CommandTable(),
     log: new Log({ level: 'warning' }, { write: () => {} }),
     context: () => {

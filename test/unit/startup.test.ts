@@ -2,13 +2,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Log } from '../../src/observability/log.js';
 import {
   adjustOpenFilesLimit,
   bannerText,
   logConfigured,
-  logReady,
-  logSmallMaxmemory,
   logStarting,
   OomScore,
   openFilesLimit,
@@ -24,6 +21,7 @@ import {
   runSystemChecks,
   type SystemFiles,
 } from '../../src/cli/process/system-checks.js';
+import { Log } from '../../src/observability/log.js';
 
 let lines: string[];
 let log: Log;
@@ -83,22 +81,6 @@ describe('what a starting server says', () => {
     expect(lines).toHaveLength(1);
     if (shown) expect(lines[0]).toContain(` PID: ${process.pid}`);
     else expect(lines[0]).toMatch(/\* Running mode=standalone, port=6379\.\n$/);
-  });
-
-  test('one ready line a listener', () => {
-    logReady(log, ['tcp', 'unix']);
-    expect(lines.map((line) => line.split('* ')[1])).toEqual([
-      'Ready to accept connections tcp\n',
-      'Ready to accept connections unix\n',
-    ]);
-  });
-
-  test('a maxmemory below 1 MB is suspicious, none is not', () => {
-    logSmallMaxmemory(log, 0);
-    logSmallMaxmemory(log, 1024 * 1024);
-    expect(lines).toHaveLength(0);
-    logSmallMaxmemory(log, 100);
-    expect(lines[0]).toContain('(current value is 100 bytes)');
   });
 });
 

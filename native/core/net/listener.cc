@@ -21,8 +21,9 @@ namespace {
 
 std::string errno_text() { return strerror(errno); }
 
-ListenResult failed(int fd, std::string what) {
+ListenResult failed(int fd, std::string what, int error_number = errno) {
   ListenResult r;
+  r.error_number = error_number;
   r.error = std::move(what);
   if (fd >= 0) ::close(fd);
   return r;
@@ -81,7 +82,7 @@ ListenResult Reactor::listen_tcp(const std::string& host, int port, int backlog,
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   addrinfo* found = nullptr;
   const int unresolved = getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
-  if (unresolved != 0) return failed(-1, gai_strerror(unresolved));
+  if (unresolved != 0) return failed(-1, gai_strerror(unresolved), EADDRNOTAVAIL);
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, freeaddrinfo);
 
   const int protocol = mptcp ? IPPROTO_MPTCP : IPPROTO_TCP;
@@ -119,8 +120,10 @@ ListenResult Reactor::listen_unix(const std::string& path, int mode, const std::
   sockaddr_un a{};
   a.sun_family = AF_UNIX;
   if (path.size() >= sizeof a.sun_path) {
-    return failed(-1, "unix socket path too long (" + std::to_string(path.size()) + "), must be under " +
-                          std::to_string(sizeof a.sun_path));
+    return failed(-1,
+                  "unix socket path too long (" + std::to_string(path.size()) + "), must be under " +
+                      std::to_string(sizeof a.sun_path),
+                  ENAMETOOLONG);
   }
   memcpy(a.sun_path, path.c_str(), path.size() + 1);
   const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -79,6 +79,11 @@ void Reactor::halt() {
   close_listeners();
 }
 
+void Reactor::drop_connections() {
+  halt();
+  for (auto& [id, c] : connections_) close(*c);
+}
+
 void Reactor::shutdown() {
   close_listeners();
   links_.clear();
@@ -355,11 +360,8 @@ bool Reactor::persist() {
   const bool safe = engine_->persist();
   core.counters.eventloop_persist_us += mono_us() - before;
   if (safe) return true;
-  halt();
-  for (auto& [id, c] : connections_) {
-    c->out.clear();
-    close(*c);
-  }
+  drop_connections();
+  for (auto& [id, c] : connections_) c->out.clear();
   flushing_.clear();
   core.hooks->control("aof-failed", "");
   return false;

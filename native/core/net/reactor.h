@@ -31,6 +31,7 @@ namespace kvasir {
 struct ListenResult {
   int port = 0;                  // the bound port (of use when 0 was asked for)
   std::string error;             // empty: success
+  int error_number = 0;          // errno of the failure
   bool family_missing = false;   // the address family, or the protocol, does not exist here
   bool address_missing = false;  // the address belongs to no interface
 };
@@ -78,6 +79,12 @@ class Reactor : private LinkOwner, private Waiter {
   // is about to end, and what it would still do would be lost. Replies already written leave at the end of
   // the turn.
   void halt();
+  // halt(), and closes every connection without sending its pending replies, as a crash would.
+  void drop_connections();
+
+  // Connects a client of the embedding program through a socket pair. It has no ACL user, so it may run every
+  // command. Returns the caller's end, or a negated errno.
+  int connect_local();
 
   // Closes everything. Outstanding replies are given one last chance to leave.
   void shutdown();

@@ -74,6 +74,21 @@ void Reactor::accepted(int fd, ListenerKind kind) {
   connections_.emplace(c->id, std::move(c));
 }
 
+int Reactor::connect_local() {
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) return -errno;
+  const uint64_t id = engine_->core.next_client_id;
+  accepted(ends[0], ListenerKind::kUnix);
+  // A client that was refused reads the reason from its end.
+  if (const auto found = connections_.find(id); found != connections_.end()) {
+    Connection& c = *found->second;
+    c.user = nullptr;
+    c.flags.authenticated = c.flags.ever_authenticated = true;
+    c.reply.resp = 2;
+  }
+  return ends[1];
+}
+
 bool Reactor::protected_from(Connection& c) {
   Core& core = engine_->core;
   if (!core.settings.protected_mode || !core.users.standard().nopass || c.peer_is_loopback()) return false;

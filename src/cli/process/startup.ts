@@ -1,47 +1,19 @@
 /**
- * What a starting server says and sets about its own process, in the order in which Valkey's main() does it:
+ * What the standalone server logs and sets about its process at start-up; program.ts has the order.
  *
- *   logStarting, (initialise), PidFile.create, (process title), showBanner, backlog warning, (listen),
- *   "Server initialized", (load data), logReady, logSmallMaxmemory, OomScore.apply
- *
- * Every function does one of these steps and takes what it needs: none reads the configuration itself.
+ * Every function does one step and takes what it needs: none reads the configuration itself.
  * Tools wait for these lines, so their wording is part of the interface.
  */
 import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { toPath } from '../../config/bytes.js';
 import { strerror } from '../../config/errno.js';
+import type { ProcessCalls } from '../../native/addon.js';
 import type { Log } from '../../observability/log.js';
 import { BUILD, KVASIR_VERSION, VALKEY_VERSION } from '../../version.js';
-import type { ListenerKind } from '../../server/listen.js';
 
 /** Descriptors kept for files, listening sockets and logs on top of `maxclients`. */
 export const RESERVED_DESCRIPTORS = 32;
 export const DEFAULT_PID_FILE = '/var/run/valkey.pid';
-
-/** What only native code can do to the process. */
-export interface ProcessCalls {
-  /**
-   * Sends one datagram to a Unix socket; a path that begins with `@` is in the abstract namespace.
-   * False when it could not be delivered.
-   */
-  unixDatagramSend(path: string, data: string): boolean;
-  /** setrlimit(RLIMIT_NOFILE) of both limits; '' or the text of errno. */
-  setOpenFilesLimit(limit: number): string;
-  /** What ps shows as the command line; bytes. False: there is no room for it. */
-  setTitle(title: string): boolean;
-  /** Where reports of signals go ('' is standard output); fatal: whether signals that end the process are reported. */
-  installCrashReport(logfile: string, version: string, fatal: boolean): void;
-  /** Has the stack logged after so many ms unless it is set again before; 0: no longer. */
-  setWatchdog(ms: number): void;
-  /** prctl(PR_SET_THP_DISABLE); true on success. */
-  disableTransparentHugePages(): boolean;
-  /** Large objects of the whole process from malloc's heap rather than from mappings of their own. */
-  keepLargeObjectsInHeap(): void;
-  /** JavaScript may use most of this thread's stack, not just the 984 KB that V8 takes. */
-  deepenStack(): void;
-  /** Where a thread may run; '' or the text of errno. */
-  setThreadCpus(thread: 'main' | 'background', cpus: number[]): string;
-}
 
 /** The first two lines of a server's log. */
 export function logStarting(log: Log): void {
@@ -116,20 +88,6 @@ export function showBanner(log: Log, settings: BannerSettings, isTerminal = proc
   } else {
     const mode = settings.clusterEnabled ? 'cluster' : 'standalone';
     log.notice(`Running mode=${mode}, port=${settings.port || settings.tlsPort}.`);
-  }
-}
-
-/** Listening is done and data are loaded: one line for every kind of listener. */
-export function logReady(log: Log, listeners: readonly ListenerKind[]): void {
-  for (const kind of listeners) log.notice(`Ready to accept connections ${kind}`);
-}
-
-export function logSmallMaxmemory(log: Log, maxmemory: number): void {
-  if (maxmemory > 0 && maxmemory < 1024 * 1024) {
-    log.warning(
-      `WARNING: You specified a maxmemory value that is less than 1MB (current value is ${maxmemory} bytes). Are ` +
-        'you sure this is what you really want?',
-    );
   }
 }
 

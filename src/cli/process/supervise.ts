@@ -4,8 +4,9 @@
  * systemd is told through the datagram socket that NOTIFY_SOCKET names (sd_notify(3)): a path or, with a
  * leading `@`, a name in the abstract namespace. upstart is told by stopping ourselves once.
  */
+
+import type { ProcessCalls } from '../../native/addon.js';
 import type { Log } from '../../observability/log.js';
-import type { ProcessCalls } from './startup.js';
 
 export type SupervisedMode = 'no' | 'upstart' | 'systemd' | 'auto';
 

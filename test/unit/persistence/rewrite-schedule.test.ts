@@ -86,6 +86,13 @@ describe('turning it on', () => {
     expect(b.state).toMatchObject({ rewriting: false, scheduled: false, lastOk: false });
   });
 
+  test('a scheduled rewrite that cannot begin backs off like one that fails', () => {
+    const b = new Bench({ mode: 'on', scheduled: true });
+    b.refuse = true;
+    const starts = (now: number) => b.tick(now).includes('start');
+    expect([0, 0, 0, 0, 59, 60, 61].map(starts)).toEqual([true, true, true, false, false, true, false]);
+  });
+
   test('failure drops the increment and tries again', () => {
     const b = new Bench();
     b.send({ type: 'enable', ...free });

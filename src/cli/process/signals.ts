@@ -1,0 +1,41 @@
+/** Signal handling of the standalone server. An embedded server leaves signals to its host. */
+import type { ShutdownWord } from '../../commands/shutdown.js';
+import type { Server } from '../../server/server.js';
+
+/** Logged for a second SIGINT. */
+export const INSISTED = 'You insist... exiting now.';
+
+const ignore = (): void => {};
+
+/**
+ * SIGTERM and SIGINT schedule a shutdown. Node runs the handlers from the event loop, so a signal that arrives during a long
+ * command is seen after it. SIGHUP is ignored as in Valkey, and SIGUSR1 because Node would open its inspector port.
+ *
+ * @param exitNow Called for a second SIGINT: exit without saving or waiting for replicas.
+ */
+export function takeSignals(
+  server: Pick<Server, 'config' | 'log' | 'loading' | 'shutdown'>,
+  exitNow: () => void,
+  target: NodeJS.EventEmitter = process,
+): void {
+  const { config, log, shutdown } = server;
+  const onSignal = (signal: 'SIGTERM' | 'SIGINT'): void => {
+    if (shutdown.scheduled && signal === 'SIGINT') {
+      log.fromSignal('warning', INSISTED);
+      exitNow();
+      return;
+    }
+    if (server.loading) {
+      log.fromSignal('warning', 'Received shutdown signal during loading, scheduling shutdown.');
+      shutdown.schedule(new Set());
+      return;
+    }
+    log.fromSignal('warning', `Received ${signal} scheduling shutdown...`);
+    const words = config.flags(signal === 'SIGTERM' ? 'shutdown-on-sigterm' : 'shutdown-on-sigint');
+    shutdown.schedule(new Set(words.filter((word): word is ShutdownWord => word !== 'default')));
+  };
+  target.on('SIGTERM', () => onSignal('SIGTERM'));
+  target.on('SIGINT', () => onSignal('SIGINT'));
+  target.on('SIGHUP', ignore);
+  target.on('SIGUSR1', ignore);
+}

@@ -1,0 +1,180 @@
+/** createCluster(): a throwaway cluster of embedded servers, for tests. */
+import { monotonicMs } from '../base/clock.js';
+import { ServerError } from '../base/server-error.js';
+import { sleep } from '../base/timers.js';
+import { SLOTS } from '../cluster/bus/wire.js';
+import { type CommandReply, ReplyError } from '../resp/reader.js';
+import { closedError } from './instance.js';
+import { FILE_OPTIONS, invalidArgument } from './options.js';
+import { EmbeddedServer } from './server.js';
+import type { CommandArgument, ServerOptions } from './types.js';
+
+const MAX_NODES = 100;
+const MAX_REDIRECTS = 5;
+const READY_TIMEOUT_MS = 60_000;
+const POLL_MS = 20;
+/** Nodes learn each other's roles and offsets from pings, so they ping this often until the cluster is ready. */
+const FORMING_PING_INTERVAL_MS = 100;
+
+/** Options that cannot have the same value on every node, or that createCluster() decides. */
+const RESERVED_OPTIONS: readonly string[] = [
+  ...FILE_OPTIONS,
+  'port',
+  'tls-port',
+  'cluster-port',
+  'unixsocket',
+  'bind',
+  'cluster-enabled',
+];
+
+/** All other options go to every node. */
+export type ClusterOptions = ServerOptions & {
+  /** Number of primaries. Default 3. */
+  shards?: number | undefined;
+  /** Replicas per primary. Default 0. */
+  replicas?: number | undefined;
+};
+
+export class EmbeddedCluster {
+  /** The initial primaries in slot order, then the replicas. Server `i` belongs to shard `i % shards`. */
+  readonly servers: readonly EmbeddedServer[];
+  /** The addresses of `servers`, as cluster clients take them. */
+  readonly nodes: { host: string; port: number }[];
+  readonly urls: string[];
+  /** The first of `urls`. */
+  readonly url: string;
+
+  constructor(servers: readonly EmbeddedServer[]) {
+    this.servers = servers;
+    this.nodes = servers.map(({ address }) => ({ host: address!.host, port: address!.port }));
+    this.urls = servers.map(({ url }) => url);
+    this.url = this.urls[0]!;
+  }
+
+  /** As EmbeddedServer.call() on the first running node, following MOVED redirects. */
+  async call(command: string, ...args: CommandArgument[]): Promise<CommandReply> {
+    let server = this.servers.find(({ address }) => address !== undefined);
+    for (let redirects = 0; server !== undefined; redirects++) {
+      try {
+        return await server.call(command, ...args);
+      } catch (error) {
+        if (!(error instanceof ReplyError) || error.code !== 'MOVED' || redirects === MAX_REDIRECTS)
+          throw error;
+        const port = Number(error.message.split(':').at(-1));
+        server = this.servers.find(({ address }) => address?.port === port);
+      }
+    }
+    throw closedError();
+  }
+
+  /** Closes every node and discards the data. */
+  close(): Promise<void> {
+    return closeAll(this.servers);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  unref(): this {
+    for (const server of this.servers) server.unref();
+    return this;
+  }
+
+  ref(): this {
+    for (const server of this.servers) server.ref();
+    return this;
+  }
+}
+
+/** Resolves when every slot is served, every replica is in sync and all nodes agree on the topology. */
+export async function createCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
+  const { shards = 3, replicas = 0, ...shared } = options;
+  if (!Number.isInteger(shards) || shards < 1)
+    throw invalidArgument('shards: expected an integer of at least 1');
+  if (!Number.isInteger(replicas) || replicas < 0)
+    throw invalidArgument('replicas: expected an integer of at least 0');
+  const count = shards * (1 + replicas);
+  if (count > MAX_NODES)
+    throw invalidArgument(`createCluster() starts at most ${MAX_NODES} nodes, not ${count}.`);
+  const servers = Array.from({ length: count }, () => new EmbeddedServer(nodeOptions(shared)));
+  try {
+    await Promise.all(servers.map((server) => server.listen()));
+    await form(servers, shards);
+    return new EmbeddedCluster(servers);
+  } catch (error) {
+    await closeAll(servers);
+    throw error;
+  }
+}
+
+function nodeOptions(shared: ServerOptions): ServerOptions {
+  const given = Object.entries(shared).filter(([, value]) => value !== undefined);
+  for (const [name] of given) {
+    if (!RESERVED_OPTIONS.includes(name.toLowerCase())) continue;
+    throw invalidArgument(
+      `${name}: createCluster() chooses addresses and keeps no files. Use createServer() for each node.`,
+    );
+  }
+  return {
+    'cluster-enabled': true,
+    // A forming cluster warns that it is down.
+    loglevel: shared.logfile === undefined ? 'nothing' : undefined,
+    'repl-diskless-sync-delay': 0,
+    primaryauth: shared.requirepass,
+    ...Object.fromEntries(given),
+  };
+}
+
+async function form(servers: readonly EmbeddedServer[], shards: number): Promise<void> {
+  const primaries = servers.slice(0, shards);
+  const callAll = (command: string, ...args: CommandArgument[]): Promise<CommandReply[]> =>
+    Promise.all(servers.map((server) => server.call(command, ...args)));
+  const deadline = monotonicMs() + READY_TIMEOUT_MS;
+  const waitForAll = async (
+    goal: string,
+    request: [string, string],
+    reached: (reply: CommandReply) => boolean,
+  ): Promise<void> => {
+    while (!(await callAll(...request)).every(reached)) {
+      if (monotonicMs() > deadline)
+        throw new ServerError('ETIMEDOUT', `createCluster() timed out waiting for ${goal}.`);
+      await sleep(POLL_MS);
+    }
+  };
+
+  const pingInterval = (await servers[0]!.call('CONFIG', 'GET', 'cluster-ping-interval')) as string[];
+  await callAll('CONFIG', 'SET', 'cluster-ping-interval', FORMING_PING_INTERVAL_MS);
+  const firstSlot = (shard: number): number => Math.round((shard * SLOTS) / shards);
+  for (const [i, server] of servers.entries()) {
+    await server.call('CLUSTER', 'SET-CONFIG-EPOCH', i + 1);
+    if (i < shards) await server.call('CLUSTER', 'ADDSLOTSRANGE', firstSlot(i), firstSlot(i + 1) - 1);
+    for (const { address } of servers.slice(0, i))
+      await server.call('CLUSTER', 'MEET', address!.host, address!.port);
+  }
+  const ids = (await callAll('CLUSTER', 'MYID')) as string[];
+  await waitForAll('the nodes to meet', ['CLUSTER', 'NODES'], (text) =>
+    ids.every((id) => `${text}`.includes(id)),
+  );
+
+  for (let i = shards; i < servers.length; i++)
+    await servers[i]!.call('CLUSTER', 'REPLICATE', ids[i % shards]!);
+  await waitForAll(
+    'the replicas to sync',
+    ['INFO', 'replication'],
+    (text) => !`${text}`.includes('master_link_status:down'),
+  );
+  // CLUSTER SLOTS lists a replica only once its replication offset is above zero, which takes a write.
+  await Promise.all(primaries.map((primary) => primary.call('FLUSHALL')));
+  await waitForAll(
+    'the slot map',
+    ['CLUSTER', 'SLOTS'],
+    (ranges) => (ranges as CommandReply[][]).flatMap((range) => range.slice(2)).length === servers.length,
+  );
+  await callAll('CONFIG', 'SET', ...pingInterval);
+  await waitForAll('cluster_state:ok', ['CLUSTER', 'INFO'], (text) => `${text}`.includes('cluster_state:ok'));
+}
+
+async function closeAll(servers: readonly EmbeddedServer[]): Promise<void> {
+  await Promise.all(servers.map((server) => server.close({ save: false })));
+}

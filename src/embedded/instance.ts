@@ -1,0 +1,120 @@
+/** One run of an embedded server, from listen() to its end. */
+import { resolve } from 'node:path';
+import { ServerError } from '../base/server-error.js';
+import { parseBindAddress } from '../config/bind-address.js';
+import { fromUtf8, toUtf8 } from '../config/bytes.js';
+import { PrivateDirectory } from '../config/directory.js';
+import { checkDescriptor } from '../native/descriptors.js';
+import { Server, type StartOptions } from '../server/server.js';
+import { configureEmbedded, type DirectiveLine, type EmbeddedSetup } from './options.js';
+import type { Address, ListenOptions } from './types.js';
+
+/** How many of the latest log warnings are quoted in an error. */
+const QUOTED_WARNINGS = 5;
+
+/** Plain data, so that it can be sent to a worker. */
+export interface InstanceSpec {
+  readonly lines: readonly DirectiveLine[];
+  readonly listen: ListenOptions;
+  /** Where relative paths start. */
+  readonly cwd: string;
+  /** Where a server without file options puts the files that clients make it write. The caller removes it. */
+  readonly scratch: string;
+}
+
+export interface Endpoint {
+  readonly address: Address;
+  readonly url: string;
+}
+
+/** Implemented on the caller's thread by LocalInstance, and across threads by WorkerInstance. */
+export interface Instance {
+  /** If it rejects, the instance ends. */
+  start(): Promise<Endpoint>;
+  /** If it rejects, the instance keeps serving. */
+  stop(save: boolean): Promise<void>;
+  /** Opens a connection for call() and returns its descriptor. */
+  connect(): Promise<number>;
+  /** As Server.stopped. */
+  readonly stopped: Promise<Error | null>;
+}
+
+export function closedError(): ServerError {
+  return new ServerError('ERR_SERVER_NOT_RUNNING', 'The server is not running.');
+}
+
+export class LocalInstance implements Instance {
+  readonly stopped: Promise<Error | null>;
+  readonly #server: Server;
+  readonly #listen: ListenOptions;
+  readonly #startOptions: StartOptions;
+  #warnings: string[] = [];
+
+  constructor(spec: InstanceSpec, ownsThread: boolean) {
+    const directory = new PrivateDirectory(fromUtf8(spec.cwd));
+    const setup = configureEmbedded(spec.lines, directory);
+    if (!setup.usesFiles) directory.divertTo(fromUtf8(spec.scratch));
+    setup.log.onWarning = (text) => {
+      this.#warnings = [...this.#warnings, text.trim()].slice(-QUOTED_WARNINGS);
+    };
+    this.#listen = spec.listen;
+    this.#startOptions = { ephemeralPort: applyListenOptions(setup, spec), skipLoad: !setup.usesFiles };
+    this.#server = new Server(setup, { ownsThread });
+    this.stopped = this.#server.stopped.then((error) => error && this.#withWarnings(error));
+  }
+
+  async start(): Promise<Endpoint> {
+    const serving = await this.#server.start(this.#startOptions).catch(() => false);
+    if (!serving) throw (await this.stopped) ?? closedError();
+    const { config, port } = this.#server;
+    const { host } = parseBindAddress(config.value('bind')[0] ?? '');
+    const path = toUtf8(config.directory.resolve(config.str('unixsocket')));
+    return {
+      address: { host, port, path: this.#listen.path ?? path },
+      url: formatUrl({ host, port, path }, config.int('tls-port')),
+    };
+  }
+
+  async stop(save: boolean): Promise<void> {
+    if (!this.#server.ended) this.#warnings = [];
+    if (await this.#server.stop(new Set(save ? [] : ['nosave', 'now', 'force']))) return;
+    throw this.#withWarnings(
+      new ServerError(
+        'ERR_KVASIR_SHUTDOWN',
+        'The data cannot be saved, or a client aborted the shutdown. The server is still running; ' +
+          'close({ save: false }) closes it without saving.',
+      ),
+    );
+  }
+
+  async connect(): Promise<number> {
+    if (this.#server.ended) throw closedError();
+    return checkDescriptor(this.#server.native.connectLocal(), 'socketpair');
+  }
+
+  /** Subsystems log the cause of a failure, and the application may never see that log. */
+  #withWarnings(error: Error): Error {
+    if (!(error instanceof ServerError)) return error;
+    return new ServerError(error.code, [error.message, ...this.#warnings].join('\n  '));
+  }
+}
+
+/** The arguments of listen() override the options. Returns whether the system is to choose the TCP port. */
+function applyListenOptions({ config, given }: EmbeddedSetup, { listen, cwd }: InstanceSpec): boolean {
+  const { host, port, path } = listen;
+  if (host !== undefined) config.assign('bind', fromUtf8(host));
+  if (port !== undefined) config.assign('port', String(port));
+  if (path) config.assign('unixsocket', fromUtf8(resolve(cwd, path)));
+  if (config.int('port') !== 0) return false;
+  if (port !== undefined) return true;
+  // As in valkey.conf, the option `port: 0` turns plain TCP off, provided that another listener is left.
+  const otherListener = config.str('unixsocket') !== '' || config.int('tls-port') !== 0;
+  return path === undefined && !(given.has('port') && otherListener);
+}
+
+function formatUrl({ host, port, path }: Address, tlsPort: number): string {
+  const reachable = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
+  const name = reachable.includes(':') ? `[${reachable}]` : reachable;
+  if (port !== 0) return `redis://${name}:${port}`;
+  return tlsPort !== 0 ? `rediss://${name}:${tlsPort}` : `unix://${path}`;
+}

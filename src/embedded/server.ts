@@ -1,0 +1,241 @@
+/// <reference types="node" preserve="true" />
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import { randomBytes } from 'node:crypto';
+import { EventEmitter } from 'node:events';
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { resolve } from 'node:path';
+import { ServerError } from '../base/server-error.js';
+import { PrivateDirectory } from '../config/directory.js';
+import { openAddon } from '../native/addon.js';
+import type { CommandReply } from '../resp/reader.js';
+import { closedError, type Endpoint, type Instance, LocalInstance } from './instance.js';
+import { decodeUtf8, encodeCommand, LocalClient } from './local-client.js';
+import {
+  configureEmbedded,
+  type DirectiveLine,
+  describeInapplicable,
+  invalidArgument,
+  toDirectiveLines,
+} from './options.js';
+import type {
+  Address,
+  CloseOptions,
+  CommandArgument,
+  ListenOptions,
+  ServerConfig,
+  ServerOptions,
+} from './types.js';
+import { WorkerInstance } from './worker-instance.js';
+
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
+/** The state between a listen() and the end of that server. */
+interface Run {
+  readonly instance: Instance;
+  readonly started: Promise<Endpoint>;
+  /** Resolves after the run has been cleaned up. */
+  readonly ended: Promise<void>;
+  /** The only handle of a run that keeps the process alive. */
+  readonly keepAlive: NodeJS.Timeout;
+  endpoint?: Endpoint;
+  client?: LocalClient;
+  /** The latest close(), while it is pending. */
+  closing?: Promise<void> | undefined;
+}
+
+/** A server inside a Node.js program. After close() it can listen again. */
+export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: []; error: [Error] }> {
+  readonly #lines: readonly DirectiveLine[];
+  readonly #inWorker: boolean;
+  readonly #usesFiles: boolean;
+  #run: Run | undefined;
+  #referenced = true;
+  /** Unsettled calls of listen(), call() and close(). They keep the process alive despite unref(). */
+  #operations = 0;
+
+  /** @throws TypeError for an unknown option or an invalid value. */
+  constructor(options: ServerOptions | ServerConfig = {}) {
+    super();
+    if (typeof options !== 'object' || options === null)
+      throw invalidArgument('The options must be an object.');
+    const { worker = false, ...directives } = options;
+    if (typeof worker !== 'boolean') throw invalidArgument('worker: expected true or false');
+    // Fails here, with the remedy, on an unsupported system or inside an application's bundle.
+    openAddon();
+    this.#inWorker = worker;
+    this.#lines = toDirectiveLines(directives);
+    const { config, given, usesFiles } = configureEmbedded(this.#lines, new PrivateDirectory());
+    this.#usesFiles = usesFiles;
+    const warning = describeInapplicable(config, given);
+    if (warning !== null) process.emitWarning(warning, { code: 'KVASIR_PROCESS_OPTION' });
+  }
+
+  /** Undefined unless the server is listening. */
+  get address(): Address | undefined {
+    return this.#run?.endpoint?.address;
+  }
+
+  /**
+   * The address for client libraries, such as `redis://127.0.0.1:41234`.
+   * @throws unless the server is listening: given `undefined`, a client would connect to whatever runs on port 6379.
+   */
+  get url(): string {
+    if (this.#run?.endpoint === undefined) throw closedError();
+    return this.#run.endpoint.url;
+  }
+
+  /** Resolves when the data are loaded and clients are served. */
+  listen(port: number, host?: string): Promise<Address>;
+  listen(options?: ListenOptions): Promise<Address>;
+  async listen(where: ListenOptions | number = {}, host?: string): Promise<Address> {
+    const listen = toListenOptions(where, host);
+    if (this.#run?.closing !== undefined) await this.#run.closing;
+    if (this.#run !== undefined)
+      throw new ServerError('ERR_SERVER_ALREADY_LISTEN', 'The server is listening already.');
+    const run = this.#begin(listen);
+    this.#run = run;
+    try {
+      run.endpoint = await this.#track(run.started);
+    } catch (error) {
+      await this.#track(run.ended);
+      throw error;
+    }
+    this.emit('listening', run.endpoint.address);
+    return run.endpoint.address;
+  }
+
+  /** Runs a command with full permissions. Bulk strings are decoded as UTF-8; an error reply rejects with a ReplyError. */
+  async call(command: string, ...args: CommandArgument[]): Promise<CommandReply> {
+    return decodeUtf8(await this.callBuffer(command, ...args));
+  }
+
+  /** As call(), with bulk strings as Buffers. */
+  async callBuffer(command: string, ...args: CommandArgument[]): Promise<CommandReply<Buffer>> {
+    const request = encodeCommand([command, ...args]);
+    const run = this.#run;
+    if (run === undefined) throw closedError();
+    if (run.client === undefined || run.client.closed) {
+      run.client = new LocalClient(run.started.then(() => run.instance.connect()));
+    }
+    return this.#track(run.client.send(request));
+  }
+
+  /** Shuts down as SHUTDOWN does, in any state. Rejects, and keeps serving, if the data cannot be saved. */
+  async close({ save = true }: CloseOptions = {}): Promise<void> {
+    const run = this.#run;
+    if (run === undefined) return;
+    run.closing = this.#stop(run, save);
+    try {
+      await this.#track(run.closing);
+    } finally {
+      run.closing = undefined;
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Lets the process exit while the server is listening. No final snapshot is taken then. */
+  unref(): this {
+    this.#referenced = false;
+    this.#updateKeepAlive();
+    return this;
+  }
+
+  /** Undoes unref(). */
+  ref(): this {
+    this.#referenced = true;
+    this.#updateKeepAlive();
+    return this;
+  }
+
+  #begin(listen: ListenOptions): Run {
+    const scratch = resolve(tmpdir(), `kvasir-${randomBytes(12).toString('hex')}`);
+    const spec = { lines: this.#lines, listen, cwd: process.cwd(), scratch };
+    let instance: Instance;
+    try {
+      instance = this.#inWorker ? new WorkerInstance(spec, this.#usesFiles) : new LocalInstance(spec, false);
+    } catch (error) {
+      removeScratch(scratch);
+      throw error;
+    }
+    const run: Run = {
+      instance,
+      started: instance.start(),
+      keepAlive: setInterval(() => {}, LONGEST_TIMER_MS),
+      ended: instance.stopped.then(async (error) => {
+        await run.client?.settled();
+        removeScratch(scratch);
+        clearInterval(run.keepAlive);
+        this.#run = undefined;
+        // A run that never listened is reported by the rejection of listen().
+        if (run.endpoint !== undefined) this.#emitEnd(error);
+      }),
+    };
+    return run;
+  }
+
+  async #stop({ client, instance, started, ended }: Run, save: boolean): Promise<void> {
+    // Only a start that may have data to load is worth cutting short.
+    if (!this.#usesFiles) await Promise.allSettled([started]);
+    await client?.drain();
+    await instance.stop(save);
+    await ended;
+  }
+
+  #emitEnd(error: Error | null): void {
+    if (error !== null) {
+      // An 'error' event without a listener would end the application.
+      if (this.listenerCount('error') > 0) this.emit('error', error);
+      else process.emitWarning(error.message, { code: 'KVASIR_SERVER_FAILED' });
+    }
+    this.emit('close');
+  }
+
+  async #track<T>(operation: Promise<T>): Promise<T> {
+    this.#operations++;
+    this.#updateKeepAlive();
+    try {
+      return await operation;
+    } finally {
+      this.#operations--;
+      this.#updateKeepAlive();
+    }
+  }
+
+  #updateKeepAlive(): void {
+    if (this.#referenced || this.#operations > 0) this.#run?.keepAlive.ref();
+    else this.#run?.keepAlive.unref();
+  }
+}
+
+function toListenOptions(where: ListenOptions | number, secondArgument?: string): ListenOptions {
+  const { port, host, path }: ListenOptions =
+    typeof where === 'object' ? where : { port: where, host: secondArgument };
+  // Digits in a string, as from process.env, are a port too.
+  if (port !== undefined && !(/^\d+$/.test(String(port)) && port <= 65535)) {
+    throw Object.assign(new RangeError(`port: expected an integer from 0 to 65535, got ${port}`), {
+      code: 'ERR_SOCKET_BAD_PORT',
+    });
+  }
+  if (![host, path].every((text) => text === undefined || typeof text === 'string')) {
+    throw invalidArgument('host and path must be strings. listen() takes no callback; it returns a promise.');
+  }
+  return { port, host, path };
+}
+
+function removeScratch(path: string): void {
+  try {
+    rmSync(path, { recursive: true, force: true });
+  } catch {
+    // An unusable temporary directory must not keep a server from closing.
+  }
+}
+
+/** @throws TypeError for an unknown option or an invalid value. */
+export function createServer(options: ServerOptions | ServerConfig = {}): EmbeddedServer {
+  return new EmbeddedServer(options);
+}

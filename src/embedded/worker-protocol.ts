@@ -1,0 +1,33 @@
+/** The messages between WorkerInstance and worker.ts. */
+import { ServerError } from '../base/server-error.js';
+import { errorCode } from '../config/errno.js';
+
+export type WorkerRequest =
+  | { readonly method: 'start' | 'connect' }
+  /** The worker acts only if it can claim `ticket`; the application claims it to withdraw the request. */
+  | { readonly method: 'stop'; readonly save: boolean; readonly ticket: Int32Array };
+
+/** Structured cloning would drop an Error's `code`. */
+export interface WireError {
+  readonly code: string;
+  readonly message: string;
+}
+
+export type WorkerMessage =
+  | { readonly type: 'resolved'; readonly id: number; readonly value: unknown }
+  | { readonly type: 'rejected'; readonly id: number; readonly error: WireError }
+  /** The server ended because of this error. The thread exits next. */
+  | { readonly type: 'failed'; readonly error: WireError };
+
+export function toWireError(error: Error): WireError {
+  return { code: errorCode(error) ?? 'ERR_KVASIR_FATAL', message: error.message };
+}
+
+export function fromWireError({ code, message }: WireError): ServerError {
+  return new ServerError(code, message);
+}
+
+/** True for exactly one caller, on either thread. */
+export function claim(ticket: Int32Array): boolean {
+  return Atomics.exchange(ticket, 0, 1) === 0;
+}

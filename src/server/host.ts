@@ -1,0 +1,25 @@
+import type { ServerContext } from '../commands/context.js';
+import type { SignalLine } from '../native/addon.js';
+
+/** What an entry point adds to a Server. Everything optional belongs to a process and is absent when embedded. */
+export interface ServerHost {
+  /** No application shares the thread: the server does its waiting and keeps it alive. */
+  readonly ownsThread: boolean;
+  /** Absolute path of the program, latin1 bytes. */
+  readonly executable?: string;
+  readonly supervised?: ServerContext['supervised'];
+  /** DEBUG RESTART and DEBUG CRASH-AND-RECOVER. */
+  readonly restart?: ServerContext['restart'];
+  /** Periodic work. Returns true to be called at the full `hz` rate. */
+  onCron?(): boolean;
+  onRoleChange?(): void;
+  onShutdownRequested?(): void;
+  /** Progress of a shutdown, for a supervisor. */
+  onShutdownStatus?(status: string): void;
+  /** If it returns a line, SIGINT during the final save logs it and ends the process. */
+  finalSaveInterrupt?(): SignalLine | undefined;
+  /** The data are saved and the shutdown can no longer fail. Clients are still connected. */
+  onShutdownCommitted?(): void;
+  /** Called at the point of a fatal error, after it was logged. It need not return. */
+  onFatal?(): void;
+}

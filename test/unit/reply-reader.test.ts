@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { ReplyError, ReplyReader } from '../../src/resp/reader.js';
+
+test('replies are the same however the stream is cut', () => {
+  const bytes = Buffer.from(
+    '+OK\r\n*3\r\n$4\r\na\r\nb\r\n*0\r\n*2\r\n-ERR no\r\n$-1\r\n:-9223372036854775808\r\n$0\r\n\r\n*-1\r\n:7\r\n',
+  );
+  for (let size = 1; size <= bytes.length; size++) {
+    const replies: unknown[] = [];
+    const reader = new ReplyReader((reply) => replies.push(reply));
+    for (let at = 0; at < bytes.length; at += size) reader.push(bytes.subarray(at, at + size));
+    expect(replies).toEqual([
+      'OK',
+      [Buffer.from('a\r\nb'), [], [new ReplyError('ERR no'), null]],
+      -(2n ** 63n),
+      Buffer.alloc(0),
+      null,
+      7,
+    ]);
+  }
+});
+
+test.each(['%1\r\n', '$x\r\n'])('%j is refused', (text) => {
+  expect(() => new ReplyReader(() => {}).push(Buffer.from(text))).toThrow('not RESP2');
+});
