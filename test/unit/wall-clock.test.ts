@@ -1,0 +1,56 @@
+/** The wall clock can be set, so intervals and timeouts use monotonicMs() in TypeScript and mono_ms in C++. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { monotonicMs } from '../../src/base/clock.js';
+
+const ROOT = join(import.meta.dirname, '../..');
+const WALL_CLOCK =
+  /\bDate\.now\b|new Date\(\)|\bunixTime\(\)|\bwall_[mu]?s\b|\btime\(nullptr\)|system_clock|CLOCK_REALTIME/;
+
+/** The files that need a date, and for what. */
+const ALLOWED: Record<string, string> = {
+  'crash_report.cc': 'log timestamp',
+  'interrupt.cc': 'log timestamp',
+  'server_debug.cc': 'log timestamp',
+  'server_persist.cc': 'RDB and AOF timestamps',
+  'server_stats.cc': 'server_time_usec',
+  'clock.h': 'definition',
+  'core.h': 'cached reading',
+  'monitors.cc': 'MONITOR timestamp',
+  'server.cc': 'TIME',
+  'background_save.cc': 'AOF timestamp',
+  'engine.cc': 'key expiry, command log timestamp',
+  'engine.h': 'AOF and latency timestamps',
+  'loading.cc': 'loading_start_time',
+  'rdb_check.cc': 'key expiry',
+  'rdb_load.cc': 'key expiry',
+  'acl.ts': 'ACL LOG timestamps',
+  'cluster.ts': 'gossip timestamps',
+  'migration-world.ts': 'job timestamps',
+  'nodes-file.ts': 'temporary file name',
+  'acl-handlers.ts': 'age of ACL LOG timestamps',
+  'observability-handlers.ts': 'age of latency timestamps',
+  'info-fields.ts': 'certificate expiry, age of loading_start_time',
+  'log.ts': 'log timestamp',
+  'effects.ts': 'definition',
+  'rdb.ts': 'LASTSAVE',
+  'replica-side.ts': 'temporary file name',
+};
+
+test('only the listed files read the wall clock', () => {
+  const readers = ['src', 'native/core', 'native/addon']
+    .flatMap((top) => readdirSync(join(ROOT, top), { recursive: true }).map((name) => `${top}/${name}`))
+    .filter((path) => /\.(ts|cc|h)$/.test(path) && WALL_CLOCK.test(readFileSync(join(ROOT, path), 'utf8')));
+  expect(readers).toContain('native/core/base/clock.h');
+  expect(readers.filter((path) => !(basename(path) in ALLOWED))).toEqual([]);
+});
+
+test('monotonicMs ignores fake timers', () => {
+  const before = monotonicMs();
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  vi.advanceTimersByTime(1e9);
+  expect(monotonicMs()).toBeGreaterThanOrEqual(before);
+  expect(monotonicMs()).toBeLessThan(1e9);
+});
