@@ -29,6 +29,7 @@ constexpr Declared kCommands[] = {
     {"xclaim", -6, 1},       {"pexpireat", -3, 1},  {"select", 2, 0},     {"multi", 1, 0, true},
     {"exec", 1, 0, true},    {"xreadgroup", -7, 0}, {"blpop", -3, 1},     {"incr", 2, 1},
     {"discard", 1, 0, true}, {"del", -2, 1},        {"subscribe", -2, 0}, {"quit", -1, 0, true},
+    {"xtrim", -4, 1},        {"hpexpireat", -6, 1},
 };
 
 class Server {

@@ -83,12 +83,12 @@ TEST(expire_forms) {
   Bench b;
   b.run("HSET h a 1 b 2 c 3");
   CHECK_EQ(b.run("HEXPIRE h 1 FIELDS 2 a nosuch"), "*2 :1 :-2");
-  CHECK_EQ(b.stream, "HPEXPIREAT h " + kAt1000 + " FIELDS 2 a nosuch");
+  CHECK_EQ(b.stream, "HPEXPIREAT h " + kAt1000 + " FIELDS 1 a");
   CHECK_EQ(b.signals.events, "hexpire:h ");
   CHECK_EQ(b.changes, uint64_t{1});
   CHECK_EQ(b.encoding("h"), "hashtable");
   CHECK_EQ(b.run("HPEXPIRE h 1000 NX FIELDS 2 a b"), "*2 :0 :1");
-  CHECK_EQ(b.stream, "HPEXPIREAT h " + kAt1000 + " NX FIELDS 2 a b");
+  CHECK_EQ(b.stream, "HPEXPIREAT h " + kAt1000 + " FIELDS 1 b");
   CHECK_EQ(b.run("HPEXPIREAT h " + kAt1000 + " GT FIELDS 1 a"), "*1 :0");
   CHECK_EQ(b.stream, "");
   CHECK_EQ(b.run("HEXPIREAT h 1 FIELDS 2 a b"), "*2 :2 :2");
@@ -192,7 +192,7 @@ TEST(getdel_and_persist) {
   b.run("HPEXPIRE h 1000 FIELDS 1 a");
   CHECK_EQ(b.run("HPERSIST h FIELDS 3 a b c"), "*3 :1 :-1 :-2");
   CHECK_EQ(b.signals.events, "hpersist:h ");
-  CHECK_EQ(b.stream, "HPERSIST h FIELDS 3 a b c");
+  CHECK_EQ(b.stream, "HPERSIST h FIELDS 1 a");
   CHECK_EQ(b.run("HGETDEL h FIELDS 2 a c"), "*2 $1 1 $-1");
   CHECK_EQ(b.stream, "HGETDEL h FIELDS 2 a c");
   CHECK_EQ(b.signals.events, "hdel:h ");

@@ -107,12 +107,12 @@ TEST(deliveries_are_propagated_as_claims) {
   CHECK_EQ(b.signals.events, "xgroup-createconsumer:s ");
   CHECK_EQ(b.signals.modified, "");
   CHECK_EQ(b.changes, uint64_t{2});
-  CHECK_EQ(b.stream, "XCLAIM s g c 0 1-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 1-0|" +
-                         "XCLAIM s g c 0 2-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 2-0|" +
-                         "XGROUP SETID s g 2-0 ENTRIESREAD 2");
-  // What it was given before is delivered again without a word to replicas.
-  b.run("XREADGROUP GROUP g c STREAMS s 0");
-  CHECK_EQ(b.stream, "");
+  CHECK_EQ(b.stream, "XGROUP CREATECONSUMER s g c|XCLAIM s g c 0 1-0 TIME " + kTime +
+                         " RETRYCOUNT 1 FORCE JUSTID LASTID 1-0|" + "XCLAIM s g c 0 2-0 TIME " + kTime +
+                         " RETRYCOUNT 1 FORCE JUSTID LASTID 2-0|" + "XGROUP SETID s g 2-0 ENTRIESREAD 2");
+  // Reading the history counts as another delivery.
+  b.run("XREADGROUP GROUP g c COUNT 1 STREAMS s 0");
+  CHECK_EQ(b.stream, "XCLAIM s g c 0 1-0 TIME " + kTime + " RETRYCOUNT 2 FORCE JUSTID LASTID 2-0");
   CHECK_EQ(b.changes, uint64_t{1});
   CHECK_EQ(b.run("XPENDING s g - + 1"), "*1 *4 $3 1-0 $1 c :0 :2");
   b.run("XREADGROUP GROUP g d COUNT 1 NOACK STREAMS s >");
@@ -128,7 +128,7 @@ TEST(claims_are_propagated_with_all_that_they_say) {
   Filled b;
   b.run("XREADGROUP GROUP g c COUNT 3 STREAMS s >");
   CHECK_EQ(b.run("XCLAIM s g d 0 1-0 9-0 IDLE 1000 RETRYCOUNT 7 JUSTID"), "*1 $3 1-0");
-  CHECK_EQ(b.stream, "XCLAIM s g d 0 1-0 TIME " + std::to_string(kNow - 1000) +
+  CHECK_EQ(b.stream, "XGROUP CREATECONSUMER s g d|XCLAIM s g d 0 1-0 TIME " + std::to_string(kNow - 1000) +
                          " RETRYCOUNT 7 FORCE JUSTID LASTID 3-0");
   CHECK_EQ(b.run("XCLAIM s g d 5000 1-0 JUSTID"), "*0");
   CHECK_EQ(b.stream, "");
@@ -148,9 +148,10 @@ TEST(claims_by_idle_time_are_propagated_one_by_one) {
   b.run("XREADGROUP GROUP g c COUNT 4 STREAMS s >");
   b.run("XDEL s 2-0");
   CHECK_EQ(b.run("XAUTOCLAIM s g d 0 - COUNT 3 JUSTID"), "*3 $3 4-0 *2 $3 1-0 $3 3-0 *1 $3 2-0");
-  CHECK_EQ(b.stream, "XCLAIM s g d 0 1-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 4-0|" +
-                         "XCLAIM s g c 0 2-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 4-0|" +
-                         "XCLAIM s g d 0 3-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 4-0");
+  CHECK_EQ(b.stream, "XGROUP CREATECONSUMER s g d|XCLAIM s g d 0 1-0 TIME " + kTime +
+                         " RETRYCOUNT 1 FORCE JUSTID LASTID 4-0|" + "XCLAIM s g c 0 2-0 TIME " + kTime +
+                         " RETRYCOUNT 1 FORCE JUSTID LASTID 4-0|" + "XCLAIM s g d 0 3-0 TIME " + kTime +
+                         " RETRYCOUNT 1 FORCE JUSTID LASTID 4-0");
   CHECK_EQ(b.changes, uint64_t{4});
   CHECK_EQ(b.run("XAUTOCLAIM s g d 0 4-0"), "*3 $3 0-0 *1 *2 $3 4-0 *2 $1 f $1 v *0");
   CHECK_EQ(b.run("XAUTOCLAIM s g d 100 -"), "*3 $3 0-0 *0 *0");

@@ -150,7 +150,12 @@ void bitfield_generic(Call& call, bool read_only) {
     }
     if (write_field(call, op, bits)) changes++;
   }
-  if (changes == 0) return;
+  if (changes == 0) {
+    if (!bits.grown) return;
+    // Every write overflowed, but the string grew. Valkey would not count this BITFIELD as a change.
+    changes = 1;
+    if (call.propagating()) call.propagation().rewrite({"SETBIT", k.key, std::to_string(last_written), "0"});
+  }
   Keyspace& ks = call.ks();
   ks.modified(call.db(), k.key);
   ks.notify(kNotifyString, "setbit", k.key, call.db());

@@ -244,20 +244,21 @@ void hdel_command(Call& call) {
   HashEdit edit(call);
   if (!edit.find()) return;
   if (!edit.exists()) return call.reply().integer(0);
-  int64_t deleted = 0;
+  ChangedFields deleted(call, edit.had_deadlines());
   for (int i = 2; i < call.argc(); i++) {
     if (!hash_remove(&edit.c, call.arg(i), edit.clock(), call.known_hash(i))) continue;
-    deleted++;
+    deleted.add(call.arg(i));
     if (hash_size(edit.c) == 0) break;
   }
-  if (deleted > 0) {
+  if (deleted.count() > 0) {
+    deleted.propagate_removal();
     const bool gone = edit.store_or_delete();
     edit.modified();
     edit.notify("hdel");
     if (gone) edit.notify("del", kNotifyGeneric);
-    call.ks().dirty += static_cast<uint64_t>(deleted);
+    call.ks().dirty += deleted.count();
   }
-  call.reply().integer(deleted);
+  call.reply().integer(static_cast<int64_t>(deleted.count()));
 }
 
 }  // namespace

@@ -23,9 +23,13 @@ void store_sum(const Call& call, HashEdit* edit, Slice digits, int64_t deadline,
 void propagate_sum(const Call& call, const HashEdit& edit, Slice digits, int64_t deadline) {
   const Slice key = edit.key().key;
   if (deadline == kNoExpiry) return call.propagation().rewrite({"HSET", key, call.arg(2), digits});
-  char time[kInt64Chars];
-  call.propagation().rewrite(
-      {"HSETEX", key, "PXAT", {time, format_i64(time, deadline)}, "FIELDS", "1", call.arg(2), digits});
+  char text[kInt64Chars];
+  const Slice time(text, format_i64(text, deadline));
+  if (equals_nocase(key, "fields")) {  // HSETEX would take the key for its keyword
+    call.propagation().rewrite({"HSET", key, call.arg(2), digits});
+    return call.propagation().also({"HPEXPIREAT", key, time, "FIELDS", "1", call.arg(2)});
+  }
+  call.propagation().rewrite({"HSETEX", key, "PXAT", time, "FIELDS", "1", call.arg(2), digits});
 }
 
 void hincrby_command(Call& call) {

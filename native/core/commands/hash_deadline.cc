@@ -1,7 +1,6 @@
 // Deadlines of fields: HEXPIRE, HTTL, HPERSIST and their kin.
 #include "commands/hash_deadline.h"
 
-#include "base/numbers.h"
 #include "commands/expire_args.h"
 
 namespace kvasir {
@@ -29,15 +28,6 @@ FieldPersisted persist_field(HashEdit* edit, Slice field) {
 
 namespace {
 
-// HPEXPIREAT, with the conditions and all fields, as the command came.
-void propagate_deadline(const Call& call, int64_t deadline) {
-  char digits[kInt64Chars];
-  std::vector<Slice> argv(call.argv.begin(), call.argv.end());
-  argv[0] = "HPEXPIREAT";
-  argv[2] = {digits, format_i64(digits, deadline)};
-  call.propagation().rewrite(argv);
-}
-
 // HEXPIRE key time [NX | XX | GT | LT] FIELDS numfields field ...
 void expire(const Call& call, TimeUnit unit, int64_t base_ms) {
   FieldList list;
@@ -51,30 +41,23 @@ void expire(const Call& call, TimeUnit unit, int64_t base_ms) {
   if (!edit.find()) return;
 
   call.reply().array(call.argc() - list.first);
-  const bool propagating = call.propagating();
-  std::vector<Slice> hdel;
-  uint64_t changes = 0;
-  bool expired = false;
+  ChangedFields changed(call);
   for (int i = list.first; i < call.argc(); i++) {
     const FieldDated dated = date_field(&edit, call.arg(i), deadline, conditions);
-    if (dated == FieldDated::kDated || dated == FieldDated::kExpired) changes++;
-    if (dated == FieldDated::kExpired) {
-      // One moment for all: the others have expired, too, or were not there.
-      expired = true;
-      if (propagating) hdel.push_back(call.arg(i));
-    }
+    if (dated == FieldDated::kDated || dated == FieldDated::kExpired) changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(dated));
   }
-  if (changes == 0) return;
+  if (changed.count() == 0) return;
+  const bool expired = edit.clock().past(deadline);
   const bool gone = expired ? edit.store_or_delete() : (edit.store(deadline), false);
   if (expired) {
-    call.ks().stats.expired_fields += changes;
-    if (propagating) propagate_hdel(call, edit.key().key, hdel);
-  } else if (propagating) {
-    propagate_deadline(call, deadline);
+    call.ks().stats.expired_fields += changed.count();
+    changed.propagate_removal();
+  } else {
+    changed.propagate_deadline(deadline);
   }
   edit.notify(expired ? "hexpired" : "hexpire");
-  call.ks().dirty += changes;
+  call.ks().dirty += changed.count();
   edit.modified();
   if (gone) edit.notify("del", kNotifyGeneric);
 }
@@ -91,15 +74,16 @@ void hpersist_command(Call& call) {
   HashEdit edit(call);
   if (!edit.find()) return;
   call.reply().array(call.argc() - list.first);
-  uint64_t changes = 0;
+  ChangedFields changed(call);
   for (int i = list.first; i < call.argc(); i++) {
     const FieldPersisted persisted = persist_field(&edit, call.arg(i));
-    if (persisted == FieldPersisted::kPersisted) changes++;
+    if (persisted == FieldPersisted::kPersisted) changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(persisted));
   }
-  if (changes == 0) return;
+  if (changed.count() == 0) return;
   edit.store();
-  call.ks().dirty += changes;
+  changed.propagate_deadline(kNoExpiry);
+  call.ks().dirty += changed.count();
   edit.notify("hpersist");
   edit.modified();
 }
@@ -130,12 +114,6 @@ void hexpiretime_command(Call& call) { report_deadlines(call, TimeUnit::kSeconds
 void hpexpiretime_command(Call& call) { report_deadlines(call, TimeUnit::kMilliseconds, false); }
 
 }  // namespace
-
-void propagate_hdel(const Call& call, Slice key, std::span<const Slice> fields) {
-  std::vector<Slice> argv{"HDEL", key};
-  argv.insert(argv.end(), fields.begin(), fields.end());
-  call.propagation().rewrite(argv);
-}
 
 void register_hash_deadline_commands(HandlerMap& map) {
   map["hexpire"] = hexpire_command;

@@ -33,7 +33,9 @@ class SetWithDeadline {
 
  private:
   bool parse() {
-    if (!find_field_list(call_, 0, &list_)) {
+    // Valkey takes a key named "fields" for the keyword, yet such commands occur in AOFs and replication.
+    const bool after_key = call_.must_obey() && find_field_list(call_, 2, &list_);
+    if (!after_key && !find_field_list(call_, 0, &list_)) {
       call_.reply().error(kFieldCountMismatch);
       return false;
     }
@@ -87,19 +89,19 @@ class SetWithDeadline {
   // The deadline is past: what there is of the fields goes.
   void remove() {
     const auto fields = static_cast<size_t>(call_.argc() - list_.first) / 2;
-    std::vector<Slice> removed;
+    ChangedFields removed(call_);
     if (edit_.exists()) {
       for (int i = list_.first; i < call_.argc(); i += 2) {
-        if (hash_remove(&edit_.c, call_.arg(i), {})) removed.push_back(call_.arg(i));
+        if (hash_remove(&edit_.c, call_.arg(i), {})) removed.add(call_.arg(i));
       }
     }
     call_.ks().stats.expired_fields += fields;
     bool gone = false;
-    if (!removed.empty()) {
+    if (removed.count() > 0) {
       gone = edit_.store_or_delete();
-      if (call_.propagating()) propagate_hdel(call_, edit_.key().key, removed);
+      removed.propagate_removal();
       edit_.modified();
-      call_.ks().dirty += removed.size();
+      call_.ks().dirty += removed.count();
     } else if (!edit_.exists()) {
       // As if the hash had been made for them.
       edit_.notify("new", kNotifyNew);
@@ -119,6 +121,10 @@ class SetWithDeadline {
       for (size_t j = i; j < end; j++) argv.push_back(fields[j]);
       call_.propagation().before(call_.db().id(), argv);
     }
+    // If those were all the fields, HDEL deletes the replica's key together with its deadline.
+    if (edit_.key_deadline() != kNoExpiry) {
+      call_.propagation().also({"PEXPIREAT", edit_.key().key, Digits(edit_.key_deadline()).slice()});
+    }
   }
 
   // Without conditions, which held here, and with the deadline itself.
@@ -126,21 +132,10 @@ class SetWithDeadline {
     if (!options_.has(kOptNx | kOptXx | kOptFnx | kOptFxx | kOptEx | kOptPx | kOptExat)) return;
     const Digits digits(deadline_);
     std::vector<Slice> argv{call_.arg(0), edit_.key().key};
-    for (int i = 2; i < list_.token; i++) {
-      if (options_.has(kOptEx | kOptPx | kOptExat) && i + 1 == options_.time_arg) {
-        argv.emplace_back("PXAT");
-        argv.push_back(digits.slice());
-        i++;
-      } else if (i == options_.time_arg || !is_condition(call_.arg(i))) {
-        argv.push_back(call_.arg(i));
-      }
-    }
+    if (options_.has(kOptKeepTtl)) argv.emplace_back("KEEPTTL");
+    if (options_.has(kOptAnyTime)) argv.insert(argv.end(), {"PXAT", digits.slice()});
     for (int i = list_.token; i < call_.argc(); i++) argv.push_back(call_.arg(i));
     call_.propagation().rewrite(argv);
-  }
-  static bool is_condition(const Slice& word) {
-    return equals_nocase(word, "nx") || equals_nocase(word, "xx") || equals_nocase(word, "fnx") ||
-           equals_nocase(word, "fxx");
   }
 
   const Call& call_;
@@ -161,18 +156,14 @@ class GetWithDeadline {
 
   void run() {
     if (!parse() || !edit_.find_to_read() || !parse_time()) return;
-    const bool propagating = call_.propagating();
     call_.reply().array(call_.argc() - list_.first);
-    std::vector<Slice> changed;
-    uint64_t changes = 0;
+    ChangedFields changed(call_);
     for (int i = list_.first; i < call_.argc(); i++) {
       const Slice field = call_.arg(i);
       reply_field(call_, edit_.c, field, edit_.clock());
-      if (!change(field)) continue;
-      changes++;
-      if (propagating) changed.push_back(field);
+      if (change(field)) changed.add(field);
     }
-    if (changes > 0) finish(changes, changed);
+    if (changed.count() > 0) finish(changed);
   }
 
  private:
@@ -211,32 +202,14 @@ class GetWithDeadline {
     return false;
   }
 
-  void finish(uint64_t changes, const std::vector<Slice>& changed) {
+  void finish(const ChangedFields& changed) {
     const bool gone = edit_.store_or_delete(action_ == Action::kDate ? deadline_ : kNoExpiry);
-    if (action_ == Action::kRemove) call_.ks().stats.expired_fields += changes;
-    if (call_.propagating()) propagate(changed);
+    if (action_ == Action::kRemove) call_.ks().stats.expired_fields += changed.count();
+    action_ == Action::kRemove ? changed.propagate_removal() : changed.propagate_deadline(deadline_);
     edit_.notify(action_ == Action::kRemove ? "hexpired" : action_ == Action::kDate ? "hexpire" : "hpersist");
-    call_.ks().dirty += changes;
+    call_.ks().dirty += changed.count();
     edit_.modified();
     if (gone) edit_.notify("del", kNotifyGeneric);
-  }
-
-  // Only the fields that changed.
-  void propagate(const std::vector<Slice>& changed) {
-    const Slice key = edit_.key().key;
-    if (action_ == Action::kRemove) return propagate_hdel(call_, key, changed);
-    const Digits digits(deadline_);
-    const Digits count(static_cast<int64_t>(changed.size()));
-    std::vector<Slice> argv;
-    if (action_ == Action::kDate) {
-      argv = {"HPEXPIREAT", key, digits.slice()};
-    } else {
-      argv = {"HPERSIST", key};
-    }
-    argv.emplace_back("FIELDS");
-    argv.push_back(count.slice());
-    argv.insert(argv.end(), changed.begin(), changed.end());
-    call_.propagation().rewrite(argv);
   }
 
   const Call& call_;
@@ -258,17 +231,18 @@ void hgetdel_command(Call& call) {
   HashEdit edit(call);
   if (!edit.find()) return;
   call.reply().array(call.argc() - list.first);
-  uint64_t deleted = 0;
+  ChangedFields deleted(call, edit.had_deadlines());
   for (int i = list.first; i < call.argc(); i++) {
     reply_field(call, edit.c, call.arg(i), edit.clock());
-    if (edit.exists() && hash_remove(&edit.c, call.arg(i), edit.clock())) deleted++;
+    if (edit.exists() && hash_remove(&edit.c, call.arg(i), edit.clock())) deleted.add(call.arg(i));
   }
-  if (deleted == 0) return;
+  if (deleted.count() == 0) return;
+  deleted.propagate_removal();
   const bool gone = edit.store_or_delete();
   edit.modified();
   edit.notify("hdel");
   if (gone) edit.notify("del", kNotifyGeneric);
-  call.ks().dirty += deleted;
+  call.ks().dirty += deleted.count();
 }
 
 }  // namespace

@@ -12,20 +12,50 @@ namespace kvasir {
 
 namespace {
 
-// Tries to find a field that is not past its deadline before it is taken that there is none.
-constexpr int kTries = 100;
-// A hash of fewer than so many times the fields wanted is gone through as a whole.
-constexpr size_t kFewTimes = 3;
+// Draws fields of a hashtable that have not expired, all equally likely. It samples the table until that
+// fails too often, then lists the live fields once and draws from the list.
+class FieldSampler {
+ public:
+  FieldSampler(const Call& call, CollectionView c, bool distinct)
+      : dict_(static_cast<const BigHash*>(c.data)->dict),
+        clock_(call.ks().field_clock()),
+        rng_(call.core.rng),
+        distinct_(distinct) {}
 
-// As the original does, a random field is never one that is past its deadline, whoever asks.
-const HashField* random_field(const Call& call, const BigHash& h) {
-  const int64_t now = call.ks().now_ms;
-  for (int i = 0; i < kTries; i++) {
-    const HashField* f = h.dict.random(call.core.rng);
-    if (!f->has_deadline() || f->deadline() >= now) return f;
+  // nullptr: no live field is left.
+  const HashField* next() {
+    if (!listed_) {
+      for (int i = 0; i < kTries; i++) {
+        const HashField* f = dict_.random(rng_);
+        if (!clock_.hides(f->deadline()) && (!distinct_ || drawn_.insert(f).second)) return f;
+      }
+      list_fields();
+    }
+    if (live_.empty()) return nullptr;
+    std::swap(live_[rng_.below(live_.size())], live_.back());
+    const HashField* f = live_.back();
+    if (distinct_) live_.pop_back();
+    return f;
   }
-  return nullptr;
-}
+
+  void list_fields() {
+    listed_ = true;
+    Dict<HashFieldTraits>::ConstIterator it(dict_);
+    while (const HashField* f = it.next()) {
+      if (!clock_.hides(f->deadline()) && !drawn_.contains(f)) live_.push_back(f);
+    }
+  }
+
+ private:
+  static constexpr int kTries = 100;
+
+  const Dict<HashFieldTraits>& dict_;
+  FieldClock clock_;
+  Rng& rng_;
+  bool distinct_, listed_ = false;
+  std::unordered_set<const HashField*> drawn_;
+  std::vector<const HashField*> live_;
+};
 
 // Writes fields, with values or without: pairs in RESP3, a flat array in RESP2. Their number is known at the
 // end.
@@ -65,8 +95,9 @@ void emit_at(const ListpackView& lp, Listpack::Pos at, FieldReply* out) {
 // `count` times any field.
 void emit_any(const Call& call, CollectionView c, size_t count, FieldReply* out) {
   if (c.encoding == Encoding::kHashtable) {
+    FieldSampler sampler(call, c, false);
     for (; count > 0 && call.goes_on(); count--) {
-      const HashField* f = random_field(call, *static_cast<const BigHash*>(c.data));
+      const HashField* f = sampler.next();
       if (f == nullptr) return;
       out->emit(f);
     }
@@ -94,27 +125,13 @@ void emit_from_listpack(const Call& call, const ListpackView& lp, size_t count, 
 
 // The same of a hashtable; fewer if fields are past their deadlines.
 void emit_from_dict(const Call& call, CollectionView c, size_t count, size_t size, FieldReply* out) {
-  const BigHash& h = *static_cast<const BigHash*>(c.data);
-  if (count * kFewTimes > size) {
-    std::vector<const HashField*> all;
-    all.reserve(size);
-    const FieldClock clock = call.ks().field_clock();
-    Dict<HashFieldTraits>::ConstIterator it(h.dict);
-    while (const HashField* f = it.next()) {
-      if (!clock.hides(f->deadline())) all.push_back(f);
-    }
-    for (size_t i = 0; i < std::min(count, all.size()); i++) {
-      std::swap(all[i], all[i + call.core.rng.below(all.size() - i)]);
-      out->emit(all[i]);
-    }
-    return;
-  }
-  std::unordered_set<const HashField*> taken;
-  taken.reserve(count);
-  for (size_t tries = count * 10; taken.size() < count && tries > 0; tries--) {
-    const HashField* f = random_field(call, h);
+  FieldSampler sampler(call, c, true);
+  // For more than a third of the fields one pass is cheaper than sampling.
+  if (count * 3 > size) sampler.list_fields();
+  for (; count > 0; count--) {
+    const HashField* f = sampler.next();
     if (f == nullptr) return;
-    if (taken.insert(f).second) out->emit(f);
+    out->emit(f);
   }
 }
 
@@ -145,7 +162,7 @@ void random_one(const Call& call) {
   if (!found) return reply.null();
   const CollectionView c = found.collection();
   if (c.encoding == Encoding::kHashtable) {
-    const HashField* f = random_field(call, *static_cast<const BigHash*>(c.data));
+    const HashField* f = FieldSampler(call, c, false).next();
     f == nullptr ? reply.null() : reply.bulk(f->field());
     return;
   }

@@ -42,6 +42,24 @@ bool HashEdit::store_or_delete(int64_t deadline) {
 }
 bool HashEdit::store_or_delete() { return store_or_delete(kNoExpiry); }
 
+void ChangedFields::propagate_removal() const {
+  if (!rewrite_) return;
+  std::vector<Slice> argv{"HDEL", call_.arg(1)};
+  argv.insert(argv.end(), fields_.begin(), fields_.end());
+  call_.propagation().rewrite(argv);
+}
+
+void ChangedFields::propagate_deadline(int64_t deadline) const {
+  if (!rewrite_) return;
+  char time[kInt64Chars], count[kInt64Chars];
+  std::vector<Slice> argv{deadline == kNoExpiry ? "HPERSIST" : "HPEXPIREAT", call_.arg(1)};
+  if (deadline != kNoExpiry) argv.emplace_back(time, format_i64(time, deadline));
+  argv.emplace_back("FIELDS");
+  argv.emplace_back(count, format_u64(count, count_));
+  argv.insert(argv.end(), fields_.begin(), fields_.end());
+  call_.propagation().rewrite(argv);
+}
+
 void reply_value(const Call& call, const HashValue& value) {
   if (value.is_int) {
     call.reply().bulk_integer(value.number);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "commands/found_value.h"
 #include "types/hash.h"
@@ -32,6 +33,7 @@ class HashEdit {
   [[nodiscard]] const KeyRef& key() const { return key_; }
   [[nodiscard]] const FieldClock& clock() const { return clock_; }
   // Of the hash as it was found.
+  [[nodiscard]] int64_t key_deadline() const { return exists() ? entry_->expire_ms() : kNoExpiry; }
   [[nodiscard]] bool had_deadlines() const { return had_deadlines_; }
 
   [[nodiscard]] HashInput input(int arg) const {
@@ -71,6 +73,31 @@ class HashEdit {
   Entry* entry_ = nullptr;
   EntryRoom room_;
   bool had_deadlines_ = false;
+};
+
+// The fields that a command changed. Only these are propagated: a replica ignores deadlines while it applies
+// a command, so it would also change the expired fields that the command skipped here.
+class ChangedFields {
+ public:
+  // `rewrite` false: only counts, and the command is propagated as it came.
+  explicit ChangedFields(const Call& call, bool rewrite = true)
+      : call_(call), rewrite_(rewrite && call.propagating()) {}
+
+  void add(Slice field) {
+    count_++;
+    if (rewrite_) fields_.push_back(field);
+  }
+  [[nodiscard]] uint64_t count() const { return count_; }
+  // As HDEL.
+  void propagate_removal() const;
+  // As HPEXPIREAT, or HPERSIST for kNoExpiry.
+  void propagate_deadline(int64_t deadline) const;
+
+ private:
+  const Call& call_;
+  bool rewrite_;
+  uint64_t count_ = 0;
+  std::vector<Slice> fields_;
 };
 
 void reply_value(const Call& call, const HashValue& value);

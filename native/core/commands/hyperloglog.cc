@@ -57,14 +57,21 @@ void pfadd_command(Call& call) {
   if (slot && !check_hll(call, slot.get())) return;
   HllValue value = slot ? HllValue(call, k, slot) : HllValue::add(call, k);
   uint64_t changes = slot ? 0 : 1;
-  for (int i = 2; i < call.argc(); i++) {
+  int i = 2;
+  for (; i < call.argc(); i++) {
     const hll::Change c = hll::add(value, call.arg(i), sparse_limit(call));
-    if (c == hll::Change::kCorrupt) return corrupt_hll(call);
+    if (c == hll::Change::kCorrupt) break;
     if (c == hll::Change::kChanged) changes++;
   }
   if (changes != 0) {
     hll::invalidate_cardinality(value.data);
     changed(call, k, changes);
+  }
+  if (i < call.argc()) {
+    // The elements before the corrupt register were added.
+    if (changes != 0 && call.propagating())
+      call.propagation().rewrite(call.argv.first(static_cast<size_t>(i)));
+    return corrupt_hll(call);
   }
   call.reply().integer(changes != 0 ? 1 : 0);
 }
@@ -107,8 +114,11 @@ void pfcount_command(Call& call) {
   if (!check_hll(call, e)) return;
   uint64_t cardinality;
   const bool cached = hll::cached_cardinality(e->string_value(nullptr), &cardinality);
-  // As in Valkey the string is raw from here on, whether or not it is written to.
-  if (!cached || e->encoding() != Encoding::kRaw) {
+  if (ks.is_replica && !call.must_obey()) {
+    // The cache is part of the value, which must stay equal to the primary's.
+    if (!cached && !hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
+  } else if (!cached || e->encoding() != Encoding::kRaw) {
+    // As in Valkey the string is raw from here on, whether or not it is written to.
     const HllValue value(call, k, ks.find_write(db, k, Keyspace::kNoTouch));
     if (!cached) {
       if (!hll::cardinality(value.slice(), &cardinality)) return corrupt_hll(call);

@@ -2,49 +2,15 @@
 #include "types/set_random.h"
 
 #include <limits>
-#include <vector>
 
 #include "base/numbers.h"
 #include "commands/integer_args.h"
+#include "commands/propagation_batch.h"
 #include "commands/set_args.h"
 
 namespace kvasir {
 
 namespace {
-
-// What SPOP is propagated as: SREMs with so many of the members each.
-class RemovedMembers {
- public:
-  RemovedMembers(const Call& call, Slice key) : call_(call), key_(key), wanted_(call.propagating()) {}
-  void add(const SetItem& item) {
-    if (!wanted_) return;
-    if (ends_.size() == kBatch) flush();
-    char tmp[kInt64Chars + 1];
-    const Slice text = item.str(tmp);
-    bytes_.append(text.data, text.size);
-    ends_.push_back(bytes_.size());
-  }
-  void flush() {
-    if (ends_.empty()) return;
-    std::vector<Slice> argv = {"SREM", key_};
-    size_t from = 0;
-    for (const size_t end : ends_) {
-      argv.emplace_back(bytes_.data() + from, end - from);
-      from = end;
-    }
-    call_.propagation().also(argv);
-    bytes_.clear();
-    ends_.clear();
-  }
-
- private:
-  static constexpr size_t kBatch = 1024;
-  const Call& call_;
-  Slice key_;
-  bool wanted_;
-  std::string bytes_;
-  std::vector<size_t> ends_;
-};
 
 void remove_key(const Call& call, const KeyRef& k) {
   Keyspace& ks = call.ks();
@@ -74,15 +40,15 @@ void spop_count(const Call& call) {
     if (call.propagating()) call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
     return ks.modified(db, k.key);
   }
-  RemovedMembers removed(call, k.key);
+  PropagationBatch removed(call, "SREM", k.key);
   call.reply().set(count);
   set_pop(&c, call.core.settings.encodings, call.core.rng, n, [&](const SetItem& item) {
     reply_member(call, item);
-    removed.add(item);
+    char tmp[kInt64Chars + 1];
+    if (call.propagating()) removed.add({item.str(tmp)});
   });
   found.entry->set_collection(c);
   removed.flush();
-  call.propagation().suppress();
   ks.modified(db, k.key);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/crc16.h"
 #include "base/numbers.h"
+#include "commands/propagation_batch.h"
 #include "commands/scan_args.h"
 #include "commands/sort_pattern.h"
 #include "types/list.h"
@@ -22,6 +23,10 @@ struct SortOptions {
   int store = 0;  // argument of the destination; 0: none
   std::optional<SortPattern> by;
   std::vector<SortPattern> get;
+
+  [[nodiscard]] bool reads_other_keys() const {
+    return (by && by->refers()) || std::ranges::any_of(get, &SortPattern::refers);
+  }
 };
 
 // In cluster mode, patterns may only lead to keys of the slot that is being sorted.
@@ -337,14 +342,25 @@ void Sort::reply() {
   });
 }
 
+void propagate_list(const Call& call, Slice key, CollectionView list) {
+  propagate_overwrite(call, key);
+  PropagationBatch batch(call, "RPUSH", key);
+  char tmp[kInt64Chars + 1];
+  for (ListReader reader(list, 0, ListEnd::kTail); reader.next();) batch.add({reader.item().str(tmp)});
+  batch.flush();
+}
+
 void Sort::store() {
   Keyspace& ks = call_.ks();
   Database& db = call_.db();
   const EncodingLimits& limits = call_.core.settings.encodings;
   const KeyRef k = call_.key(o_.store);
   const size_t n = size() * std::max<size_t>(o_.get.size(), 1);
+  // A replica would see expired hash fields, and might order elements of equal weight differently.
+  const bool propagate_result = call_.propagating() && o_.reads_other_keys();
   if (n == 0) {
     if (ks.remove(db, k, ks.lazyfree_server_del)) {
+      if (propagate_result) propagate_overwrite(call_, k.key);
       ks.modified(db, k.key);
       ks.notify(kNotifyGeneric, "del", k.key, db);
       ks.dirty++;
@@ -355,6 +371,7 @@ void Sort::store() {
   Collection list{Encoding::kQuicklist, Quicklist::make(limits)};
   results([&](const SortValue& v) { list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits); });
   list_settle(list, limits);
+  if (propagate_result) propagate_list(call_, k.key, list);
   ks.set(db, k, Entry::make_collection(k.key, Type::kList, list));
   ks.modified(db, k.key);
   ks.notify(kNotifyList, "sortstore", k.key, db);

@@ -197,6 +197,7 @@ void xadd_command(Call& call) {
   if (!choose_id(call, *s, a, &id)) return;
   const std::span<const Slice> data = call.argv.subspan(static_cast<size_t>(a.id_arg) + 1);
   if (!s->append(id, data, call.core.settings.encodings)) {
+    if (!slot) ks.remove(db, k, false);
     return reply.error("ERR Elements are too large to be stored");
   }
   const StreamIdText text(id);

@@ -162,12 +162,12 @@ void subcommand_syntax_error(const Call& call, const char* container) {
 
 // ------------------------------------------------------------------ consumers
 
-Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool* created) {
+Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name) {
   Consumer* c = g->consumer(name);
-  if (created != nullptr) *created = c == nullptr;
   if (c == nullptr) {
     c = g->add_consumer(name);
     call.ks().dirty++;
+    if (call.propagating()) call.propagation().also({"XGROUP", "CREATECONSUMER", key, g->name(), name});
     call.ks().notify(kNotifyStream, "xgroup-createconsumer", key, call.db());
   }
   c->seen_ms = call.ks().now_ms;
@@ -187,7 +187,7 @@ void propagate_group_id(const Call& call, Slice key, const StreamGroup& g) {
   if (!call.propagating()) return;
   char read[kInt64Chars];
   call.propagation().also({"XGROUP", "SETID", key, g.name(), StreamIdText(g.last_id).slice(), "ENTRIESREAD",
-                           Slice(read, format_i64(read, g.entries_read))});
+                           Slice(read, format_i64(read, std::max(g.entries_read, StreamGroup::kUnknown)))});
 }
 
 }  // namespace kvasir

@@ -152,8 +152,8 @@ bool find_sources(const Call& call, const ReadArguments& a, Sources* sources) {
 // ------------------------------------------------------------------ replying
 
 // What the consumer was given before and has not acknowledged, in the order of ids.
-void reply_history(const Call& call, const Stream& s, StreamGroup& g, const Consumer& c, const StreamId& from,
-                   uint64_t count) {
+void reply_history(const Call& call, Slice key, const Stream& s, StreamGroup& g, const Consumer& c,
+                   const StreamId& from, uint64_t count) {
   const Output::Mark head = call.reply().begin_aggregate();
   uint64_t n = 0;
   for (PendingIds::Place p = c.pending.at_or_after(from); p && (count == 0 || n < count); p.next(), n++) {
@@ -169,6 +169,7 @@ void reply_history(const Call& call, const Stream& s, StreamGroup& g, const Cons
     PendingEntry& entry = g.change(p.key());
     entry.delivered_ms = call.ks().now_ms;
     entry.deliveries++;
+    propagate_claim(call, key, g, StreamIdText(p.key()).slice(), entry);
   }
   call.reply().end_array(head, static_cast<int64_t>(n));
 }
@@ -225,13 +226,7 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     call.ks().stats.hits++;
     const bool something = has_something(&from);
     Consumer* c = nullptr;
-    if (from.group != nullptr) {
-      bool created;
-      c = seen_consumer(call, key, from.group, call.arg(a.group_arg + 1), &created);
-      if (created && a.acknowledged && call.propagating()) {
-        call.propagation().also({"XGROUP", "CREATECONSUMER", key, from.group->name(), c->name()});
-      }
-    }
+    if (from.group != nullptr) c = seen_consumer(call, key, from.group, call.arg(a.group_arg + 1));
     if (!something) continue;
     if (served++ == 0) *head = call.reply().begin_aggregate();
     if (call.reply().resp == 2) call.reply().array(2);
@@ -247,7 +242,7 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     } else {
       StreamId start = from.after;
       start.increment();
-      reply_history(call, *from.stream, *from.group, *c, start, a.count);
+      reply_history(call, key, *from.stream, *from.group, *c, start, a.count);
     }
     call.ks().dirty++;
   }

@@ -338,8 +338,13 @@ void msetex_command(Call& call) {
   if (expires && !options.has(kOptPxat) && call.propagating()) {
     const Digits digits(deadline_ms);
     std::vector<Slice> argv(call.argv.begin(), call.argv.end());
-    argv[static_cast<size_t>(options.time_arg) - 1] = "PXAT";
-    argv[static_cast<size_t>(options.time_arg)] = digits.slice();
+    // The time option may be repeated, and a replica rejects a mix of units.
+    const Slice unit = call.arg(options.time_arg - 1);
+    for (auto it = argv.begin() + end; it != argv.end(); ++it) {
+      if (!equals_nocase(*it, unit)) continue;
+      *it = "PXAT";
+      *++it = digits.slice();
+    }
     call.propagation().rewrite(argv);
   }
   call.reply().integer(1);

@@ -185,7 +185,13 @@ void remove_range(Call& call, bool (*parse)(const Call&, int, int, Range*), cons
   const WritableZset found = write_zset(call, k);
   if (found.wrong) return;
   if (!found) return call.reply().integer(0);
-  remove_interval(call, k, found, zset_interval(found.collection(), range), event);
+  const RankInterval ranks = zset_interval(found.collection(), range);
+  if (std::is_same_v<Range, LexRange> && call.propagating() && ranks.size() > 0 &&
+      !scores_are_equal(found.collection())) {
+    call.propagation().rewrite(
+        {"ZREMRANGEBYRANK", k.key, std::to_string(ranks.first), std::to_string(ranks.end - 1)});
+  }
+  remove_interval(call, k, found, ranks, event);
 }
 
 void zremrangebyscore_command(Call& call) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/numbers.h"
+#include "commands/propagation_batch.h"
 
 namespace kvasir {
 
@@ -93,6 +94,22 @@ RankInterval rank_interval(int64_t start, int64_t end, size_t size) {
   if (end < 0) end = n + end;
   if (start > end || start >= n) return {0, 0};
   return {static_cast<size_t>(start), static_cast<size_t>(std::min(end, n - 1)) + 1};
+}
+
+bool scores_are_equal(CollectionView c) {
+  return ZsetCursor(c, 0).score() == ZsetCursor(c, zset_size(c) - 1).score();
+}
+
+void propagate_zset(const Call& call, int key_arg, CollectionView c) {
+  const KeyRef k = call.key(key_arg);
+  if (call.db().find(k) != nullptr) propagate_overwrite(call, k.key);
+  if (zset_size(c) == 0) return;
+  PropagationBatch batch(call, "ZADD", k.key);
+  char score[kDoubleChars], tmp[kInt64Chars + 1];
+  for (ZsetCursor at(c, 0); at.valid(); at.next()) {
+    batch.add({Slice(score, format_double(score, at.score())), at.member(tmp)});
+  }
+  batch.flush();
 }
 
 void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty) {

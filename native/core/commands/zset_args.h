@@ -32,6 +32,10 @@ inline WritableZset write_zset(const Call& call, const KeyRef& k) {
 // Puts a sorted set under a key instead of what is there, or deletes the key if it is empty. Takes it.
 // Counts `dirty` changes, or one for a deletion.
 void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty);
+// Before store_zset(): replicas get the members in place of the command.
+void propagate_zset(const Call& call, int key_arg, CollectionView c);
+// Whether ranges by bytes are well defined. With unequal scores they depend on the layout in memory.
+bool scores_are_equal(CollectionView c);
 // After members were removed: deletes the key if none is left, else keeps the collection. The type's event
 // has been sent.
 void finish_removal(const Call& call, const KeyRef& k, Entry* e, const Collection& c);

@@ -136,6 +136,11 @@ void range_generic(const Call& call, int key, bool store, By by, Direction direc
       zset_add(&result, limits, member, 0, &score);
     });
   }
+  // These ranges depend on the encoding, which may differ on a replica.
+  if (call.propagating() && found &&
+      (o.offset < 0 || (o.by == By::kLex && !scores_are_equal(found.collection())))) {
+    propagate_zset(call, 1, result);
+  }
   store_zset(call, 1, result, "zrangestore", 1);
   call.reply().integer(static_cast<int64_t>(ranks.size()));
 }

@@ -129,34 +129,31 @@ void write_hash(AofCommands& out, Slice key, CollectionView c) {
 
 void write_id(AofCommands& out, const StreamId& id) { out.arg(StreamIdText(id).slice()); }
 
-void write_entries(AofCommands& out, Slice key, const Stream& s) {
-  if (s.length == 0) {
-    // An entry that goes at once leaves an empty stream.
-    out.begin(7);
-    for (const Slice word :
-         {Slice("XADD"), key, Slice("MAXLEN"), Slice("0"), Slice("0-1"), Slice("x"), Slice("y")}) {
-      out.arg(word);
-    }
+void write_command(AofCommands& out, std::initializer_list<Slice> argv) {
+  out.begin(argv.size());
+  for (const Slice word : argv) out.arg(word);
+}
+
+// Commands accept counters only up to INT64_MAX.
+void write_counter(AofCommands& out, uint64_t n) { out.arg(std::min<uint64_t>(n, INT64_MAX)); }
+
+void write_group(AofCommands& out, Slice key, const StreamGroup& group) {
+  aof_write_group(out, key, group.name(), group.last_id, group.entries_read);
+  for (PendingEntries::Place p = group.pending().first(); p; p.next()) {
+    const PendingEntry& entry = p.value();
+    aof_write_pending(out, key, group.name(), entry.consumer->name(), p.key(), entry.delivered_ms,
+                      entry.deliveries);
   }
+  aof_write_pending_end(out, key);
+  for (Consumers::Place p = group.consumers().first(); p; p.next()) {
+    if (p.key()->pending.empty()) aof_write_consumer(out, key, group.name(), p.key()->name());
+  }
+}
+
+void write_stream_value(AofCommands& out, Slice key, const Stream& s) {
+  for (StreamGroups::Place p = s.first_group(); p; p.next()) write_group(out, key, *p.key());
   for (StreamNodes::Place p = s.nodes().first(); p; p.next()) aof_write_node(out, key, p.id(), p.listpack());
-}
-
-void write_consumer(AofCommands& out, Slice key, const StreamGroup& group, const Consumer& consumer) {
-  if (consumer.pending.size() == 0) aof_write_consumer(out, key, group.name(), consumer.name());
-  for (PendingIds::Place p = consumer.pending.first(); p; p.next()) {
-    const PendingEntry& entry = group.pending().find(p.key()).value();
-    aof_write_pending(out, key, group.name(), consumer.name(), p.key(), entry.delivered_ms, entry.deliveries);
-  }
-}
-
-void write_groups(AofCommands& out, Slice key, const Stream& s) {
-  for (StreamGroups::Place g = s.first_group(); g; g.next()) {
-    const StreamGroup& group = *g.key();
-    aof_write_group(out, key, group.name(), group.last_id, group.entries_read);
-    for (Consumers::Place p = group.consumers().first(); p; p.next()) {
-      write_consumer(out, key, group, *p.key());
-    }
-  }
+  aof_write_numbers(out, key, s);
 }
 
 }  // namespace
@@ -209,15 +206,17 @@ void aof_write_entry(AofCommands& out, const Entry& e) {
       write_hash(out, key, e.collection());
       break;
     case Type::kStream:
-      write_entries(out, key, Stream::of(e.collection()));
-      aof_write_numbers(out, key, Stream::of(e.collection()));
-      write_groups(out, key, Stream::of(e.collection()));
+      write_stream_value(out, key, Stream::of(e.collection()));
       break;
   }
   aof_write_deadline(out, e);
 }
 
 void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value) {
+  if (equals_nocase(key, "fields")) {  // HSETEX would take the key for its keyword
+    write_command(out, {"HMSET", key, field, value.text});
+    return write_command(out, {"HPEXPIREAT", key, std::to_string(value.deadline), "FIELDS", "1", field});
+  }
   out.begin(8);
   out.arg(Slice("HSETEX"));
   out.arg(key);
@@ -245,41 +244,50 @@ void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const Listp
 }
 
 void aof_write_numbers(AofCommands& out, Slice key, const Stream& s) {
+  // An entry that is trimmed at once creates an empty stream.
+  if (s.length == 0) write_command(out, {"XADD", key, "MAXLEN", "0", "0-1", "x", "y"});
   out.begin(7);
   out.arg(Slice("XSETID"));
   out.arg(key);
   write_id(out, s.last_id);
   out.arg(Slice("ENTRIESADDED"));
-  out.arg(s.entries_added);
+  write_counter(out, s.entries_added);
   out.arg(Slice("MAXDELETEDID"));
   write_id(out, s.max_deleted_id);
 }
 
 void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id,
                      int64_t entries_read) {
-  out.begin(7);
+  out.begin(8);
   for (const Slice word : {Slice("XGROUP"), Slice("CREATE"), key, group}) out.arg(word);
   write_id(out, last_id);
+  out.arg(Slice("MKSTREAM"));
   out.arg(Slice("ENTRIESREAD"));
-  out.arg(entries_read);
+  out.arg(std::max(entries_read, StreamGroup::kUnknown));
 }
 
 void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
                        int64_t delivered_ms, uint64_t deliveries) {
+  if (id.is_zero()) return;  // only from a crafted payload; XADD rejects it
+  write_command(out, {"XADD", key, StreamIdText(id).slice(), "x", "y"});
   out.begin(12);
   for (const Slice word : {Slice("XCLAIM"), key, group, consumer, Slice("0")}) out.arg(word);
   write_id(out, id);
   out.arg(Slice("TIME"));
   out.arg(delivered_ms);
   out.arg(Slice("RETRYCOUNT"));
-  out.arg(deliveries);
+  write_counter(out, deliveries);
   out.arg(Slice("JUSTID"));
   out.arg(Slice("FORCE"));
 }
 
+void aof_write_pending_end(AofCommands& out, Slice key) {
+  write_command(out, {"XTRIM", key, "MAXLEN", "0"});
+  write_command(out, {"XSETID", key, "0-0"});
+}
+
 void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer) {
-  out.begin(5);
-  for (const Slice word : {Slice("XGROUP"), Slice("CREATECONSUMER"), key, group, consumer}) out.arg(word);
+  write_command(out, {"XGROUP", "CREATECONSUMER", key, group, consumer});
 }
 
 void aof_write_deadline(AofCommands& out, const Entry& e) {

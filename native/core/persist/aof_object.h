@@ -3,10 +3,12 @@
 //
 //   string  SET                     list  RPUSH      set  SADD      sorted set  ZADD
 //   hash    HSETEX key PXAT ms FIELDS 1 field value for each field with a deadline, then HMSET
-//   stream  XADD for each entry (or XADD MAXLEN 0 for none), XSETID, then for each group XGROUP CREATE, and
-//   for
-//           each of its consumers XCLAIM ... JUSTID FORCE for each pending entry, or XGROUP CREATECONSUMER
+//   stream  the groups, XADD for each entry (or XADD MAXLEN 0 for none), XSETID
 //   key with a deadline: PEXPIREAT at the end
+//
+// A pending entry can outlive its message, but XCLAIM FORCE needs the message. So each group is built first,
+// on the empty stream: XGROUP CREATE, a placeholder XADD and an XCLAIM per pending entry in id order, XTRIM
+// and XSETID 0-0 to drop the placeholders, and XGROUP CREATECONSUMER for consumers with nothing pending.
 //
 // A command has 64 elements at most, so that loading never stands still for long.
 #pragma once
@@ -74,6 +76,8 @@ void aof_write_numbers(AofCommands& out, Slice key, const Stream& s);
 void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
 void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
                        int64_t delivered_ms, uint64_t deliveries);
+// After the pending entries of each group.
+void aof_write_pending_end(AofCommands& out, Slice key);
 void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer);
 void aof_write_deadline(AofCommands& out, const Entry& e);
 

@@ -28,9 +28,9 @@ AofPieces::AofPieces(AofOutput* out, int db, const Entry& e, SnapshotMemory* mem
       name_(name_of(e.type())),
       width_(e.type() == Type::kZset || e.type() == Type::kHash ? 2 : 1),
       charge_(memory, SnapshotCharge::Account::kBuffers) {
-  AofCommands numbers(&numbers_), deadline(&deadline_);
-  if (e.type() == Type::kStream) aof_write_numbers(numbers, key_, Stream::of(e.collection()));
-  aof_write_deadline(deadline, e);
+  AofCommands trailer(&trailer_);
+  if (e.type() == Type::kStream) aof_write_numbers(trailer, key_, Stream::of(e.collection()));
+  aof_write_deadline(trailer, e);
 }
 
 AofCommands AofPieces::item() {
@@ -109,11 +109,6 @@ void AofPieces::stream_node(const StreamId& id, const ListpackView& entries) {
   out_.done();
 }
 
-void AofPieces::groups(size_t /*n*/) {
-  out_.commands(db_).written(numbers_);
-  out_.done();
-}
-
 void AofPieces::group(Slice name, const StreamId& last_id, int64_t entries_read, size_t /*pending*/) {
   group_ = name.str();
   AofCommands out = out_.commands(db_);
@@ -127,6 +122,12 @@ void AofPieces::pending(const StreamId& id, int64_t delivered_ms, uint64_t deliv
   out_.done();
 }
 
+void AofPieces::consumers(size_t /*n*/) {
+  AofCommands out = out_.commands(db_);
+  aof_write_pending_end(out, key_);
+  out_.done();
+}
+
 // Those for whom something is pending have come into being with it.
 void AofPieces::consumer(Slice name, int64_t /*seen_ms*/, int64_t /*active_ms*/, size_t pending) {
   if (pending > 0) return;
@@ -137,7 +138,7 @@ void AofPieces::consumer(Slice name, int64_t /*seen_ms*/, int64_t /*active_ms*/,
 
 void AofPieces::end() {
   flush();
-  out_.commands(db_).written(deadline_);
+  out_.commands(db_).written(trailer_);
   out_.done();
 }
 

@@ -29,10 +29,11 @@ class AofPieces final : public CollectionSink {
   void scored(Slice member, double score) override;
   void list_node(const ListNodeView& node) override;
   void stream_node(const StreamId& id, const ListpackView& entries) override;
-  void groups(size_t n) override;
+  [[nodiscard]] bool wants_groups_first() const override { return true; }
+  void groups(size_t /*n*/) override {}
   void group(Slice name, const StreamId& last_id, int64_t entries_read, size_t pending) override;
   void pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries, Slice consumer) override;
-  void consumers(size_t /*n*/) override {}
+  void consumers(size_t n) override;
   void consumer(Slice name, int64_t seen_ms, int64_t active_ms, size_t pending) override;
   void consumer_pending(const StreamId& /*id*/) override {}
   void end() override;
@@ -51,8 +52,7 @@ class AofPieces final : public CollectionSink {
   size_t width_;           // how many arguments an item of it has,
   std::string items_;      // those that there are,
   size_t count_ = 0;       // and their number
-  std::string numbers_;    // of a stream: a command that follows its entries
-  std::string deadline_;   // a command that comes at the end, or nothing
+  std::string trailer_;    // the last commands: a stream's counters, the key's deadline
   std::string group_;      // the name of the one that it is at
   SnapshotCharge charge_;  // for items_
 };
