@@ -243,7 +243,7 @@ void check_values(Engine* engine) {
   Keyspace& ks = engine->core.keyspace;
   for (int i = 0; i < ks.databases(); i++) {
     EntryDict::ConstIterator it(ks.db(i).slot(0)->keys);
-    while (Entry* e = it.next()) {
+    while (const Entry* e = it.next()) {
       std::string bytes;
       RdbWriter out(&bytes, false);
       rdb_save_value(out, *e);
