@@ -13,7 +13,9 @@ namespace kvasir {
 
 inline Napi::String latin1(Napi::Env env, Slice s) {
   napi_value v = nullptr;
-  napi_create_string_latin1(env, s.data, s.size, &v);
+  if (napi_create_string_latin1(env, s.data, s.size, &v) != napi_ok) {
+    throw Napi::RangeError::New(env, "the value is too long for a JavaScript string");
+  }
   return {env, v};
 }
 

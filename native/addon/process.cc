@@ -1,6 +1,5 @@
 #include "process.h"
 
-#include <dlfcn.h>
 #include <malloc.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -22,6 +21,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/thread_cpus.h"
+#include "v8_isolate.h"
 
 namespace kvasir {
 
@@ -76,21 +76,14 @@ void keep_large_objects_in_heap(const Napi::CallbackInfo&) {
 }
 
 // deepenStack(): JavaScript, and so Lua, may use the calling thread's stack but for kReserve, not just the
-// 984 KB that V8 takes: a script may call itself as deeply as in Valkey. Node-API has nothing for it; these
-// functions of V8's API have been the same since Node 8, and where they are not found everything stays as it
-// is.
+// 984 KB that V8 takes: a script may call itself as deeply as in Valkey.
 void deepen_stack(const Napi::CallbackInfo& info) {
   constexpr size_t kMost = 8 << 20, kReserve = 2 << 20, kDefault = 1 << 20;
-  using GetCurrent = void* (*)();
-  using SetStackLimit = void (*)(void* isolate, uintptr_t address);
-  const auto current = reinterpret_cast<GetCurrent>(dlsym(RTLD_DEFAULT, "_ZN2v87Isolate10GetCurrentEv"));
-  const auto set_limit =
-      reinterpret_cast<SetStackLimit>(dlsym(RTLD_DEFAULT, "_ZN2v87Isolate13SetStackLimitEm"));
   rlimit size{};
-  if (current == nullptr || set_limit == nullptr || getrlimit(RLIMIT_STACK, &size) != 0) return;
+  if (getrlimit(RLIMIT_STACK, &size) != 0) return;
   const size_t room = std::min<rlim_t>(size.rlim_cur, kMost);
   if (room < kReserve + kDefault) return;
-  set_limit(current(), reinterpret_cast<uintptr_t>(&info) - (room - kReserve));
+  V8Isolate().set_stack_limit(reinterpret_cast<uintptr_t>(&info) - (room - kReserve));
 }
 
 // setThreadCpus(thread, cpus): where a thread may run, 'main' or 'background'. '' or the text of errno.

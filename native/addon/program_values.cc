@@ -152,6 +152,27 @@ napi_value program_string(napi_env env, Slice bytes, bool text) {
   return v;
 }
 
+std::optional<size_t> program_reply_size(Slice reply) {
+  constexpr int64_t kMaxString = (1 << 29) - 24, kMaxArray = 1 << 26;
+  constexpr size_t kBytesPerValue = 32, kBytesPerObject = 192;
+  size_t bytes = reply.size;
+  for (const char* p = reply.data; p < reply.end();) {
+    const char type = *p++;
+    const char* const line_end = std::find(p, reply.end(), '\r');
+    int64_t n = 0;
+    parse_i64({p, static_cast<size_t>(line_end - p)}, &n);
+    p = line_end + 2;
+    bytes += type == '$' || type == ':' || type == '_' ? kBytesPerValue : kBytesPerObject;
+    if (type == '$' || type == '=') {
+      if (n > kMaxString) return std::nullopt;
+      if (n >= 0) p += n + 2;
+    } else if (type == '*' || type == '~' || type == '%') {
+      if ((type == '%' ? 2 * n : n) > kMaxArray) return std::nullopt;
+    }
+  }
+  return bytes;
+}
+
 napi_value program_reply(napi_env env, Slice reply, bool text, const Napi::ObjectReference& ok) {
   return ReplyReader(env, reply, text, ok).value();
 }

@@ -6,6 +6,7 @@
 
 #include <napi.h>
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -28,6 +29,7 @@ class ProgramStrings {
   // What was added since clear(); valid until then. Nothing is added any more.
   std::span<const Slice> all();
   void clear();
+  [[nodiscard]] size_t copied_bytes() const { return used_; }
 
  private:
   bool add_bytes(napi_env env, napi_value value);
@@ -42,6 +44,10 @@ class ProgramStrings {
   std::vector<char16_t> units_;
   std::vector<Slice> all_;  // data nullptr: in bytes_, behind the one before
 };
+
+// Bytes of JavaScript heap that an encoded reply needs. Returns nothing if it has a string or an array that
+// is too long for V8.
+std::optional<size_t> program_reply_size(Slice reply);
 
 // An encoded reply as a value (ReplyValue in src/scripting/reply-value.ts). ok: what "+OK" becomes.
 napi_value program_reply(napi_env env, Slice reply, bool text, const Napi::ObjectReference& ok);

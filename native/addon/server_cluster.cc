@@ -90,7 +90,9 @@ Napi::Value sweep(const Door& d) {
 // ("publish", channel, message, sharded): to our own clients.
 Napi::Value publish(const Door& d) {
   const bool sharded = d.info[3].ToBoolean().Value();
-  d.engine.core.pubsub.publish(latin1_bytes(d.info[1]), latin1_bytes(d.info[2]), nullptr, sharded);
+  const auto channel = d.info[1].As<Napi::Buffer<char>>(), message = d.info[2].As<Napi::Buffer<char>>();
+  d.engine.core.pubsub.publish({channel.Data(), channel.Length()}, {message.Data(), message.Length()},
+                               nullptr, sharded);
   return d.undefined();
 }
 

@@ -152,6 +152,7 @@ void ServerObject::enter_js() {
 
 template <class Notify>
 void ServerObject::notify_js(const Notify& notify) {
+  const HeapGrowthScope growth;
   enter_js();
   const Napi::HandleScope inner(Env());
   try {
@@ -162,6 +163,7 @@ void ServerObject::notify_js(const Notify& notify) {
 }
 
 void ServerObject::upcall(Call& call) {
+  const HeapGrowthScope growth;
   std::optional<ProgramCall> program;
   if (call.command.program != Program::kNone) {
     program = engine_->scripts.begin(call);
@@ -221,6 +223,7 @@ napi_value ServerObject::join_arguments(Call& call, int first, bool text) {
     call.reply().error("ERR too many arguments");
     return nullptr;
   }
+  if (!check_argument_size(call)) return nullptr;
   argument_bytes_.clear();
   auto end = ends_.begin();
   for (const Slice& s : argv) {
@@ -240,6 +243,7 @@ napi_value ServerObject::join_arguments(Call& call, int first, bool text) {
   } else {
     status = napi_create_string_latin1(Env(), argument_bytes_.data(), argument_bytes_.size(), &joined);
   }
+  if (argument_bytes_.size() > ScriptWatchdog::kUncheckedBytes) std::string().swap(argument_bytes_);
   if (status == napi_ok) return joined;
   // V8's strings have at most 2^29 characters.
   call.reply().error("ERR the total size of the arguments is too large for this command");
@@ -436,6 +440,8 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     // The callbacks refer to what refers to this object: without this, neither would ever be collected.
     on_upcall_.Reset();
     on_program_.Reset();
+    watchdog_.reset();
+    control_plane_memory_.set(0);
     on_task_.Reset();
     on_log_.Reset();
     on_control_.Reset();

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/alloc.h"
+#include "base/control_plane_memory.h"
 #include "base/file_lock.h"
 #include "engine/aof_loader.h"
 #include "engine/engine.h"
@@ -15,6 +16,7 @@
 #include "epoll_poller.h"
 #include "net/reactor.h"
 #include "program_values.h"
+#include "script_watchdog.h"
 #include "tls_contexts.h"
 
 namespace kvasir {
@@ -82,6 +84,8 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   bool add_by_number(napi_env env, napi_value value, bool is_name);
   template <bool kText>
   static napi_value call_from_script(napi_env env, napi_callback_info info);
+  // Replies with an error and returns false if the arguments are too large for the JavaScript heap.
+  bool check_argument_size(Call& call);
   void enter_program(Call& call, const ProgramCall& program);
   Napi::Value debugger(const Napi::CallbackInfo& info);  // server_debugger.cc
   Napi::Value acl(const Napi::CallbackInfo& info);       // server_acl.cc
@@ -130,6 +134,8 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   ProgramStrings program_strings_;          // arguments of the command that a program runs, or its result
   Napi::ObjectReference ok_;                // { ok: 'OK' }
   std::unique_ptr<Rehearsal> rehearsal_;    // while a script is debugged whose changes shall not stay
+  std::unique_ptr<ScriptWatchdog> watchdog_;
+  ControlPlaneMemory control_plane_memory_;
   Napi::AsyncContext async_;
   bool in_turn_ = false;
   FileLock cluster_lock_;

@@ -14,6 +14,26 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kFewArguments = 8;
+// Of one command in a script: the default of client-query-buffer-limit.
+constexpr size_t kMaxCommandBytes = 1 << 30;
+// Smaller replies are converted without a look at the heap.
+constexpr size_t kLargeReply = 256 << 10;
+// TypeScript handlers split and copy their arguments. V8 aborts on an array of 2^27 pieces.
+constexpr size_t kMaxHandlerBytes = 64 << 20;
+// Heap for a handler's work and reply, as a multiple of the heap for its arguments.
+constexpr size_t kHandlerFactor = 16;
+constexpr size_t kBytesPerArgument = 40;
+
+// Returns the reply of a script's command, or an error in its place if the script cannot hold it.
+Slice checked_reply(Slice reply, const ScriptWatchdog& watchdog) {
+  if (reply.size < kLargeReply) return reply;
+  const std::optional<size_t> bytes = program_reply_size(reply);
+  if (!bytes)
+    return Slice(
+        "-ERR the reply is too large for a script: the limits are 536870888 bytes per string and 67108864 "
+        "elements per array\r\n");
+  return watchdog.has_room(*bytes) ? reply : Slice("-ERR not enough memory for the reply in a script\r\n");
+}
 
 template <class Strings>
 Napi::Array string_list(Napi::Env env, const Strings& list) {
@@ -69,9 +89,11 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   napi_get_cb_info(env, info, &argc, few, nullptr, &data);
   auto& self = *static_cast<ServerObject*>(data);
   if (self.engine_ == nullptr || !self.engine_->scripts.running()) {
-    napi_throw_error(env, nullptr, "no program is running");
+    napi_throw_error(env, nullptr, "no script is running");
     return nullptr;
   }
+  const ScriptWatchdog::ServerCall server_call(self.watchdog_.get());
+  if (!server_call.may_proceed()) return nullptr;
   std::vector<napi_value> many;
   napi_value* args = few;
   if (argc > kFewArguments) {
@@ -82,12 +104,16 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   ProgramStrings& strings = self.program_strings_;
   strings.clear();
   for (size_t i = 0; i < argc; i++) {
+    if (strings.copied_bytes() > kMaxCommandBytes) {
+      return program_reply(env, Slice("-ERR the arguments of the command exceed 1 GB\r\n"), kText, self.ok_);
+    }
     if (kText && self.add_by_number(env, args[i], i == 0)) continue;
     if (strings.add(env, args[i], kText)) continue;
-    napi_throw_type_error(env, nullptr, "a command takes strings");
+    napi_throw_type_error(env, nullptr, "command arguments must be strings");
     return nullptr;
   }
-  return program_reply(env, self.engine_->scripts.call(strings.all()), kText, self.ok_);
+  const Slice reply = self.engine_->scripts.call(strings.all());
+  return program_reply(env, checked_reply(reply, *self.watchdog_), kText, self.ok_);
 }
 
 // scriptCaller(text): the function above. It must not be called after this object is gone.
@@ -106,6 +132,21 @@ Napi::Value ServerObject::script_caller(const Napi::CallbackInfo& info) {
   return {env, f};
 }
 
+bool ServerObject::check_argument_size(Call& call) {
+  size_t bytes = 0;
+  for (const Slice& argument : call.argv) bytes += argument.size;
+  const bool is_handler = call.command.program == Program::kNone;
+  const size_t needed = (bytes + call.argv.size() * kBytesPerArgument) * (is_handler ? kHandlerFactor : 1);
+  if (needed < ScriptWatchdog::kUncheckedBytes || call.must_obey()) return true;
+  if (is_handler && bytes > kMaxHandlerBytes) {
+    call.reply().error("ERR the arguments of this command must not exceed 64 MB");
+    return false;
+  }
+  if (watchdog_->has_room(needed)) return true;
+  call.reply().error("ERR not enough memory for the arguments in the JavaScript heap");
+  return false;
+}
+
 // The running command has called a program: runs it, and replies with what it returns.
 void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   enter_js();
@@ -121,14 +162,16 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   napi_create_int32(env, call.argc() - first, &args[4]);
   args[5] = join_arguments(call, first, program.text);
   if (args[5] == nullptr) return;
-  const napi_value result = enter(on_program_, args, call);
-  if (result == nullptr) return;
+  const std::optional<napi_value> returned = watchdog_->watch(on_program_.Value(), args);
+  const napi_value result = returned ? *returned : watchdog_->reply_after_termination();
+  program_strings_.clear();
+  if (result == nullptr) throw Napi::Error::New(env);
   napi_valuetype type;
   napi_typeof(env, result, &type);
   if (type == napi_string) {
-    program_strings_.clear();
     program_strings_.add(env, result, program.text);
     call.reply().bulk(program_strings_.all()[0]);
+    program_strings_.clear();
   } else if (type == napi_number) {
     int64_t n = 0;
     napi_get_value_int64(env, result, &n);
@@ -157,6 +200,19 @@ Napi::Value ServerObject::script(const Napi::CallbackInfo& info) {
       names.declare(name,
                     {.number = info[3].ToNumber().Int32Value(), .flags = info[4].ToNumber().Uint32Value()});
     }
+  } else if (what == "supervise") {
+    watchdog_ = std::make_unique<ScriptWatchdog>(info[1].As<Napi::Object>());
+  } else if (what == "watch") {
+    const HeapGrowthScope growth;
+    return {env, watchdog_->watch(info[1], {}).value_or(env.Undefined())};
+  } else if (what == "grow-heap") {
+    V8Isolate().begin_heap_growth();
+  } else if (what == "retained") {
+    control_plane_memory_.set(static_cast<size_t>(info[1].ToNumber().Int64Value()));
+  } else if (what == "replaying") {
+    const Client* client = e.core.pushes.current();
+    return Napi::Boolean::New(
+        env, e.core.loading || (client != nullptr && client->client_class() == ClientClass::kPrimary));
   } else if (what == "resp") {
     e.scripts.speak(static_cast<uint8_t>(info[1].ToNumber().Uint32Value()));
   } else if (what == "replicate") {
@@ -173,6 +229,8 @@ Napi::Value ServerObject::script(const Napi::CallbackInfo& info) {
     return string_list(env, e.scripts.called_by());
   } else if (what == "busy") {
     const std::string kind = info[1].ToString().Utf8Value();
+    const ScriptWatchdog::ServerCall server_call(watchdog_.get());
+    if (!kind.empty() && !server_call.may_proceed()) return {};
     e.core.busy =
         kind == "script"
             ? "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."

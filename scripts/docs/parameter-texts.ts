@@ -90,6 +90,9 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
   },
   Scripting: {
     'busy-reply-threshold': 'Milliseconds until a running script makes other clients get BUSY.',
+    'js-functions-enabled': 'Kvasir only. Allow function libraries in JavaScript.',
+    'script-memory-limit':
+      'Kvasir only. Memory that a script may use until its first write. 0 means no limit.',
     'lua-enable-insecure-api': 'Expose `getfenv`, `setfenv` and `newproxy`. `setfenv` has no effect.',
   },
   Snapshots: {

@@ -6,5 +6,7 @@
  * before anything else; a server inside another program leaves that program's V8 alone.
  */
 import v8 from 'node:v8';
+import { claimHeap } from '../scripting/heap.js';
 
 v8.setFlagsFromString('--gc-memory-reducer-start-delay-ms=2000000000');
+claimHeap();

@@ -436,8 +436,7 @@ export class Cluster {
       },
       pauseWrites: () => native.replication('pause', 'failover'),
       resumeWrites: () => native.replication('unpause', 'failover'),
-      publish: (channel, message, sharded) =>
-        native.cluster('publish', channel.toString('latin1'), message.toString('latin1'), sharded),
+      publish: (channel, message, sharded) => native.cluster('publish', channel, message, sharded),
       moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };
   }

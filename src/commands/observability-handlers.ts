@@ -8,6 +8,7 @@ import { memoryFigures, memoryReport } from '../observability/memory.js';
 import { Double, ErrorReply, MapReply, OK, type Reply, Verbatim } from '../resp/reply.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../version.js';
 import type { CommandCall } from './context.js';
+import { MAX_NAMES, TOO_MANY_NAMES } from './introspection.js';
 
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');
 const NOT_A_FLOAT = new ErrorReply('ERR value is not a valid float');
@@ -138,6 +139,7 @@ export function latencyReset({ server }: CommandCall, args: string[]): Reply {
 
 /** LATENCY HISTOGRAM [command ...]: a container stands for its subcommands as well; unknown names are left out. */
 export function latencyHistogram({ server }: CommandCall, args: string[]): Reply {
+  if (args.length - 2 > MAX_NAMES) return TOO_MANY_NAMES;
   const recorded = new Map(server.native.histograms([]).map((row) => [row[0], row]));
   const names =
     args.length === 2
@@ -181,8 +183,8 @@ export function memoryStats({ server }: CommandCall): Reply {
     ['cluster.slot_import', m.slotImports],
     ['cluster.slot_export', m.slotExports],
     ['aof.buffer', 0],
-    ['lua.caches', 0],
-    ['functions.caches', 0],
+    ['lua.caches', server.programs.retained.code.script.source],
+    ['functions.caches', server.programs.retained.code.function.source],
     ...m.databases.map(({ index, keyTable, expireTable }): [Reply, Reply] => [
       `db.${index}`,
       new MapReply([

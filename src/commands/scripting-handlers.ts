@@ -80,8 +80,7 @@ export const functionLoad: TsHandler = (call, args) =>
     const options = args.slice(2, -1);
     const other = options.find((option) => option.toLowerCase() !== 'replace');
     if (other !== undefined) return new ErrorReply(`ERR Unknown option given: ${other}`);
-    const { execution, functions } = call.server.programs;
-    const name = execution.load(() => functions.load(args[args.length - 1]!, options.length > 0));
+    const name = call.server.programs.functions.load(args[args.length - 1]!, options.length > 0);
     propagate(call);
     return name;
   });

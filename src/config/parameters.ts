@@ -1,7 +1,8 @@
 // The table of parameters: every name that Valkey 9.1.2 knows, with its range, default and traits. Facts from config.c
 // and server.h of that release. Grouped by subject; within a group by type and name.
 //
-// One is Kvasir's own: io-uring (no has every socket read and written by its own system calls).
+// Kvasir's own: io-uring (no has every socket read and written by its own system calls), js-functions-enabled and
+// script-memory-limit (docs/scripting.md).
 //
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
 // activedefrag, enable-module-command): RDMA and defragmentation refuse to be switched on.
@@ -155,6 +156,7 @@ export const parameters = [
   bool('enable-debug-assert', false, IMMUTABLE | HIDDEN),
   bool('extended-redis-compatibility', false),
   bool('import-mode', false, DEBUG),
+  bool('js-functions-enabled', true, IMMUTABLE | HIDDEN),
   bool('lua-enable-insecure-api', false, HIDDEN | PROTECTED, { alias: 'lua-enable-deprecated-api' }),
   bool('set-proc-title', true, IMMUTABLE),
   bool('syslog-enabled', false, IMMUTABLE),
@@ -176,6 +178,7 @@ export const parameters = [
   int('busy-reply-threshold', 0, INT64_MAX, 5000, 0, { alias: 'lua-time-limit' }),
   int('databases', 1, INT_MAX, 16, IMMUTABLE),
   int('hz', 0, INT_MAX, 10, 0, { clamp: { min: 1n, max: 500n, atLoad: true } }),
+  int('script-memory-limit', 0, INT64_MAX, GB, HIDDEN, { unit: 'memory' }),
   int('shutdown-timeout', 0, INT_MAX, 10),
   int('watchdog-period', 0, INT_MAX, 0, HIDDEN),
   special('dir', s.dir, PROTECTED | DENY_LOADING),

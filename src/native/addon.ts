@@ -537,13 +537,23 @@ export interface NativeServer {
   cluster(what: 'select-zero', client: number): void;
   cluster(what: 'bytes-received', client: number): number;
   /** To the clients of this server. */
-  cluster(what: 'publish', channel: string, message: string, sharded: boolean): void;
+  cluster(what: 'publish', channel: Buffer, message: Buffer, sharded: boolean): void;
   /** '': the file is this server's alone until it stops; 'busy': it is another's; or the text of errno. */
   cluster(what: 'lock', path: string): string;
   // native/addon/server_script.cc: programs inside the server (src/scripting)
   /** Makes a function that runs a command for the program that runs; text: see FunctionEngine in src/scripting/program.ts. */
   scriptCaller(text: false): (...argv: string[]) => ReplyValue;
   scriptCaller(text: true): (...argv: CommandArgument[]) => ReplyValue;
+  /** Must be called once, before the first command. */
+  script(what: 'supervise', supervisor: ScriptSupervisor): void;
+  /** Calls `work` with the watchdog's interrupts on. Returns undefined if it was terminated. */
+  script<T extends NonNullable<unknown>>(what: 'watch', work: () => T): T | undefined;
+  /** From now on a full heap raises V8's limit instead of aborting the process. */
+  script(what: 'grow-heap'): void;
+  /** Sets the bytes of JavaScript heap that count in used_memory. */
+  script(what: 'retained', bytes: number): void;
+  /** Whether the running command comes from our primary or from a file. */
+  script(what: 'replaying'): boolean;
   /** For CommandArgument. */
   script(what: 'words'): string[];
   /** Clients can call it: a script by its digest, a function by its name in any case. flags: those of src/scripting/flags.ts. */
@@ -739,4 +749,14 @@ let addon: Addon | undefined;
 export function openAddon(): Addon {
   addon ??= loadAddon() as Addon;
   return addon;
+}
+
+/** The decisions that native/addon/script_watchdog.h leaves to TypeScript. */
+export interface ScriptSupervisor {
+  /** Called every 10 ms at an arbitrary point of a script. Returns true to terminate it. */
+  interrupt(): boolean;
+  /** The script was terminated, and none of its `finally` blocks has run. Returns the reply. */
+  terminated(): ProgramReply;
+  /** Whether the heap can take this many more bytes. */
+  hasRoom(bytes: number): boolean;
 }

@@ -14,6 +14,22 @@ export function cut(joined: string, ends: Int32Array, from: number, to: number):
   return strings;
 }
 
+/**
+ * A flat copy of a string. V8 represents a slice as a reference to the whole original, and a concatenation as a tree of its
+ * pieces, so keeping either may keep far more memory than its length.
+ */
+export const detach = (text: string): string => ` ${text}`.slice(1);
+
+/** Slices of a shorter request are not worth copying. */
+const DETACH_FROM = 4096;
+
+/** cut() for strings that may outlive the command. */
+export function cutDetached(joined: string, ends: Int32Array, from: number, to: number): string[] {
+  const strings = cut(joined, ends, from, to);
+  if (joined.length < DETACH_FROM) return strings;
+  return strings.map((text) => (2 * text.length < joined.length ? detach(text) : text));
+}
+
 /** Up to so many arguments apply() reads an array by its indices, and calls none of its methods. */
 export const ARGUMENTS_IN_PLACE = 5;
 

@@ -143,17 +143,16 @@ function clientFields(server: ObservedServer): InfoField[] {
   ];
 }
 
-/** What V8 keeps of a small program, about: it does not tell. */
-const COMPILED = 4096;
-
 function memoryFields(server: ObservedServer): InfoField[] {
   const m = memoryFigures(server);
   const stats = server.native.stats();
   const { config } = server;
   const systemMemory = totalmem();
   const maxmemory = config.int('maxmemory');
-  const { scripts, functions } = server.programs;
-  const vm = { scripts: scripts.size * COMPILED, functions: functions.count * COMPILED };
+  const { scripts, functions, retained } = server.programs;
+  const { code } = retained;
+  const variables = functions.count > 0 ? retained.measured : 0;
+  const vm = { scripts: code.script.compiled, functions: code.function.compiled + variables };
   return [
     ['used_memory', m.used],
     ['used_memory_human', humanBytes(m.used)],
@@ -175,16 +174,16 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['used_memory_lua', vm.scripts],
     ['used_memory_vm_eval', vm.scripts],
     ['used_memory_lua_human', humanBytes(vm.scripts)],
-    ['used_memory_scripts_eval', scripts.memory],
+    ['used_memory_scripts_eval', code.script.source],
     ['number_of_cached_scripts', scripts.size],
     ['number_of_functions', functions.count],
     ['number_of_libraries', functions.libraries.length],
     ['used_memory_vm_functions', vm.functions],
     ['used_memory_vm_total', vm.scripts + vm.functions],
     ['used_memory_vm_total_human', humanBytes(vm.scripts + vm.functions)],
-    ['used_memory_functions', functions.memory],
-    ['used_memory_scripts', scripts.memory + functions.memory],
-    ['used_memory_scripts_human', humanBytes(scripts.memory + functions.memory)],
+    ['used_memory_functions', code.function.source],
+    ['used_memory_scripts', code.script.source + code.function.source],
+    ['used_memory_scripts_human', humanBytes(code.script.source + code.function.source)],
     ['maxmemory', maxmemory],
     ['maxmemory_human', humanBytes(maxmemory)],
     ['maxmemory_policy', config.choice('maxmemory-policy')],

@@ -50,7 +50,7 @@ export interface MemoryFigures {
   rssOverhead: { ratio: number; bytes: number };
 }
 
-export function memoryFigures({ native, config, replication }: ObservedServer): MemoryFigures {
+export function memoryFigures({ native, config, replication, programs }: ObservedServer): MemoryFigures {
   const m = native.memory();
   const clients = native.clientStats();
   const keys = m.databases.reduce((sum, [, n]) => sum + n, 0);
@@ -68,6 +68,7 @@ export function memoryFigures({ native, config, replication }: ObservedServer): 
   const clientsReplica = clients.mem_clients_slaves! + (replicas > 0 ? held - backlog : 0);
   const overhead =
     m.startup +
+    programs.retained.total +
     clients.mem_clients_normal! +
     clientsReplica +
     clients.mem_cluster_slot_import! +

@@ -16,7 +16,7 @@ export interface ObservedServer {
   /** 40 hexadecimal digits, new at every start. */
   readonly runId: string;
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;
-  readonly programs: Pick<Programs, 'scripts' | 'functions'>;
+  readonly programs: Pick<Programs, 'scripts' | 'functions' | 'retained'>;
   readonly cluster: Pick<Cluster, 'bus' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
   readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */

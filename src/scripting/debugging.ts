@@ -8,6 +8,7 @@ import type { NativeServer } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
 import type { RespVersion } from '../resp/reply.js';
 import { DebugConnection } from './debug-connection.js';
+import type { Execution } from './execution.js';
 import { Debugger } from './lua/debugger.js';
 import { LuaEngine } from './lua/engine.js';
 import type { ScriptCalls } from './lua/server-api.js';
@@ -20,6 +21,8 @@ export type DebugMode = 'yes' | 'sync';
 /** What cannot be taken back: messages, and databases as a whole. */
 const FOR_GOOD: ReadonlySet<string> = new Set(['publish', 'spublish', 'flushall', 'flushdb', 'swapdb']);
 
+const MAX_LISTED_LINES = 100_000;
+
 export interface DebuggingWorld {
   readonly config: Config;
   readonly log: Log;
@@ -30,11 +33,10 @@ export class Debugging {
   /** By the ids of clients. */
   readonly #modes = new Map<number, DebugMode>();
 
-  /** onWait: see DebugConnection. */
   constructor(
     private readonly world: DebuggingWorld,
     private readonly calls: ScriptCalls,
-    private readonly onWait: () => void,
+    private readonly execution: Execution,
   ) {}
 
   choose(clientId: number, mode: DebugMode | 'no'): void {
@@ -66,7 +68,7 @@ export class Debugging {
       return { encoded: `-ERR ${why}\r\n` };
     }
     log.write('notice', 'Valkey debugging eval session started');
-    const connection = new DebugConnection(native, clientId, this.onWait);
+    const connection = new DebugConnection(native, clientId, this.execution.tick);
     try {
       return this.#debug(connection, isRehearsal, source, keys, args, resp);
     } finally {
@@ -85,7 +87,7 @@ export class Debugging {
     resp: RespVersion,
   ): ProgramReply {
     const script = {
-      lines: source.trimEnd().split('\n'),
+      lines: source.trimEnd().split('\n', MAX_LISTED_LINES),
       global: (name: string) => lua.global(name),
       get resp() {
         return lua.resp;
@@ -105,10 +107,12 @@ export class Debugging {
       },
     };
     // One of its own: what others run does not pay for being followed.
-    const lua = new LuaEngine(calls, this.onWait, session.functions);
+    const lua = new LuaEngine(calls, this.execution.tick, session.functions);
     lua.allowInsecure(this.world.config.bool('lua-enable-insecure-api'));
     try {
-      return lua.compileScript(header(source).body, session.frames).run(keys, args, resp);
+      return this.execution.watch(() =>
+        lua.compileScript(header(source).body, session.frames).run(keys, args, resp),
+      );
     } catch (error) {
       if (!(error instanceof LibraryError)) throw error;
       return { encoded: `-ERR ${oneLine(error.message)}\r\n` };

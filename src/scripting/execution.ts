@@ -1,17 +1,27 @@
 /**
- * The program that runs now, if one does. It keeps the loop from turning; when it has done so for busy-reply-threshold, everybody
- * else is told that we are busy, and may have it stopped unless it has changed data.
+ * Supervises the running script. After busy-reply-threshold other clients get BUSY replies, and may kill the script unless it has
+ * written. A script that needs too much memory is stopped.
+ *
+ * Control comes here in two ways. Scripts count their steps and call tick(). The watchdog calls interrupt() by the clock, which
+ * covers steps that take long or allocate much.
  */
 import type { Config } from '../config/config.js';
-import type { NativeServer } from '../native/addon.js';
+import type { NativeServer, ScriptSupervisor } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
 import { HeapLimit } from './heap-limit.js';
+import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';
-import type { NamedProgram, ProgramKind } from './program.js';
+import { LibraryError, type NamedProgram, type ProgramKind, type ProgramReply } from './program.js';
+import type { RetainedMemory } from './retained-memory.js';
 
-/** How often the others get an answer, in ms. */
+/** How often other clients are answered while a script is busy. */
 const INTERVAL_MS = 5;
+/** An interrupt answers them only if tick() is this late. */
+const OVERDUE_MS = 100;
 const LOAD_LIMIT_MS = 500;
+/** A library that is still compiling, or is inside one built-in, gets this much longer. */
+const LOAD_GRACE_MS = 2000;
+const LOAD_TIMEOUT = 'FUNCTION LOAD timeout';
 
 export interface ExecutionWorld {
   readonly config: Config;
@@ -19,18 +29,24 @@ export interface ExecutionWorld {
   readonly native: NativeServer;
 }
 
-export class Execution {
+export class Execution implements ScriptSupervisor {
   #running: NamedProgram | null = null;
-  /** performance.now() at its first tick; 0: there was none yet. */
+  /** performance.now() at its first tick or interrupt; 0: there was none yet. */
   #began = 0;
-  #threshold = 0;
   #nextAnswer = 0;
   #busy = false;
-  #loadedBy = Number.POSITIVE_INFINITY;
+  /** Null unless compile() is running. */
+  #compileDeadline: number | null = null;
   #stop: string | null = null;
-  readonly #heap = new HeapLimit();
+  /** Created by the first memory check, which most runs never get. */
+  #heap: HeapLimit | null = null;
+  /** The script has called this object, which an interrupt must not enter a second time. */
+  #entered = false;
 
-  constructor(private readonly world: ExecutionWorld) {}
+  constructor(
+    private readonly world: ExecutionWorld,
+    private readonly retained: RetainedMemory,
+  ) {}
 
   get running(): NamedProgram | null {
     return this.#running;
@@ -41,56 +57,138 @@ export class Execution {
   }
 
   begin(program: NamedProgram): void {
-    this.#running = program;
     this.#began = 0;
     this.#stop = null;
-  }
-
-  /** Loads a library: what it does to register its functions must take no time worth mentioning. */
-  load<T>(library: () => T): T {
-    this.#loadedBy = performance.now() + LOAD_LIMIT_MS;
-    try {
-      return library();
-    } finally {
-      this.#loadedBy = Number.POSITIVE_INFINITY;
-    }
+    this.#running = program;
   }
 
   end(): void {
     this.#running = null;
+    this.#compileDeadline = null;
+    this.#heap?.end();
+    this.#heap = null;
     if (!this.#busy) return;
-    this.#busy = false;
     this.world.native.script('busy', '');
+    this.#busy = false;
   }
 
-  /** To be called by programs that run, every ten thousand steps or so. Throws ScriptStopped if the program has to end. */
+  /** Compiles a script, or loads a library, within the limits. Throws a LibraryError beyond them. */
+  compile<T extends object>(kind: ProgramKind, work: () => T): T {
+    if (this.#running !== null) return work();
+    this.#stop = null;
+    try {
+      return this.watch(() => {
+        this.#compileDeadline = kind === 'function' ? performance.now() + LOAD_LIMIT_MS : Infinity;
+        try {
+          return work();
+        } finally {
+          this.#compileDeadline = null;
+        }
+      });
+    } finally {
+      this.end();
+    }
+  }
+
+  /** Confines a termination to `work`, so that the caller can clean up. Throws a LibraryError after one. */
+  watch<T extends NonNullable<unknown>>(work: () => T): T {
+    const result = this.world.native.script('watch', work);
+    if (result !== undefined) return result;
+    throw new LibraryError(this.#recover());
+  }
+
+  terminated(): ProgramReply {
+    const reason = this.#recover();
+    this.end();
+    return { encoded: `-ERR ${reason}\r\n` };
+  }
+
+  /** Does the work of the `finally` blocks that a termination has skipped. Returns its reason. */
+  #recover(): string {
+    const reason = this.#stop!;
+    this.#stop = null;
+    this.#compileDeadline = null;
+    this.#entered = false;
+    recoverFromTermination();
+    return reason;
+  }
+
+  /** To be called by scripts every ten thousand steps or so. Throws ScriptStopped if the script has to end. */
   readonly tick = (): void => {
     const now = performance.now();
-    if (this.#running === null) {
-      if (now > this.#loadedBy) throw new ScriptStopped('FUNCTION LOAD timeout');
-      return;
+    if (now > (this.#compileDeadline ?? Infinity)) throw new ScriptStopped(LOAD_TIMEOUT);
+    if (this.#running === null) return;
+    this.#entered = true;
+    try {
+      this.#answerClients(now, 0);
+    } finally {
+      this.#entered = false;
     }
-    if (this.#began === 0) {
-      this.#began = now;
-      this.#threshold = this.world.config.int('busy-reply-threshold');
-      this.#nextAnswer = now + this.#threshold;
-      this.#heap.begin();
-    }
-    this.#heap.check(now);
-    if (now < this.#nextAnswer || this.#threshold === 0) return;
-    if (!this.#busy) this.#becomeBusy(now);
-    this.world.native.script('busy', this.#running.kind);
-    this.#nextAnswer = performance.now() + INTERVAL_MS;
     if (this.#stop !== null) throw new ScriptStopped(this.#stop);
   };
 
+  interrupt(): boolean {
+    if (this.#entered || !this.#isActive) return false;
+    const now = performance.now();
+    // A killed script is unwinding by itself, and will report its line.
+    if (this.#stop !== null && now < this.#nextAnswer + OVERDUE_MS) return false;
+    this.#stop ??= this.#memoryRefusal(0);
+    if (now > (this.#compileDeadline ?? Infinity) + LOAD_GRACE_MS) this.#stop ??= LOAD_TIMEOUT;
+    if (this.#stop === null && this.#running !== null) this.#answerClients(now, OVERDUE_MS);
+    return this.#stop !== null;
+  }
+
+  readonly hasRoom = (bytes: number): boolean => {
+    if (!this.#isActive) return new HeapLimit().refusal(bytes, Infinity) === null;
+    const wasEntered = this.#entered;
+    this.#entered = true;
+    try {
+      return this.#memoryRefusal(bytes) === null;
+    } finally {
+      this.#entered = wasEntered;
+    }
+  };
+
+  get #isActive(): boolean {
+    return this.#running !== null || this.#compileDeadline !== null;
+  }
+
+  #memoryRefusal(bytes: number): string | null {
+    const { config, native } = this.world;
+    // Stopping a script that has written would leave half of its writes.
+    const mustFinish =
+      this.#running !== null && (native.script('state').written || native.script('replaying'));
+    const limit = mustFinish ? Infinity : config.int('script-memory-limit') || Infinity;
+    this.retained.sample();
+    this.#heap ??= new HeapLimit();
+    const refusal = this.#heap.refusal(bytes, limit);
+    if (refusal !== null && mustFinish) {
+      this.world.log.warning(
+        `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,
+      );
+    }
+    return refusal;
+  }
+
+  /** Answers other clients if that has been due for `delay` ms. */
+  #answerClients(now: number, delay: number): void {
+    if (this.#began === 0) {
+      this.#nextAnswer = now + (this.world.config.int('busy-reply-threshold') || Infinity);
+      this.#began = now;
+    }
+    if (now < this.#nextAnswer + delay) return;
+    if (!this.#busy) this.#becomeBusy(now);
+    this.world.native.script('busy', this.#running!.kind);
+    this.#nextAnswer = performance.now() + INTERVAL_MS;
+  }
+
   #becomeBusy(now: number): void {
-    this.#busy = true;
     const { kind, name } = this.#running!;
     this.world.log.warning(
       `Slow script detected: still in execution after ${Math.floor(now - this.#began)} milliseconds. You can try killing ` +
         `the script using the ${kind.toUpperCase()} KILL command. Script name is: ${name}.`,
     );
+    this.#busy = true;
   }
 
   /** Has the program end at its next tick. Returns why it cannot be, or null. */

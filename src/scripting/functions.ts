@@ -1,14 +1,17 @@
 /** Function libraries: what FUNCTION LOAD brings and FCALL calls. The core keeps their sources, and files have them from there. */
 import type { NativeServer } from '../native/addon.js';
+import type { Execution } from './execution.js';
 import { programFlags, TEXT } from './flags.js';
 import { type FunctionEngine, LibraryError, type NamedProgram, type RegisteredFunction } from './program.js';
 import type { ProgramTable } from './program-table.js';
+import type { CodeSize, RetainedMemory } from './retained-memory.js';
 import { readShebang } from './shebang.js';
 
 export interface Library {
   readonly name: string;
   readonly engine: FunctionEngine;
   readonly source: string;
+  readonly size: CodeSize;
   readonly functions: readonly RegisteredFunction[];
 }
 
@@ -16,8 +19,9 @@ export interface Library {
 export type RestorePolicy = 'flush' | 'append' | 'replace';
 
 const NAME = /^\w+$/;
-/** What a library takes beside its source, roughly. */
-const OVERHEAD = 200;
+
+const bytesOf = (libraries: readonly Library[]): number =>
+  libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
 
 interface Entry extends NamedProgram {
   readonly library: Library;
@@ -27,11 +31,12 @@ export class Functions {
   readonly #libraries = new Map<string, Library>();
   /** By name in lower case: the case does not tell two apart. */
   readonly #functions = new Map<string, Entry>();
-  #memory = 0;
 
   constructor(
     private readonly native: NativeServer,
     private readonly table: ProgramTable,
+    private readonly execution: Execution,
+    private readonly retained: RetainedMemory,
     readonly engines: readonly FunctionEngine[],
   ) {}
 
@@ -43,14 +48,9 @@ export class Functions {
     return this.#functions.size;
   }
 
-  /** Bytes of their sources and what we keep beside them. */
-  get memory(): number {
-    return this.#memory;
-  }
-
   /** Returns the library's name. Throws a LibraryError, and changes nothing, if it cannot be. */
   load(source: string, replace: boolean): string {
-    const library = this.#compile(source);
+    const library = this.#admit([source], false)[0]!;
     const present = this.#libraries.get(library.name);
     if (present !== undefined && !replace) throw new LibraryError(`Library '${library.name}' already exists`);
     this.#exchange(present === undefined ? [] : [present], [library]);
@@ -71,7 +71,7 @@ export class Functions {
 
   /** Throws a LibraryError, and changes nothing, if one of them cannot be. */
   restore(sources: readonly string[], policy: RestorePolicy): void {
-    const added = sources.map((source) => this.#compile(source));
+    const added = this.#admit(sources, policy === 'flush');
     const present = added.map(({ name }) => this.#libraries.get(name)).filter((one) => one !== undefined);
     if (policy === 'append' && present.length > 0) {
       throw new LibraryError(`Library ${present[0]!.name} already exists`);
@@ -89,7 +89,7 @@ export class Functions {
     try {
       // A later one takes the place of another of its name, which a merge may have left.
       const byName = new Map<string, Library>();
-      for (const library of sources.map((source) => this.#compile(source))) {
+      for (const library of sources.map((source) => this.#compile(source, true))) {
         byName.delete(library.name);
         byName.set(library.name, library);
       }
@@ -122,7 +122,7 @@ export class Functions {
 
   #remove(library: Library): void {
     this.#libraries.delete(library.name);
-    this.#memory -= library.source.length + OVERHEAD;
+    this.retained.remove('function', library.size);
     for (const { name } of library.functions) {
       const lower = name.toLowerCase();
       this.table.remove(this.#functions.get(lower)!);
@@ -132,7 +132,7 @@ export class Functions {
 
   #add(library: Library): void {
     this.#libraries.set(library.name, library);
-    this.#memory += library.source.length + OVERHEAD;
+    this.retained.add('function', library.size);
     this.native.script('add-library', library.source);
     for (const fn of library.functions) {
       const entry: Entry = { kind: 'function', name: fn.name, program: fn, library };
@@ -141,7 +141,26 @@ export class Functions {
     }
   }
 
-  #compile(source: string): Library {
+  /** Compiles the libraries of a command, and checks that there is memory for them in place of those that they replace. */
+  #admit(sources: readonly string[], replacesAll: boolean): Library[] {
+    if (this.native.script('replaying')) return sources.map((source) => this.#compile(source, true));
+    let room = this.retained.roomFor('function') + (replacesAll ? bytesOf(this.libraries) : 0);
+    return sources.map((source) => {
+      const library = this.#compile(source, false);
+      const replaced = replacesAll ? undefined : this.#libraries.get(library.name);
+      room += bytesOf(replaced === undefined ? [] : [replaced]) - bytesOf([library]);
+      this.retained.sample();
+      if (room < 0 || this.retained.isHeapFull()) {
+        throw new LibraryError(
+          'not enough memory for the library. FUNCTION DELETE or FUNCTION FLUSH frees some.',
+        );
+      }
+      return library;
+    });
+  }
+
+  /** isReplayed: the library comes from a file or from our primary, so no limit may refuse it. */
+  #compile(source: string, isReplayed: boolean): Library {
     const shebang = readShebang(source);
     if (shebang === null) throw new LibraryError('Missing library metadata');
     if (shebang === 'unfinished') throw new LibraryError('Invalid library metadata');
@@ -161,8 +180,17 @@ export class Functions {
       );
     }
     if (engine === undefined) throw new LibraryError(`Engine '${shebang.engine}' not found`);
-    const functions = engine.loadLibrary(shebang.body, name);
+    if (engine.disabled !== undefined) {
+      if (!isReplayed) throw new LibraryError(engine.disabled);
+      // Keeps the source for files and replicas, without running it.
+      return { name, engine, source, functions: [], size: { source: 2 * source.length, compiled: 0 } };
+    }
+    const load = () => engine.loadLibrary(shebang.body, name);
+    const { functions, compiledBytes } = isReplayed
+      ? this.execution.watch(load)
+      : this.execution.compile('function', load);
     if (functions.length === 0) throw new LibraryError('No functions registered');
-    return { name, engine, source, functions };
+    // The core has a second copy of the source.
+    return { name, engine, source, functions, size: { source: 2 * source.length, compiled: compiledBytes } };
   }
 }

@@ -3,22 +3,34 @@
 import type { RespVersion } from '../resp/reply.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
 import { ScriptStopped } from './lua/value.js';
-import { type FunctionEngine, LibraryError, type ProgramReply, type RegisteredFunction } from './program.js';
+import {
+  type CompiledLibrary,
+  type FunctionEngine,
+  LibraryError,
+  type ProgramReply,
+  type RegisteredFunction,
+} from './program.js';
 import { encodeReplyValue } from './reply-value.js';
+
+/** The heap of an empty library's V8 context, measured on Node 20. */
+const CONTEXT_BYTES = 200_000;
 
 export class JsFunctions implements FunctionEngine {
   readonly name = 'JS';
   readonly isText = true;
+  readonly disabled: string | undefined;
   readonly #engine: JsEngine;
 
   constructor(
     private readonly host: JsHost,
     tick: () => void,
+    enabled: boolean,
   ) {
+    this.disabled = enabled ? undefined : 'JavaScript functions are disabled (js-functions-enabled is no)';
     this.#engine = new JsEngine(tick);
   }
 
-  loadLibrary(source: string, name: string): RegisteredFunction[] {
+  loadLibrary(source: string, name: string): CompiledLibrary {
     let functions: JsFunction[];
     try {
       functions = this.#engine.loadLibrary(name, source, this.host);
@@ -27,12 +39,15 @@ export class JsFunctions implements FunctionEngine {
         error instanceof ScriptStopped || error instanceof Error ? error.message : String(error),
       );
     }
-    return functions.map((one) => ({
-      name: one.name,
-      description: one.description,
-      flags: one.flags,
-      run: (keys, args, resp) => run(one, keys, args, resp),
-    }));
+    const registered = functions.map(
+      (one): RegisteredFunction => ({
+        name: one.name,
+        description: one.description,
+        flags: one.flags,
+        run: (keys, args, resp) => run(one, keys, args, resp),
+      }),
+    );
+    return { functions: registered, compiledBytes: CONTEXT_BYTES + source.length };
   }
 }
 

@@ -39,11 +39,24 @@ export interface FunctionEngine {
   readonly name: string;
   /** Its programs have text for strings: what is UTF-8 is decoded, what is not survives (native/core/base/text.h). */
   readonly isText: boolean;
+  /** The error for clients if the configuration turns the engine off. */
+  readonly disabled?: string | undefined;
   /**
    * source: without what its first line says, but with the end of that line.
    * @throws LibraryError
    */
-  loadLibrary(source: string, name: string): RegisteredFunction[];
+  loadLibrary(source: string, name: string): CompiledLibrary;
+}
+
+export interface CompiledScript extends Program {
+  /** Heap that the generated code takes. */
+  readonly compiledBytes: number;
+}
+
+export interface CompiledLibrary {
+  readonly functions: readonly RegisteredFunction[];
+  /** Heap that the generated code and the library's globals take. */
+  readonly compiledBytes: number;
 }
 
 /** Why a program cannot be had, for the client that sent it: without the code ERR. */

@@ -2,38 +2,49 @@
 import { oneLine } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import { cut } from '../native/joined.js';
+import { cut, cutDetached } from '../native/joined.js';
 import type { Log, LogLevel } from '../observability/log.js';
 import type { RespVersion } from '../resp/reply.js';
 import { Debugging } from './debugging.js';
 import { Execution } from './execution.js';
 import { Functions } from './functions.js';
+import { ownsHeap } from './heap.js';
 import { JsFunctions } from './js-functions.js';
 import { LuaEngine } from './lua/engine.js';
 import type { ScriptCalls } from './lua/server-api.js';
 import { LibraryError, type NamedProgram, type ProgramReply } from './program.js';
 import { ProgramTable } from './program-table.js';
+import { RetainedMemory } from './retained-memory.js';
 import { digestOf, Scripts } from './scripts.js';
 
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
+const MAX_LOG_BYTES = 64 * 1024;
+const HEAP_FULL =
+  '-OOM the JavaScript heap is full. FUNCTION DELETE or FUNCTION FLUSH frees the variables of libraries.\r\n';
 
 export class Programs {
+  readonly retained: RetainedMemory;
   readonly execution: Execution;
   readonly scripts: Scripts;
   readonly functions: Functions;
   readonly debugging: Debugging;
 
   readonly #table: ProgramTable;
-  #last: NamedProgram | null = null;
+  #lastScript = '';
 
   constructor(world: { readonly config: Config; readonly log: Log; readonly native: NativeServer }) {
     const { native, log } = world;
-    this.execution = new Execution(world);
+    this.retained = new RetainedMemory(native);
+    this.execution = new Execution(world, this.retained);
+    native.script('supervise', this.execution);
+    if (ownsHeap()) native.script('grow-heap');
     const calls: ScriptCalls = {
       call: native.scriptCaller(false),
       setResp: (version) => native.script('resp', version),
       replicateTo: (whom) => native.script('replicate', whom),
-      log: (level, message) => log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
+      log: (level, message) =>
+        log.write(LEVELS[level]!, Buffer.from(message.slice(0, MAX_LOG_BYTES), 'latin1')),
+      hasRoom: this.execution.hasRoom,
       mayRun: (argv) => native.script('may-run', argv),
     };
     const lua = new LuaEngine(calls, this.execution.tick);
@@ -42,9 +53,11 @@ export class Programs {
     world.config.onChange((names) => {
       if (names.includes('lua-enable-insecure-api')) configure();
     });
-    this.debugging = new Debugging(world, calls, this.execution.tick);
+    this.debugging = new Debugging(world, calls, this.execution);
     this.#table = new ProgramTable(native);
-    this.scripts = new Scripts(this.#table, (source) => lua.compileScript(source));
+    this.scripts = new Scripts(this.#table, this.retained, (source) =>
+      this.execution.compile('script', () => lua.compileScript(source)),
+    );
     const js = new JsFunctions(
       {
         call: native.scriptCaller(true),
@@ -56,8 +69,9 @@ export class Programs {
         sha1hex: digestOf,
       },
       this.execution.tick,
+      world.config.bool('js-functions-enabled'),
     );
-    this.functions = new Functions(native, this.#table, [lua, js]);
+    this.functions = new Functions(native, this.#table, this.execution, this.retained, [lua, js]);
   }
 
   /** For NativeCallbacks.program. */
@@ -83,15 +97,23 @@ export class Programs {
         return { encoded: `-ERR ${oneLine(error.message)}\r\n` };
       }
     }
-    if (program !== this.#last) {
-      this.#last = program;
-      if (program.kind === 'script') this.scripts.use(program.name);
+    // A library can keep values between calls. A script cannot.
+    const isFunction = program.kind === 'function';
+    if (isFunction && this.retained.isHeapFull()) return { encoded: HEAP_FULL };
+    const strings = isFunction ? cutDetached : cut;
+    if (!isFunction && program.name !== this.#lastScript) {
+      this.#lastScript = program.name;
+      this.scripts.use(program.name);
     }
     const { execution } = this;
     execution.begin(program);
     try {
       const split = first + keys;
-      return program.program.run(cut(joined, ends, first, split), cut(joined, ends, split, count), resp);
+      return program.program.run(
+        strings(joined, ends, first, split),
+        strings(joined, ends, split, count),
+        resp,
+      );
     } finally {
       execution.end();
     }

@@ -1,20 +1,22 @@
 /** Scripts that clients send with EVAL or SCRIPT LOAD, by their SHA-1. */
 import { createHash } from 'node:crypto';
+import { detach } from '../native/joined.js';
 import { programFlags, SILENT } from './flags.js';
-import { LibraryError, type NamedProgram, type Program } from './program.js';
+import { type CompiledScript, LibraryError, type NamedProgram } from './program.js';
 import type { ProgramTable } from './program-table.js';
+import type { CodeSize, RetainedMemory } from './retained-memory.js';
 import { readShebang } from './shebang.js';
 
 interface Script extends NamedProgram {
   readonly source: string;
+  readonly size: CodeSize;
   /** It came with EVAL, and goes when there are too many of those. */
   evaluated: boolean;
 }
 
 /** Of scripts that came with EVAL; the ones that have not been used for longest go first. */
 const MOST_EVALUATED = 500;
-/** What a script takes beside its source, roughly. */
-const OVERHEAD = 100;
+const CACHE_FULL = 'not enough memory in the script cache. SCRIPT FLUSH empties it.';
 
 export const digestOf = (source: string): string => createHash('sha1').update(source, 'latin1').digest('hex');
 
@@ -24,21 +26,16 @@ export class Scripts {
   readonly #evaluated = new Set<string>();
   /** EVAL with a source that was sent before need not hash it again. */
   readonly #bySource = new Map<string, Script>();
-  #memory = 0;
   evicted = 0;
 
   constructor(
     private readonly table: ProgramTable,
-    private readonly compile: (source: string) => Program,
+    private readonly retained: RetainedMemory,
+    private readonly compile: (source: string) => CompiledScript,
   ) {}
 
   get size(): number {
     return this.#scripts.size;
-  }
-
-  /** Bytes of their sources and what we keep beside them. */
-  get memory(): number {
-    return this.#memory;
   }
 
   has(digest: string): boolean {
@@ -59,6 +56,7 @@ export class Scripts {
   load(source: string): string {
     const script = this.#add(source, false);
     if (script.evaluated) {
+      if (this.retained.roomFor('script') < 0) throw new LibraryError(CACHE_FULL);
       script.evaluated = false;
       this.#evaluated.delete(script.name);
     }
@@ -70,20 +68,27 @@ export class Scripts {
     let script = this.#bySource.get(source);
     if (script === undefined) {
       script = this.#add(source, true);
-      this.#bySource.set(source, script);
+      this.#bySource.set(script.source, script);
     }
     return script;
   }
 
-  #add(source: string, evaluated: boolean): Script {
-    const name = digestOf(source);
+  #add(argument: string, evaluated: boolean): Script {
+    const name = digestOf(argument);
     const present = this.#scripts.get(name);
     if (present !== undefined) return present;
+    const source = detach(argument);
     const { body, flags } = header(source);
-    const script: Script = { kind: 'script', name, program: this.compile(body), source, evaluated };
+    const program = this.compile(body);
+    const size = { source: source.length, compiled: program.compiledBytes };
+    const fits = () => size.source + size.compiled <= this.retained.roomFor('script');
+    while (!fits() && this.#evaluated.size > 0) this.#evict();
+    // EVAL works even with a full cache. Its script stays until the next one arrives.
+    if (!fits() && !evaluated) throw new LibraryError(CACHE_FULL);
+    const script: Script = { kind: 'script', name, program, source, size, evaluated };
     this.table.add(script, flags ?? SILENT);
     this.#scripts.set(name, script);
-    this.#memory += source.length + OVERHEAD;
+    this.retained.add('script', size);
     if (evaluated) {
       this.#evaluated.add(name);
       if (this.#evaluated.size > MOST_EVALUATED) this.#evict();
@@ -103,7 +108,7 @@ export class Scripts {
     this.#scripts.delete(digest);
     this.#evaluated.delete(digest);
     this.#bySource.delete(source);
-    this.#memory -= source.length + OVERHEAD;
+    this.retained.remove('script', script.size);
     this.table.remove(script);
   }
 

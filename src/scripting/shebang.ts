@@ -11,11 +11,13 @@ export interface Shebang {
   readonly body: string;
 }
 
-/** null: the source has no such line. `unfinished`: the line has no end. */
+const MAX_LINE = 256 * 1024;
+
+/** null: the source has no such line. `unfinished`: the line does not end within MAX_LINE bytes. */
 export function readShebang(source: string): Shebang | 'unfinished' | null {
   if (!source.startsWith('#!')) return null;
   const end = source.indexOf('\n');
-  if (end < 0) return 'unfinished';
+  if (end < 0 || end > MAX_LINE) return 'unfinished';
   const [first = '', ...options] = splitWords(source.slice(0, end)) ?? [];
   return { engine: first.slice(2).toLowerCase(), options, body: source.slice(end) };
 }

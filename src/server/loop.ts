@@ -11,7 +11,7 @@ import type { ClientContext, CommandCall } from '../commands/context.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { NativeServer } from '../native/addon.js';
 import { openAddon } from '../native/addon.js';
-import { cut } from '../native/joined.js';
+import { cutDetached } from '../native/joined.js';
 import type { Log, LogLevel } from '../observability/log.js';
 import { ErrorReply, encodeReply } from '../resp/reply.js';
 
@@ -71,7 +71,7 @@ export class Loop {
           this.#upcall(
             commandId,
             { id: clientId, resp, db, local, mayBlock },
-            cut(joined, this.#offsets, 0, argc),
+            cutDetached(joined, this.#offsets, 0, argc),
           ),
         program: (number, clientId, resp, keys, count, joined) => {
           this.stir();

@@ -246,6 +246,7 @@ export class Server implements ServerContext {
     this.rdb.tick(changes);
     const replicating = this.replication.tick();
     this.tls.tick();
+    this.programs.retained.tick();
     this.shutdown.tick();
     return this.#host.onCron?.() || this.shutdown.draining || replicating;
   }

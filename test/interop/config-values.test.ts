@@ -248,7 +248,13 @@ function attempts(parameter: Parameter, name: string): string[] {
 }
 
 /** Parameters of our own. */
-const unknownToValkey = ['io-uring', 'snapshot-memory-limit', 'client-default-resp'];
+const unknownToValkey = [
+  'io-uring',
+  'snapshot-memory-limit',
+  'client-default-resp',
+  'js-functions-enabled',
+  'script-memory-limit',
+];
 
 const names = (parameters as readonly Parameter[])
   .filter((parameter) => !unknownToValkey.includes(parameter.name))

@@ -12,6 +12,7 @@
 
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/control_plane_memory.h"
 #include "base/huge_page.h"
 #include "base/malloc_heap.h"
 #include "base/prefetch.h"
@@ -415,7 +416,7 @@ size_t mem_used() {
     const Heap* h = a.heaps[i].load(std::memory_order_relaxed);
     sum += h->used.load(std::memory_order_relaxed) + h->large.load(std::memory_order_relaxed);
   }
-  return non_negative(sum);
+  return non_negative(sum) + ControlPlaneMemory::total();
 }
 
 MemStats mem_stats() {

@@ -1,6 +1,7 @@
 // The allocator as plain malloc with the same counters: AddressSanitizer then sees every object and its exact
 // size.
 #include "base/alloc.h"
+#include "base/control_plane_memory.h"
 
 #ifndef KVASIR_SLABS
 
@@ -116,10 +117,10 @@ size_t mem_good_size(size_t size) {
   return std::max<size_t>(24, ((size + 8 + 15) & ~static_cast<size_t>(15)) - 8);
 }
 
-size_t mem_used() { return used.load(std::memory_order_relaxed); }
+size_t mem_used() { return used.load(std::memory_order_relaxed) + ControlPlaneMemory::total(); }
 
 MemStats mem_stats() {
-  const size_t all = mem_used();
+  const size_t all = used.load(std::memory_order_relaxed);
   const size_t big = large.load(std::memory_order_relaxed);
   return {all, all - std::min(all, big), all, all, all, big};
 }

@@ -193,6 +193,10 @@ const char* context_name(AclContext context) {
 // An entry for ACL LOG, which the control plane keeps: "<reason> <context> <length of the user's name>
 // <length of the object>\n", then the name, the object and the client's line.
 void log_denied(Core& core, const Client& c, Denied reason, AclContext context, Slice user, Slice object) {
+  // Any client can fill the log, so the size of an entry is limited.
+  constexpr size_t kMaxLoggedBytes = 64 << 10;
+  user.size = std::min(user.size, kMaxLoggedBytes);
+  object.size = std::min(object.size, kMaxLoggedBytes);
   std::string entry = std::string(reason_name(reason)) + ' ' + context_name(context) + ' ' +
                       std::to_string(user.size) + ' ' + std::to_string(object.size) + '\n';
   entry.append(user.data, user.size).append(object.data, object.size).append(client_info(core, c, false));

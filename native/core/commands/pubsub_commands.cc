@@ -86,6 +86,10 @@ void tell_other_nodes(const Call& call, bool sharded) {
 
 template <bool kSharded>
 void publish_command(Call& call) {
+  // The event for the bus is a JavaScript string, and those end just below 512 MB.
+  if (call.ks().clustered() && call.arg(1).size + call.arg(2).size > (511 << 20)) {
+    return call.reply().error("ERR channel and message must not exceed 511 MB together in cluster mode");
+  }
   StrBuf* const buf = call.bufs == nullptr ? nullptr : call.bufs[2];
   const size_t receivers = call.core.pubsub.publish(call.arg(1), call.arg(2), buf, kSharded);
   if (kSharded && call.core.slot_stats.on()) {

@@ -62,8 +62,7 @@ export class JsEngine {
    * @throws an Error that says why the library cannot be loaded; its message is bytes, too
    */
   loadLibrary(name: string, source: string, host: JsHost): JsFunction[] {
-    // Some regular expressions take for ever on some strings, and nothing else could end them. Above 50,000 steps back V8 then
-    // changes to an engine that needs linear time, if the expression has no back references or lookarounds.
+    // After 50,000 backtracks V8 switches to its linear-time engine, if that supports the expression.
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     const { textOf, bytesOf } = openAddon();
     try {
@@ -74,12 +73,16 @@ export class JsEngine {
   }
 }
 
+interface Stop {
+  readonly cause: unknown;
+}
+
 class Library {
   readonly functions: JsFunction[];
   readonly #realm: Realm;
   #tick: () => void;
-  /** What ended the present call; null between calls. */
-  #stop: { readonly cause: unknown } | null = null;
+  /** Why the last call was stopped, if it was. */
+  #stop: Stop | null = null;
 
   constructor(name: string, source: string, host: JsHost, tick: () => void) {
     const program = instrument(name, source);
@@ -116,15 +119,15 @@ class Library {
 
   #run(callback: Callback, keys: readonly string[], args: readonly string[]): ReplyValue {
     let packed: Packed;
+    this.#stop = null;
     try {
       packed = this.#realm.invoke(callback, keys, args);
     } catch {
       // It catches all that it can; without any stack it cannot.
       packed = ['err', 'ERR RangeError: Maximum call stack size exceeded'];
     }
-    const stop = this.#stop;
+    const stop = this.#stop as Stop | null;
     if (stop === null) return unpack(packed);
-    this.#stop = null;
     throw stop.cause;
   }
 

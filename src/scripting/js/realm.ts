@@ -475,7 +475,8 @@ export function realm(library: string, border: Border): Realm {
   const world: Record<string, unknown> = { server, console };
   for (const name of Object.getOwnPropertyNames(outer)) {
     if (KEPT.includes(name)) world[name] = outer[name];
-    else if (name !== 'undefined') delete outer[name];
+    // `gc` of --expose-gc cannot be deleted.
+    else if (name !== 'undefined' && !Reflect.deleteProperty(outer, name)) outer[name] = undefined;
   }
   delete (Array as { fromAsync?: unknown }).fromAsync;
 

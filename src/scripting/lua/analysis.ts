@@ -2,7 +2,7 @@
 
 import { quote } from './layout.js';
 import { cString } from './lexer.js';
-import type { Expression, Local } from './syntax.js';
+import type { Call, Expression, Local } from './syntax.js';
 
 /** The functions that do what an operator does with anything but two numbers. */
 export const ARITHMETIC: Readonly<Record<string, string>> = {
@@ -20,6 +20,25 @@ export const isMulti = (expression: Expression): boolean =>
 
 export function unwrapped(expression: Expression): Expression {
   return expression.type === 'single' ? unwrapped(expression.operand) : expression;
+}
+
+/** Globals that a script can store its own functions in, or reach them through. */
+const WRITABLE_GLOBALS = ['KEYS', 'ARGV', '_G'];
+
+/** Whether an expression is a call of anything but a built-in, such as `type` or `server.call`. Scripts cannot define globals. */
+export function mayCallLua(expression: Expression): boolean {
+  if (expression.type !== 'call') return false;
+  let root = expression.callee;
+  while (root.type === 'index') root = root.object;
+  return root.type !== 'global' || WRITABLE_GLOBALS.includes(root.name);
+}
+
+/** Whether the callee may go on with a tail call of its own. */
+export function mayChainTailCalls(call: Call): boolean {
+  const { callee } = call;
+  const known =
+    callee.type === 'local' && callee.local.holds === 'function' ? callee.local.values[0] : undefined;
+  return known?.type === 'function' ? known.body.hasTailCalls : mayCallLua(call);
 }
 
 export const isConstant = ({ type }: Expression): boolean =>

@@ -6,6 +6,7 @@
  * Functions of chunks that may use coroutines exist twice where they call others: as a function and as a generator (`twin`).
  */
 
+import { UNCHECKED_BYTES } from './allocation.js';
 import {
   ARITHMETIC,
   describe,
@@ -14,6 +15,7 @@ import {
   isMulti,
   isNumber,
   isString,
+  mayChainTailCalls,
   nameArgument,
   numberSource,
   operandNames,
@@ -22,6 +24,8 @@ import {
 import { DebugLines } from './debug-lines.js';
 import { at, type Compiled, layOut, quote } from './layout.js';
 import type { Binary, Block, Call, Expression, Field, FunctionBody, Local, Statement } from './syntax.js';
+import { constructorSizes } from './table-shape.js';
+import { DIRECT_TAIL_CALLS } from './tail-calls.js';
 
 /** What compiled code finds in its first argument. */
 export const IMPORTS = [
@@ -54,6 +58,9 @@ export const IMPORTS = [
   'oldVararg',
   'twinned',
   'driven',
+  'trampolined',
+  'trampolinedTwin',
+  'checked',
 ] as const;
 
 /** debugged: its imports have `enter` of CallFrames, too. */
@@ -581,8 +588,11 @@ class FunctionCompiler {
         return choose(both('number', isNumber), `${a}>${b}`, `less(${b},${a})`);
       case '>=':
         return choose(both('number', isNumber), `${a}>=${b}`, `lessOrEqual(${b},${a})`);
-      case '..':
-        return choose(both('string', isString), `${a}+${b}`, `concatenate(${a},${b}${names})`);
+      case '..': {
+        const text = this.#take();
+        const joined = `((${text}=${a}+${b}).length>${UNCHECKED_BYTES}?checked(${text}):${text})`;
+        return choose(both('string', isString), joined, `concatenate(${a},${b}${names})`);
+      }
       default: {
         let fast = `${a}${operator}${b}`;
         if (operator === '%') fast = modulo(a, b);
@@ -595,8 +605,13 @@ class FunctionCompiler {
   #table(fields: readonly Field[]): string {
     const last = fields[fields.length - 1];
     const positional = fields.filter((each) => each.key === undefined);
+    const isOpen = last !== undefined && last.key === undefined && isMulti(last.value);
+    const sizes = constructorSizes(
+      positional.length - (isOpen ? 1 : 0),
+      fields.length - positional.length,
+    ).join(',');
     if (positional.length === fields.length)
-      return `new LuaTable(${this.#list(positional.map((each) => each.value))})`;
+      return `new LuaTable(${this.#list(positional.map((each) => each.value))},${sizes})`;
     const table = this.#take();
     const items = positional.length > 0 ? this.#take() : '';
     const steps = fields.map(({ key, value, line }) => {
@@ -606,7 +621,7 @@ class FunctionCompiler {
       return `append(${items},${value.type === 'call' ? this.#call(value) : 'rest'})`;
     });
     const end = items === '' ? table : `${table}.fill(${items})`;
-    return `(${table}=new LuaTable([]),${items === '' ? '' : `${items}=[],`}${steps.join(',')},${end})`;
+    return `(${table}=new LuaTable([],${sizes}),${items === '' ? '' : `${items}=[],`}${steps.join(',')},${end})`;
   }
 
   /** What a call returns, however much it is. */
@@ -632,6 +647,14 @@ class FunctionCompiler {
         const label = name === '' ? '' : `,${quote(name)}`;
         target = `(typeof(${found}=${value})==='function'?${found}:callable(${found}${label}))`;
       }
+      // What follows the function in the call, up to the first argument.
+      let open = '(';
+      if (isTail && mayChainTailCalls(call)) {
+        const [chain, held] = [this.#take(), this.#take()];
+        const bounced = `trampolined${this.isGenerator ? 'Twin' : ''}(${held})`;
+        target = `(${held}=${target},(${chain}=typeof this==='number'?this+1:1)>${DIRECT_TAIL_CALLS}?${bounced}:${held})`;
+        open = `.call(${chain},`;
+      }
       const last = args[args.length - 1];
       if (this.isGenerator) {
         const callable = this.#take();
@@ -640,7 +663,7 @@ class FunctionCompiler {
         const all = given.length === 0 || args.length === 0 ? values : `[${given[0]},...${values}]`;
         return (
           `(${callable}=${target},${list}=${all},` +
-          `${callable}.twin?(yield*(${mark}${callable}.twin(...${list}))):${mark}${callable}(...${list}))`
+          `${callable}.twin?(yield*(${mark}${callable}.twin${open}...${list}))):${mark}${callable}${open}...${list}))`
         );
       }
       if (last?.type !== 'call') {
@@ -649,7 +672,7 @@ class FunctionCompiler {
         // V8 has a call where a name is called at the name, otherwise at the parenthesis.
         return /^v\d+$/.test(target)
           ? `${mark}${target}(${given.join(',')})`
-          : `${target}${mark}(${given.join(',')})`;
+          : `${target}${mark}${open}${given.join(',')})`;
       }
       // How many values the last one has is known when it is there; mostly it is one.
       const callable = this.#take();
@@ -669,7 +692,7 @@ class FunctionCompiler {
       const start = given.map((each) => `${each},`).join('');
       return (
         `(${before},${result}=${inner},isArray(${result})?` +
-        `${mark}${callable}(${start}...${result}):${mark}${callable}(${start}${result}))`
+        `${mark}${callable}${open}${start}...${result}):${mark}${callable}${open}${start}${result}))`
       );
     });
   }

@@ -3,7 +3,7 @@
  * twin, if it has one. As in Lua 5.1, nobody can yield across pcall, metamethods, iterators and functions of libraries.
  */
 
-import { argumentError, library } from './library.js';
+import { argumentError, library, raise } from './library.js';
 import { cannotYield } from './operations.js';
 import { caught, where } from './positions.js';
 import type { LuaTable } from './table.js';
@@ -29,6 +29,12 @@ class Coroutine extends LuaObject {
 }
 
 let running: Coroutine | undefined;
+
+/** For a script that was terminated inside a coroutine. */
+export function abandonCoroutine(): void {
+  if (running !== undefined) running.status = 'dead';
+  running = undefined;
+}
 
 /** Lets a coroutine go on: what it yields or returns. Throws what it throws. */
 function transfer(coroutine: Coroutine, args: readonly LuaValue[]): LuaResult {
@@ -91,8 +97,7 @@ export function coroutineLibrary(): LuaTable {
     wrap(body: LuaValue) {
       const coroutine = create(body, 'wrap');
       return (...args: LuaValue[]) => {
-        if (coroutine.status !== 'suspended')
-          throw new LuaError(`${where()}cannot resume ${coroutine.status} coroutine`);
+        if (coroutine.status !== 'suspended') raise(`cannot resume ${coroutine.status} coroutine`);
         try {
           return transfer(coroutine, args);
         } catch (error) {

@@ -4,20 +4,22 @@ import { oneLine } from '../../config/bytes.js';
 import type { RespVersion } from '../../resp/reply.js';
 import { programFlags } from '../flags.js';
 import {
+  type CompiledLibrary,
+  type CompiledScript,
   type EncodedReply,
   type FunctionEngine,
   LibraryError,
-  type Program,
   type ProgramReply,
   type RegisteredFunction,
 } from '../program.js';
+import { useMemoryCheck } from './allocation.js';
 import type { CallFrames } from './call-frames.js';
 import { protect } from './globals.js';
 import { describe, raise, toText } from './library.js';
-import { raised } from './positions.js';
+import { caught, raised } from './positions.js';
 import { errorTable, ResultWriter } from './replies.js';
 import { type DebugFunctions, type ScriptCalls, ServerApi } from './server-api.js';
-import { LuaState } from './state.js';
+import { type LoadedChunk, LuaState } from './state.js';
 import { LuaTable } from './table.js';
 import {
   LuaError,
@@ -60,6 +62,9 @@ export function messageOf(error: unknown): string {
   return toText(value instanceof LuaTable ? value.getField('err') : value) ?? 'unknown error';
 }
 
+/** The heap of a library's own globals and `server` table, measured on Node 20. */
+const GLOBALS_BYTES = 8000;
+
 const ONLY_ON_LOAD = 'ERR server.register_function can only be called on FUNCTION LOAD command';
 
 const tableOf = (list: readonly string[]): LuaTable => new LuaTable(list as unknown as LuaValue[]);
@@ -80,7 +85,11 @@ export class LuaEngine implements FunctionEngine {
   readonly #keys;
   readonly #argv;
 
-  constructor(calls: ScriptCalls, onTick: () => void, debugging?: DebugFunctions) {
+  constructor(
+    private readonly calls: ScriptCalls,
+    onTick: () => void,
+    debugging?: DebugFunctions,
+  ) {
     this.#api = new ServerApi(calls);
     const tick = () => {
       try {
@@ -116,14 +125,15 @@ export class LuaEngine implements FunctionEngine {
   }
 
   /** Throws a LibraryError if the source is no program. frames: where it is to be followed. */
-  compileScript(source: string, frames?: CallFrames): Program {
-    let main: LuaFunction;
+  compileScript(source: string, frames?: CallFrames): CompiledScript {
+    let main: LoadedChunk;
     try {
-      main = this.#scripts.load(source, SCRIPT_NAME, undefined, frames);
+      main = this.#withMemoryCheck(() => this.#scripts.load(source, SCRIPT_NAME, undefined, frames));
     } catch (error) {
       throw new LibraryError(`Error compiling script (new function): ${messageOf(error)}`);
     }
     return {
+      compiledBytes: main.compiledBytes,
       run: (keys, args, resp) => {
         this.#keys.value = tableOf(keys);
         this.#argv.value = tableOf(args);
@@ -152,17 +162,31 @@ export class LuaEngine implements FunctionEngine {
     return this.#scripts.run(fn)[0];
   }
 
+  #withMemoryCheck<T>(work: () => T): T {
+    useMemoryCheck(this.calls.hasRoom);
+    try {
+      return work();
+    } finally {
+      useMemoryCheck(undefined);
+    }
+  }
+
   #run(fn: LuaFunction, args: readonly LuaValue[], resp: RespVersion): ProgramReply {
     this.#api.reset();
+    useMemoryCheck(this.calls.hasRoom);
     try {
       const [value] = this.#scripts.run(fn, args);
       return new ResultWriter(resp, this.#api.resp).write(value);
     } catch (error) {
-      return uncaught(error);
+      return uncaught(error instanceof RangeError ? caught(error) : error);
+    } finally {
+      this.#keys.value = undefined;
+      this.#argv.value = undefined;
+      useMemoryCheck(undefined);
     }
   }
 
-  loadLibrary(source: string): RegisteredFunction[] {
+  loadLibrary(source: string): CompiledLibrary {
     const registered = new Map<string, RegisteredFunction>();
     // While it is loaded, a library sees nothing but what it needs to register functions.
     const globals = new LuaTable();
@@ -176,14 +200,14 @@ export class LuaEngine implements FunctionEngine {
     globals.set('server', server);
     globals.set('redis', server);
     protect(globals);
-    let main: LuaFunction;
+    let main: LoadedChunk;
     try {
       main = this.#functions.load(source, '@user_function', globals);
     } catch (error) {
       throw new LibraryError(`Error compiling function: ${messageOf(error)}`);
     }
     try {
-      this.#functions.run(main, []);
+      this.#withMemoryCheck(() => this.#functions.run(main, []));
     } catch (error) {
       if (error instanceof LibraryError) throw error;
       const message = messageOf(error);
@@ -196,7 +220,7 @@ export class LuaEngine implements FunctionEngine {
     this.#functions.install(globals);
     globals.setField('server', running);
     globals.setField('redis', running);
-    return [...registered.values()];
+    return { functions: [...registered.values()], compiledBytes: GLOBALS_BYTES + main.compiledBytes };
   }
 
   /** server.register_function(name, callback), or with a table of named arguments. */

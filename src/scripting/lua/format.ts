@@ -1,8 +1,10 @@
 /** string.format: printf's directives as Lua 5.1 has them. Formats are read once. */
 
+import { checked } from './allocation.js';
 import { argumentError, checkNumber, checkString, raise, toInteger } from './library.js';
 import { replaceCharacters } from './long-text.js';
 import { exponential, fixed, general, specialText, withPoint } from './number-text.js';
+import { ParseCache } from './parse-cache.js';
 import type { LuaValue } from './value.js';
 
 interface Directive {
@@ -24,17 +26,13 @@ interface Directive {
 /** Texts and directives in turns, beginning with a text. */
 type Format = readonly (string | Directive)[];
 
-const formats = new Map<string, Format>();
-const MAX_FORMATS = 1000;
+const formats = new ParseCache(parse);
+/** No call has arguments for more, so the rest of such a format is never reached. */
+const MAX_PARTS = 2 ** 21;
 
 /** args: all that string.format got, the format first; given: how many they are. */
 export function format(source: string, args: ArrayLike<LuaValue>, given: number): string {
-  let parsed = formats.get(source);
-  if (parsed === undefined) {
-    if (formats.size >= MAX_FORMATS) formats.clear();
-    parsed = parse(source);
-    formats.set(source, parsed);
-  }
+  const parsed = formats.get(source);
   let text = parsed[0] as string;
   for (let i = 1, index = 2; i < parsed.length; i += 2, index++) {
     const directive = parsed[i] as Directive;
@@ -43,14 +41,14 @@ export function format(source: string, args: ArrayLike<LuaValue>, given: number)
     text += convert(directive, args[index - 1], index, given);
     text += parsed[i + 1] as string;
   }
-  return text;
+  return checked(text);
 }
 
 function parse(source: string): Format {
   const parts: (string | Directive)[] = [];
   let text = '';
   let from = 0;
-  for (;;) {
+  while (parts.length < MAX_PARTS) {
     const percent = source.indexOf('%', from);
     if (percent < 0) break;
     text += source.slice(from, percent);

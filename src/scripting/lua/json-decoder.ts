@@ -2,6 +2,7 @@
 
 import type { JsonSettings } from './lib-cjson.js';
 import { Mistake, NULL_POINTER } from './library.js';
+import { LongText } from './long-text.js';
 import { parseNumber } from './number-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
@@ -167,7 +168,7 @@ export class JsonDecoder {
 
   #escapedString(): string {
     const text = this.#text;
-    let value = '';
+    const value = new LongText();
     let at = this.#at + 1;
     const special = /["\\]/g;
     for (;;) {
@@ -175,21 +176,21 @@ export class JsonDecoder {
       const found = special.exec(text);
       if (found === null) throw new Malformed('unexpected end of string', text.length);
       const { index } = found;
-      value += text.slice(at, index);
+      value.add(text.slice(at, index));
       if (found[0] === '"') {
         this.#at = index + 1;
-        return value;
+        return value.toString();
       }
       const letter = text[index + 1] ?? '';
       if (letter === 'u') {
         const code = codePoint(text, index);
         if (code < 0) throw new Malformed('invalid unicode escape code', index);
-        value += utf8(code);
+        value.add(utf8(code));
         at = index + (code > 0xffff ? 12 : 6);
       } else {
         const character = ESCAPES[letter];
         if (character === undefined) throw new Malformed('invalid escape code', index);
-        value += character;
+        value.add(character);
         at = index + 2;
       }
     }

@@ -37,16 +37,15 @@ export class JsonEncoder {
 
   /** Throws a Mistake if the value has no JSON. */
   encode(value: LuaValue): string {
-    if (!(value instanceof LuaTable)) return this.#scalar(value);
     const out = new LongText();
-    this.#write(out, '', value, 1);
+    this.#write(out, value, 1);
     return out.toString();
   }
 
   #scalar(value: LuaValue): string {
     switch (typeof value) {
       case 'string':
-        return quote(value);
+        return `"${escaped(value)}"`;
       case 'number':
         return this.#number(value);
       case 'boolean':
@@ -70,41 +69,42 @@ export class JsonEncoder {
     return Number.isNaN(value) ? 'nan' : specialText(value);
   }
 
-  /** Appends `prefix` and then the value. */
-  #write(out: LongText, prefix: string, value: LuaValue, depth: number): void {
+  #write(out: LongText, value: LuaValue, depth: number): void {
     if (!(value instanceof LuaTable)) {
-      out.add(prefix + this.#scalar(value));
+      out.add(this.#scalar(value));
       return;
     }
     if (depth > this.#settings.encodeMaxDepth || depth > DEEPEST)
       throw new Mistake(`Cannot serialise, excessive nesting (${depth})`);
     const length = hasOnlyIndices(value) ? value.maxNumericKey() : 0;
     if (length > 0 && this.#isDense(value, length)) {
-      for (let i = 1; i <= length; i++) this.#write(out, i > 1 ? ',' : `${prefix}[`, value.get(i), depth + 1);
+      for (let i = 1; i <= length; i++) {
+        out.add(i > 1 ? ',' : '[');
+        this.#write(out, value.get(i), depth + 1);
+      }
       out.add(']');
       return;
     }
     if (length > 0 && this.#settings.sparseConvert === 'off') refuse(value, 'excessively sparse array');
-    out.add(`${prefix}{`);
-    for (let entries = new TableIteration(value), comma = ''; entries.advance(); comma = ',')
-      this.#write(out, `${comma}${this.#memberName(entries.key)}:`, entries.value, depth + 1);
-    out.add('}');
+    let opening = '{"';
+    for (const entry = new TableIteration(value); entry.advance(); opening = ',"') {
+      out.add(opening);
+      out.add(this.#memberName(entry.key));
+      out.add('":');
+      this.#write(out, entry.value, depth + 1);
+    }
+    out.add(opening === '{"' ? '{}' : '}');
   }
 
   #memberName(key: LuaValue): string {
-    if (typeof key === 'string') return quote(key);
-    return typeof key === 'number'
-      ? `"${this.#number(key)}"`
-      : refuse(key, 'table key must be a number or string');
+    if (typeof key === 'string') return escaped(key);
+    return typeof key === 'number' ? this.#number(key) : refuse(key, 'table key must be a number or string');
   }
 
   /** Whether the table has the number of values that encode_sparse_array requires of an array of this length. */
   #isDense(table: LuaTable, length: number): boolean {
     const { sparseRatio, sparseSafe } = this.#settings;
-    if (sparseRatio === 0 || length <= sparseSafe) return true;
-    const entries = new TableIteration(table);
-    for (let missing = length / sparseRatio; missing > 0; missing--) if (!entries.advance()) return false;
-    return true;
+    return sparseRatio === 0 || length <= sparseSafe || table.count() >= length / sparseRatio;
   }
 }
 
@@ -120,12 +120,8 @@ function refuse(value: LuaValue, why: string): never {
   throw new Mistake(`Cannot serialise ${typeName(value)}: ${why}`);
 }
 
-function quote(text: string): string {
-  if (!SPECIAL.test(text)) return `"${text}"`;
-  const escaped = replaceCharacters(
-    text,
-    ALL_SPECIAL,
-    (character) => SHORT[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-  return `"${escaped}"`;
-}
+const escapeOf = (character: string): string =>
+  SHORT[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+const escaped = (text: string): string =>
+  SPECIAL.test(text) ? replaceCharacters(text, ALL_SPECIAL, escapeOf) : text;

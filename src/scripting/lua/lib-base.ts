@@ -17,7 +17,7 @@ import { parseNumber } from './number-text.js';
 import { callable, checkWrite, field, metamethod, metatableOf } from './operations.js';
 import { caught, raised } from './positions.js';
 import { LuaTable } from './table.js';
-import { all, first, LuaError, type LuaFunction, type LuaValue, NOTHING } from './value.js';
+import { all, first, type LuaFunction, type LuaValue, NOTHING } from './value.js';
 
 /** What unpack returns at most. */
 const MOST_RESULTS = 8000;
@@ -28,7 +28,7 @@ function next(table: LuaValue, key: LuaValue) {
   try {
     return of.next(key);
   } catch (error) {
-    if (error instanceof RangeError) throw new LuaError("invalid key to 'next'");
+    if (error instanceof RangeError) throw raised("invalid key to 'next'", 0);
     throw error;
   }
 }
@@ -188,7 +188,7 @@ function parseDigits(text: string, radix: number): number | undefined {
     const code = digit.charCodeAt(0);
     const worth = code < 58 ? code - 48 : code - 87;
     if (worth >= radix) return undefined;
-    value = value * BigInt(radix) + BigInt(worth);
+    if (value < 1n << 64n) value = value * BigInt(radix) + BigInt(worth);
   }
   if (value >= 1n << 64n) value = (1n << 64n) - 1n;
   else if (match[1] === '-') value = BigInt.asUintN(64, -value);

@@ -47,7 +47,7 @@ class Decoder {
   }
 
   #value(depth: number): LuaValue {
-    const code = this.#take(1).charCodeAt(0);
+    const code = this.data.charCodeAt(this.#skip(1));
     if (code < 0x80) return code;
     if (code < 0x90) return this.#map(code & 15, depth);
     if (code < 0xa0) return this.#array(code & 15, depth);
@@ -94,16 +94,21 @@ class Decoder {
     }
   }
 
-  #take(count: number): string {
+  /** Returns the offset of the skipped bytes. */
+  #skip(count: number): number {
     const { at } = this;
     if (at + count > this.data.length) throw new Mistake('Missing bytes in input.');
     this.at = at + count;
-    return this.data.slice(at, at + count);
+    return at;
+  }
+
+  #take(count: number): string {
+    return this.data.slice(this.#skip(count), this.at);
   }
 
   #view(size: number): DataView {
-    const taken = this.#take(size);
-    for (let i = 0; i < size; i++) view.setUint8(i, taken.charCodeAt(i));
+    const start = this.#skip(size);
+    for (let i = 0; i < size; i++) view.setUint8(i, this.data.charCodeAt(start + i));
     return view;
   }
 

@@ -3,6 +3,7 @@
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
 import { asciiLower, asciiUpper } from '../../config/bytes.js';
+import { reserve, reserveString } from './allocation.js';
 import { format } from './format.js';
 import {
   argumentError,
@@ -12,8 +13,6 @@ import {
   checkString,
   library,
   MAX_STACK,
-  MAX_STRING,
-  outOfMemory,
   raise,
   toText,
   typeName,
@@ -47,24 +46,30 @@ function dump(f: LuaValue): LuaResult {
   return '\x1bLuaQ';
 }
 
+/** Checks a string that is about to be copied to a buffer and back. */
+function copied(text: string): string {
+  reserve(2 * text.length);
+  return text;
+}
+
 function reverse(s: LuaValue): LuaResult {
-  const text = checkString(s, 1, 'reverse', arguments.length);
+  const text = copied(checkString(s, 1, 'reverse', arguments.length));
   return Buffer.from(text, 'latin1').reverse().toString('latin1');
 }
 
 function lower(s: LuaValue): LuaResult {
-  return asciiLower(checkString(s, 1, 'lower', arguments.length));
+  return asciiLower(copied(checkString(s, 1, 'lower', arguments.length)));
 }
 
 function upper(s: LuaValue): LuaResult {
-  return asciiUpper(checkString(s, 1, 'upper', arguments.length));
+  return asciiUpper(copied(checkString(s, 1, 'upper', arguments.length)));
 }
 
 function rep(s: LuaValue, n: LuaValue): LuaResult {
   const text = checkString(s, 1, 'rep', arguments.length);
   const times = checkInt(n, 2, 'rep', arguments.length);
   if (times <= 0) return '';
-  if (text.length * times > MAX_STRING) outOfMemory();
+  reserveString(text.length * times);
   return text.repeat(times);
 }
 
@@ -161,7 +166,7 @@ function gsub(s: LuaValue, pattern: LuaValue, replacement: LuaValue, n?: LuaValu
   } else if (text.includes('%')) {
     replace = byTemplate(text);
   }
-  if (replace === undefined && n === undefined && subject.length <= AT_ONCE) {
+  if (replace === undefined && n === undefined && (subject.length + 1) * (text!.length + 1) <= 2 * AT_ONCE) {
     const replaced = compiled.replaceAll(subject, text!);
     if (replaced !== undefined) return replaced;
   }

@@ -2,6 +2,7 @@
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
+import { checked } from './allocation.js';
 import {
   argumentError,
   checkInteger,
@@ -9,8 +10,6 @@ import {
   checkString,
   library,
   MAX_STACK,
-  MAX_STRING,
-  outOfMemory,
   raise,
   toInteger,
   toNumber,
@@ -178,7 +177,6 @@ function pack(format: LuaValue, ...values: LuaValue[]): LuaResult {
       case 's': {
         const text = checkString(value, index++, 'pack', given);
         if (text.length < size) argumentError(index, 'pack', 'string too short');
-        if (bytes.length + text.length >= MAX_STRING) outOfMemory();
         bytes += size === 0 ? text : text.slice(0, size);
         if (option === 's') bytes += '\0';
         break;
@@ -187,7 +185,7 @@ function pack(format: LuaValue, ...values: LuaValue[]): LuaResult {
         bytes += integerBytes(checkNumber(value, index++, 'pack', given), size, littleEndian);
     }
   }
-  return bytes;
+  return checked(bytes);
 }
 
 function integerOf(data: string, at: number, size: number, littleEndian: boolean, signed: boolean): number {

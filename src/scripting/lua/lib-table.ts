@@ -2,21 +2,22 @@
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
+import { outOfMemory, reserve, UNCHECKED_BYTES } from './allocation.js';
 import {
   checkFunction,
   checkInt,
   checkString,
   checkTable,
   library,
-  MAX_STRING,
-  outOfMemory,
   raise,
   toText,
   typeName,
 } from './library.js';
+import { LongText } from './long-text.js';
 import { mergeSort } from './merge-sort.js';
 import { checkWrite, less } from './operations.js';
 import type { LuaTable } from './table.js';
+import { MAX_ITEMS } from './table-shape.js';
 import { first, type LuaResult, type LuaValue, NOTHING } from './value.js';
 
 function concat(t: LuaValue, separator?: LuaValue, i?: LuaValue, j?: LuaValue): LuaResult {
@@ -25,15 +26,14 @@ function concat(t: LuaValue, separator?: LuaValue, i?: LuaValue, j?: LuaValue): 
   const table = checkTable(t, 1, 'concat', given);
   const from = i === undefined ? 1 : checkInt(i, 3, 'concat', given);
   const to = j === undefined ? table.length() : checkInt(j, 4, 'concat', given);
-  let text = '';
+  const text = new LongText();
   for (let at = from; at <= to; at++) {
     const value = table.get(at);
     const piece =
       toText(value) ?? raise(`invalid value (${typeName(value)}) at index ${at} in table for 'concat'`);
-    if (text.length + piece.length + between.length > MAX_STRING) outOfMemory();
-    text += at < to ? piece + between : piece;
+    text.add(at < to ? piece + between : piece);
   }
-  return text;
+  return text.toString();
 }
 
 function insert(t: LuaValue, position: LuaValue, value?: LuaValue): LuaResult {
@@ -49,7 +49,7 @@ function insert(t: LuaValue, position: LuaValue, value?: LuaValue): LuaResult {
   const at = checkInt(position, 2, 'insert', given);
   checkWrite(table, at);
   const { items } = table;
-  if (at > 0 && at < end && end === items.length + 1) {
+  if (at > 0 && at < end && table.isSequence) {
     table.set(end, items[end - 2]);
     for (let i = end - 2; i >= at; i--) items[i] = items[i - 1];
   } else {
@@ -67,7 +67,8 @@ function remove(t: LuaValue, position?: LuaValue): LuaResult {
   checkWrite(table, at);
   const value = table.get(at);
   const { items } = table;
-  for (let i = at; i < end; i++) items[i - 1] = items[i];
+  if (table.isSequence) for (let i = at; i < end; i++) items[i - 1] = items[i];
+  else for (let i = at; i < end; i++) table.set(i, table.get(i + 1));
   table.set(end, undefined);
   return value;
 }
@@ -85,6 +86,8 @@ function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
     };
   }
   if (end > 1) checkWrite(table, 1);
+  if (end > MAX_ITEMS) outOfMemory();
+  reserve(24 * end);
   if (comparison === undefined && end === table.items.length && sortAlike(table.items)) return NOTHING;
   // Sorts a copy, because the comparator may fail or change the table.
   const values: LuaValue[] = [];
@@ -97,6 +100,8 @@ function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
 /** Sorts what is only numbers or only strings: there is but one order of them. False if it is neither. */
 function sortAlike(items: LuaValue[]): boolean {
   if (items.every((item) => typeof item === 'string')) {
+    // The built-in sort cannot be interrupted, and allocates the bytes of every concatenation that it compares.
+    if (items.reduce((bytes, item) => bytes + item.length, 0) > UNCHECKED_BYTES) return false;
     items.sort();
     return true;
   }

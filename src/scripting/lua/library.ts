@@ -8,15 +8,20 @@
 import { numberText, parseNumber } from './number-text.js';
 import { operationsFromHere } from './positions.js';
 import { LuaTable } from './table.js';
-import { first, LuaError, type LuaFunction, LuaObject, type LuaResult, type LuaValue } from './value.js';
+import {
+  first,
+  LuaError,
+  type LuaFunction,
+  LuaObject,
+  type LuaResult,
+  type LuaValue,
+  type Position,
+} from './value.js';
 
 const endOfOperations = operationsFromHere();
 
 /** The only userdata there is: a null pointer, which is cjson.null. */
 export const NULL_POINTER = Object.freeze(new LuaObject('userdata'));
-
-/** Bytes that a string may have: V8's limit. What would become longer fails as Lua does when it finds no memory. */
-export const MAX_STRING = 2 ** 29 - 24;
 
 /** Values that Lua's stack has room for in a call: arguments and results. */
 export const MAX_STACK = 8000;
@@ -25,6 +30,7 @@ export const MAX_STACK = 8000;
 export interface CallSite {
   /** Where the call stands, such as "user_script:1: "; empty if no Lua function made it. */
   readonly position: string;
+  readonly place?: Position | undefined;
   /** What the caller calls the function; undefined if it has no name there. */
   readonly name: string | undefined;
   /** Called with a colon: the object before it does not count as an argument. */
@@ -40,7 +46,8 @@ export function useCallSites(source: () => CallSite | undefined): void {
 
 /** Fails with a message, with the place of the call before it. */
 export function raise(message: string): never {
-  throw new LuaError((callSite()?.position ?? '') + message);
+  const site = callSite();
+  throw new LuaError((site?.position ?? '') + message, site?.place);
 }
 
 /** What a library finds wrong deep within its own calls. Its function, called by Lua, passes it to raiseMistake. */
@@ -76,10 +83,6 @@ export function typeError(
   wanted: string,
 ): never {
   argumentError(index, name, `${wanted} expected, got ${index > given ? 'no value' : typeName(value)}`);
-}
-
-export function outOfMemory(): never {
-  throw new LuaError('not enough memory');
 }
 
 /** As type() names it. */

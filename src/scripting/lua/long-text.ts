@@ -2,11 +2,14 @@
  * Strings that are too long for one call: V8 keeps a list of the places that a call replaces, and ends the process where that has
  * more than some 100 million entries.
  */
-import { MAX_STRING, outOfMemory } from './library.js';
+import { detach } from '../../native/joined.js';
+import { checked } from './allocation.js';
 
 /** Characters that one call may look through. */
-export const AT_ONCE = 1 << 22;
-const BLOCK = 1 << 20;
+export const AT_ONCE = 1 << 20;
+const BLOCK_PIECES = 1024;
+/** The tree nodes of longer pieces are not worth a copy. */
+const MAX_COPIED_BLOCK = 256 * BLOCK_PIECES;
 
 /** text.replace() of single characters. */
 export function replaceCharacters(text: string, pattern: RegExp, replace: (found: string) => string): string {
@@ -19,30 +22,24 @@ export function replaceCharacters(text: string, pattern: RegExp, replace: (found
 
 /** A string that is put together of many small ones, without V8's memory for each of them. */
 export class LongText {
-  readonly #blocks: string[] = [];
-  #length = 0;
-  #last = '';
+  #done = '';
+  /** The latest pieces, for each of which V8 keeps a tree node. */
+  #block = '';
+  #pieces = 0;
 
   add(text: string): void {
-    if (this.#length + this.#last.length + text.length > MAX_STRING) outOfMemory();
-    if (text.length < BLOCK) {
-      this.#last += text;
-      if (this.#last.length >= BLOCK) this.#end();
-    } else {
-      this.#end();
-      this.#blocks.push(text);
-      this.#length += text.length;
-    }
+    this.#block += text;
+    if (++this.#pieces === BLOCK_PIECES) this.#endBlock();
   }
 
-  /** V8 has a string of many as a tree of them until somebody wants its bytes. */
-  #end(): void {
-    this.#length += this.#last.length;
-    this.#blocks.push(Buffer.from(this.#last, 'latin1').toString('latin1'));
-    this.#last = '';
+  #endBlock(): void {
+    const block = this.#block;
+    this.#done = checked(this.#done + (block.length > MAX_COPIED_BLOCK ? block : detach(block)));
+    this.#block = '';
+    this.#pieces = 0;
   }
 
   toString(): string {
-    return this.#blocks.length === 0 ? this.#last : this.#blocks.join('') + this.#last;
+    return checked(this.#done + this.#block);
   }
 }

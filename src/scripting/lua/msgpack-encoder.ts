@@ -56,34 +56,27 @@ function encodeNumber(value: number): string {
   return tagged(0xcb, 8);
 }
 
-function write(out: LongText, values: readonly LuaValue[], depth: number): void {
-  for (const value of values) {
-    if (typeof value === 'string') out.add(header(STR, value.length) + value);
-    else if (typeof value === 'number') out.add(encodeNumber(value));
-    else if (typeof value === 'boolean') out.add(value ? '\xc3' : '\xc2');
-    else if (value instanceof LuaTable && depth < MAX_NESTING) writeTable(out, value, depth + 1);
-    else out.add('\xc0');
-  }
+function write(out: LongText, value: LuaValue, depth: number): void {
+  if (typeof value === 'string') out.add(header(STR, value.length) + value);
+  else if (typeof value === 'number') out.add(encodeNumber(value));
+  else if (typeof value === 'boolean') out.add(value ? '\xc3' : '\xc2');
+  else if (value instanceof LuaTable && depth < MAX_NESTING) writeTable(out, value, depth + 1);
+  else out.add('\xc0');
 }
 
 /** A table whose keys are exactly 1 to n is an array. Any other is a map. */
 function writeTable(out: LongText, table: LuaTable, depth: number): void {
-  const { items } = table;
-  const hole = items.indexOf(undefined);
-  if (table.placeFrom(0) < 0 && (hole < 0 || table.maxNumericKey() === hole)) {
-    const elements = hole < 0 ? items : items.slice(0, hole);
-    out.add(header(ARRAY, elements.length));
-    write(out, elements, depth);
-    return;
+  const count = table.count();
+  const isArray = table.placeFrom(0) < 0 && table.maxNumericKey() === count;
+  out.add(header(isArray ? ARRAY : MAP, count));
+  for (const entry = new TableIteration(table); entry.advance(); ) {
+    if (!isArray) write(out, entry.key, depth);
+    write(out, entry.value, depth);
   }
-  const entries: LuaValue[] = [];
-  for (const entry = new TableIteration(table); entry.advance(); ) entries.push(entry.key, entry.value);
-  out.add(header(MAP, entries.length / 2));
-  write(out, entries, depth);
 }
 
 export function encodeMessagePack(values: readonly LuaValue[]): string {
   const out = new LongText();
-  write(out, values, 0);
+  for (const value of values) write(out, value, 0);
   return out.toString();
 }

@@ -3,9 +3,9 @@
  * to even digits; otherwise both give the digits of the exact value.
  */
 
-const DECIMAL = /^[\t-\r ]*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)[\t-\r ]*(?:\0|$)/;
+const DECIMAL = /^[\t-\r ]*([-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)[\t-\r ]*(?:\0|$)/;
 const HEXADECIMAL =
-  /^[\t-\r ]*(-?)\+?0[xX](?=\.?[\da-fA-F])([\da-fA-F]*)\.?([\da-fA-F]*)(?:[pP]([-+]?\d+))?[\t-\r ]*(?:\0|$)/;
+  /^[\t-\r ]*(-?)\+?0[xX](?=\.?[\da-fA-F])([\da-fA-F]*)(?:\.([\da-fA-F]*))?(?:[pP]([-+]?\d+))?[\t-\r ]*(?:\0|$)/;
 const SPECIAL = /^[\t-\r ]*([-+]?)(?:(inf(?:inity)?)|nan(?:\(\w*\))?)[\t-\r ]*(?:\0|$)/i;
 
 /** The number that a string is to Lua, undefined if it is none. As in C, a string ends at a zero byte. */
@@ -21,8 +21,8 @@ export function parseNumber(text: string): number | undefined {
   if (start > 57 && start !== 73 && start !== 78 && start !== 105 && start !== 110) return undefined;
   const hexadecimal = HEXADECIMAL.exec(text);
   if (hexadecimal !== null) {
-    const [, sign, whole, fraction, exponent] = hexadecimal;
-    const value = +`0x${whole}${fraction}` * 2 ** (+(exponent ?? 0) - 4 * fraction!.length);
+    const [, sign, whole, fraction = '', exponent] = hexadecimal;
+    const value = +`0x${whole}${fraction}` * 2 ** (+(exponent ?? 0) - 4 * fraction.length);
     return sign === '-' ? -value : value;
   }
   const special = SPECIAL.exec(text);

@@ -3,15 +3,16 @@
  * an error calls an operand ("local 'x'"); undefined if the program has no name for it.
  */
 
+import { checked } from './allocation.js';
 import { power } from './lib-math.js';
 import { stringLibrary } from './lib-string.js';
 import { toNumber, typeName } from './library.js';
 import { numberText } from './number-text.js';
-import { operationError, operationsFromHere } from './positions.js';
+import { operationError, operationsFromHere, raised } from './positions.js';
 import { LuaTable, type Slot } from './table.js';
 import {
   first,
-  LuaError,
+  type LuaError,
   type LuaFunction,
   type LuaGenerator,
   type LuaResult,
@@ -57,11 +58,13 @@ export function index(object: LuaValue, key: LuaValue, name?: string): LuaValue 
 
 /** How many slots a table of globals may have before names without a value get none. */
 const MOST_PLACES = 500;
+const LONGEST_NAME = 100;
 const NO_SLOT: Slot = { key: undefined, value: undefined, place: 0, pinned: true };
 
 /** Where compiled code looks for a global first. It stays in the table, which programs could fill with names that never exist. */
 export function globalSlot(globals: LuaTable, name: string): Slot {
-  const isKept = globals.places < MOST_PLACES || globals.getField(name) !== undefined;
+  const isKept =
+    (globals.places < MOST_PLACES && name.length <= LONGEST_NAME) || globals.getField(name) !== undefined;
   return isKept ? globals.slot(name) : NO_SLOT;
 }
 
@@ -158,9 +161,15 @@ export function checkWrite(table: LuaTable, key: LuaValue): void {
 export function callable(value: LuaValue, name?: string): LuaFunction {
   const handler = metamethod(value, '__call');
   if (typeof handler !== 'function') return () => wrongType('call', value, name);
-  const call: LuaFunction = (...args) => handler(value, ...args);
+  // `this` is passed on for tail-calls.ts.
+  const call: LuaFunction = function (this: unknown, ...args) {
+    return handler.call(this, value, ...args);
+  };
   const { twin } = handler;
-  if (twin) call.twin = (...args) => twin(value, ...args);
+  if (twin)
+    call.twin = function (this: unknown, ...args) {
+      return twin.call(this, value, ...args);
+    };
   return call;
 }
 
@@ -212,7 +221,7 @@ export function concatenate(
 ): LuaValue {
   const a = typeof left === 'number' ? numberText(left) : left;
   const b = typeof right === 'number' ? numberText(right) : right;
-  if (typeof a === 'string' && typeof b === 'string') return a + b;
+  if (typeof a === 'string' && typeof b === 'string') return checked(a + b);
   const handler = metamethod(left, '__concat') ?? metamethod(right, '__concat');
   if (handler !== undefined) return first(asFunction(handler)(left, right));
   return typeof a === 'string'
@@ -298,14 +307,14 @@ export function twinned(plain: LuaFunction, twin: LuaGenerator | null): LuaFunct
 
 /** A function that only exists as a generator. */
 export function driven(twin: LuaGenerator): LuaFunction {
-  const plain: LuaFunction = (...args) => {
-    const run = twin(...args);
+  const plain: LuaFunction = function (this: unknown, ...args) {
+    const run = twin.apply(this, args);
     const step = run.next(undefined);
     return step.done ? step.value : (run.throw(cannotYield()).value as LuaResult);
   };
   return twinned(plain, twin);
 }
 
-export const cannotYield = (): LuaError => new LuaError('attempt to yield across metamethod/C-call boundary');
+export const cannotYield = (): LuaError => raised('attempt to yield across metamethod/C-call boundary', 0);
 
 endOfOperations();

@@ -1,6 +1,6 @@
 /** Reads a Lua 5.1 program. Grammar, limits and messages are those of Lua's own parser. */
 
-import { inferKinds } from './analysis.js';
+import { inferKinds, mayCallLua } from './analysis.js';
 import { Lexer, type Token, type TokenKind } from './lexer.js';
 import type {
   BinaryOperator,
@@ -36,6 +36,8 @@ const UNARY_BINDING = 8;
 const MOST_LEVELS = 200;
 const MOST_LOCALS = 200;
 const MOST_UPVALUES = 60;
+/** Keeps every list of the compiler below the length at which V8 aborts. */
+const MAX_TOKENS = 2 ** 24;
 
 /** Throws a LuaError with Lua's message if it is no program. */
 export function parse(source: string, chunkName: string): FunctionBody {
@@ -53,6 +55,7 @@ class Parser {
   #active = 0;
   #loops = 0;
   #levels = 0;
+  #tokens = 0;
   /** All of the program. */
   readonly #locals: Local[] = [];
 
@@ -80,6 +83,7 @@ class Parser {
       usesVararg: false,
       functions: 0,
       calls: false,
+      hasTailCalls: false,
       isCaptured: false,
       zero: undefined,
       upvalues: new Set(),
@@ -91,6 +95,7 @@ class Parser {
   // Tokens.
 
   #advance(): void {
+    if (++this.#tokens > MAX_TOKENS) this.lexer.fail('chunk has too many tokens');
     this.#lastLine = this.#token.line;
     if (this.#ahead === undefined) {
       this.#token = this.lexer.next();
@@ -271,6 +276,7 @@ class Parser {
       case 'return': {
         this.#advance();
         const values = this.#blockEnds() || this.#token.kind === ';' ? [] : this.#expressions();
+        if (values.length === 1 && mayCallLua(values[0]!)) this.#function.hasTailCalls = true;
         return { type: 'return', values, line };
       }
       case 'break':

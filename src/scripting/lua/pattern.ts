@@ -6,6 +6,7 @@
  */
 
 import { raise } from './library.js';
+import { ParseCache } from './parse-cache.js';
 import type { LuaValue } from './value.js';
 
 /** What matched: the whole, then the captures. */
@@ -29,6 +30,7 @@ type Step =
   | { readonly op: 'fail'; readonly message: string };
 
 const MAX_CAPTURES = 32;
+const MAX_STEPS = 2 ** 24;
 /** Repetitions that may wait for each other: each is a call within a call. */
 const MAX_REPEATS = 1000;
 /** V8 compiles what follows each other by calls within calls, too. */
@@ -43,7 +45,6 @@ export class Pattern {
   readonly #steps: readonly Step[];
   readonly #regexp: RegExp | undefined;
   readonly #repeats: number;
-  #subject = '';
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
 
@@ -63,11 +64,10 @@ export class Pattern {
       return this.#regexp.exec(subject);
     }
     if (this.#repeats > MAX_REPEATS) raise('pattern too complex');
-    this.#subject = subject;
     const last = this.anchored ? from : subject.length;
     for (let start = from; start <= last; start++) {
-      const end = this.#run(0, start);
-      if (end >= 0) return this.#result(start, end);
+      const end = this.#run(subject, 0, start);
+      if (end >= 0) return this.#result(subject, start, end);
     }
     return null;
   }
@@ -89,11 +89,11 @@ export class Pattern {
     return [result, count];
   }
 
-  #result(start: number, end: number): Match {
-    const match = [this.#subject.slice(start, end)] as LuaValue[] as Match;
+  #result(subject: string, start: number, end: number): Match {
+    const match = [subject.slice(start, end)] as LuaValue[] as Match;
     for (const step of this.#steps) {
       if (step.op === 'open') {
-        match[step.capture + 1] = this.#subject.slice(this.#starts[step.capture], this.#ends[step.capture]);
+        match[step.capture + 1] = subject.slice(this.#starts[step.capture], this.#ends[step.capture]);
       } else if (step.op === 'position') {
         match[step.capture + 1] = this.#starts[step.capture]! + 1;
       }
@@ -103,8 +103,7 @@ export class Pattern {
   }
 
   /** Where a match of the steps from this one on ends that begins at `at`; -1 if there is none. */
-  #run(first: number, at: number): number {
-    const subject = this.#subject;
+  #run(subject: string, first: number, at: number): number {
     const steps = this.#steps;
     for (let next = first; next < steps.length; next++) {
       const step = steps[next]!;
@@ -119,7 +118,7 @@ export class Pattern {
           }
           if (step.repeat === '-') {
             for (;;) {
-              const end = this.#run(next + 1, at);
+              const end = this.#run(subject, next + 1, at);
               if (end >= 0) return end;
               if (has[subject.charCodeAt(at)] !== 1) return -1;
               at++;
@@ -130,7 +129,7 @@ export class Pattern {
           let to = at;
           while (to < most && has[subject.charCodeAt(to)] === 1) to++;
           for (; to >= least; to--) {
-            const end = this.#run(next + 1, to);
+            const end = this.#run(subject, next + 1, to);
             if (end >= 0) return end;
           }
           return -1;
@@ -189,19 +188,10 @@ function balanced(subject: string, at: number, open: number, close: number): num
   return -1;
 }
 
-const patterns = new Map<string, Pattern>();
-const MAX_PATTERNS = 1000;
+const patterns = new ParseCache((source) => new Pattern(source));
 
 /** The pattern that this text is. Those in use are compiled once. */
-export function patternOf(source: string): Pattern {
-  let pattern = patterns.get(source);
-  if (pattern === undefined) {
-    if (patterns.size >= MAX_PATTERNS) patterns.clear();
-    pattern = new Pattern(source);
-    patterns.set(source, pattern);
-  }
-  return pattern;
-}
+export const patternOf = (source: string): Pattern => patterns.get(source);
 
 /** Reads a pattern. A mistake ends the steps: it counts when matching comes there. */
 class Parser {
@@ -219,7 +209,7 @@ class Parser {
     this.#at = from;
     while (this.#at < this.#source.length) {
       const step = this.#step();
-      this.steps.push(step);
+      if (this.steps.push(step) > MAX_STEPS) raise('pattern too complex');
       if (step.op === 'fail') return;
     }
     if (this.#open.length > 0) this.steps.push({ op: 'fail', message: 'unfinished capture' });

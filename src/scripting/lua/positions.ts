@@ -8,6 +8,11 @@ import type { CallSite } from './library.js';
 import { numberText } from './number-text.js';
 import { LuaError, type LuaValue, type Position } from './value.js';
 
+const structured = (_: Error, sites: NodeJS.CallSite[]) => sites;
+/** The application's settings while callSites() replaces them. */
+let prepareStackTrace = Error.prepareStackTrace;
+let stackTraceLimit = Error.stackTraceLimit;
+
 /** Lines of a file. */
 interface Lines {
   readonly file: string | null;
@@ -81,13 +86,18 @@ function siteTable(name: string): SiteTable {
   return lastTable;
 }
 
+/** Restores the settings if a script was terminated inside callSites(). */
+export function restoreStackTraces(): void {
+  if (Error.prepareStackTrace === structured) Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+}
+
 /** The structured stack of an error that has one, or of the caller. */
 function callSites(depth: number, thrown?: Error): readonly NodeJS.CallSite[] {
-  const { prepareStackTrace, stackTraceLimit } = Error;
+  ({ prepareStackTrace, stackTraceLimit } = Error);
   const holder: { stack?: unknown } = thrown ?? {};
   // Where a stack overflow is caught there may be no room for any of this.
   try {
-    Error.prepareStackTrace = (_, sites) => sites;
+    Error.prepareStackTrace = structured;
     Error.stackTraceLimit = depth;
     if (thrown === undefined) Error.captureStackTrace(holder, callSites);
     const { stack } = holder;
@@ -174,6 +184,7 @@ export function callSite(): CallSite {
   const { callee } = caller.site;
   return {
     position: prefix(caller),
+    place: positionOf([caller]),
     name: callee === '' ? undefined : callee.slice(callee.indexOf("'") + 1, -1),
     method: callee.startsWith('method'),
   };

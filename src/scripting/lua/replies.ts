@@ -4,7 +4,9 @@ import { oneLine } from '../../config/bytes.js';
 import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import type { ProgramReply } from '../program.js';
 import type { ReplyValue } from '../reply-value.js';
+import { TableIteration } from './iteration.js';
 import { toInteger } from './library.js';
+import { LongText } from './long-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
 
@@ -73,14 +75,16 @@ export class ResultWriter {
       const counted = value.getField('ignore_error_stats_update') !== undefined;
       return { encoded: `${counted ? '!' : '-'}${oneLine(value.getField('err') as string)}\r\n` };
     }
-    return { encoded: this.#encode(value, 0) };
+    const out = new LongText();
+    this.#append(out, value, 0);
+    return { encoded: out.toString() };
   }
 
   #null(): string {
     return this.resp === 3 ? '_\r\n' : '$-1\r\n';
   }
 
-  #encode(value: LuaValue, depth: number): string {
+  #scalar(value: LuaValue): string {
     switch (typeof value) {
       case 'string':
         return bulk(value);
@@ -92,16 +96,22 @@ export class ResultWriter {
         }
         return value ? ':1\r\n' : this.#null();
     }
-    return value instanceof LuaTable ? this.#table(value, depth) : this.#null();
+    return this.#null();
   }
 
-  #table(table: LuaTable, depth: number): string {
-    if (depth > MOST_LEVELS) return '-ERR reached lua stack limit\r\n';
-    return this.#special(table, depth) ?? this.#array(table, depth);
+  #append(out: LongText, value: LuaValue, depth: number): void {
+    if (!(value instanceof LuaTable)) out.add(this.#scalar(value));
+    else if (depth > MOST_LEVELS) out.add('-ERR reached lua stack limit\r\n');
+    else {
+      const special = this.#special(value);
+      if (special === null) this.#array(out, value, depth);
+      else if (typeof special === 'string') out.add(special);
+      else this.#members(out, special, depth, special === value.getField('map'));
+    }
   }
 
-  /** Of a table that stands for a reply of another type. */
-  #special(table: LuaTable, depth: number): string | null {
+  /** For a table that stands for another reply type: its encoding, or the members of a map or a set. */
+  #special(table: LuaTable): string | LuaTable | null {
     const status = table.untouchedStatus;
     if (status !== undefined) return `+${oneLine(status)}\r\n`;
     if (table.places === 0) return null;
@@ -114,9 +124,9 @@ export class ResultWriter {
       return this.resp === 3 ? `,${formatDouble(double)}\r\n` : bulk(formatDouble(double));
     }
     const map = table.getField('map');
-    if (map instanceof LuaTable) return this.#members(map, depth, true);
+    if (map instanceof LuaTable) return map;
     const set = table.getField('set');
-    if (set instanceof LuaTable) return this.#members(set, depth, false);
+    if (set instanceof LuaTable) return set;
     const big = table.getField('big_number');
     if (typeof big === 'string') return this.resp === 3 ? `(${oneLine(big)}\r\n` : bulk(oneLine(big));
     const verbatim = table.getField('verbatim_string');
@@ -132,27 +142,19 @@ export class ResultWriter {
   }
 
   /** A map's keys and values, or a set's keys. */
-  #members(table: LuaTable, depth: number, map: boolean): string {
-    let out = '';
-    let count = 0;
-    for (let entry = table.next(undefined); entry !== undefined; entry = table.next(entry[0])) {
-      out += this.#encode(entry[0], depth + 1);
-      if (map) out += this.#encode(entry[1], depth + 1);
-      count++;
+  #members(out: LongText, table: LuaTable, depth: number, map: boolean): void {
+    const count = table.count();
+    out.add(this.resp === 3 ? `${map ? '%' : '~'}${count}\r\n` : `*${map ? count * 2 : count}\r\n`);
+    for (const entry = new TableIteration(table); entry.advance(); ) {
+      this.#append(out, entry.key, depth + 1);
+      if (map) this.#append(out, entry.value, depth + 1);
     }
-    if (this.resp === 3) return `${map ? '%' : '~'}${count}\r\n${out}`;
-    return `*${map ? count * 2 : count}\r\n${out}`;
   }
 
-  #array(table: LuaTable, depth: number): string {
-    let out = '';
+  #array(out: LongText, table: LuaTable, depth: number): void {
     let count = 0;
-    for (;;) {
-      const item = table.get(count + 1);
-      if (item === undefined) break;
-      out += this.#encode(item, depth + 1);
-      count++;
-    }
-    return `*${count}\r\n${out}`;
+    while (table.get(count + 1) !== undefined) count++;
+    out.add(`*${count}\r\n`);
+    for (let i = 1; i <= count; i++) this.#append(out, table.get(i), depth + 1);
   }
 }

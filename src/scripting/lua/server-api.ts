@@ -6,6 +6,7 @@ import { apply } from '../../native/joined.js';
 import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../../version.js';
 import type { ReplyValue } from '../reply-value.js';
+import { reserve } from './allocation.js';
 import { raised } from './positions.js';
 import { errorTable, luaOf } from './replies.js';
 import { LuaTable } from './table.js';
@@ -14,6 +15,8 @@ import type { LuaFunction, LuaValue } from './value.js';
 /** What the table's functions are made of. */
 export interface ScriptCalls {
   readonly call: (...argv: string[]) => ReplyValue;
+  /** Whether the script may allocate this many more bytes. */
+  readonly hasRoom: (bytes: number) => boolean;
   setResp(version: RespVersion): void;
   /** Who gets the changes that follow: 1 for the append-only file, 2 for replicas, 3 for both. */
   replicateTo(whom: number): void;
@@ -158,6 +161,7 @@ export class ServerApi {
     if (typeof level !== 'number') fail('ERR First argument must be a number (log level).');
     if (level < 0 || level > 3) fail('ERR Invalid log level.');
     const text = parts.filter((part) => typeof part === 'string' || typeof part === 'number');
+    reserve(text.reduce<number>((bytes, part) => bytes + `${part}`.length, 0));
     this.calls.log(Math.floor(level), text.join(' '));
     return [];
   };
@@ -183,11 +187,14 @@ const numberArgument = (value: number): string =>
 
 /** The arguments of a call in place, as strings; null if one can be none. */
 function commandOf(args: LuaValue[]): string[] | null {
+  let bytes = 0;
   for (let i = 0; i < args.length; i++) {
     const value = args[i];
-    if (typeof value === 'string') continue;
-    if (typeof value !== 'number') return null;
-    args[i] = numberArgument(value);
+    if (typeof value === 'string') bytes += value.length;
+    else if (typeof value === 'number') args[i] = numberArgument(value);
+    else return null;
   }
+  // The core copies them.
+  reserve(bytes);
   return args as string[];
 }

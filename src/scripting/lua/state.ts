@@ -1,9 +1,10 @@
 /** A Lua 5.1 as Valkey's scripts have it: its globals, and programs that see them. */
 
 import { compileFunction } from 'node:vm';
+import { checked, reserve, useMemoryCheck } from './allocation.js';
 import type { CallFrames } from './call-frames.js';
 import { compile, type IMPORTS } from './compiler.js';
-import { coroutineLibrary } from './coroutine.js';
+import { abandonCoroutine, coroutineLibrary } from './coroutine.js';
 import * as iteration from './iteration.js';
 import { displayName } from './lexer.js';
 import { baseFunctions } from './lib-base.js';
@@ -17,8 +18,9 @@ import { tableLibrary } from './lib-table.js';
 import { checkFunction, checkString, raise, toText, useCallSites } from './library.js';
 import * as operations from './operations.js';
 import { parse } from './parser.js';
-import { callSite, caught, scriptName } from './positions.js';
+import { callSite, caught, restoreStackTraces, scriptName } from './positions.js';
 import { LuaTable } from './table.js';
+import * as tailCalls from './tail-calls.js';
 import { all, first, LuaError, type LuaFunction, type LuaResult, type LuaValue, NOTHING } from './value.js';
 
 useCallSites(callSite);
@@ -29,16 +31,36 @@ export interface LuaOptions {
 }
 
 const STEPS = 10_000;
+/** loadstring names a chunk after its source, of which messages show only the start. */
+const MAX_CHUNK_NAME = 4096;
 
 type Chunk = (imports: object, globals: LuaTable, tick: () => number) => LuaFunction;
 
 const imports: Readonly<Record<(typeof IMPORTS)[number], unknown>> = {
   ...operations,
   ...iteration,
+  ...tailCalls,
+  checked,
   LuaTable,
   NOTHING,
   power,
 };
+
+/** The function of a whole source text. */
+export interface LoadedChunk extends LuaFunction {
+  /** Heap that the generated JavaScript and its line table take. V8 adds and drops bytecode as it sees fit. */
+  readonly compiledBytes: number;
+}
+
+/** The heap of V8's objects for an empty chunk, measured on Node 20. */
+const CHUNK_BYTES = 1000;
+
+/** Resets what the runtime shares between scripts, after one was terminated without running its `finally` blocks. */
+export function recoverFromTermination(): void {
+  abandonCoroutine();
+  restoreStackTraces();
+  useMemoryCheck(undefined);
+}
 
 export class LuaState {
   readonly globals = new LuaTable();
@@ -83,7 +105,7 @@ export class LuaState {
    * "@user_script" is user_script in messages. `env` takes the place of the globals. Throws a LuaError if it is no program.
    * With `frames` it is compiled to be followed there, and is slow.
    */
-  load(source: string, chunkName: string, env: LuaTable = this.globals, frames?: CallFrames): LuaFunction {
+  load(source: string, chunkName: string, env: LuaTable = this.globals, frames?: CallFrames): LoadedChunk {
     return this.#compile(source, chunkName, env, source.includes('coroutine'), frames);
   }
 
@@ -93,7 +115,7 @@ export class LuaState {
     env: LuaTable,
     coroutines: boolean,
     frames?: CallFrames,
-  ): LuaFunction {
+  ): LoadedChunk {
     if (coroutines) this.#coroutines = true;
     try {
       return this.#evaluate(source, chunkName, env, coroutines, frames);
@@ -109,13 +131,15 @@ export class LuaState {
     env: LuaTable,
     coroutines: boolean,
     frames: CallFrames | undefined,
-  ): LuaFunction {
+  ): LoadedChunk {
+    // String constants are copied several times on their way into the generated code.
+    reserve(4 * source.length);
     const compiled = compile(parse(source, chunkName), coroutines, frames !== undefined);
+    const filename = scriptName(chunkName, compiled.sites);
     // Node 20 never frees what vm.Script has compiled.
-    const chunk = compileFunction(compiled.source, ['imports', 'globals', 'tick'], {
-      filename: scriptName(chunkName, compiled.sites),
-    }) as Chunk;
-    return chunk(frames === undefined ? imports : { ...imports, enter: frames.enter }, env, this.#tick);
+    const chunk = compileFunction(compiled.source, ['imports', 'globals', 'tick'], { filename }) as Chunk;
+    const main = chunk(frames === undefined ? imports : { ...imports, enter: frames.enter }, env, this.#tick);
+    return Object.assign(main, { compiledBytes: CHUNK_BYTES + compiled.source.length + filename.length });
   }
 
   /** Runs a function. Throws a LuaError, or ScriptStopped. */
@@ -149,7 +173,12 @@ export class LuaState {
 
   /** Compiles what a program has made. */
   #compileAgain(source: string, name: string, globals: LuaTable): LuaFunction {
-    return this.#compile(source, name, globals, this.#coroutines || source.includes('coroutine'));
+    return this.#compile(
+      source,
+      name.slice(0, MAX_CHUNK_NAME),
+      globals,
+      this.#coroutines || source.includes('coroutine'),
+    );
   }
 }
 
@@ -159,7 +188,7 @@ function read(reader: LuaFunction, tick: () => void): string {
   for (;;) {
     const piece = first(reader());
     if (piece === undefined || piece === '') return source;
-    source += toText(piece) ?? raise('reader function must return a string');
+    source = checked(source + (toText(piece) ?? raise('reader function must return a string')));
     // A reader that never ends has to be stopped from outside.
     tick();
   }

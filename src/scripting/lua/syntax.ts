@@ -30,6 +30,8 @@ export interface FunctionBody {
   functions: number;
   /** Whether it calls anything by name. */
   calls: boolean;
+  /** Whether it has a tail call that may reach a Lua function. */
+  hasTailCalls: boolean;
   /** Whether functions inside use variables of it. */
   isCaptured: boolean;
   /** The sign of its first constant that is 0. */

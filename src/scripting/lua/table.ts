@@ -6,6 +6,9 @@
  * become nil, until it has to grow, so that a traversal may clear what it finds.
  */
 
+import { createHash } from 'node:crypto';
+import { outOfMemory, reserve } from './allocation.js';
+import { capacityFor, IndexHistogram, isIndex, MAX_ITEMS } from './table-shape.js';
 import type { LuaValue } from './value.js';
 
 /** A key of the hash part and its value; nil if there is none (any more). */
@@ -24,7 +27,9 @@ export class LuaTable {
   metatable: LuaTable | undefined = undefined;
   /** Lua programs cannot change it; whoever writes for them has to ask. */
   isReadonly = false;
+  /** An index of #order, by mapKey(). A table with a few string keys gets one only when it is used often. */
   #slots: Map<LuaValue, Slot> | undefined = undefined;
+  #linearSearches = 0;
   /** In the order of their insertion. */
   #order: Slot[] | undefined = undefined;
 
@@ -35,9 +40,23 @@ export class LuaTable {
   /** A status reply, which hardly any program looks into: the field `ok` comes into being when one does. */
   #status: string | undefined = undefined;
 
-  /** The array becomes the table's own. */
-  constructor(items: LuaValue[] = []) {
+  /** The size of Lua's array part and the free nodes of its hash part (table-shape.ts). They only decide length(). */
+  #arraySize = 0;
+  #hashRoom = 0;
+  /** The array may have holes, or the hash part indices. */
+  #isSparse = false;
+
+  /** The array becomes the table's own. The sizes are those that Lua allocates in advance. */
+  constructor(items: LuaValue[] = [], arraySize = 0, hashSize = 0) {
     this.items = items;
+    this.#arraySize = Math.max(arraySize, items.length);
+    this.#hashRoom = hashSize;
+    this.#isSparse = hasHoles(items);
+  }
+
+  /** If true, `items` has no holes and holds all indices. */
+  get isSequence(): boolean {
+    return !this.#isSparse;
   }
 
   /** The table { ok = text }. */
@@ -55,13 +74,13 @@ export class LuaTable {
   #late(key: LuaValue): LuaValue {
     if (this.#status === undefined) return undefined;
     this.#complete();
-    return this.#slots!.get(key)?.value;
+    return this.#find(key)?.value;
   }
 
   #complete(): void {
     const text = this.#status!;
     this.#status = undefined;
-    this.#insert('ok', text);
+    this.setField('ok', text);
   }
 
   /** The value of a key, without metamethods. */
@@ -73,48 +92,121 @@ export class LuaTable {
         if (value !== undefined) return value;
       }
     }
-    return this.#slots === undefined ? this.#late(key) : this.#slots.get(key)?.value;
+    return this.#getHashed(key);
   }
 
   /** get() for what cannot be in the array. */
   getField(key: string): LuaValue {
-    return this.#slots === undefined ? this.#late(key) : this.#slots.get(key)?.value;
+    const slots = this.#slots;
+    return slots !== undefined && key.length <= LONGEST_HASHED ? slots.get(key)?.value : this.#getHashed(key);
+  }
+
+  #getHashed(key: LuaValue): LuaValue {
+    return this.#order === undefined ? this.#late(key) : this.#find(key)?.value;
   }
 
   /** Sets a key, without metamethods. Precondition: it is neither nil nor NaN. */
   set(key: LuaValue, value: LuaValue): void {
-    if (typeof key === 'number') {
-      const { items } = this;
+    if (typeof key !== 'number') {
+      this.setField(key, value);
+      return;
+    }
+    const { items } = this;
+    if (value !== undefined && !this.#isSparse && this.#order === undefined) {
+      // A plain array stays one when an element is replaced or appended.
       if (key > 0 && key <= items.length && Number.isInteger(key)) {
         items[key - 1] = value;
-        if (value === undefined && key === items.length) this.#trim();
         return;
       }
-      if (key === items.length + 1 && value !== undefined) {
+      if (key === items.length + 1 && this.#hashRoom === 0 && (key & 0xfffff) !== 0) {
+        if (key > this.#arraySize) this.#arraySize = capacityFor(key);
         items.push(value);
-        if (this.#slots !== undefined) this.#adopt(key);
         return;
       }
     }
-    this.setField(key, value);
+    if (this.#status !== undefined) this.#complete();
+    if (!(key > 0 && key <= this.#arraySize && Number.isInteger(key)))
+      this.#countInHashPart(key, this.get(key), value);
+    this.#setNumber(key, value);
   }
 
-  /** set() for a key that cannot be in the array. */
-  setField(key: LuaValue, value: LuaValue): void {
-    if (this.#status !== undefined) this.#complete();
-    const slot = this.#slots?.get(key);
+  #setNumber(key: number, value: LuaValue): void {
+    const { items } = this;
+    if (key > 0 && key <= items.length && Number.isInteger(key)) {
+      items[key - 1] = value;
+      if (value !== undefined) return;
+      if (key === items.length) this.#trim();
+      else this.#isSparse = true;
+    } else if (key === items.length + 1 && value !== undefined) {
+      if ((key & 0xfffff) === 0 || key > MAX_ITEMS) reserveItems(key);
+      items.push(value);
+      if (this.#slots !== undefined) this.#adopt(key);
+    } else {
+      this.#setHashedNumber(key, value);
+    }
+  }
+
+  #setHashedNumber(key: number, value: LuaValue): void {
+    if (value !== undefined && isIndex(key)) this.#isSparse = true;
+    const slot = this.#find(key);
     if (slot !== undefined) slot.value = value;
     else if (value === undefined) return;
-    else if (typeof key === 'number' && this.#isDue() && this.#gather()) this.set(key, value);
+    else if (this.#isDue() && this.#gather()) this.#setNumber(key, value);
     else this.#insert(key, value);
+  }
+
+  /** set() for a key that is not a number. */
+  setField(key: LuaValue, value: LuaValue): void {
+    if (this.#status !== undefined) this.#complete();
+    const slot = this.#find(key);
+    if (slot?.value === undefined || value === undefined) this.#countInHashPart(key, slot?.value, value);
+    if (slot !== undefined) slot.value = value;
+    else if (value !== undefined) this.#insert(key, value);
+  }
+
+  /** To be called before an assignment outside Lua's array part. A new key needs a free node there, even for nil. */
+  #countInHashPart(key: LuaValue, old: LuaValue, value: LuaValue): void {
+    if (old !== undefined) {
+      if (value === undefined) this.#hashRoom++;
+      return;
+    }
+    if (this.#hashRoom === 0) {
+      this.#resizeParts(key);
+      if (isIndex(key) && key <= this.#arraySize) return;
+    }
+    if (value !== undefined) this.#hashRoom--;
+  }
+
+  /** Sizes Lua's two parts for the present keys and a new one. */
+  #resizeParts(key: LuaValue): void {
+    const { items } = this;
+    let inArray = items.length + (typeof key === 'number' && key === items.length + 1 ? 1 : 0);
+    this.#arraySize = capacityFor(inArray);
+    if (this.#isSparse || (isIndex(key) && key > inArray)) {
+      const indices = this.#countIndices();
+      indices.add(key);
+      ({ size: this.#arraySize, used: inArray } = indices.arrayPart());
+    }
+    const hashed = this.count() + 1 - inArray;
+    // The caller counts the new key.
+    this.#hashRoom = capacityFor(hashed) - hashed + (isIndex(key) && key <= this.#arraySize ? 0 : 1);
+  }
+
+  #countIndices(): IndexHistogram {
+    const { items } = this;
+    const indices = new IndexHistogram();
+    for (let i = 0; i < items.length; i++) if (items[i] !== undefined) indices.add(i + 1);
+    for (const { key, value } of this.#order ?? []) if (value !== undefined) indices.add(key);
+    return indices;
   }
 
   /** setField() if the key has a value; whether it has. */
   replaceField(key: string, value: LuaValue): boolean {
     if (this.#status !== undefined) this.#complete();
-    const slot = this.#slots?.get(key);
+    const slot = this.#find(key);
     if (slot === undefined || slot.value === undefined) return false;
     slot.value = value;
+    if (value === undefined) this.#hashRoom++;
     return true;
   }
 
@@ -126,6 +218,8 @@ export class LuaTable {
       if (i < items.length) items[i] = values[i];
       else items.push(values[i]);
     }
+    this.#arraySize = Math.max(this.#arraySize, values.length);
+    this.#isSparse ||= hasHoles(values);
     if (this.#slots !== undefined) this.#adopt(items.length);
     return this;
   }
@@ -133,7 +227,7 @@ export class LuaTable {
   /** Where the value of a string is and will be, also while it is nil. */
   slot(key: string): Slot {
     if (this.#status !== undefined) this.#complete();
-    const slot = this.#slots?.get(key) ?? this.#insert(key, undefined);
+    const slot = this.#find(key) ?? this.#insert(key, undefined);
     slot.pinned = true;
     return slot;
   }
@@ -146,19 +240,33 @@ export class LuaTable {
 
   /** A border: a key whose successor is nil. */
   length(): number {
-    const { items } = this;
-    let to = items.length;
-    if (to > 0 && items[to - 1] === undefined) {
-      // A constructor has left nil at the end: as Lua, look for a border within.
-      let from = 0;
-      while (to - from > 1) {
-        const middle = (from + to) >> 1;
-        if (items[middle - 1] === undefined) to = middle;
-        else from = middle;
-      }
-      return from;
+    return this.#isSparse ? this.#searchBorder() : this.items.length;
+  }
+
+  /** Bisects Lua's array part if that ends with nil. Otherwise an exponential search starts at its end. */
+  #searchBorder(): number {
+    let present = 0;
+    let absent = this.#arraySize;
+    while (absent === 0 || this.get(absent) !== undefined) {
+      // Only keys that were chosen to mislead the search lead this far.
+      if (absent > 2 ** 30)
+        return this.items.includes(undefined) ? this.items.indexOf(undefined) : this.items.length;
+      present = absent;
+      absent = absent === this.#arraySize ? absent + 1 : 2 * absent;
     }
-    return to;
+    while (absent - present > 1) {
+      const middle = (present + absent) >>> 1;
+      if (this.get(middle) === undefined) absent = middle;
+      else present = middle;
+    }
+    return present;
+  }
+
+  /** The number of keys that have a value. */
+  count(): number {
+    let count = this.items.length + (this.places === 0 ? 0 : countValues(this.#order!));
+    if (this.#isSparse) for (const item of this.items) if (item === undefined) count--;
+    return count;
   }
 
   /** The largest positive number that has a value, or 0. */
@@ -177,7 +285,7 @@ export class LuaTable {
     if (this.#status !== undefined) this.#complete();
     const { items } = this;
     let place = 0;
-    const slot = key === undefined ? undefined : this.#slots?.get(key);
+    const slot = key === undefined ? undefined : this.#find(key);
     if (slot === undefined) {
       const index = key ?? 0;
       if (
@@ -217,15 +325,39 @@ export class LuaTable {
     return this.#order === undefined ? 0 : this.#order.length;
   }
 
+  #find(key: LuaValue): Slot | undefined {
+    return this.#slots === undefined ? this.#searchLinearly(key) : this.#slots.get(mapKey(key));
+  }
+
+  #searchLinearly(key: LuaValue): Slot | undefined {
+    const order = this.#order;
+    if (order === undefined || typeof key !== 'string') return undefined;
+    if (++this.#linearSearches > MAX_LINEAR_SEARCHES) this.#buildIndex();
+    for (let i = 0; i < order.length; i++) if (order[i]!.key === key) return order[i];
+    return undefined;
+  }
+
+  #buildIndex(): void {
+    const slots = new Map<LuaValue, Slot>();
+    for (const slot of this.#order ?? []) slots.set(mapKey(slot.key), slot);
+    this.#slots = slots;
+  }
+
   #insert(key: LuaValue, value: LuaValue): Slot {
-    if (this.#slots === undefined) {
-      this.#slots = new Map();
-      this.#order = [];
+    if (this.#slots === undefined && (this.places >= UNINDEXED_FIELDS || typeof key !== 'string'))
+      this.#buildIndex();
+    if (this.#isDue()) {
+      this.#compact();
+      // The Map is about to double.
+      reserve(64 * this.places);
     }
-    if (this.#isDue()) this.#compact();
-    const slot: Slot = { key, value, place: this.#order!.length, pinned: false };
-    this.#slots.set(key, slot);
-    this.#order!.push(slot);
+    const order = this.#order;
+    const slot: Slot = { key, value, place: order?.length ?? 0, pinned: false };
+    this.#slots?.set(mapKey(key), slot);
+    // The first push allocates room for 16 more, which small tables do not need.
+    if (order === undefined) this.#order = [slot];
+    else if (order.length === 1) this.#order = [order[0]!, slot];
+    else order.push(slot);
     return slot;
   }
 
@@ -239,19 +371,7 @@ export class LuaTable {
   #gather(): boolean {
     const { items } = this;
     const order = this.#order!;
-    // How many there are from 2^(i - 1) + 1 to 2^i.
-    const counts = new Array<number>(32).fill(0);
-    for (const { key, value } of order)
-      if (value !== undefined && isIndex(key)) counts[32 - Math.clz32(key - 1)]!++;
-    let size = 0;
-    let found = 0;
-    // Holes do not count: with them, few indices that are far apart would take more and more memory.
-    let at = 0;
-    for (let i = 0; i < 31; i++) {
-      found += counts[i]!;
-      for (const end = Math.min(items.length, 2 ** i); at < end; at++) if (items[at] !== undefined) found++;
-      if (found > 2 ** i / 2) size = 2 ** i;
-    }
+    const { size } = this.#countIndices().arrayPart();
     let last = items.length;
     for (const { key, value } of order)
       if (value !== undefined && isIndex(key) && key <= size && key > last) last = key;
@@ -264,12 +384,13 @@ export class LuaTable {
   /** Forgets what was cleared. */
   #compact(): void {
     const order = this.#order!;
+    if (countValues(order) > order.length / 2) return;
     const kept = order.filter((slot) => slot.value !== undefined || slot.pinned);
     // What is cleared again and again at the same size would be looked through each time.
     if (kept.length > order.length / 2) return;
     for (const slot of order) {
       const isGone = slot.value === undefined && !slot.pinned;
-      if (isGone && this.#slots!.get(slot.key) === slot) this.#slots!.delete(slot.key);
+      if (isGone && this.#find(slot.key) === slot) this.#slots!.delete(mapKey(slot.key));
     }
     for (const [place, slot] of kept.entries()) slot.place = place;
     this.#order = kept;
@@ -299,5 +420,31 @@ export class LuaTable {
   }
 }
 
-const isIndex = (key: LuaValue): key is number =>
-  typeof key === 'number' && key > 0 && key <= 2 ** 30 && Number.isInteger(key);
+const UNINDEXED_FIELDS = 8;
+const MAX_LINEAR_SEARCHES = 64;
+/** V8 hashes longer strings by their length alone, so keys of equal length would all collide. */
+const LONGEST_HASHED = 16_383;
+
+const mapKey = (key: LuaValue): LuaValue =>
+  typeof key === 'string' && key.length > LONGEST_HASHED ? digestKey(key) : key;
+
+/** Starts with a character that no Lua string has. */
+const digestKey = (key: string): string =>
+  `\u0100${createHash('sha256').update(key, 'latin1').digest('base64')}`;
+
+function countValues(slots: readonly Slot[]): number {
+  let count = 0;
+  for (let i = 0; i < slots.length; i++) if (slots[i]!.value !== undefined) count++;
+  return count;
+}
+
+function hasHoles(items: readonly LuaValue[]): boolean {
+  for (let i = 0; i < items.length; i++) if (items[i] === undefined) return true;
+  return false;
+}
+
+/** Checks that an array of this length can grow. V8 copies it into one that is larger by half. */
+function reserveItems(length: number): void {
+  if (length >= MAX_ITEMS) outOfMemory();
+  reserve(12 * length);
+}

@@ -1,7 +1,6 @@
 /** Libraries in JavaScript: what they register, what their functions get and give, and how they are stopped. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openAddon } from '../../../src/native/addon.js';
-import { HeapLimit } from '../../../src/scripting/heap-limit.js';
 import type { JsFunction } from '../../../src/scripting/js/engine.js';
 import type { ReplyValue } from '../../../src/scripting/reply-value.js';
 import { FakeHost } from './script-host.js';
@@ -272,24 +271,6 @@ describe('a function that does not end', () => {
     expect(() => f!.run([], [])).toThrow(stop);
     ticks = -1e9;
     expect(g!.run([], [])).toBe(7);
-  });
-
-  it('ends when it has filled the memory', { timeout: 120_000 }, () => {
-    const body = `const all = []; for (;;) all.push('x'.repeat(10) + all.length, new Array(1000).fill(0))`;
-    const heap = new HeapLimit();
-    tick = () => heap.check(performance.now());
-    for (const filling of [
-      body,
-      'const all = []; for (;;) all.push(new Array(1e6).fill(0))',
-      'let a = [1]; for (;;) a = [...a, ...a]',
-      // What the one before has left goes meanwhile, and is no reason to let this one have more.
-      'const a = []; for (;;) a.push(1)',
-      'let a = [1]; for (;;) a = [...a, ...a]',
-    ]) {
-      heap.begin();
-      expect(() => run(filling)).toThrow('not enough memory');
-    }
-    expect(run('return typeof gc')).toBe('undefined');
   });
 
   it('makes no array of a string that is too long for one', () => {

@@ -1,0 +1,132 @@
+#include "script_watchdog.h"
+
+#include <chrono>
+#include <vector>
+
+namespace kvasir {
+
+namespace {
+
+constexpr std::chrono::milliseconds kInterruptInterval{10};
+// The timer sleeps after this many intervals without a script.
+constexpr int kIdleIntervals = 20;
+// A script that uses less stack than this cannot be near V8's limit, which is 864 KB or more.
+constexpr size_t kShallowStack = 384 << 10;
+// Stack for the server's JavaScript. V8 needs 40 KB just to compile a function on its first call.
+constexpr size_t kServerStack = 128 << 10;
+
+// An interrupt cannot be withdrawn and may arrive after its watchdog is gone, so it carries no pointer.
+thread_local ScriptWatchdog* active_watchdog = nullptr;
+
+uintptr_t stack_address() { return reinterpret_cast<uintptr_t>(__builtin_frame_address(0)); }
+
+void discard_exception(napi_env env) {
+  napi_value ignored = nullptr;
+  napi_get_and_clear_last_exception(env, &ignored);
+}
+
+}  // namespace
+
+ScriptWatchdog::ScriptWatchdog(const Napi::Object& supervisor)
+    : env_(supervisor.Env()),
+      supervisor_(Napi::Persistent(supervisor)),
+      stack_probe_(Napi::Persistent(env_.RunScript("() => {}").As<Napi::Function>())) {}
+
+ScriptWatchdog::~ScriptWatchdog() {
+  if (!timer_.joinable()) return;
+  {
+    const std::lock_guard lock(mutex_);
+    closing_ = true;
+  }
+  wake_.notify_one();
+  timer_.join();
+}
+
+std::optional<napi_value> ScriptWatchdog::watch(napi_value function, std::span<const napi_value> args) {
+  const bool was_watching = watching_.exchange(true);
+  if (timer_idle_) start_timer();
+  ScriptWatchdog* const outer = std::exchange(active_watchdog, this);
+  const uintptr_t outer_base = std::exchange(stack_base_, stack_address());
+  const bool was_in_script = std::exchange(in_script_, true);
+  napi_value result = nullptr;
+  const napi_status status =
+      napi_call_function(env_, env_.Undefined(), function, args.size(), args.data(), &result);
+  in_script_ = was_in_script;
+  stack_base_ = outer_base;
+  active_watchdog = outer;
+  watching_.store(was_watching, std::memory_order_relaxed);
+  if (!std::exchange(terminating_, false)) return status == napi_ok ? result : nullptr;
+  isolate_.cancel_termination();
+  discard_exception(env_);
+  return std::nullopt;
+}
+
+bool ScriptWatchdog::ServerCall::may_proceed() const {
+  const Napi::Env env = watchdog_.env_;
+  if (watchdog_.terminating_) {
+    napi_throw_error(env, nullptr, "the script is being terminated");
+    return false;
+  }
+  if (watchdog_.stack_base_ - stack_address() < kShallowStack) return true;
+  // V8 throws its stack overflow error if the arguments do not fit.
+  const std::vector<napi_value> args(kServerStack / sizeof(void*), env.Undefined());
+  return napi_call_function(env, args[0], watchdog_.stack_probe_.Value(), args.size(), args.data(),
+                            nullptr) == napi_ok;
+}
+
+void ScriptWatchdog::on_interrupt(void* /*isolate*/, void* /*data*/) {
+  ScriptWatchdog* const self = active_watchdog;
+  // Requests pile up during a slow command. One of them is enough.
+  if (self == nullptr || !self->in_script_ || self->terminating_ || !self->interrupt_due_.exchange(false))
+    return;
+  const Napi::HandleScope handles(self->env_);
+  const ServerCall call(self);
+  self->terminating_ = self->is_true(self->ask_supervisor("interrupt", 0));
+  if (self->terminating_) self->isolate_.terminate_execution();
+}
+
+napi_value ScriptWatchdog::ask_supervisor(const char* method, size_t argument) const {
+  const napi_value supervisor = supervisor_.Value();
+  const napi_value number = Napi::Number::New(env_, static_cast<double>(argument));
+  napi_value function = nullptr;
+  napi_value result = nullptr;
+  if (napi_get_named_property(env_, supervisor, method, &function) == napi_ok &&
+      napi_call_function(env_, supervisor, function, 1, &number, &result) == napi_ok) {
+    return result;
+  }
+  discard_exception(env_);
+  return nullptr;
+}
+
+bool ScriptWatchdog::is_true(napi_value value) const {
+  bool result = false;
+  return value != nullptr && napi_get_value_bool(env_, value, &result) == napi_ok && result;
+}
+
+void ScriptWatchdog::start_timer() {
+  const std::lock_guard lock(mutex_);
+  timer_idle_ = false;
+  if (!timer_.joinable()) timer_ = std::thread([this] { run_timer(); });
+  wake_.notify_one();
+}
+
+void ScriptWatchdog::run_timer() {
+  for (int idle = 0;; idle++) {
+    std::this_thread::sleep_for(kInterruptInterval);
+    std::unique_lock lock(mutex_);
+    if (closing_) return;
+    // Set before watching_ is read. watch() does the reverse, so one of the two sees the other.
+    timer_idle_ = idle >= kIdleIntervals;
+    if (watching_) {
+      idle = 0;
+      timer_idle_ = false;
+      interrupt_due_ = true;
+      isolate_.request_interrupt(on_interrupt);
+    } else if (timer_idle_) {
+      idle = 0;
+      wake_.wait(lock, [this] { return closing_ || !timer_idle_; });
+    }
+  }
+}
+
+}  // namespace kvasir

@@ -1,0 +1,78 @@
+#include "v8_isolate.h"
+
+#include <dlfcn.h>
+
+#include <cstddef>
+
+namespace kvasir {
+
+namespace {
+
+// A member function of v8::Isolate that returns nothing.
+template <class... Args>
+class IsolateMethod {
+ public:
+  explicit IsolateMethod(const char* symbol)
+      : function_(reinterpret_cast<void (*)(void*, Args...)>(dlsym(RTLD_DEFAULT, symbol))) {}
+  void operator()(void* isolate, Args... args) const {
+    if (function_ != nullptr && isolate != nullptr) function_(isolate, args...);
+  }
+
+ private:
+  void (*function_)(void*, Args...);
+};
+
+size_t raise_heap_limit(void* isolate, size_t current_limit, size_t /*initial_limit*/) {
+  static const IsolateMethod<double> restore_below("_ZN2v87Isolate36AutomaticallyRestoreInitialHeapLimitEd");
+  restore_below(isolate, 0.5);
+  // V8 asks once per failed allocation, and its largest object takes 1 GB.
+  return current_limit + (size_t{1280} << 20);
+}
+
+using HeapLimitCallback = decltype(&raise_heap_limit);
+
+// V8 aborts if a callback is added twice.
+thread_local int heap_growth_depth = 0;
+
+}  // namespace
+
+V8Isolate::V8Isolate() {
+  static const auto current =
+      reinterpret_cast<void* (*)()>(dlsym(RTLD_DEFAULT, "_ZN2v87Isolate10GetCurrentEv"));
+  if (current != nullptr) isolate_ = current();
+}
+
+void V8Isolate::set_stack_limit(uintptr_t address) const {
+  static const IsolateMethod<uintptr_t> method("_ZN2v87Isolate13SetStackLimitEm");
+  method(isolate_, address);
+}
+
+void V8Isolate::request_interrupt(void (*callback)(void*, void*)) const {
+  static const IsolateMethod<decltype(callback), void*> method(
+      "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_");
+  method(isolate_, callback, nullptr);
+}
+
+void V8Isolate::terminate_execution() const {
+  static const IsolateMethod<> method("_ZN2v87Isolate18TerminateExecutionEv");
+  method(isolate_);
+}
+
+void V8Isolate::cancel_termination() const {
+  static const IsolateMethod<> method("_ZN2v87Isolate24CancelTerminateExecutionEv");
+  method(isolate_);
+}
+
+void V8Isolate::begin_heap_growth() const {
+  static const IsolateMethod<HeapLimitCallback, void*> method(
+      "_ZN2v87Isolate24AddNearHeapLimitCallbackEPFmPvmmES1_");
+  if (heap_growth_depth++ == 0) method(isolate_, raise_heap_limit, isolate_);
+}
+
+void V8Isolate::end_heap_growth() const {
+  static const IsolateMethod<HeapLimitCallback, size_t> method(
+      "_ZN2v87Isolate27RemoveNearHeapLimitCallbackEPFmPvmmEm");
+  if (--heap_growth_depth == 0) method(isolate_, raise_heap_limit, 0);
+}
+
+}  // namespace kvasir

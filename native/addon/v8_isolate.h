@@ -1,0 +1,44 @@
+// The functions of v8::Isolate that Node-API lacks. They are looked up by name in the Node binary, so that
+// one build runs on every Node version; their signatures have not changed since Node 12. A missing one does
+// nothing.
+#pragma once
+
+#include <cstdint>
+
+namespace kvasir {
+
+class V8Isolate {
+ public:
+  // The isolate of the calling thread.
+  V8Isolate();
+
+  void set_stack_limit(uintptr_t address) const;
+
+  // Runs `callback` on the isolate's thread at the next function entry, loop iteration or regular expression
+  // backtrack. May be called on any thread.
+  void request_interrupt(void (*callback)(void* isolate, void* data)) const;
+  // Unwinds all JavaScript frames up to the next native caller, without running `catch` or `finally`.
+  void terminate_execution() const;
+  void cancel_termination() const;
+
+  // Until the matching end_heap_growth(), a full heap raises V8's limit instead of aborting the process. The
+  // original limit returns when the heap has shrunk. Calls may nest.
+  void begin_heap_growth() const;
+  void end_heap_growth() const;
+
+ private:
+  void* isolate_ = nullptr;
+};
+
+class HeapGrowthScope {
+ public:
+  HeapGrowthScope() { isolate_.begin_heap_growth(); }
+  ~HeapGrowthScope() { isolate_.end_heap_growth(); }
+  HeapGrowthScope(const HeapGrowthScope&) = delete;
+  HeapGrowthScope& operator=(const HeapGrowthScope&) = delete;
+
+ private:
+  V8Isolate isolate_;
+};
+
+}  // namespace kvasir

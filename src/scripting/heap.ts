@@ -1,0 +1,61 @@
+/** The JavaScript heap of this thread: its size, its use, and the room that is left. All values are bytes. */
+import { freemem, totalmem } from 'node:os';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+export const MB = 1024 * 1024;
+/** The rest of the heap is for garbage, for the server, and for what a script allocates between two checks. */
+const USABLE_SHARE = 0.7;
+
+// Read once, because the addon raises V8's limit when it is reached.
+let size = getHeapStatistics().heap_size_limit;
+let standalone = false;
+let gc: (() => void) | undefined;
+
+/** The memory of the machine, or of the cgroup if that is less. */
+const systemMemory = (): number => Math.min(totalmem(), process.constrainedMemory() || Infinity);
+
+/** For the standalone server: the heap may grow with the system's memory, unless a flag of Node sets its size. */
+export function claimHeap(): void {
+  standalone = true;
+  const flags = `${process.execArgv.join(' ')} ${process.env.NODE_OPTIONS}`;
+  if (!/--max[-_](old[-_]space|heap)[-_]size/.test(flags)) size = systemMemory();
+}
+
+/** False if the heap is shared with an embedding application. */
+export const ownsHeap = (): boolean => standalone;
+
+export const heapCapacity = (): number => size * USABLE_SHARE;
+
+/** Includes garbage, and the typed arrays and long strings that V8 keeps outside its heap. */
+export function heapInUse(): number {
+  const { used_heap_size: used, external_memory: external } = getHeapStatistics();
+  return used + external;
+}
+
+/** Negative if the heap is over its capacity. */
+export const heapRoom = (): number => heapCapacity() - getHeapStatistics().used_heap_size;
+
+/** What the process can still allocate, less a reserve. */
+export function systemRoom(): number {
+  const total = systemMemory();
+  const reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
+  // process.availableMemory() would count a cgroup's page cache as used.
+  return Math.min(freemem(), total - process.memoryUsage.rss()) - reserve;
+}
+
+/** Runs a full collection. Returns its duration in ms. */
+export function collectGarbage(): number {
+  if (gc === undefined) {
+    // Only contexts that are created while the flag is set get the function.
+    setFlagsFromString('--expose-gc');
+    try {
+      gc = runInNewContext('gc') as () => void;
+    } finally {
+      setFlagsFromString('--no-expose-gc');
+    }
+  }
+  const start = performance.now();
+  gc();
+  return performance.now() - start;
+}

@@ -1,0 +1,105 @@
+/**
+ * The JavaScript heap that clients make the server keep between commands. It counts in used_memory.
+ *
+ * Cached scripts and libraries are counted as they come and go. The rest (variables of libraries, ACL users, ...) can only be
+ * measured as a whole, after a collection, and only in a heap that no application shares.
+ */
+import type { NativeServer } from '../native/addon.js';
+import { collectGarbage, heapCapacity, heapInUse, heapRoom, MB, ownsHeap } from './heap.js';
+import type { ProgramKind } from './program.js';
+
+/** The server's own code and tables stay below this, and are not counted. */
+const SERVER_HEAP = 24 * MB;
+/** Growth is measured when it has exceeded this size for this time. Garbage and buffers rarely do. */
+const MEASURED_GROWTH = { bytes: 48 * MB, ms: 1000 };
+/** Repeated measurements take at most this share of the time. */
+const COLLECTION_SHARE = 0.01;
+/** Of the heap's capacity, for the script cache and again for libraries. */
+const CODE_SHARE = 0.25;
+
+export interface CodeSize {
+  source: number;
+  compiled: number;
+}
+
+export class RetainedMemory {
+  readonly code: Readonly<Record<ProgramKind, CodeSize>> = {
+    script: { source: 0, compiled: 0 },
+    function: { source: 0, compiled: 0 },
+  };
+  #measured = 0;
+  #lastInUse = 0;
+  #grownSince = Infinity;
+  #nextCollection = 0;
+  #mayBeFull = false;
+  #wasFull = false;
+
+  constructor(private readonly native: NativeServer) {}
+
+  /** Bytes beyond `code`, as of the last measurement. */
+  get measured(): number {
+    return this.#measured;
+  }
+
+  get total(): number {
+    return this.#codeBytes('script') + this.#codeBytes('function') + this.#measured;
+  }
+
+  #codeBytes(kind: ProgramKind): number {
+    return this.code[kind].source + this.code[kind].compiled;
+  }
+
+  /** Bytes of code that may still be added. */
+  roomFor(kind: ProgramKind): number {
+    return heapCapacity() * CODE_SHARE - this.#codeBytes(kind);
+  }
+
+  add(kind: ProgramKind, { source, compiled }: CodeSize): void {
+    this.code[kind].source += source;
+    this.code[kind].compiled += compiled;
+    this.native.script('retained', this.total);
+  }
+
+  remove(kind: ProgramKind, { source, compiled }: CodeSize): void {
+    this.add(kind, { source: -source, compiled: -compiled });
+    // The library's variables go with it.
+    if (kind === 'function') this.#nextCollection = 0;
+  }
+
+  /** To be called now and then while functions run, so that isHeapFull() costs nothing in the usual case. */
+  sample(): void {
+    this.#mayBeFull ||= heapRoom() < 0;
+  }
+
+  isHeapFull(): boolean {
+    if (!this.#mayBeFull) return false;
+    // Only a heap that was full after its last collection is taken to be full without a new one.
+    if (heapRoom() < 0 && (!this.#wasFull || performance.now() >= this.#nextCollection)) this.#measure();
+    this.#wasFull = heapRoom() < 0;
+    this.#mayBeFull = this.#wasFull;
+    return this.#wasFull;
+  }
+
+  /** For the server's periodic work. */
+  tick(): void {
+    if (!ownsHeap()) return;
+    const now = performance.now();
+    const hasGrown = heapInUse() > Math.max(this.#lastInUse, SERVER_HEAP) + MEASURED_GROWTH.bytes;
+    this.#grownSince = hasGrown ? Math.min(this.#grownSince, now) : Infinity;
+    const isDue = this.#measured > 0 || now - this.#grownSince >= MEASURED_GROWTH.ms;
+    if (isDue && now >= this.#nextCollection) this.#measure();
+  }
+
+  #measure(): void {
+    this.#nextCollection = collectGarbage() / COLLECTION_SHARE + performance.now();
+    if (!ownsHeap()) return;
+    this.#lastInUse = heapInUse();
+    // Leaves out array buffers: they hold data in transit, for which no key should be evicted.
+    const live = process.memoryUsage().heapUsed;
+    this.#measured = Math.max(
+      0,
+      live - SERVER_HEAP - this.#codeBytes('script') - this.#codeBytes('function'),
+    );
+    this.native.script('retained', this.total);
+  }
+}
