@@ -156,13 +156,15 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
       (reply) => reply === 'OK',
     );
     await c!.client.send('CLUSTER', 'DELSLOTSRANGE', 0, 16383);
-    expect(await refused(['create', ...all, '--yes'])).toBe(`${c!.address}: it has 1 key\n`);
+    expect(await refused(['create', ...all, '--yes'])).toBe(
+      `${c!.address}: the node is not empty, it has 1 key\n`,
+    );
     const port = await freePort();
     expect(await refused(['create', a!.address, `127.0.0.1:${port}`, '--yes'])).toBe(
       `127.0.0.1:${port}: could not connect (ECONNREFUSED)\n`,
     );
     expect(await refused(['create', a!.address, b!.address, '--replicas', '2', '--yes'])).toBe(
-      '2 replicas for each primary take at least 3 nodes\n',
+      '--replicas 2 needs at least 3 nodes\n',
     );
     expect(await refused(['create', a!.address, a!.address, '--yes'])).toBe(
       `${a!.address} is listed twice\n`,
@@ -222,7 +224,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     expect(await cli(['rebalance', a.address])).toContain('nothing to move');
     const weights = ['--weight', `${a.id}=1`, `${b.address}=1`, `${c.id.slice(0, 10)}=1.02`];
     expect(await cli(['rebalance', a.address, '--simulate', '--threshold', '1', ...weights])).toContain(
-      'To move',
+      'Plan for moving',
     );
     expect(await Promise.all(started.map(slotsOf))).toEqual([5461, 5462, 5461]);
     await cli(['rebalance', a.address, '--legacy', '--threshold', '1', ...weights]);
