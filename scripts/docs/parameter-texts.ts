@@ -93,7 +93,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'js-functions-enabled': 'Kvasir only. Allow function libraries in JavaScript.',
     'script-memory-limit':
       'Kvasir only. Memory that a script may use until its first write. 0 means no limit.',
-    'lua-enable-insecure-api': 'Expose `getfenv`, `setfenv` and `newproxy`. `setfenv` has no effect.',
+    'lua-enable-insecure-api': 'Expose `getfenv`, `setfenv` and `newproxy`. `setfenv` always fails.',
   },
   Snapshots: {
     save: 'Pairs of seconds and changes; a snapshot starts when both are reached. Empty for none.',
