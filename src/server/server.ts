@@ -210,9 +210,16 @@ export class Server implements ServerContext {
     if (this.ended) return;
     this.#state = 'ended';
     this.native.halt();
-    this.programs.execution.abandon();
+    if (this.programs.execution.running !== null) this.#abandonScript();
     if (error !== null) this.cluster?.close();
     this.#resolveStopped(this.#release().then(() => error));
+  }
+
+  /** The script stops halfway, so its writes must reach neither a replica nor the append-only file. */
+  #abandonScript(): void {
+    this.programs.execution.abandon();
+    this.native.dropConnections();
+    this.native.aof('discard');
   }
 
   async #release(): Promise<void> {

@@ -244,6 +244,14 @@ describe('createCluster', () => {
     await expect.poll(values).toEqual([...'abc']);
   });
 
+  test('forms under fake timers', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const cluster = await createCluster({ shards: 1, replicas: 1 });
+    onTestFinished(() => cluster.close());
+    expect(await cluster.call('SET', 'k', 'v')).toBe('OK');
+  });
+
   test.each([{ shards: 0 }, { replicas: 0.5 }, { port: 7000 }, { shards: 1000 }])(
     'refuses %j',
     async (options) => {

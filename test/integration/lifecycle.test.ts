@@ -12,7 +12,7 @@ type Options = Record<string, string>;
 const RDB = { save: '3600 1' };
 const AOF = { appendonly: 'yes' };
 
-describe.each(ENTRY_POINTS)('%s', (_name, launchServer) => {
+describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
   let root: string;
   const launched: LaunchedServer[] = [];
   beforeEach(() => {
@@ -99,6 +99,23 @@ describe.each(ENTRY_POINTS)('%s', (_name, launchServer) => {
     await expect(server.send('SHUTDOWN NOSAVE')).rejects.toThrow();
     expect(await server.ended).toBe('clean');
   });
+
+  // On a shared thread the script would block this test as well.
+  test.skipIf(entryPoint === 'embedded')(
+    'SHUTDOWN NOSAVE during a script persists none of its writes',
+    async () => {
+      const server = await start({ ...AOF, 'busy-reply-threshold': '10' });
+      await server.send('SET k before');
+      const other = await RespClient.connect({ port: server.port });
+      const script = Promise.allSettled([
+        other.send('EVAL', 'redis.call("SET", "k", "half") while true do end', '0'),
+      ]);
+      await expect.poll(() => server.send('PING')).not.toBe('PONG');
+      await expect(server.send('SHUTDOWN NOSAVE')).rejects.toThrow();
+      await Promise.all([script, server.ended]);
+      expect(await (await start(AOF)).send('GET k')).toBe('before');
+    },
+  );
 
   test('a stopping primary waits for its replica, and both resume with a partial sync', async () => {
     const primary = await start(RDB);
