@@ -3,6 +3,7 @@
  * and only when an error is made. The script of a chunk has, as its name, the table for that; so it lives as long as the script.
  */
 
+import { isNativeError } from 'node:util/types';
 import { displayName } from './lexer.js';
 import type { CallSite } from './library.js';
 import { numberText } from './number-text.js';
@@ -199,7 +200,8 @@ export const where = (): string => callSite().position;
  */
 export function caught(thrown: unknown): LuaError {
   if (thrown instanceof LuaError) return thrown;
-  if (thrown instanceof RangeError) {
+  // Not instanceof: under Jest this module and the compiled script live in different contexts.
+  if (isNativeError(thrown) && thrown.name === 'RangeError') {
     if (thrown.message.startsWith('Maximum call stack')) return stackOverflow(thrown);
     // Strings, arrays and maps have a largest size.
     if (/^(Invalid|Map) /.test(thrown.message)) return new LuaError('not enough memory');
