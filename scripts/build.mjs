@@ -117,12 +117,14 @@ export async function buildTypeScript(force = false) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   await main(async () => {
     const args = new Set(process.argv.slice(2));
+    // npm's `prepare` hook, the only one that an install from git runs. `npm ci --omit=dev` runs it without the tools.
+    if (args.has('--prepare')) return findTool('typescript/package.json') && buildTypeScript();
     const force = args.delete('--force');
     const native = args.delete('--native');
     const ts = args.delete('--ts');
     const install = args.delete('--install');
     if (args.size > 0)
-      throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force --install`);
+      throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force --install --prepare`);
     if (install) {
       checkNodeVersion();
       await installDependencies();

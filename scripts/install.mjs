@@ -12,6 +12,9 @@ const checkout = existsSync(join(root, 'src'));
 const trouble = forced ? 'npm_config_build_from_source asks for it' : tryAddon();
 if (trouble === '') {
   // The usual case: silent.
+} else if (process.platform !== 'linux') {
+  // A project that depends on Kvasir must still install on a developer's laptop.
+  console.log('kvasir: the server needs Linux, so the native addon is not compiled on this system.');
 } else if (checkout) {
   console.log('kvasir: a checkout; "npm run build" compiles the addon.');
 } else {

@@ -1,11 +1,14 @@
 /**
- * Whether the package that `npm pack` makes serves where there is no compiler: packs it, installs it into
- * empty folders with an empty HOME, and starts it.
+ * Installs the package outside the checkout, from a tarball and from a git URL, and uses it as applications do.
  *
- *   node scripts/pack-test.mjs [--keep]        (--keep leaves the folders for a look)
+ *   node scripts/pack-test.mjs [--full] [--keep]
+ *
+ * By default no C++ is compiled: the checkout's addon stands in for the prebuilt one. --full builds the real prebuilt addons
+ * and has the install script compile with cmake and with node-gyp. --keep leaves the folders for inspection.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -18,10 +21,16 @@ import {
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buildNative, buildTypeScript } from './build.mjs';
 import { findProgram, root } from './native.mjs';
 import { main } from './setup.mjs';
 
 const PREBUILD = `prebuilds/${process.platform}-${process.arch}/kvasir.glibc.node`;
+const FULL = process.argv.includes('--full');
+/** Not development dependencies, because every install from git would download them. */
+const CHECKERS = ['jest@30.5.2', 'publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
+const CHECK_TIMEOUT_MS = 180_000;
+const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--prefer-offline'];
 
 function execute(command, args, options) {
   const result = spawnSync(command, args, { encoding: 'utf8', ...options });
@@ -40,15 +49,12 @@ function pathOf(dir, programs) {
   return dir;
 }
 
-/** A project with the tarball as its only dependency; its environment has the given PATH and an empty HOME. */
-function install(work, name, tarball, path, ...flags) {
-  const dir = join(work, name);
-  const home = join(work, `${name}-home`);
+/** A new project after `npm install ...args`. `overrides` apply to its environment. */
+function install(dir, args, overrides = {}) {
   mkdirSync(dir);
-  mkdirSync(home);
   writeFileSync(join(dir, 'package.json'), '{"private":true}');
-  const env = { PATH: path, HOME: home };
-  execute('npm', ['install', '--no-audit', '--no-fund', ...flags, tarball], { cwd: dir, env });
+  const env = { ...process.env, ...overrides };
+  execute('npm', [...NPM_INSTALL, ...args], { cwd: dir, env });
   return { dir, env, kvasir: join(dir, 'node_modules/kvasir') };
 }
 
@@ -118,62 +124,123 @@ function expect(condition, message) {
   if (!condition) throw new Error(message);
 }
 
+/** Copies the working tree into a new git repository, so that packing changes nothing in the checkout. */
+function stage(dir) {
+  const files = execute('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+    cwd: root,
+  });
+  for (const file of files.split('\0')) {
+    if (file !== '' && existsSync(join(root, file))) cpSync(join(root, file), join(dir, file));
+  }
+  const git = (...args) =>
+    execute('git', ['-c', 'user.name=test', '-c', 'user.email=', ...args], { cwd: dir });
+  git('init');
+  git('add', '.');
+  git('commit', '--no-gpg-sign', '-m', 'Package test');
+  symlinkSync(join(root, 'node_modules'), join(dir, 'node_modules'));
+  cpSync(join(root, 'dist'), join(dir, 'dist'), { recursive: true });
+  return dir;
+}
+
+/** Packs with no compiler on the PATH and returns the tarball. */
+function pack(source, barePath) {
+  if (FULL) execute('npm', ['run', 'build:prebuilds'], { cwd: source });
+  else cpSync(join(root, 'build/Release/kvasir.node'), join(source, PREBUILD));
+  const options = { cwd: source, env: { ...process.env, PATH: barePath }, encoding: 'utf8' };
+  const { status, stdout, stderr } = spawnSync('npm', ['pack'], options);
+  expect(status === 0, `npm pack failed\n${stdout}${stderr}`);
+  expect(
+    stderr.includes('Left out the prebuilt addon') === !FULL,
+    `wrong report of missing targets:\n${stderr}`,
+  );
+  const releasable = spawnSync('npm', ['run', 'prepublishOnly'], options).status === 0;
+  expect(releasable === FULL, 'a release must succeed only with every prebuilt addon');
+  return join(source, stdout.trim().split('\n').at(-1));
+}
+
+async function checkServes(project, addon, label) {
+  const file = loadedFile(project);
+  expect(file === addon, `${label}: loaded ${file}, not ${addon}`);
+  expect(existsSync(join(project.kvasir, 'docs/embedding.md')), `${label}: the docs are missing`);
+  await serves(project);
+  console.log(`${label}: serves`);
+}
+
+/** Runs test frameworks and the type checker on test/package, and the package linters on the tarball. */
+function checkConsumers({ dir }, tarball) {
+  cpSync(join(root, 'test/package'), dir, { recursive: true });
+  const tool = (name, from = dir) => join(from, 'node_modules/.bin', name);
+  for (const [label, command, ...args] of [
+    ['jest', tool('jest'), '--runInBand'],
+    ['node:test', process.execPath, '--test', 'node-test.cjs'],
+    ['tsc', tool('tsc', root), '--noEmit', '--strict', '--module', 'node16', 'types.mts', 'types.cts'],
+    ['publint', tool('publint'), 'run', '--strict', tarball],
+    ['attw', tool('attw'), tarball],
+  ]) {
+    execute(command, args, { cwd: dir, timeout: CHECK_TIMEOUT_MS });
+    console.log(`${label}: passes`);
+  }
+}
+
+function checkOtherSystems({ kvasir, env }) {
+  for (const platform of ['darwin', 'win32']) {
+    const pretend = `--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'${platform}'})`;
+    const options = { cwd: kvasir, env: { ...env, npm_config_build_from_source: 'true' }, encoding: 'utf8' };
+    execute('node', [pretend, 'scripts/install.mjs'], options);
+    const { status, stderr } = spawnSync('node', [pretend, 'bin/kvasir-server', '--port', '0'], options);
+    expect(status === 1 && /^.*needs Linux.*\n$/.test(stderr), `starting on ${platform} said: ${stderr}`);
+    console.log(`process.platform set to ${platform}: installs, and starting asks for Linux`);
+  }
+}
+
+async function checkNodeGyp(work, tarball, essentials) {
+  const programs = readdirSync('/usr/bin').map((name) => [name, join('/usr/bin', name)]);
+  const PATH = pathOf(
+    join(work, 'gyp-path'),
+    new Map([...programs.filter(([name]) => name !== 'cmake'), ...essentials]),
+  );
+  const project = install(join(work, 'damaged'), [tarball], { PATH });
+  const prebuilt = join(project.kvasir, PREBUILD);
+  writeFileSync(prebuilt, readFileSync(prebuilt).subarray(0, 4000));
+  execute('npm', ['rebuild', 'kvasir'], { cwd: project.dir, env: project.env });
+  await checkServes(
+    project,
+    join(project.kvasir, 'build/Release/kvasir.node'),
+    'damaged addon, rebuilt by node-gyp',
+  );
+}
+
 await main(async () => {
+  if (!FULL) await buildNative();
+  await buildTypeScript();
   const work = mkdtempSync(join(tmpdir(), 'kvasir-pack-'));
   try {
-    const packed = JSON.parse(
-      execute('npm', ['pack', '--json', '--pack-destination', work], { cwd: root }).replace(/^[^[{]*/s, ''),
-    );
-    const entry = Array.isArray(packed) ? packed[0] : Object.values(packed)[0];
-    const tarball = join(work, entry.filename);
-    for (const arch of ['x64', 'arm64']) {
-      const file = `prebuilds/linux-${arch}/kvasir.glibc.node`;
-      expect(
-        entry.files.some(({ path }) => path === file),
-        `the tarball has no ${file}`,
-      );
-    }
-    console.log(`packed ${entry.filename}: ${entry.files.length} files, ${entry.size} bytes`);
-
-    const bare = pathOf(join(work, 'bare-path'), [
+    const essentials = [
       ['node', process.execPath],
       ['npm', findProgram('npm')],
       ['sh', '/bin/sh'],
-    ]);
-    for (const flags of [[], ['--ignore-scripts']]) {
-      const project = install(work, `bare${flags.join('')}`, tarball, bare, ...flags);
-      const file = loadedFile(project);
-      expect(file === join(project.kvasir, PREBUILD), `loaded ${file}, not the prebuilt file`);
-      await serves(project);
-      console.log(`npm install ${flags.join(' ')} with only node, npm and sh on PATH: serves`);
-    }
+    ];
+    const PATH = pathOf(join(work, 'bare-path'), essentials);
+    const source = stage(join(work, 'source'));
+    const tarball = pack(source, PATH);
 
-    const everything = readdirSync('/usr/bin').map((name) => [name, join('/usr/bin', name)]);
-    const withoutCmake = pathOf(join(work, 'gyp-path'), [
-      ...everything.filter(([name]) => !['cmake', 'node', 'npm'].includes(name)),
-      ['node', process.execPath],
-      ['npm', findProgram('npm')],
-    ]);
-    for (const [tool, path] of [
-      ['cmake', process.env.PATH],
-      ['node-gyp', withoutCmake],
-    ]) {
-      const project = install(work, `damaged-${tool}`, tarball, path);
-      const prebuilt = join(project.kvasir, PREBUILD);
-      writeFileSync(prebuilt, readFileSync(prebuilt).subarray(0, 4000));
-      execute('npm', ['rebuild', 'kvasir'], { cwd: project.dir, env: project.env });
-      expect(
-        existsSync(join(project.kvasir, 'build/CMakeCache.txt')) === (tool === 'cmake'),
-        `the addon was not compiled with ${tool}`,
-      );
-      const file = loadedFile(project);
-      expect(
-        file === join(project.kvasir, 'build/Release/kvasir.node'),
-        `loaded ${file}, not the compiled file`,
-      );
-      await serves(project);
-      console.log(`a damaged prebuilt file: compiled with ${tool}, serves`);
-    }
+    const bare = install(join(work, 'bare'), [tarball], { PATH });
+    await checkServes(bare, join(bare.kvasir, PREBUILD), 'tarball, no compiler');
+    checkOtherSystems(bare);
+
+    const consumer = install(join(work, 'consumer'), ['--ignore-scripts', tarball, ...CHECKERS]);
+    await checkServes(consumer, join(consumer.kvasir, PREBUILD), 'tarball, --ignore-scripts');
+    checkConsumers(consumer, tarball);
+
+    // node-gyp-build looks for the addon in the folder that KVASIR_PREBUILD names.
+    const cloned = install(
+      join(work, 'git'),
+      [`git+file://${source}`],
+      FULL ? {} : { KVASIR_PREBUILD: root },
+    );
+    await checkServes(cloned, join(FULL ? cloned.kvasir : root, 'build/Release/kvasir.node'), 'git URL');
+
+    if (FULL) await checkNodeGyp(work, tarball, essentials);
   } finally {
     if (process.argv.includes('--keep')) console.log(`kept: ${work}`);
     else rmSync(work, { recursive: true, force: true });

@@ -1,11 +1,13 @@
 /**
  * Makes the binaries that the package ships: prebuilds/linux-<arch>/kvasir.glibc.node.
  *
- *   node scripts/prebuild.mjs [x64] [arm64] [--if-stale]        (neither: both)
+ *   node scripts/prebuild.mjs [x64] [arm64] [--if-stale] [--available]        (no target: all)
+ *
+ * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they are errors.
  *
  * They run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8). No static
- * libstdc++: it would ask for a newer glibc than the shared one does. Works on a Linux x64 machine; arm64 is
- * cross-compiled.
+ * libstdc++: it would ask for a newer glibc than the shared one does. x64 is built on an x64 machine;
+ * arm64 natively or with a cross-compiler.
  */
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -15,6 +17,9 @@ import { findProgram, isFresh, NATIVE_INPUTS, root, run, withProgress } from './
 import { main } from './setup.mjs';
 
 const FLOORS = { GLIBC: '2.28', GLIBCXX: '3.4.25', CXXABI: '1.3.11' };
+
+/** This machine cannot build a target, through no fault of the sources. */
+class ToolchainError extends Error {}
 
 const TARGETS = {
   x64: { programs: ['cmake', 'g++', 'strip'], packages: 'cmake g++ binutils', strip: 'strip', options: [] },
@@ -54,9 +59,12 @@ function productOf(arch) {
 
 async function prebuild(arch) {
   const { programs, packages, strip, options } = TARGETS[arch];
+  if (process.platform !== 'linux' || (arch === 'x64' && process.arch !== 'x64')) {
+    throw new ToolchainError(`linux-${arch}: cannot be built on ${process.platform}-${process.arch}`);
+  }
   const missing = programs.filter((name) => findProgram(name) === null);
   if (missing.length > 0) {
-    throw new Error(`linux-${arch}: ${missing.join(', ')} not found. apt-get install ${packages}`);
+    throw new ToolchainError(`linux-${arch}: ${missing.join(', ')} not found. apt-get install ${packages}`);
   }
   const ccache = findProgram('ccache');
   const build = join(root, `build-prebuild-${arch}`);
@@ -95,7 +103,7 @@ async function prebuild(arch) {
     const left = lowerVersions(file, FLOORS);
     if (left.length > 0) {
       const names = left.map(({ symbol, version }) => `  ${version} ${symbol}`).join('\n');
-      throw new Error(
+      throw new ToolchainError(
         `linux-${arch}: needs newer system libraries than Node 20 does (${JSON.stringify(FLOORS)}):\n${names}`,
       );
     }
@@ -108,14 +116,22 @@ async function prebuild(arch) {
 
 await main(async () => {
   const ifStale = process.argv.includes('--if-stale');
-  const wanted = process.argv.slice(2).filter((arg) => arg !== '--if-stale');
+  const available = process.argv.includes('--available');
+  const wanted = process.argv.slice(2).filter((arg) => !['--if-stale', '--available'].includes(arg));
   const unknown = wanted.find((arch) => !(arch in TARGETS));
   if (unknown !== undefined)
     throw new Error(`unknown target ${unknown}; known: ${Object.keys(TARGETS).join(' ')}`);
-  if (process.platform !== 'linux' || process.arch !== 'x64') {
-    throw new Error('prebuild runs on linux-x64; elsewhere "npm run build" compiles for the machine itself.');
-  }
   for (const arch of wanted.length > 0 ? wanted : Object.keys(TARGETS)) {
-    if (!ifStale || !isFresh(productOf(arch), NATIVE_INPUTS)) await prebuild(arch);
+    if (ifStale && isFresh(productOf(arch), NATIVE_INPUTS)) continue;
+    // An addon built from older sources must not be packed.
+    rmSync(productOf(arch), { force: true });
+    try {
+      await prebuild(arch);
+    } catch (error) {
+      if (!available || !(error instanceof ToolchainError)) throw error;
+      console.error(
+        `Left out the prebuilt addon for ${error.message}\nOn that target, installing compiles the addon.`,
+      );
+    }
   }
 });

@@ -1,0 +1,13 @@
+// Type-checked by scripts/pack-test.mjs against the installed package.
+import { createCluster, createServer, type ServerConfig } from 'kvasir';
+
+const config: ServerConfig = { maxclients: 10, save: ['60', '1'] };
+await createServer(config).listen({ port: 0 });
+
+await using server = createServer({ worker: true, requirepass: process.env.PASSWORD, 'lua-time-limit': 10 });
+server.on('error', (error) => console.log(error.message, new URL(server.url)));
+await using cluster = await createCluster({ shards: 3, replicas: 1, 'maxmemory-policy': 'allkeys-lru' });
+await cluster.call('SET', 'k', 1);
+
+// @ts-expect-error An object is not a value of any option.
+createServer({ maxclients: {} });
