@@ -1,5 +1,6 @@
 /** The unit of the workload: one command or one transaction, within one slot. */
-import { type RespArgument, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
+import { encode } from '../interop/differential/resp.js';
+import { type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 
 export interface Call {
   readonly args: readonly string[];
@@ -44,13 +45,16 @@ export const errorCode = (reply: RespValue | undefined): string =>
 export async function send(client: RespClient, operation: Operation, asking = false): Promise<RespValue[]> {
   const commands = operation.calls.map((call) => call.args);
   const transaction = operation.transaction || commands.length !== 1;
-  const prefix: RespArgument[][] = [['SELECT', operation.db], ...(asking ? [['ASKING']] : [])];
+  const requests = [
+    ['SELECT', `${operation.db}`],
+    ...(asking ? [['ASKING']] : []),
+    ...(transaction ? [['MULTI'], ...commands, ['EXEC']] : commands),
+  ];
   client.socket.cork();
   process.nextTick(() => client.socket.uncork());
-  const replies = await client.pipeline([
-    ...prefix,
-    ...(transaction ? [['MULTI'], ...commands, ['EXEC']] : commands),
-  ]);
+  // RespClient.pipeline allocates three buffers per argument, which is too slow here.
+  client.write(requests.map(encode).join(''));
+  const replies = await Promise.all(requests.map(() => client.readReply()));
   const error = replies.find((reply) => reply instanceof RespError);
   if (error !== undefined) {
     const reason = new RespError(error.message.replace(/^EXECABORT .*because of: /, ''));
