@@ -59,8 +59,12 @@ export class Cluster {
     await second.call('CLUSTER', 'ADDSLOTS', 0);
     await meet(first, second);
     await cluster.waitForAgreement();
-    round.execute = (operations) => cluster.#execute(operations);
     return cluster;
+  }
+
+  /** Call before the first slot moves. Until then the workload is pipelined to the first node, which is faster. */
+  followRedirections(): void {
+    this.round.execute = (operations) => this.#execute(operations);
   }
 
   async addReplica(primary: Server): Promise<Server> {

@@ -10,6 +10,7 @@ const PROGRESS_DB = '7';
 /** The restarted server must hold a prefix of the transactions that includes all acknowledged ones. */
 export async function crashAndRecover(round: Round, subject: Server): Promise<void> {
   const { random } = round;
+  await round.write(8);
   await paceSnapshots(round, subject);
   await subject.configure({ 'aof-use-rdb-preamble': random.pick(['yes', 'no']) });
   await subject.call(random.pick(['BGREWRITEAOF', 'BGREWRITEAOF', 'BGSAVE']));

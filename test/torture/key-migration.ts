@@ -16,7 +16,7 @@ async function moveKeys(
   const mover = await source.connect();
   await mover.send('SELECT', db);
   for (;;) {
-    const keys = (await mover.send('CLUSTER', 'GETKEYSINSLOT', slot, random.pick([1, 10, 100]))) as string[];
+    const keys = (await mover.send('CLUSTER', 'GETKEYSINSLOT', slot, random.pick([1, 2, 5, 20]))) as string[];
     if (keys.length === 0) break;
     if (random.chance(0.3)) target.stall(random.int(5, 30));
     const reply = await mover.send('MIGRATE', '127.0.0.1', target.port, '', db, TIMEOUT_MS, 'KEYS', ...keys);
@@ -27,6 +27,7 @@ async function moveKeys(
 
 export async function migrateKeyByKey(round: Round, cluster: Cluster): Promise<void> {
   round.usesMigrate = true;
+  cluster.followRedirections();
   const [source, target] = await cluster.sourceAndTarget();
   for (const node of cluster.nodes) await node.configure({ 'rdb-key-save-delay': 1000 });
   await round.random.pick(cluster.nodes).call(round.random.pick(['BGSAVE', 'BGREWRITEAOF']));

@@ -4,7 +4,7 @@ import { type Info, MB, type Server, waitFor } from './server.js';
 export const megabytes = (bytes: number): string => `${(bytes / MB).toFixed(1)} MB`;
 
 /** Buffers of file writers, values in transit, and spare capacity of strings that have grown. */
-const SLACK = 24 * MB;
+const SLACK = { mediumValues: 12 * MB, hugeValues: 24 * MB };
 /** Node.js itself, which `used_memory` does not count. */
 const RUNTIME = 256 * MB;
 /** These have limits of their own. */
@@ -27,6 +27,7 @@ export class MemoryBound {
   constructor(
     private readonly shadow: Server,
     private readonly snapshotBudget: number,
+    private readonly values: keyof typeof SLACK,
   ) {}
 
   async sample(subjects: readonly Server[]): Promise<void> {
@@ -46,7 +47,7 @@ export class MemoryBound {
       if (info.lazyfree_pending_objects !== '0') continue;
       const overhead = withoutBuffers(info) + Number(info.mem_snapshots ?? 0) - this.#largestDataset;
       this.peakOverhead = Math.max(this.peakOverhead, overhead);
-      if (overhead <= this.snapshotBudget + SLACK) continue;
+      if (overhead <= this.snapshotBudget + SLACK[this.values]) continue;
       throw new Error(
         `${name} uses ${megabytes(overhead)} beyond a data set of ${megabytes(this.#largestDataset)}, ` +
           `with a snapshot budget of ${megabytes(this.snapshotBudget)}`,

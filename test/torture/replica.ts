@@ -46,7 +46,7 @@ export async function checkReplica(round: Round, primary: Server, kind: SyncKind
     await round.write(2);
     await round.writeUntil('the replica to sync', linked, { withoutFlushAll: true });
   }
-  await round.write(3);
+  await round.write(10);
   await assertReplicaEqual(primary, replica);
   await replica.kill();
 }

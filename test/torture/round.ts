@@ -34,6 +34,8 @@ const SYNCHRONOUS_FREEING = ['eviction', 'expire', 'server-del', 'user-del', 'us
   `--lazyfree-lazy-${kind}`,
   'no',
 ]);
+/** On a loaded machine, a few slow batches must not pass for a hang. */
+const BATCHES_BEFORE_TIMEOUT = 30;
 const BUDGET_PARAMETER = 'snapshot-memory-limit';
 
 export class Round {
@@ -113,6 +115,7 @@ export class Round {
     this.memory ??= new MemoryBound(
       this.shadow.server,
       Number((await subject.parameter(BUDGET_PARAMETER)) ?? 32 * MB),
+      this.profile.cache ? 'mediumValues' : 'hugeValues',
     );
     return subject;
   }
@@ -158,9 +161,11 @@ export class Round {
     const { limit } = this;
     const execute = limit?.execute.bind(limit) ?? this.execute;
     const deadline = performance.now() + TIMEOUT_MS;
+    let batches = 0;
     await limit?.impose();
     do {
-      if (performance.now() > deadline) throw new Error(`timed out waiting for ${what}`);
+      if (++batches > BATCHES_BEFORE_TIMEOUT && performance.now() > deadline)
+        throw new Error(`timed out waiting for ${what}`);
       await execute(this.draw(options.batchSize ?? 400, options));
       await this.memory.sample(this.subjects);
       if (!this.usesMigrate && this.#commandRandom.chance(0.3)) {

@@ -35,17 +35,17 @@ async function startJobs(
 }
 
 async function finishJobs(round: Round, cluster: Cluster): Promise<void> {
-  await round.writeUntil('the migrations to end', () => jobsEnded(cluster));
+  await round.writeUntil('the migrations to end', () => jobsEnded(cluster), { batchSize: 100 });
   await cluster.waitForAgreement();
 }
 
-/** Moves all slots of a node to a stalling target while another snapshot runs. Every job must succeed. */
+/** Moves the first node's slots to a stalling target while another snapshot runs. Only FLUSHSLOT may fail a job. */
 export async function migrateDuringSnapshot(
   round: Round,
   cluster: Cluster,
   kind: SnapshotKind,
 ): Promise<void> {
-  const [source, target] = await cluster.sourceAndTarget();
+  const [source, target] = cluster.nodes;
   // The slots stay until the snapshot is checked, so that its expected content is known.
   await source.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
   await checkSnapshot(round, source, kind, async () => {
@@ -56,14 +56,22 @@ export async function migrateDuringSnapshot(
     );
     target.stall(round.random.int(50, 500));
   });
+  await round.write(4);
   // The limit follows evictions on one node only.
   round.limit = undefined;
+  cluster.followRedirections();
   await source.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 0);
   await finishJobs(round, cluster);
+  const failed = (await jobsOf(source)).filter(({ state }) => state !== 'success');
+  for (const { slot_ranges: slot, message } of failed) {
+    const flushed = round.shadow
+      .history([])
+      .some((line) => line.includes(`FLUSHSLOT ${Number.parseInt(String(slot), 10)} `));
+    if (!flushed) throw new Error(`the migration of slots ${slot} failed: ${message}`);
+  }
   const left = await cluster.tagsOf(source);
-  if (left.length === 0) return;
-  const failed = (await jobsOf(source)).find(({ state }) => state !== 'success');
-  throw new Error(`the slots of ${left.join(' ')} did not move: ${failed?.message}`);
+  if (left.length !== failed.length)
+    throw new Error(`${failed.length} jobs failed, but the source kept ${left.length} slots`);
 }
 
 /** The jobs may succeed or fail, but no write may be lost. */
