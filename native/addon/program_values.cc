@@ -13,6 +13,7 @@ namespace kvasir {
 
 namespace {
 
+constexpr int64_t kMaxString = (1 << 29) - 24;
 constexpr size_t kAtLeast = 1024;
 constexpr size_t kMostDigits = 10;
 // More than that is given back.
@@ -102,7 +103,10 @@ class ReplyReader {
     if (n < 0) return null();
     const Slice s(p_, static_cast<size_t>(n));
     p_ += n + 2;
-    return text(s);
+    if (n <= kMaxString) return text(s);
+    // See src/scripting/lua/huge-string.ts. A failure leaves an exception pending.
+    napi_value buffer = nullptr;
+    return napi_create_buffer_copy(env_, s.size, s.data, nullptr, &buffer) == napi_ok ? buffer : null();
   }
   napi_value status() {
     const Slice s = line();
@@ -152,8 +156,8 @@ napi_value program_string(napi_env env, Slice bytes, bool text) {
   return v;
 }
 
-std::optional<size_t> program_reply_size(Slice reply) {
-  constexpr int64_t kMaxString = (1 << 29) - 24, kMaxArray = 1 << 26;
+std::optional<size_t> program_reply_size(Slice reply, bool text) {
+  constexpr int64_t kMaxArray = 1 << 26;
   constexpr size_t kBytesPerValue = 32, kBytesPerObject = 192;
   size_t bytes = reply.size;
   for (const char* p = reply.data; p < reply.end();) {
@@ -164,7 +168,7 @@ std::optional<size_t> program_reply_size(Slice reply) {
     p = line_end + 2;
     bytes += type == '$' || type == ':' || type == '_' ? kBytesPerValue : kBytesPerObject;
     if (type == '$' || type == '=') {
-      if (n > kMaxString) return std::nullopt;
+      if (n > kMaxString && (text || type == '=')) return std::nullopt;
       if (n >= 0) p += n + 2;
     } else if (type == '*' || type == '~' || type == '%') {
       if ((type == '%' ? 2 * n : n) > kMaxArray) return std::nullopt;
@@ -191,7 +195,7 @@ void define_text_functions(Napi::Env env, Napi::Object exports) {
 // ------------------------------------------------------------------ ProgramStrings
 
 bool ProgramStrings::add(napi_env env, napi_value value, bool text) {
-  return text ? add_text(env, value) || add_array(env, value) : add_bytes(env, value);
+  return (text ? add_text(env, value) : add_bytes(env, value)) || add_array(env, value);
 }
 
 bool ProgramStrings::add_bytes(napi_env env, napi_value value) {

@@ -20,7 +20,7 @@ napi_value program_string(napi_env env, Slice bytes, bool text);
 // Strings of programs as bytes, one behind the other. It keeps its memory.
 class ProgramStrings {
  public:
-  // Takes a string; as text, also an Uint8Array, which is bytes. False: it is neither.
+  // Takes a string or a Uint8Array, which is bytes. False: it is neither.
   bool add(napi_env env, napi_value value, bool text);
   // What is not copied: it must stay where it is until clear().
   void refer_to(Slice s) { all_.push_back(s); }
@@ -45,9 +45,9 @@ class ProgramStrings {
   std::vector<Slice> all_;  // data nullptr: in bytes_, behind the one before
 };
 
-// Bytes of JavaScript heap that an encoded reply needs. Returns nothing if it has a string or an array that
+// Bytes of JavaScript heap that an encoded reply needs. Returns nothing if it has a text or an array that
 // is too long for V8.
-std::optional<size_t> program_reply_size(Slice reply);
+std::optional<size_t> program_reply_size(Slice reply, bool text);
 
 // An encoded reply as a value (ReplyValue in src/scripting/reply-value.ts). ok: what "+OK" becomes.
 napi_value program_reply(napi_env env, Slice reply, bool text, const Napi::ObjectReference& ok);

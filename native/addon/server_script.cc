@@ -25,9 +25,9 @@ constexpr size_t kHandlerFactor = 16;
 constexpr size_t kBytesPerArgument = 40;
 
 // Returns the reply of a script's command, or an error in its place if the script cannot hold it.
-Slice checked_reply(Slice reply, const ScriptWatchdog& watchdog) {
+Slice checked_reply(Slice reply, bool text, const ScriptWatchdog& watchdog) {
   if (reply.size < kLargeReply) return reply;
-  const std::optional<size_t> bytes = program_reply_size(reply);
+  const std::optional<size_t> bytes = program_reply_size(reply, text);
   if (!bytes)
     return Slice(
         "-ERR the reply is too large for a script: the limits are 536870888 bytes per string and 67108864 "
@@ -113,7 +113,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
     return nullptr;
   }
   const Slice reply = self.engine_->scripts.call(strings.all());
-  return program_reply(env, checked_reply(reply, *self.watchdog_), kText, self.ok_);
+  return program_reply(env, checked_reply(reply, kText, *self.watchdog_), kText, self.ok_);
 }
 
 // scriptCaller(text): the function above. It must not be called after this object is gone.
@@ -168,7 +168,7 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   if (result == nullptr) throw Napi::Error::New(env);
   napi_valuetype type;
   napi_typeof(env, result, &type);
-  if (type == napi_string) {
+  if (type == napi_string || (type == napi_object && Napi::Value(env, result).IsBuffer())) {
     program_strings_.add(env, result, program.text);
     call.reply().bulk(program_strings_.all()[0]);
     program_strings_.clear();

@@ -7,8 +7,18 @@ export const MB = 1024 * 1024;
 /** The rest of the heap is for garbage, for the server, and for what a script allocates between two checks. */
 const USABLE_SHARE = 0.7;
 
+/** V8's limit includes the young generation, which newer versions make larger. Long-lived values cannot use that. */
+const YOUNG_GENERATION = 48 * MB;
+
+/** The size that a flag of Node gives the heap, or Infinity. The last flag wins. */
+function sizeFromFlags(): number {
+  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  const [, megabytes] = /.*--max[-_](?:old[-_]space|heap)[-_]size[= ](\d+)/.exec(flags) ?? [];
+  return (Number(megabytes) || Infinity) * MB + YOUNG_GENERATION;
+}
+
 // Read once, because the addon raises V8's limit when it is reached.
-let size = getHeapStatistics().heap_size_limit;
+let size = Math.min(getHeapStatistics().heap_size_limit, sizeFromFlags());
 let standalone = false;
 let gc: (() => void) | undefined;
 
@@ -18,8 +28,7 @@ const systemMemory = (): number => Math.min(totalmem(), process.constrainedMemor
 /** For the standalone server: the heap may grow with the system's memory, unless a flag of Node sets its size. */
 export function claimHeap(): void {
   standalone = true;
-  const flags = `${process.execArgv.join(' ')} ${process.env.NODE_OPTIONS}`;
-  if (!/--max[-_](old[-_]space|heap)[-_]size/.test(flags)) size = systemMemory();
+  if (sizeFromFlags() === Infinity) size = systemMemory();
 }
 
 /** False if the heap is shared with an embedding application. */

@@ -7,7 +7,7 @@ export interface EncodedReply {
 }
 
 /** A bulk string, an integer below 2^53, or any reply. */
-export type ProgramReply = string | number | EncodedReply;
+export type ProgramReply = string | Buffer | number | EncodedReply;
 
 export interface Program {
   /**

@@ -3,7 +3,7 @@
 import { oneLine } from '../config/bytes.js';
 import { formatDouble, type RespVersion } from '../resp/reply.js';
 
-/** Strings are bytes, a character each (latin1), or text: as the program's language has them. */
+/** Strings are bytes, a character each (latin1), or text: as the program's language has them. Lua gets a Buffer for a huge string. */
 export type ReplyValue =
   | string // a bulk string
   | number // an integer

@@ -67,8 +67,22 @@ describe('the memory of a running script', () => {
     expect(await send('EVAL', read, 0)).toBe(2_000_000);
     await send('EVAL', fill, 0, 4000);
     expect(await send('EVAL', read, 0)).toContain('not enough memory for the reply');
-    await send('SETBIT', 'b', 2 ** 32 - 1, 1);
-    expect(await send('EVAL', "return redis.call('get', 'b')", 0)).toContain('too large for a script');
+  });
+
+  test("a value beyond V8's longest string is readable in Lua, and an error in JavaScript", async () => {
+    const { send } = await start([], ['--max-old-space-size=2048']);
+    await send('SETBIT', 'b', 2 ** 32 - 2, 1);
+    const source = `local b = redis.call('get', 'b')
+      return {type(b), #b, b:byte(-1), b:sub(-2), select(2, pcall(string.upper, b))}`;
+    expect(await send('EVAL', source, 0)).toEqual([
+      'string',
+      512 * MB,
+      2,
+      '\0\x02',
+      expect.stringContaining('does not support strings of more than'),
+    ]);
+    await send('FUNCTION', 'LOAD', js("return server.call('GET', 'b')"));
+    expect(await send('FCALL', 'f', 0)).toContain('too large for a script');
   });
 
   test('script-memory-limit stops only a script that has not written', async () => {

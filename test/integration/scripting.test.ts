@@ -9,7 +9,14 @@ let a: RespClient;
 let b: RespClient;
 
 beforeAll(async () => {
-  server = await startKvasir(['--enable-debug-command', 'yes', '--busy-reply-threshold', '20']);
+  server = await startKvasir([
+    '--enable-debug-command',
+    'yes',
+    '--busy-reply-threshold',
+    '20',
+    '--script-memory-limit',
+    '512mb',
+  ]);
 });
 afterAll(() => server.stop());
 beforeEach(async () => {

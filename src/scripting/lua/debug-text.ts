@@ -41,6 +41,7 @@ export function replyText(reply: ReplyValue, resp: RespVersion): string {
   if (reply === null) return resp === 3 ? '(null)' : 'NULL';
   const list = (items: readonly ReplyValue[]) => items.map((item) => replyText(item, resp));
   if (Array.isArray(reply)) return `[${list(reply).join(',')}]`;
+  if (reply instanceof Buffer) return `(${reply.length} bytes)`;
   if ('ok' in reply) return quote(`+${reply.ok}`);
   if ('err' in reply) return quote(`-${reply.err}`);
   if ('double' in reply) return `(double) ${formatDouble(reply.double)}`;

@@ -15,6 +15,7 @@ import {
 import { useMemoryCheck } from './allocation.js';
 import type { CallFrames } from './call-frames.js';
 import { protect } from './globals.js';
+import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { describe, raise, toText } from './library.js';
 import { caught, raised } from './positions.js';
 import { errorTable, ResultWriter } from './replies.js';
@@ -46,7 +47,10 @@ function uncaught(error: unknown): EncodedReply {
     const { value, position } = error;
     const err = value instanceof LuaTable ? value.getField('err') : undefined;
     counted = err !== undefined && (value as LuaTable).getField('ignore_error_stats_update') !== undefined;
-    text = value instanceof LuaTable ? (toText(err) ?? 'ERR unknown error') : `ERR ${describe(value)}`;
+    text =
+      value instanceof LuaTable
+        ? (toText(err) ?? 'ERR unknown error')
+        : `ERR ${value instanceof HugeString ? HUGE_STRING_ERROR : describe(value)}`;
     text += placeOf(position);
   } else {
     throw error;

@@ -5,6 +5,7 @@
 import { asciiLower, asciiUpper } from '../../config/bytes.js';
 import { reserve, reserveString } from './allocation.js';
 import { format } from './format.js';
+import { HugeString } from './huge-string.js';
 import {
   argumentError,
   checkFunction,
@@ -29,12 +30,19 @@ function position(at: number, length: number): number {
   return Math.max(from, 0);
 }
 
+/** checkString() for the first argument of a function that supports huge strings. */
+function checkAnyString(value: LuaValue, name: string, given: number): string | HugeString {
+  return typeof value === 'string' || value instanceof HugeString
+    ? value
+    : checkString(value, 1, name, given);
+}
+
 function len(s: LuaValue): LuaResult {
-  return checkString(s, 1, 'len', arguments.length).length;
+  return checkAnyString(s, 'len', arguments.length).length;
 }
 
 function sub(s: LuaValue, i: LuaValue, j?: LuaValue): LuaResult {
-  const text = checkString(s, 1, 'sub', arguments.length);
+  const text = checkAnyString(s, 'sub', arguments.length);
   const from = position(checkInteger(i, 2, 'sub', arguments.length), text.length);
   const to = j === undefined ? text.length : position(checkInteger(j, 3, 'sub', 3), text.length);
   return text.slice(from < 1 ? 0 : from - 1, to);
@@ -74,7 +82,7 @@ function rep(s: LuaValue, n: LuaValue): LuaResult {
 }
 
 function byte(s: LuaValue, i?: LuaValue, j?: LuaValue): LuaResult {
-  const text = checkString(s, 1, 'byte', arguments.length);
+  const text = checkAnyString(s, 'byte', arguments.length);
   const from = i === undefined ? 1 : position(checkInteger(i, 2, 'byte', 2), text.length);
   const to = j === undefined ? from : position(checkInteger(j, 3, 'byte', 3), text.length);
   const start = Math.max(from, 1);

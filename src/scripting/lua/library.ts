@@ -5,6 +5,7 @@
  * with (arguments.length), because messages tell "nil" from "no value".
  */
 
+import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { numberText, parseNumber } from './number-text.js';
 import { operationsFromHere } from './positions.js';
 import { LuaTable } from './table.js';
@@ -82,6 +83,7 @@ export function typeError(
   given: number,
   wanted: string,
 ): never {
+  if (value instanceof HugeString) argumentError(index, name, HUGE_STRING_ERROR);
   argumentError(index, name, `${wanted} expected, got ${index > given ? 'no value' : typeName(value)}`);
 }
 
@@ -164,6 +166,7 @@ export function describe(value: LuaValue): LuaValue {
     case 'function':
       return `function: ${address(value)}`;
     default: {
+      if (value instanceof HugeString) return value;
       if (value === NULL_POINTER) return 'userdata: (nil)';
       if (!(value instanceof LuaTable)) return `${value.type}: ${address(value)}`;
       const convert = value.metatable?.get('__tostring');

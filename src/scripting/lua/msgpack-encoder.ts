@@ -1,6 +1,8 @@
 /** Encodes Lua values in the shortest MessagePack format that holds them. */
 
+import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { TableIteration } from './iteration.js';
+import { raise } from './library.js';
 import { LongText } from './long-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
@@ -61,6 +63,7 @@ function write(out: LongText, value: LuaValue, depth: number): void {
   else if (typeof value === 'number') out.add(encodeNumber(value));
   else if (typeof value === 'boolean') out.add(value ? '\xc3' : '\xc2');
   else if (value instanceof LuaTable && depth < MAX_NESTING) writeTable(out, value, depth + 1);
+  else if (value instanceof HugeString) raise(HUGE_STRING_ERROR);
   else out.add('\xc0');
 }
 

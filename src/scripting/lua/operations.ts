@@ -4,6 +4,7 @@
  */
 
 import { checked } from './allocation.js';
+import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { power } from './lib-math.js';
 import { stringLibrary } from './lib-string.js';
 import { toNumber, typeName } from './library.js';
@@ -28,7 +29,7 @@ stringMetatable.isReadonly = true;
 
 export function metatableOf(value: LuaValue): LuaTable | undefined {
   if (value instanceof LuaTable) return value.metatable;
-  return typeof value === 'string' ? stringMetatable : undefined;
+  return typeof value === 'string' || value instanceof HugeString ? stringMetatable : undefined;
 }
 
 export function metamethod(value: LuaValue, event: string): LuaValue {
@@ -36,6 +37,7 @@ export function metamethod(value: LuaValue, event: string): LuaValue {
 }
 
 function wrongType(what: string, value: LuaValue, name: string | undefined): never {
+  if (value instanceof HugeString) throw operationError(HUGE_STRING_ERROR);
   const type = typeName(value);
   throw operationError(
     name === undefined
@@ -210,7 +212,9 @@ export function negate(value: LuaValue, name?: string): LuaValue {
 
 export function length(value: LuaValue, name?: string): number {
   if (value instanceof LuaTable) return value.length();
-  return typeof value === 'string' ? value.length : wrongType('get length of', value, name);
+  return typeof value === 'string' || value instanceof HugeString
+    ? value.length
+    : wrongType('get length of', value, name);
 }
 
 export function concatenate(
@@ -248,6 +252,7 @@ function comparison(left: LuaValue, right: LuaValue, event: string): LuaFunction
 }
 
 function incomparable(left: LuaValue, right: LuaValue): never {
+  if (left instanceof HugeString || right instanceof HugeString) throw operationError(HUGE_STRING_ERROR);
   const a = typeName(left);
   const b = typeName(right);
   // Lua tells types apart by their third letter: a string and a thread are "two string values".

@@ -4,6 +4,7 @@ import { oneLine } from '../../config/bytes.js';
 import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import type { ProgramReply } from '../program.js';
 import type { ReplyValue } from '../reply-value.js';
+import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { TableIteration } from './iteration.js';
 import { toInteger } from './library.js';
 import { LongText } from './long-text.js';
@@ -30,6 +31,7 @@ export function luaOf(reply: ReplyValue, resp: RespVersion): LuaValue {
   if (Array.isArray(reply)) return new LuaTable(reply.map((item) => luaOf(item, resp)));
   if ('ok' in reply) return LuaTable.ofStatus(reply.ok);
   if ('err' in reply) return errorTable(reply.err);
+  if (reply instanceof Buffer) return HugeString.of(reply);
   if ('double' in reply) return fields('double', reply.double);
   if ('bigNumber' in reply) return fields('big_number', reply.bigNumber);
   if ('verbatim' in reply) {
@@ -75,6 +77,7 @@ export class ResultWriter {
       const counted = value.getField('ignore_error_stats_update') !== undefined;
       return { encoded: `${counted ? '!' : '-'}${oneLine(value.getField('err') as string)}\r\n` };
     }
+    if (value instanceof HugeString) return value.bytes;
     const out = new LongText();
     this.#append(out, value, 0);
     return { encoded: out.toString() };
@@ -96,7 +99,7 @@ export class ResultWriter {
         }
         return value ? ':1\r\n' : this.#null();
     }
-    return this.#null();
+    return value instanceof HugeString ? `-ERR ${HUGE_STRING_ERROR}\r\n` : this.#null();
   }
 
   #append(out: LongText, value: LuaValue, depth: number): void {

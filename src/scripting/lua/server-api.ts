@@ -1,12 +1,14 @@
 /**
  * The table `server`, also called `redis`: what Lua programs can ask of the server. Names, checks and messages are Valkey's.
  */
+
 import { createHash } from 'node:crypto';
 import { apply } from '../../native/joined.js';
 import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../../version.js';
 import type { ReplyValue } from '../reply-value.js';
 import { reserve } from './allocation.js';
+import { HugeString } from './huge-string.js';
 import { raised } from './positions.js';
 import { errorTable, luaOf } from './replies.js';
 import { LuaTable } from './table.js';
@@ -86,7 +88,7 @@ export class ServerApi {
       pcall: this.#caller(false),
       acl_check_cmd: (...args: LuaValue[]) => {
         if (args.length === 0) fail(NO_ARGUMENTS);
-        const argv = commandOf(args);
+        const argv = args.some((value) => value instanceof HugeString) ? null : commandOf(args);
         if (argv === null) fail(BAD_ARGUMENTS.replace('Command arguments', 'server.acl_check_cmd arguments'));
         const allowed = calls.mayRun(argv);
         if (allowed === undefined) fail('ERR Invalid command passed to server.acl_check_cmd()');
@@ -124,6 +126,7 @@ export class ServerApi {
       sha1hex: (...args: LuaValue[]) => {
         if (args.length !== 1) fail('ERR wrong number of arguments');
         const [text] = args;
+        if (text instanceof HugeString) return createHash('sha1').update(text.bytes).digest('hex');
         const bytes = typeof text === 'string' ? text : typeof text === 'number' ? numberArgument(text) : '';
         return createHash('sha1').update(bytes, 'latin1').digest('hex');
       },
@@ -192,7 +195,11 @@ function commandOf(args: LuaValue[]): string[] | null {
     const value = args[i];
     if (typeof value === 'string') bytes += value.length;
     else if (typeof value === 'number') args[i] = numberArgument(value);
-    else return null;
+    else if (value instanceof HugeString) {
+      bytes += value.length;
+      // The core takes a buffer in place of a string.
+      (args as unknown[])[i] = value.bytes;
+    } else return null;
   }
   // The core copies them.
   reserve(bytes);

@@ -20,7 +20,7 @@ export type LuaValue = undefined | boolean | number | string | LuaTable | LuaFun
 
 /** A value that programs can only hand on: a coroutine, or something of a library's own. */
 export class LuaObject {
-  constructor(readonly type: 'thread' | 'userdata') {}
+  constructor(readonly type: 'thread' | 'userdata' | 'string') {}
 }
 
 /**
