@@ -173,8 +173,8 @@ Napi::Value import(const Door& d) {
 
 // ("export-client", link): the client that the link is from now on; 0: it is gone.
 Napi::Value export_client(const Door& d) {
-  const uint64_t id = d.reactor.take_link(d.info[1].ToNumber().Int32Value(),
-                                          [](Client& c) { c.flags.slot_export = c.flags.reply_off = true; });
+  const uint64_t id = d.reactor.links().convert_to_client(
+      d.info[1].ToNumber().Int32Value(), [](Client& c) { c.flags.slot_export = c.flags.reply_off = true; });
   return Napi::Number::New(d.env(), static_cast<double>(id));
 }
 

@@ -223,7 +223,7 @@ Napi::Value ServerObject::debug(const Napi::CallbackInfo& info) {
     nanosleep(&t, nullptr);
   } else if (what == "force-tls-write-error") {
     tls_.refuse_writes(on());
-    if (!on()) reactor(info).retry_writes();
+    if (!on()) reactor(info).writer().retry_writes();
   } else if (what == "glob-test") {
     glob_test();
   } else if (what == "crash") {

@@ -61,7 +61,7 @@ Napi::Value ServerObject::debugger(const Napi::CallbackInfo& info) {
     rehearsal_.reset();
     return env.Undefined();
   }
-  Connection* c = reactor(info).find(static_cast<uint64_t>(info[1].ToNumber().Int64Value()));
+  Connection* c = reactor(info).connections().find(static_cast<uint64_t>(info[1].ToNumber().Int64Value()));
   const bool here = c != nullptr && !c->closing;
   if (what == "read") return here ? receive(env, c->socket, info[2].ToNumber().Int32Value()) : env.Null();
   if (what == "write") {

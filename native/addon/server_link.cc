@@ -15,7 +15,7 @@ namespace {
 struct LinkDoor : Door {
   [[nodiscard]] int id() const { return info[1].ToNumber().Int32Value(); }
   // Of argument 1; nullptr: it is closed.
-  [[nodiscard]] OutboundLink* link() const { return reactor.link(id()); }
+  [[nodiscard]] OutboundLink* link() const { return reactor.links().find(id()); }
 };
 
 // ("open", {addresses, port, source, mptcp, keepalive, tls}): its number, or why it cannot be.
@@ -30,15 +30,15 @@ Napi::Value open(const LinkDoor& d) {
   target.source = o.Get("source").ToString().Utf8Value();
   target.mptcp = o.Get("mptcp").ToBoolean().Value();
   target.keepalive_s = o.Get("keepalive").ToNumber().Int64Value();
-  if (o.Get("tls").ToBoolean().Value()) target.secure = d.reactor.transports();
+  if (o.Get("tls").ToBoolean().Value()) target.secure = d.reactor.connections().transports();
   int id = 0;
-  const std::string error = d.reactor.open_link(std::move(target), &id);
+  const std::string error = d.reactor.links().open(std::move(target), &id);
   if (!error.empty()) return Napi::String::New(d.env(), error);
   return Napi::Number::New(d.env(), id);
 }
 
 Napi::Value close(const LinkDoor& d) {
-  d.reactor.close_link(d.id());
+  d.reactor.links().close(d.id());
   return d.undefined();
 }
 
@@ -103,7 +103,7 @@ Napi::Value drop_aside(const LinkDoor& d) {
 
 // ("obey", link, db): the client that it is now; 0: it is gone.
 Napi::Value obey(const LinkDoor& d) {
-  const uint64_t client = d.reactor.obey_link(d.id(), d.info[2].ToNumber().Int32Value());
+  const uint64_t client = d.reactor.links().convert_to_primary(d.id(), d.info[2].ToNumber().Int32Value());
   return Napi::Number::New(d.env(), static_cast<double>(client));
 }
 

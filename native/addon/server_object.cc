@@ -278,7 +278,7 @@ void ServerObject::await_reply(const Call& call) {
                  Napi::Number::New(env, static_cast<double>(c.task->id))});
 }
 
-void ServerObject::close(Client& c) { reactor_->close(static_cast<Connection&>(c)); }
+void ServerObject::close(Client& c) { reactor_->connections().close(static_cast<Connection&>(c)); }
 
 void ServerObject::control(const char* event, Slice detail) {
   notify_js([&](Napi::Env env) { on_control_.Call({Napi::String::New(env, event), latin1(env, detail)}); });
@@ -373,21 +373,21 @@ static Napi::Value listen_result(Napi::Env env, const ListenResult& r) {
 }
 
 Napi::Value ServerObject::listen_tcp(const Napi::CallbackInfo& info) {
-  return listen_result(
-      info.Env(), reactor(info).listen_tcp(info[0].ToString().Utf8Value(), info[1].ToNumber().Int32Value(),
-                                           info[2].ToNumber().Int32Value(), info[3].ToBoolean().Value(),
-                                           info[4].ToNumber().Uint32Value(), info[5].ToBoolean().Value()));
+  return listen_result(info.Env(), reactor(info).listeners().listen_tcp(
+                                       info[0].ToString().Utf8Value(), info[1].ToNumber().Int32Value(),
+                                       info[2].ToNumber().Int32Value(), info[3].ToBoolean().Value(),
+                                       info[4].ToNumber().Uint32Value(), info[5].ToBoolean().Value()));
 }
 
 Napi::Value ServerObject::listen_unix(const Napi::CallbackInfo& info) {
-  return listen_result(
-      info.Env(), reactor(info).listen_unix(latin1_bytes(info[0]), info[1].ToNumber().Int32Value(),
-                                            info[2].ToString().Utf8Value(), info[3].ToNumber().Int32Value()));
+  return listen_result(info.Env(), reactor(info).listeners().listen_unix(
+                                       latin1_bytes(info[0]), info[1].ToNumber().Int32Value(),
+                                       info[2].ToString().Utf8Value(), info[3].ToNumber().Int32Value()));
 }
 
 Napi::Value ServerObject::close_listeners(const Napi::CallbackInfo& info) {
   const std::string kind = info[0].ToString().Utf8Value();
-  reactor(info).close_listeners(kind == "tls" ? ListenerKind::kTls : ListenerKind::kTcp);
+  reactor(info).listeners().close(kind == "tls" ? ListenerKind::kTls : ListenerKind::kTcp);
   return info.Env().Undefined();
 }
 
@@ -422,7 +422,7 @@ Napi::Value ServerObject::drop_connections(const Napi::CallbackInfo& info) {
 }
 
 Napi::Value ServerObject::connect_local(const Napi::CallbackInfo& info) {
-  return Napi::Number::New(info.Env(), reactor(info).connect_local());
+  return Napi::Number::New(info.Env(), reactor(info).connections().connect_local());
 }
 
 Napi::Value ServerObject::redact(const Napi::CallbackInfo& info) {

@@ -70,7 +70,9 @@ Napi::Object link_object(Napi::Env env, const Client& c) {
 struct ReplicationDoor : Door {
   [[nodiscard]] Replication& repl() const { return engine.core.replication; }
   // The client that argument 1 names, or nullptr.
-  [[nodiscard]] Connection* client() const { return reactor.find(static_cast<uint64_t>(integer(info[1]))); }
+  [[nodiscard]] Connection* client() const {
+    return reactor.connections().find(static_cast<uint64_t>(integer(info[1])));
+  }
 };
 
 // The history and what is kept of it.
@@ -142,7 +144,7 @@ Napi::Value set_stage(const ReplicationDoor& d) {
   link.held = d.info[3].ToBoolean().Value();
   link.stuck_since_s = 0;
   if (link.stage == ReplicaStage::kOnline) link.ack_s = d.engine.core.mono_s;
-  if (link.streams()) d.reactor.queue_flush(*c);
+  if (link.streams()) d.reactor.writer().queue_flush(*c);
   return d.undefined();
 }
 
@@ -155,7 +157,7 @@ Napi::Value stream_from(const ReplicationDoor& d) {
   if (c->replica == nullptr) c->replica = std::make_unique<ReplicaLink>();
   auto reader = d.repl().reader_from(offset);
   // What its second connection got the data set with is kept for it.
-  const Connection* other = d.reactor.find(c->replica->rdb_client_id);
+  const Connection* other = d.reactor.connections().find(c->replica->rdb_client_id);
   const auto place = d.repl().places.find(c->replica->rdb_client_id);
   const PropagationStream::Reader* kept = nullptr;
   if (other != nullptr && other->replica->initial_offset == offset) kept = other->replica->reader.get();
@@ -188,7 +190,7 @@ Napi::Value place_of(const ReplicationDoor& d) {
 // ("stream-like", client, other): it stands where the other does, which waits for the same save.
 Napi::Value stream_like(const ReplicationDoor& d) {
   Connection* c = d.client();
-  const Connection* other = d.reactor.find(static_cast<uint64_t>(integer(d.info[2])));
+  const Connection* other = d.reactor.connections().find(static_cast<uint64_t>(integer(d.info[2])));
   if (c == nullptr || other == nullptr || other->replica->reader == nullptr) return d.undefined();
   const PropagationStream::Reader& reader = *other->replica->reader;
   c->replica->reader = std::make_unique<PropagationStream::Reader>(reader, reader.offset());
@@ -201,7 +203,7 @@ Napi::Value send(const ReplicationDoor& d) {
   Connection* c = d.client();
   if (c == nullptr) return d.undefined();
   c->out.add_copy(latin1_bytes(d.info[2]));
-  d.reactor.queue_flush(*c);
+  d.reactor.writer().queue_flush(*c);
   return d.undefined();
 }
 
@@ -217,12 +219,12 @@ Napi::Value send_file(const ReplicationDoor& d) {
   link.file_size = *size;
   link.stage = ReplicaStage::kSending;
   c->out.add_copy("$" + std::to_string(link.file_size) + "\r\n");
-  d.reactor.queue_flush(*c);
+  d.reactor.writer().queue_flush(*c);
   return d.undefined();
 }
 
 Napi::Value close(const ReplicationDoor& d) {
-  if (Connection* c = d.client()) d.reactor.close(*c);
+  if (Connection* c = d.client()) d.reactor.connections().close(*c);
   return d.undefined();
 }
 
@@ -231,12 +233,12 @@ Napi::Value close_after_reply(const ReplicationDoor& d) {
   Connection* c = d.client();
   if (c == nullptr) return d.undefined();
   c->flags.close_after_reply = true;
-  d.reactor.queue_flush(*c);
+  d.reactor.writer().queue_flush(*c);
   return d.undefined();
 }
 
 Napi::Value close_pipe(const ReplicationDoor& d) {
-  d.reactor.close_dataset_pipe();
+  d.reactor.replica_feed().close_dataset_pipe();
   return d.undefined();
 }
 
@@ -369,14 +371,14 @@ Napi::Value ServerObject::begin_sync(const Napi::CallbackInfo& info) {
   std::vector<uint64_t> clients;
   clients.reserve(ids.Length());
   for (uint32_t i = 0; i < ids.Length(); i++) clients.push_back(static_cast<uint64_t>(integer(ids.Get(i))));
-  const int fd = reactor(info).open_dataset_pipe(std::move(clients));
+  const int fd = reactor(info).replica_feed().open_dataset_pipe(std::move(clients));
   if (fd < 0) return save_failure(info.Env(), "pipe", errno);
   BackgroundSaves::Options options = save_options(engine(info), info[1].As<Napi::Object>());
   options.file.to_pipe = true;
   int id = 0;
   const int number = engine(info).saves.begin(fd, options, &id);
   if (number != 0) {
-    reactor(info).close_dataset_pipe();
+    reactor(info).replica_feed().close_dataset_pipe();
     return save_failure(info.Env(), "walk", number);
   }
   poller_->wake();

@@ -237,7 +237,7 @@ Napi::Value ServerObject::script(const Napi::CallbackInfo& info) {
         : kind == "function"
             ? "BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
             : nullptr;
-    if (e.core.busy != nullptr) reactor(info).turn_within();
+    if (e.core.busy != nullptr) reactor(info).serve_while_busy();
   } else if (what == "libraries") {
     if (info.Length() > 1) {
       e.core.libraries = strings(info[1].As<Napi::Array>());

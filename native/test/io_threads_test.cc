@@ -106,7 +106,7 @@ TEST(many_clients) {
   PollPoller poller;
   Reactor reactor(&fixture.engine, &poller);
   const std::string path = "/tmp/kvasir-io-threads-" + std::to_string(getpid());
-  CHECK(reactor.listen_unix(path, 0, "", 64).error.empty());
+  CHECK(reactor.listeners().listen_unix(path, 0, "", 64).error.empty());
   core.settings.io_threads_always_active = true;
   struct Peer {
     int fd;

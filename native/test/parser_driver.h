@@ -65,7 +65,7 @@ class ParserDriver {
     return true;
   }
 
-  // A read on the guess that a request of that shape comes, as Reactor::read_shaped.
+  // A read on the guess that a request of that shape comes, as RequestReader::read_shaped.
   bool read(const char* p, size_t n, Shape shape) {
     if (parser_.has_pending() || n <= shape.head || shape.bulk == 0) return read(p, n);
     const size_t got = std::min(n - shape.head, size_t{shape.bulk} + 2);

@@ -1,5 +1,5 @@
 /**
- * Sockets are reported once for what has arrived (native/core/net/reactor_receive.cc): whatever a read leaves behind, more
+ * Sockets are reported once for what has arrived (native/core/net/request_reader.cc): whatever a read leaves behind, more
  * bytes or the peer's end, is read without another report.
  */
 import { connect, type Socket } from 'node:net';

@@ -4,16 +4,14 @@
 #include <cstring>
 
 #include "net/address.h"
-#include "net/reactor.h"
 
 namespace kvasir {
 
-Connection::Connection(Reactor* reactor, uint64_t id, Socket accepted, ReplyArena* arena)
-    : Client(id, arena), socket(std::move(accepted)), reactor_(reactor) {}
+Connection::Connection(ConnectionHandler* handler, uint64_t id, Socket accepted, ReplyArena* arena)
+    : Client(id, arena), socket(std::move(accepted)), handler_(handler) {}
 
-void Connection::on_ready(bool is_readable, bool is_writable, bool ended) {
-  if (is_writable && writing) reactor_->writable(*this);
-  if (is_readable && !closing) reactor_->readable(*this, ended);
+void Connection::on_ready(bool readable, bool writable, bool ended) {
+  handler_->on_ready(*this, readable, writable, ended);
 }
 
 size_t Connection::postponed_size() const {
@@ -23,27 +21,27 @@ size_t Connection::postponed_size() const {
 }
 
 uint64_t Connection::unexecuted_bytes() const {
-  uint64_t n = parser.held() + (turn_requests > 0 ? turn_bytes : 0) + ahead_bytes;
+  uint64_t n = parser.held() + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes;
   for (const SavedRequest& s : saved) n += s.wire_bytes();
   return n;
 }
 
-size_t Connection::take_ahead(char* to, size_t room) {
-  const std::string& piece = ahead.front();
-  const size_t n = std::min(room, piece.size() - ahead_at);
-  memcpy(to, piece.data() + ahead_at, n);
-  ahead_at += n;
-  ahead_bytes -= n;
-  if (ahead_at == piece.size()) {
-    ahead.pop_front();
-    ahead_at = 0;
+size_t Connection::take_buffered(char* to, size_t room) {
+  const std::string& piece = buffered.front();
+  const size_t n = std::min(room, piece.size() - buffered_at);
+  memcpy(to, piece.data() + buffered_at, n);
+  buffered_at += n;
+  buffered_bytes -= n;
+  if (buffered_at == piece.size()) {
+    buffered.pop_front();
+    buffered_at = 0;
   }
   return n;
 }
 
-void Connection::output_added() { reactor_->output_added(*this); }
-void Connection::rerun() { reactor_->rerun(*this); }
-void Connection::unblocked() { reactor_->unblocked(*this); }
+void Connection::output_added() { handler_->on_output(*this); }
+void Connection::rerun() { handler_->on_rerun(*this); }
+void Connection::unblocked() { handler_->on_unblocked(*this); }
 
 std::string Connection::peer_address() const {
   if (peer_.empty()) peer_ = flags.unix_socket ? local_address() : peer_of(socket.fd()).text();
@@ -63,8 +61,8 @@ bool Connection::over_ipv6() const {
   return !flags.unix_socket && peer_of(socket.fd()).ip.find(':') != std::string::npos;
 }
 bool Connection::peer_is_loopback() const {
-  if (from_here_ < 0) from_here_ = flags.unix_socket || peer_of(socket.fd()).loopback() ? 1 : 0;
-  return from_here_ == 1;
+  if (loopback_ < 0) loopback_ = flags.unix_socket || peer_of(socket.fd()).loopback() ? 1 : 0;
+  return loopback_ == 1;
 }
 
 }  // namespace kvasir

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "commands/client.h"
 #include "net/poller.h"
@@ -12,10 +13,29 @@
 
 namespace kvasir {
 
-class Reactor;
+class Connection;
 
-// What the ring has received for a connection: n bytes in a buffer that it has lent us.
-struct Arrival {
+// The most input that one connection contributes to a turn, apart from a big argument.
+inline constexpr uint32_t kReadSize = 32 * 1024;
+// The range of Client::reply_buffer.
+inline constexpr size_t kReplyBufferMin = 1024, kReplyBufferMax = 16 * 1024;
+
+// Receives the events of connections. The Reactor routes each to the part that handles it.
+class ConnectionHandler {
+ public:
+  virtual ~ConnectionHandler() = default;
+  virtual void on_ready(Connection& c, bool readable, bool writable, bool ended) = 0;
+  // See Client::output_added(), rerun() and unblocked().
+  virtual void on_output(Connection& c) = 0;
+  virtual void on_rerun(Connection& c) = 0;
+  virtual void on_unblocked(Connection& c) = 0;
+  // See ConnectionTable::close() and free_closed().
+  virtual void on_close(Connection& c) = 0;
+  virtual void on_free(Connection& c) = 0;
+};
+
+// Input from a multishot receive: n bytes in one of the ring's buffers.
+struct RingInput {
   const char* data = nullptr;  // nullptr: nothing
   uint32_t n = 0;
   uint16_t buffer = 0;
@@ -23,7 +43,7 @@ struct Arrival {
 
 class Connection final : public Client, public Pollable {
  public:
-  Connection(Reactor* reactor, uint64_t id, Socket socket, ReplyArena* arena);
+  Connection(ConnectionHandler* handler, uint64_t id, Socket socket, ReplyArena* arena);
 
   void on_ready(bool readable, bool writable, bool ended) override;
 
@@ -36,7 +56,8 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] bool over_tls() const override { return socket.transport() != nullptr; }
   [[nodiscard]] int descriptor() const override { return socket.fd(); }
   [[nodiscard]] size_t query_size() const override {
-    return parser.pending_size() - parser.parsed_size() + (turn_requests > 0 ? turn_bytes : 0) + ahead_bytes;
+    return parser.pending_size() - parser.parsed_size() + (turn_requests > 0 ? turn_bytes : 0) +
+           buffered_bytes;
   }
   [[nodiscard]] size_t postponed_size() const override;
   [[nodiscard]] uint64_t unexecuted_bytes() const override;
@@ -49,53 +70,65 @@ class Connection final : public Client, public Pollable {
   }
   void unblocked() override;
 
-  // What it sends has to be done, and no error would undo it.
+  // Its commands have already run on another server, so they must not be refused.
   [[nodiscard]] bool obeyed() const { return flags.primary || flags.slot_import; }
 
-  static constexpr uint8_t kAlike = 2;  // so many requests of one shape make a guess
-  // Its next request is read to two places, on the guess that it is like the last ones.
-  [[nodiscard]] bool guesses_shape() const { return shape_seen >= kAlike && shape_holdoff == 0; }
+  static constexpr uint8_t kShapeRepeats = 2;  // requests of one shape before the next is guessed
+  // See RequestReader::read_shaped().
+  [[nodiscard]] bool guesses_shape() const { return shape_seen >= kShapeRepeats && shape_holdoff == 0; }
+  // The poller does not report input that is already in `buffered` or inside the TLS transport.
+  [[nodiscard]] bool may_have_buffered_input() const {
+    return !buffered.empty() || socket.transport() != nullptr;
+  }
+  // Moves at most `room` bytes from `buffered` to `to` and returns their number.
+  size_t take_buffered(char* to, size_t room);
 
   Socket socket;
   Poller::Handle handle = nullptr;
   RequestParser parser;
-  const Command* last_parsed = nullptr;  // of the last request that its parse() had
-  std::deque<SavedRequest> saved;
-  // Read before it was a client's connection, and to be executed before anything else; of the first piece
-  // ahead_at bytes are through.
-  std::deque<std::string> ahead;
-  size_t ahead_at = 0, ahead_bytes = 0;
-  // Moves some of it to `to`, at most `room` bytes; returns how many.
-  size_t take_ahead(char* to, size_t room);
+  const Command* last_parsed = nullptr;  // lookup hint for the next request
+  std::deque<SavedRequest> saved;        // requests of a blocked or postponed client
+  // Input received by an outbound link or the ring, to be parsed before the socket is read again. The first
+  // buffered_at bytes of the first piece are consumed.
+  std::deque<std::string> buffered;
+  size_t buffered_at = 0, buffered_bytes = 0;
   bool writing = false;       // waits for the socket to become writable
-  bool flush_queued = false;  // stands in the reactor's list of this turn
-  bool closing = false;       // stands in the reactor's list of connections to close
+  bool flush_queued = false;  // see ReplyWriter::queue_flush()
+  bool closing = false;       // see ConnectionTable::close()
   bool has_rest = false;      // unparsed input is left for later in this turn
-  bool touched = false;       // stands in the reactor's list of connections whose memory may have changed
+  bool touched = false;       // see ConnectionTable::touch()
   bool reading = true;
-  bool shaking = false;       // has a transport whose handshake is under way
-  bool unread = false;        // stands in the reactor's list of connections whose socket may hold more
-  bool ended = false;         // the end of what the peer sends is there to be read
-  bool expects_big = false;   // its last request had an argument that was read to its place
-  Shape shape;                // of its last request with a long last argument
-  uint8_t shape_seen = 0;     // how often in a row
-  uint8_t shape_holdoff = 0;  // reads for which no guess is made, since one was wrong
-  static constexpr uint32_t kReadRoom = 1024;
-  uint32_t read_room = kReadRoom;  // bytes set aside for it where many are read at once
-  // The ring receives for it, and the poller has nothing to tell; see reactor_ring.cc.
-  bool streamed = false;
-  Arrival arrival;                // to be read next, even before `ahead`
-  uint16_t steady = 0;            // reads in a row that brought whole requests
-  uint16_t steady_enough = 8;     // so many of them make it streamed; doubles each time that it does not last
-  uint64_t read_turn = 0;         // the turn of the last read
-  uint32_t gathering_window = 0;  // see Gathering::read()
-  uint32_t turn_bytes = 0;        // what it brought
-  uint32_t turn_requests = 0;     // how many of its requests are still to run
+  bool handshaking = false;   // TLS
+  bool unread = false;        // see SocketEvents::mark_unread()
+  bool ended = false;         // EOF follows the unread input
+  bool expects_big = false;   // the last request had an argument with a buffer of its own
+  Shape shape;                // of the last request with a long last argument
+  uint8_t shape_seen = 0;     // consecutive requests with that shape
+  uint8_t shape_holdoff = 0;  // reads left without a guess, after a wrong one
+  static constexpr uint32_t kMinBatchReadSize = 1024;
+  uint32_t batch_read_size = kMinBatchReadSize;  // buffer size in a batch of ring reads
+  bool multishot = false;                        // watched by the ring instead of the poller
+  RingInput ring_input;                          // precedes `buffered`
+  uint16_t complete_reads = 0;                   // consecutive reads that ended with a complete request
+  uint16_t multishot_threshold = 8;              // complete_reads needed; doubles on each cancellation
+  uint64_t read_turn = 0;                        // the turn of the last read
+  uint32_t gathering_window = 0;                 // see Gathering::read()
+  uint32_t turn_bytes = 0;                       // size of the last read
+  uint32_t turn_requests = 0;                    // requests of the last read that have not run
 
  private:
-  Reactor* reactor_;
+  ConnectionHandler* handler_;
   mutable std::string peer_, local_;  // addresses never change and cost a system call
-  mutable int8_t from_here_ = -1;     // through loopback; -1: nobody has asked
+  mutable int8_t loopback_ = -1;      // -1: not looked up yet
 };
+
+// Visits and removes every connection of the list except `kept`. `visit` may append to the list.
+template <class Visit>
+void drain_except(const Connection* kept, std::vector<Connection*>* list, const Visit& visit) {
+  for (size_t i = 0; i < list->size(); i++) {
+    if ((*list)[i] != kept) visit(*(*list)[i]);
+  }
+  std::erase_if(*list, [kept](const Connection* c) { return c != kept; });
+}
 
 }  // namespace kvasir

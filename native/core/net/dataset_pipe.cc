@@ -7,12 +7,17 @@
 #include <cerrno>
 #include <cstring>
 
-#include "net/reactor.h"
+#include "net/reply_writer.h"
 
 namespace kvasir {
 
-DatasetPipe::DatasetPipe(Reactor* reactor, Poller* poller, std::vector<uint64_t> clients)
-    : reactor_(*reactor), poller_(*poller), clients_(std::move(clients)) {}
+DatasetPipe::DatasetPipe(Core* core, Poller* poller, ConnectionTable* connections, ReplyWriter* writer,
+                         std::vector<uint64_t> clients)
+    : core_(*core),
+      poller_(*poller),
+      connections_(*connections),
+      writer_(*writer),
+      clients_(std::move(clients)) {}
 
 DatasetPipe::~DatasetPipe() {
   if (handle_ != nullptr) poller_.remove(handle_);
@@ -24,7 +29,7 @@ int DatasetPipe::open() {
   if (::pipe2(ends, O_CLOEXEC) != 0) return -1;
   fd_ = ends[0];
   fcntl(fd_, F_SETFL, O_NONBLOCK);
-  // As much as the system grants; what it has by default will do.
+  // Best effort: the default size also works.
   fcntl(fd_, F_SETPIPE_SZ, 1 << 20);
   handle_ = poller_.add(fd_, this, false);
   if (handle_ != nullptr) return ends[1];
@@ -36,16 +41,16 @@ int DatasetPipe::open() {
 
 void DatasetPipe::on_ready(bool, bool, bool) { pump(); }
 
-bool DatasetPipe::crowded() const {
+bool DatasetPipe::backlogged() const {
   return std::any_of(clients_.begin(), clients_.end(), [this](uint64_t id) {
-    const Connection* c = reactor_.find(id);
-    return c != nullptr && c->out.bytes() > kMostWaiting;
+    const Connection* c = connections_.find(id);
+    return c != nullptr && c->out.bytes() > kMaxUnsentBytes;
   });
 }
 
 void DatasetPipe::pump() {
-  if (crowded()) {
-    waiting_ = true;
+  if (backlogged()) {
+    paused_ = true;
     poller_.watch(handle_, false, false);
     return;
   }
@@ -54,32 +59,32 @@ void DatasetPipe::pump() {
   const ssize_t n = ::read(fd_, buffer->data(), kReadBytes);
   if (n < 0) {
     if (errno == EAGAIN || errno == EINTR) return;
-    reactor_.engine().core.log(
-        LogLevel::kWarning, "Diskless rdb transfer, read error sending DB to replicas: %s", strerror(errno));
+    core_.log(LogLevel::kWarning, "Diskless rdb transfer, read error sending DB to replicas: %s",
+              strerror(errno));
   }
   if (n <= 0) {
     poller_.remove(handle_);
     handle_ = nullptr;
-    reactor_.dataset_read();
+    core_.hooks->control("dataset-read", std::to_string(clients_.size()));
     return;
   }
   for (const uint64_t id : clients_) {
-    Connection* c = reactor_.find(id);
+    Connection* c = connections_.find(id);
     if (c == nullptr) continue;
     c->out.add_ref(buffer.get(), buffer->data(), static_cast<size_t>(n));
-    reactor_.queue_flush(*c);
+    writer_.queue_flush(*c);
   }
 }
 
-void DatasetPipe::relieved() {
-  if (!waiting_ || handle_ == nullptr || crowded()) return;
-  waiting_ = false;
+void DatasetPipe::resume_if_drained() {
+  if (!paused_ || handle_ == nullptr || backlogged()) return;
+  paused_ = false;
   poller_.watch(handle_, true, false);
 }
 
 void DatasetPipe::remove(uint64_t client) {
   std::erase(clients_, client);
-  relieved();
+  resume_if_drained();
 }
 
 }  // namespace kvasir

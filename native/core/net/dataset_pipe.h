@@ -11,38 +11,41 @@
 
 namespace kvasir {
 
-class Reactor;
+class ConnectionTable;
+class ReplyWriter;
+class Core;
 
 class DatasetPipe final : public Pollable {
  public:
-  // Bytes that wait for one replica before nothing more is read.
-  static constexpr size_t kMostWaiting = 1 << 20;
+  // Reading pauses while a replica has more unsent output than this.
+  static constexpr size_t kMaxUnsentBytes = 1 << 20;
   static constexpr size_t kReadBytes = 256 * 1024;
 
-  DatasetPipe(Reactor* reactor, Poller* poller, std::vector<uint64_t> clients);
+  DatasetPipe(Core* core, Poller* poller, ConnectionTable* connections, ReplyWriter* writer,
+              std::vector<uint64_t> clients);
   ~DatasetPipe() override;
   DatasetPipe(const DatasetPipe&) = delete;
   DatasetPipe& operator=(const DatasetPipe&) = delete;
 
-  // The end to write to, which is the caller's; -1: there is no pipe to be had (errno).
+  // Returns the write end, which the caller owns, or -1 with errno set.
   int open();
   void on_ready(bool readable, bool writable, bool ended) override;
-  // A client has got rid of some of its output, or is gone.
-  void relieved();
+  // Called when a replica has sent some of its output.
+  void resume_if_drained();
   void remove(uint64_t client);
-  // How many of its clients are left.
-  [[nodiscard]] size_t clients() const { return clients_.size(); }
 
  private:
   void pump();
-  bool crowded() const;
+  bool backlogged() const;
 
-  Reactor& reactor_;
+  Core& core_;
   Poller& poller_;
+  ConnectionTable& connections_;
+  ReplyWriter& writer_;
   std::vector<uint64_t> clients_;
   Poller::Handle handle_ = nullptr;
   int fd_ = -1;
-  bool waiting_ = false;  // for a client
+  bool paused_ = false;
 };
 
 }  // namespace kvasir

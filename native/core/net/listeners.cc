@@ -1,4 +1,4 @@
-#include "net/listener.h"
+#include "net/listeners.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -31,35 +31,59 @@ ListenResult failed(int fd, std::string what, int error_number = errno) {
 
 }  // namespace
 
-Reactor::Listener::Listener(Reactor* reactor, int fd, ListenerKind kind, std::string path)
-    : reactor_(reactor), fd_(fd), kind_(kind), path_(std::move(path)) {}
+class Listeners::Listener final : public Pollable {
+ public:
+  // Owns fd. A Unix socket's file is removed with it.
+  Listener(Listeners* owner, int fd, ListenerKind kind, std::string path);
+  ~Listener() override;
+  Listener(const Listener&) = delete;
+  Listener& operator=(const Listener&) = delete;
+  bool start();
+  void resume();
+  [[nodiscard]] ListenerKind kind() const { return kind_; }
+  void on_ready(bool readable, bool writable, bool ended) override;
 
-Reactor::Listener::~Listener() {
-  if (handle_ != nullptr) reactor_->poller().remove(handle_);
+ private:
+  void suspend(int error);
+
+  Listeners* owner_;
+  int fd_;
+  ListenerKind kind_;
+  std::string path_;
+  Poller::Handle handle_ = nullptr;
+  bool suspended_ = false;
+  int64_t error_logged_s_ = -1;
+};
+
+Listeners::Listener::Listener(Listeners* owner, int fd, ListenerKind kind, std::string path)
+    : owner_(owner), fd_(fd), kind_(kind), path_(std::move(path)) {}
+
+Listeners::Listener::~Listener() {
+  if (handle_ != nullptr) owner_->poller_.remove(handle_);
   ::close(fd_);
   if (kind_ == ListenerKind::kUnix) ::unlink(path_.c_str());
 }
 
-bool Reactor::Listener::start() {
-  handle_ = reactor_->poller().add(fd_, this, false);
+bool Listeners::Listener::start() {
+  handle_ = owner_->poller_.add(fd_, this, false);
   return handle_ != nullptr;
 }
 
-void Reactor::Listener::suspend(int error) {
+void Listeners::Listener::suspend(int error) {
   suspended_ = true;
-  reactor_->poller().ignore(handle_);
-  Core& core = reactor_->engine().core;
+  owner_->poller_.ignore(handle_);
+  Core& core = owner_->core_;
   if (std::exchange(error_logged_s_, core.mono_s) == core.mono_s) return;
   core.log(LogLevel::kWarning, "Accepting client connection: %s", strerror(error));
 }
 
-void Reactor::Listener::resume() {
-  if (std::exchange(suspended_, false)) reactor_->poller().watch(handle_, true, false);
+void Listeners::Listener::resume() {
+  if (std::exchange(suspended_, false)) owner_->poller_.watch(handle_, true, false);
 }
 
-void Reactor::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*ended*/) {
+void Listeners::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*ended*/) {
   if (!is_readable) return;
-  const Settings& settings = reactor_->engine().core.settings;
+  const Settings& settings = owner_->core_.settings;
   // A handshake costs as much as a thousand requests.
   const bool tls = kind_ == ListenerKind::kTls;
   for (int64_t n = tls ? settings.max_new_tls_connections_per_cycle : settings.max_new_connections_per_cycle;
@@ -70,12 +94,21 @@ void Reactor::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*end
       if (errno != EAGAIN && errno != EWOULDBLOCK) suspend(errno);
       return;
     }
-    reactor_->accepted(fd, kind_);
+    owner_->connections_.admit(fd, kind_);
   }
 }
 
-ListenResult Reactor::listen_tcp(const std::string& host, int port, int backlog, bool mptcp, uint32_t mark,
-                                 bool tls) {
+Listeners::Listeners(Core* core, Poller* poller, ConnectionTable* connections)
+    : core_(*core), poller_(*poller), connections_(*connections) {}
+
+Listeners::~Listeners() = default;
+
+void Listeners::resume() {
+  for (const auto& listener : listeners_) listener->resume();
+}
+
+ListenResult Listeners::listen_tcp(const std::string& host, int port, int backlog, bool mptcp, uint32_t mark,
+                                   bool tls) {
   addrinfo hints{};
   hints.ai_family = host.find(':') != std::string::npos ? AF_INET6 : AF_INET;
   hints.ai_socktype = SOCK_STREAM;
@@ -106,7 +139,7 @@ ListenResult Reactor::listen_tcp(const std::string& host, int port, int backlog,
     return r;
   }
   if (::listen(fd, backlog) != 0) return failed(fd, "listen: " + errno_text());
-  // As the original: a mark that may not be set is no reason not to serve.
+  // As in Valkey, a failure to set the mark is not fatal.
   if (mark != 0) setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof mark);
   ListenResult r;
   r.port = local_of(fd).port;
@@ -116,7 +149,8 @@ ListenResult Reactor::listen_tcp(const std::string& host, int port, int backlog,
   return r;
 }
 
-ListenResult Reactor::listen_unix(const std::string& path, int mode, const std::string& group, int backlog) {
+ListenResult Listeners::listen_unix(const std::string& path, int mode, const std::string& group,
+                                    int backlog) {
   sockaddr_un a{};
   a.sun_family = AF_UNIX;
   if (path.size() >= sizeof a.sun_path) {
@@ -145,8 +179,8 @@ ListenResult Reactor::listen_unix(const std::string& path, int mode, const std::
   return {};
 }
 
-void Reactor::close_listeners() { listeners_.clear(); }
-void Reactor::close_listeners(ListenerKind kind) {
+void Listeners::close() { listeners_.clear(); }
+void Listeners::close(ListenerKind kind) {
   std::erase_if(listeners_, [kind](const auto& l) { return l->kind() == kind; });
 }
 

@@ -1,0 +1,72 @@
+#include "net/client_cron.h"
+
+#include <algorithm>
+
+namespace kvasir {
+
+namespace {
+
+constexpr int64_t kHandshakeTimeoutSeconds = 60;
+
+// Tracks the size that Valkey's reply buffer would have: it shrinks for small replies and doubles when full.
+void resize_reply_buffer(Core& core, Connection& c) {
+  const size_t half = c.reply_buffer / 2;
+  if (half >= kReplyBufferMin && c.output_peak < half) {
+    c.reply_buffer = std::max(kReplyBufferMin, c.output_peak + 1);
+    core.counters.reply_buffer_shrinks++;
+  } else if (c.reply_buffer < kReplyBufferMax && c.output_peak == c.reply_buffer) {
+    c.reply_buffer = std::min(kReplyBufferMax, c.reply_buffer * 2);
+    core.counters.reply_buffer_expands++;
+  }
+}
+
+void adjust_buffers(Core& core, Connection& c) {
+  c.parser.trim(core.mono_s - c.last_interaction_s > 2);
+  if (c.turn_bytes < c.batch_read_size / 4) {
+    c.batch_read_size = std::max(Connection::kMinBatchReadSize, c.batch_read_size / 2);
+  }
+  core.client_peaks.note(c.query_size() + c.query_free() + c.argv_memory(), c.limited_output());
+  if (core.debug.reply_buffer_resizing) resize_reply_buffer(core, c);
+  const int64_t reset_ms = core.settings.reply_peak_reset_ms;
+  if (reset_ms >= 0 && core.mono_ms - c.output_peak_reset_ms >= reset_ms) {
+    c.output_peak = std::min(c.out.bytes(), c.reply_buffer);
+    c.output_peak_reset_ms = core.mono_ms;
+  }
+}
+
+}  // namespace
+
+void ClientCron::run(int64_t hz) {
+  Core& core = engine_->core;
+  size_t n = std::max<size_t>(5, core.clients.size() / static_cast<size_t>(hz));
+  n = std::min(n, core.clients.size());
+  auto it = core.clients.upper_bound(cursor_);
+  for (; n > 0 && !core.clients.empty(); n--) {
+    if (it == core.clients.end()) it = core.clients.begin();
+    auto& c = static_cast<Connection&>(*it->second);
+    cursor_ = it->first;
+    ++it;
+    if (c.closing || close_if_timed_out(c)) continue;
+    connections_.touch(c);
+    adjust_buffers(core, c);
+    engine_->enforce_output_limit(c);
+  }
+}
+
+bool ClientCron::close_if_timed_out(Connection& c) {
+  Core& core = engine_->core;
+  const int64_t idle_s = core.mono_s - c.last_interaction_s;
+  if (c.handshaking && idle_s > kHandshakeTimeoutSeconds) {
+    core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");
+  } else if (core.settings.timeout_s > 0 && c.blocked == Blocked::kNo &&
+             c.client_class() == ClientClass::kNormal && !c.flags.monitor &&
+             idle_s > core.settings.timeout_s) {
+    core.log(LogLevel::kVerbose, "Closing idle client");
+  } else {
+    return false;
+  }
+  connections_.close(c);
+  return true;
+}
+
+}  // namespace kvasir

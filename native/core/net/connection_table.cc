@@ -1,0 +1,193 @@
+#include "net/connection_table.h"
+
+#include <sys/socket.h>
+
+#include <cerrno>
+#include <cstring>
+
+#include "commands/auth.h"
+
+namespace kvasir {
+
+namespace {
+
+const char kProtectedMode[] =
+    "-DENIED Running in protected mode because protected mode is enabled and no password is set for the "
+    "default user. "
+    "In this mode connections are only accepted from the loopback interface. "
+    "If you want to connect from external computers, you may adopt one of the following solutions: "
+    "1) Disable protected mode by sending the command 'CONFIG SET protected-mode no' from the loopback "
+    "interface by "
+    "connecting from the same host the server is running on. "
+    "2) Disable protected mode in the configuration file and restart the server. "
+    "3) If you started the server manually just for testing, restart it with the '--protected-mode no' "
+    "option. "
+    "4) Set up an authentication password for the default user. "
+    "NOTE: You only need to do one of the above things in order for the server to start accepting "
+    "connections from the "
+    "outside.\r\n";
+
+// Best effort: the socket is closed next.
+void refuse(Socket& socket, const char* why) {
+  iovec part{const_cast<char*>(why), strlen(why)};
+  static_cast<void>(socket.send(&part, 1));
+}
+
+}  // namespace
+
+std::unique_ptr<Connection> ConnectionTable::create(Socket socket) {
+  Core& core = engine_->core;
+  auto c = std::make_unique<Connection>(handler_, core.next_client_id++, std::move(socket), replies_);
+  c->created_ms = c->output_peak_reset_ms = core.mono_ms;
+  c->last_interaction_s = core.mono_s;
+  return c;
+}
+
+Connection* ConnectionTable::insert(std::unique_ptr<Connection> c) {
+  Core& core = engine_->core;
+  Connection* const added = c.get();
+  added->handle = poller_->add(added->socket.fd(), added, true);
+  if (added->handle == nullptr) {
+    core.log(LogLevel::kWarning, "Error registering fd event for the new client connection: %s",
+             strerror(errno));
+    return nullptr;
+  }
+  core.clients.emplace(added->id, added);
+  connections_.emplace(added->id, std::move(c));
+  return added;
+}
+
+Connection* ConnectionTable::admit(int fd, ListenerKind kind) {
+  Core& core = engine_->core;
+  Socket socket(fd);
+  if (core.clients.size() >= static_cast<size_t>(core.settings.maxclients)) {
+    // A TLS client cannot read a reply before the handshake.
+    if (kind != ListenerKind::kTls) refuse(socket, "-ERR max number of clients reached\r\n");
+    core.counters.connections_rejected++;
+    return nullptr;
+  }
+  if (kind != ListenerKind::kUnix) {
+    set_nodelay(fd);
+    if (core.settings.tcp_keepalive_s > 0) set_keepalive(fd, core.settings.tcp_keepalive_s);
+  }
+  if (kind == ListenerKind::kTls) {
+    std::unique_ptr<Transport> transport = transports_->accept(fd);
+    if (transport == nullptr) return nullptr;
+    socket.wrap(std::move(transport));
+  }
+  auto c = create(std::move(socket));
+  c->flags.unix_socket = kind == ListenerKind::kUnix;
+  c->handshaking = kind == ListenerKind::kTls;
+  set_default_user(core, *c);
+  c->reply.resp = static_cast<uint8_t>(core.settings.client_default_resp);
+  core.counters.connections_received++;
+  if (!c->handshaking && refuse_if_protected(*c)) return nullptr;
+  Connection* const added = insert(std::move(c));
+  if (added != nullptr && core.logs(LogLevel::kVerbose)) {
+    core.log(LogLevel::kVerbose, "Accepted %s", added->peer_address().c_str());
+  }
+  return added;
+}
+
+int ConnectionTable::connect_local() {
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) return -errno;
+  // A client that was refused reads the reason from its end.
+  if (Connection* c = admit(ends[0], ListenerKind::kUnix)) {
+    c->user = nullptr;
+    c->flags.authenticated = c->flags.ever_authenticated = true;
+    c->reply.resp = 2;
+  }
+  return ends[1];
+}
+
+Connection* ConnectionTable::adopt(Socket socket, std::deque<std::string> received,
+                                   const std::function<void(Client&)>& prepare) {
+  auto c = create(std::move(socket));
+  for (const std::string& piece : received) c->buffered_bytes += piece.size();
+  c->buffered = std::move(received);
+  c->flags.authenticated = c->flags.ever_authenticated = true;
+  prepare(*c);
+  Connection* const added = insert(std::move(c));
+  if (added != nullptr && added->may_have_buffered_input()) {
+    events_.mark_unread(*added);
+    poller_->wake();
+  }
+  return added;
+}
+
+bool ConnectionTable::refuse_if_protected(Connection& c) {
+  Core& core = engine_->core;
+  if (!core.settings.protected_mode || !core.users.standard().nopass || c.peer_is_loopback()) return false;
+  refuse(c.socket, kProtectedMode);
+  core.counters.connections_rejected++;
+  return true;
+}
+
+bool ConnectionTable::continue_handshake(Connection& c) {
+  Core& core = engine_->core;
+  const Transport::Handshake step = c.socket.transport()->shake_hands();
+  if (step == Transport::Handshake::kFailed) {
+    core.log(LogLevel::kWarning, "Error accepting a client connection: %s (addr=%s laddr=%s)",
+             c.socket.error().c_str(), c.peer_address().c_str(), c.local_address().c_str());
+    close(c);
+    return false;
+  }
+  events_.watch_unsent(c);
+  if (step == Transport::Handshake::kGoesOn) {
+    // EOF follows the data and is not reported again.
+    if (c.ended) events_.mark_unread(c);
+    return false;
+  }
+  c.handshaking = false;
+  if (refuse_if_protected(c)) {
+    close(c);
+    return false;
+  }
+  const std::vector<std::string> names = c.socket.transport()->peer_names();
+  if (!names.empty()) authenticate_by_certificate(core, c, names);
+  return true;
+}
+
+Connection* ConnectionTable::find(uint64_t id) const {
+  const auto it = connections_.find(id);
+  return it == connections_.end() || it->second->closing ? nullptr : it->second.get();
+}
+
+void ConnectionTable::close(Connection& c) {
+  c.flags.close_asap = true;
+  if (c.closing) return;
+  c.closing = true;
+  engine_->core.clients.erase(c.id);
+  engine_->core.client_memory.forget(c);
+  if (c.waiting()) engine_->core.blocked_clients--;
+  engine_->forget(c);
+  events_.stop_watching(c);
+  handler_->on_close(c);
+  closing_.push_back(&c);
+  if (!turn_.running) poller_->wake();
+}
+
+void ConnectionTable::free_closed() {
+  if (closing_.empty()) return;
+  std::erase_if(touched_, [](const Connection* c) { return c->closing; });
+  for (Connection* c : closing_) {
+    handler_->on_free(*c);
+    events_.forget(*c);
+    c->out.clear();
+    connections_.erase(c->id);
+  }
+  closing_.clear();
+}
+
+void ConnectionTable::limit_client_memory() {
+  const bool follow = engine_->follows_client_memory();
+  for (Connection* c : touched_) {
+    c->touched = false;
+    if (follow && !c->closing) engine_->core.client_memory.update(*c);
+  }
+  touched_.clear();
+  if (follow) engine_->evict_clients();
+}
+
+}  // namespace kvasir

@@ -1,0 +1,84 @@
+// Owns the client connections, from admission (maxclients, protected mode, TLS handshake) to their release.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "engine/engine.h"
+#include "net/connection.h"
+#include "net/socket_events.h"
+#include "net/turn_state.h"
+
+namespace kvasir {
+
+enum class ListenerKind : uint8_t { kTcp, kTls, kUnix };
+
+class ConnectionTable {
+ public:
+  ConnectionTable(Engine* engine, Poller* poller, const TurnState* turn, SocketEvents* events,
+                  ReplyArena* replies, ConnectionHandler* handler)
+      : engine_(engine),
+        poller_(poller),
+        turn_(*turn),
+        events_(*events),
+        replies_(replies),
+        handler_(handler) {}
+
+  void secure(TransportSource* transports) { transports_ = transports; }
+  [[nodiscard]] TransportSource* transports() const { return transports_; }
+
+  // Takes ownership of an accepted socket. Returns nullptr if the client is refused.
+  Connection* admit(int fd, ListenerKind kind);
+  // Connects a client of the embedding program through a socket pair. It has no ACL user, so it may run every
+  // command. Returns the caller's end, or a negated errno.
+  int connect_local();
+  // Makes a client without an ACL user from a socket that we connected. `received` is executed before further
+  // input, and `prepare` sets the client's flags. Returns nullptr on failure.
+  Connection* adopt(Socket socket, std::deque<std::string> received,
+                    const std::function<void(Client&)>& prepare);
+  // Returns true once the TLS handshake is complete and the connection may be read.
+  bool continue_handshake(Connection& c);
+
+  // Returns nullptr if the connection is closed or closing.
+  [[nodiscard]] Connection* find(uint64_t id) const;
+  // Includes closing connections.
+  template <class Visit>
+  void for_each(const Visit& visit) {
+    for (auto& [id, c] : connections_) visit(*c);
+  }
+
+  // Removes the client from the server at once. The object stays valid until free_closed().
+  void close(Connection& c);
+  [[nodiscard]] bool has_closed() const { return !closing_.empty(); }
+  void free_closed();
+
+  // Records that the connection's memory use may have changed.
+  void touch(Connection& c) {
+    if (c.touched) return;
+    c.touched = true;
+    touched_.push_back(&c);
+  }
+  // Updates the accounting of touched connections and enforces maxmemory-clients.
+  void limit_client_memory();
+
+ private:
+  std::unique_ptr<Connection> create(Socket socket);
+  Connection* insert(std::unique_ptr<Connection> c);
+  bool refuse_if_protected(Connection& c);
+
+  Engine* engine_;
+  Poller* poller_;
+  const TurnState& turn_;
+  SocketEvents& events_;
+  ReplyArena* replies_;
+  ConnectionHandler* handler_;
+  TransportSource* transports_ = nullptr;
+  std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
+  std::vector<Connection*> closing_, touched_;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,47 @@
+// Sends replicas the data set, from a file or from a running save, and then the replication log.
+// commands/replica_link.h describes the stages.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "net/connection_table.h"
+#include "net/dataset_pipe.h"
+
+namespace kvasir {
+
+class ReplyWriter;
+
+class ReplicaFeed {
+ public:
+  ReplicaFeed(Engine* engine, Poller* poller, ConnectionTable* connections, ReplyWriter* writer)
+      : engine_(engine), poller_(poller), connections_(*connections), writer_(writer) {}
+
+  // Queues a flush for each online replica that is behind, and checks the output limit of the others.
+  void queue_flushes();
+  // Sends the data that follows a replica's replies and sets *more if some is left. Returns false if the
+  // connection was closed.
+  bool send(Connection& c, bool* more);
+  void count_sent(Connection& c, uint64_t n);
+  // A reply would corrupt the data that the replica is receiving.
+  void close_if_replied(Connection& c);
+
+  // Starts a diskless transfer to these clients. Returns the pipe's write end, or -1 with errno set.
+  int open_dataset_pipe(std::vector<uint64_t> clients);
+  void close_dataset_pipe() { dataset_.reset(); }
+  // nullptr unless a diskless transfer is running.
+  [[nodiscard]] DatasetPipe* dataset_pipe() const { return dataset_.get(); }
+
+ private:
+  bool send_file(Connection& c, bool* more);
+  ssize_t send_file_range(Socket& socket, int file, uint64_t at, size_t max_bytes);
+
+  Engine* engine_;
+  Poller* poller_;
+  ConnectionTable& connections_;
+  ReplyWriter* writer_;
+  std::unique_ptr<DatasetPipe> dataset_;
+  std::vector<char> tls_buffer_;  // allocated on first use
+};
+
+}  // namespace kvasir

@@ -1,0 +1,149 @@
+#include "net/reply_writer.h"
+
+#include <algorithm>
+#include <cerrno>
+
+namespace kvasir {
+
+namespace {
+
+constexpr int kReplyIovecs = 128;
+
+bool can_defer_send(const Connection& c) {
+  return !c.closing && !c.writing && !c.flags.close_after_reply && c.socket.transport() == nullptr &&
+         (c.replica == nullptr || c.replica->streams());
+}
+
+}  // namespace
+
+void ReplyWriter::send_queued() {
+  batch_io_.send(queue_, &results_);
+  finish_sends();
+}
+
+void ReplyWriter::send_queued_except(const Connection* busy) {
+  drain_except(busy, &queue_, [this](Connection& c) { flush_and_settle(c); });
+}
+
+void ReplyWriter::discard_output() {
+  connections_.for_each([](Connection& c) { c.out.clear(); });
+  queue_.clear();
+}
+
+bool ReplyWriter::defer_sends_to_ring() {
+  if (queue_.size() >= events_.ring().room() || batch_io_.threaded() ||
+      !std::all_of(queue_.begin(), queue_.end(), [](const Connection* c) { return can_defer_send(*c); })) {
+    return false;
+  }
+  if (!batch_io_.queue_sends(queue_, &results_)) poller_->wake();
+  return true;
+}
+
+void ReplyWriter::finish_sends() {
+  handle_batch_results();
+  for (size_t i = 0; i < queue_.size(); i++) flush_and_settle(*queue_[i]);
+  queue_.clear();
+}
+
+void ReplyWriter::handle_batch_results() {
+  Core& core = engine_->core;
+  // Closing a connection may append others to the queue.
+  for (size_t i = 0; i < results_.size(); i++) {
+    const IoResult& result = results_[i];
+    Connection& c = *queue_[i];
+    if (!result.called() || c.closing) continue;
+    if (c.replica == nullptr) {
+      handle_write_result(c, result.returned());
+    } else if (result.n > 0) {
+      core.counters.total_writes++;
+      c.replica->reader->consume(static_cast<uint64_t>(result.n));
+      replica_feed_.count_sent(c, static_cast<uint64_t>(result.n));
+    }
+  }
+  results_.clear();
+}
+
+// Output that the socket does not take moves from the turn's arena to the connection.
+void ReplyWriter::flush_and_settle(Connection& c) {
+  c.flush_queued = false;
+  if (c.closing) return;
+  if (!c.writing) flush(c);
+  if (c.closing) return;
+  if (c.flags.close_after_reply && c.reading) {
+    // Input after the command that ends the connection is ignored.
+    c.reading = false;
+    events_.watch(c);
+  }
+  c.out.settle();
+  engine_->enforce_output_limit(c);
+}
+
+// `n` is the result of sendmsg(). Returns false if the socket takes no more for now.
+bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
+  Core& core = engine_->core;
+  const size_t had = c.out.bytes();
+  if (had > c.output_peak) c.output_peak = std::min(had, c.reply_buffer);
+  core.counters.total_writes++;
+  if (n < 0) {
+    if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return false;
+    core.log(LogLevel::kVerbose, "Error writing to client: %s", c.socket.error().c_str());
+    connections_.close(c);
+    return false;
+  }
+  // Only input shows that a replication source is alive: ACKs can sit in the socket buffer for long.
+  if (!c.flags.slot_import && c.client_class() != ClientClass::kPrimary) c.last_interaction_s = core.mono_s;
+  c.net_out += static_cast<uint64_t>(n);
+  Counters& count = core.counters;
+  (c.flags.replica       ? count.net_repl_output
+   : c.flags.slot_export ? count.net_slot_export
+                         : count.net_output) += static_cast<uint64_t>(n);
+  c.out.consume(static_cast<size_t>(n));
+  return true;
+}
+
+bool ReplyWriter::flush(Connection& c) {
+  Core& core = engine_->core;
+  const size_t had = c.out.bytes();
+  while (!c.out.empty()) {
+    iovec iov[kReplyIovecs];
+    if (!handle_write_result(c, c.socket.send(iov, c.out.peek(iov, kReplyIovecs)))) break;
+  }
+  if (c.closing) return false;
+  bool more = !c.out.empty();
+  if (!more && c.socket.unsent()) [[unlikely]]
+    more = c.socket.send(nullptr, 0) < 0;
+  if (c.replica != nullptr) [[unlikely]] {
+    if (DatasetPipe* pipe = replica_feed_.dataset_pipe()) pipe->resume_if_drained();
+    c.replica->stuck_since_s = !more ? 0 : c.out.bytes() < had ? core.mono_s : c.replica->stuck_since_s;
+    if (!more && !replica_feed_.send(c, &more)) return false;
+    more |= c.socket.unsent();
+    // The send may have stopped with room left in the socket, so no new edge would be reported.
+    if (more && c.writing) events_.watch(c);
+  }
+  if (more != c.writing) {
+    c.writing = more;
+    events_.watch(c);
+  }
+  if (!more) {
+    if (c.replica == nullptr || c.replica->behind() == 0) c.soft_limit_since_s = 0;
+    if (c.flags.close_after_reply) {
+      connections_.close(c);
+      return false;
+    }
+  }
+  return true;
+}
+
+void ReplyWriter::on_writable(Connection& c) {
+  connections_.touch(c);
+  if (!flush(c)) return;
+  c.out.settle();
+}
+
+void ReplyWriter::retry_writes() {
+  connections_.for_each([this](Connection& c) {
+    if (c.writing && !c.closing) events_.watch(c);
+  });
+}
+
+}  // namespace kvasir

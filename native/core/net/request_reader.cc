@@ -1,0 +1,426 @@
+#include "net/request_reader.h"
+
+#include <sys/uio.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "commands/client_info.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr size_t kProbeSize = 1024;             // a short first read avoids copying a big argument
+constexpr size_t kPendingReadSize = 16 * 1024;  // minimum read into a connection's own buffer
+// Extra space after an expected request: a read that does not fill it has emptied the socket.
+constexpr size_t kSlack = 256;
+constexpr uint8_t kHoldoff = 64;  // reads without a guess after a wrong one
+
+RequestParser::Limits limits_of(const Core& core, const Connection& c) {
+  RequestParser::Limits limits;
+  limits.max_bulk = core.settings.proto_max_bulk_len;
+  limits.authenticated = !core.settings.auth_required || c.flags.authenticated;
+  limits.replicated = c.flags.primary;
+  // A lowered proto-max-bulk-len must not keep out values that the source has accepted.
+  if (c.flags.slot_import) limits.max_bulk = std::max(limits.max_bulk, RequestParser::Limits().max_bulk);
+  return limits;
+}
+
+}  // namespace
+
+void RequestReader::on_readable(Connection& c, bool ended) {
+  stats_.mark_active();
+  if (turn_.halted) return;
+  if (!c.reading) {
+    // A paused connection is reported only when the peer has gone.
+    connections_.close(c);
+    return;
+  }
+  if (ended) c.ended = true;
+  if (reads_at_once_) [[likely]] {
+    read(c);
+  } else {
+    events_.mark_unread(c);
+  }
+}
+
+void RequestReader::receive() {
+  reads_at_once_ = !batch_io_.threaded() && !events_.ring().is_open();
+  if (!turn_.halted) batch_io_.receive(events_.unread(), &input_, &results_);
+  read_unread();
+}
+
+void RequestReader::read_unread() {
+  events_.drain_unread([this](Connection& c, size_t i) {
+    // A paused connection is reported again when it resumes.
+    if (c.closing || !c.reading || turn_.halted) return;
+    stats_.mark_active();
+    if (i < results_.size() && results_[i].called()) {
+      read_batch_result(c, results_[i]);
+    } else {
+      read(c);
+    }
+  });
+  results_.clear();
+}
+
+void RequestReader::begin_read(Connection& c) {
+  c.read_turn = turn_.number;
+  connections_.touch(c);
+  c.turn_bytes = 0;
+  c.turn_requests = 0;
+}
+
+void RequestReader::read(Connection& c) {
+  if (c.flags.close_after_reply) return;
+  // One read per turn, even if the socket is reported twice: parsed arguments must not move. A replication
+  // source waits until a long command has ended.
+  if (c.read_turn == turn_.number || (engine_->core.busy != nullptr && c.obeyed())) {
+    events_.mark_unread(c);
+    return;
+  }
+  begin_read(c);
+  if (c.handshaking && !connections_.continue_handshake(c)) [[unlikely]]
+    return;
+  if (c.ring_input.data != nullptr) {
+    read_ring_input(c);
+    return;
+  }
+  if (!c.buffered.empty()) [[unlikely]] {
+    read_buffered(c);
+    return;
+  }
+  // A direct read could overtake the multishot receive.
+  if (c.multishot) return;
+  if (c.parser.has_pending()) {
+    read_pending(c);
+    return;
+  }
+  if (c.guesses_shape()) {
+    read_shaped(c);
+    return;
+  }
+  if (c.shape_holdoff > 0) c.shape_holdoff--;
+  char* p = input_.reserve(kReadSize);
+  const bool probed = c.expects_big;
+  const size_t asked = probed ? kProbeSize : kReadSize;
+  const ssize_t n = c.socket.receive(p, asked);
+  if (!handle_read_result(c, n, asked)) return;
+  input_.commit(static_cast<size_t>(n));
+  parse(c, p, p + n);
+  c.expects_big = c.parser.reading_big();
+  if (probed && c.expects_big && !c.closing) read_big(c);
+  if (static_cast<size_t>(n) < asked) consider_multishot(c);
+}
+
+void RequestReader::read_batch_result(Connection& c, const IoResult& result) {
+  begin_read(c);
+  if (c.shape_holdoff > 0) c.shape_holdoff--;
+  if (!handle_read_result(c, result.returned(), result.asked)) return;
+  // A full buffer grows for the next batch.
+  if (result.n == result.asked) c.batch_read_size = std::min(4 * result.asked, kReadSize);
+  parse(c, result.data, result.data + result.n);
+  c.expects_big = c.parser.reading_big();
+  if (result.n < result.asked) consider_multishot(c);
+}
+
+void RequestReader::read_ring_input(Connection& c) {
+  const RingInput input = std::exchange(c.ring_input, {});
+  if (c.parser.has_pending()) {
+    events_.copy_to_buffered(c, input, true);
+    read_buffered(c);
+  } else {
+    events_.hold_buffer(input.buffer);
+    stats_.count_received(c, input.n);
+    parse(c, input.data, input.data + input.n);
+    // More input may be buffered, or the poller may have reported some meanwhile.
+    if (!c.buffered.empty() || !c.multishot) events_.mark_unread(c);
+  }
+  if (c.closing) return;
+  // Bulk input goes back to direct reads, which avoid a copy and are limited per turn.
+  if (input.n == Ring::kBuffer || !c.buffered.empty() || c.parser.reading_big() || c.guesses_shape()) {
+    events_.watch(c);
+  }
+}
+
+// Takes as much as a socket read would, so that a long argument does not need a turn for each piece.
+void RequestReader::read_buffered(Connection& c) {
+  const bool pending = c.parser.has_pending();
+  size_t room = kReadSize;
+  char* const p = pending ? c.parser.read_buffer(kPendingReadSize, &room) : input_.reserve(kReadSize);
+  if (!c.parser.reading_big()) room = std::min(room, size_t{kReadSize});
+  size_t n = 0;
+  while (n < room && !c.buffered.empty()) n += c.take_buffered(p + n, room - n);
+  // The next turn continues with the remainder, then with the socket.
+  events_.mark_unread(c);
+  c.turn_bytes = static_cast<uint32_t>(std::min(n, size_t{kReadSize}));
+  if (pending) {
+    c.parser.did_read(n);
+    if (!enforce_input_limit(c)) parse_rest(c);
+  } else {
+    input_.commit(n);
+    parse(c, p, p + n);
+  }
+}
+
+// Appends to the incomplete request that the parser holds.
+void RequestReader::read_pending(Connection& c) {
+  size_t room = 0;
+  char* p = c.parser.read_buffer(kPendingReadSize, &room);
+  if (!c.parser.reading_big()) {
+    room = std::min<size_t>(room, kReadSize);
+    const ssize_t n = c.socket.receive(p, room);
+    if (!handle_read_result(c, n, room)) return;
+    c.parser.did_read(static_cast<size_t>(n));
+  } else {
+    char slack[kSlack];
+    iovec parts[2] = {{p, room}, {slack, kSlack}};
+    const ssize_t read = c.socket.receive(parts, 2);
+    if (!handle_read_result(c, read, room + kSlack)) return;
+    const auto n = static_cast<size_t>(read);
+    c.parser.did_read(std::min(n, room));
+    if (n > room) c.parser.keep(slack, n - room);
+  }
+  // Checked before parsing, because one read may complete an oversized argument.
+  if (!enforce_input_limit(c)) parse_rest(c);
+}
+
+// `n` is the result of reading `asked` bytes. Returns false if there is nothing to parse.
+bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
+  Core& core = engine_->core;
+  stats_.count_read(c);
+  if (c.socket.unsent()) [[unlikely]]
+    events_.watch_unsent(c);
+  if (n <= 0) {
+    if (n < 0 && errno == EINTR) {
+      events_.mark_unread(c);
+      return false;
+    }
+    if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return false;
+    if (n == 0 && core.logs(LogLevel::kVerbose)) {
+      core.log(LogLevel::kVerbose, "Client closed connection %s",
+               client_info(core, c, core.settings.hide_user_data_from_log).c_str());
+    } else if (n < 0) {
+      core.log(LogLevel::kVerbose, "Reading from client: %s", c.socket.error().c_str());
+    }
+    connections_.close(c);
+    return false;
+  }
+  // EOF follows the data and is not reported again.
+  if (static_cast<size_t>(n) == asked || c.ended || c.socket.ended()) events_.mark_unread(c);
+  stats_.count_received(c, static_cast<size_t>(n));
+  return true;
+}
+
+// Called after a read that emptied the socket.
+void RequestReader::consider_multishot(Connection& c) {
+  if (c.parser.has_pending() || c.guesses_shape() || c.ended) {
+    c.complete_reads = 0;
+  } else if (c.complete_reads < c.multishot_threshold) {
+    c.complete_reads++;
+  } else if (!batch_io_.threaded()) {
+    events_.try_start_multishot(c);
+  }
+}
+
+void RequestReader::record_shape(Connection& c, const Request& r) {
+  const Shape shape = Shape::of(r);
+  if (shape.bulk == 0) return;
+  c.shape_seen = shape == c.shape ? std::min(c.shape_seen + 1, int{Connection::kShapeRepeats}) : 1;
+  c.shape = shape;
+}
+
+// Guesses that the request has the shape of the last one, and reads its long last argument directly into the
+// buffer that will store it. A short request (a GET between SETs) needs no extra copy.
+void RequestReader::read_shaped(Connection& c) {
+  Core& core = engine_->core;
+  const Shape shape = c.shape;
+  StrRef value(StrBuf::try_create(0, shape.bulk + 2));
+  if (!value) {
+    c.shape_seen = 0;
+    events_.mark_unread(c);
+    return;
+  }
+  char* p = input_.reserve(Shape::kMaxHead);
+  const size_t expected = size_t{shape.head} + shape.bulk + 2;
+  char slack[kSlack];
+  iovec parts[3] = {{p, shape.head}, {value->data(), shape.bulk + 2}, {slack, kSlack}};
+  const ssize_t read = c.socket.receive(parts, 3);
+  if (!handle_read_result(c, read, expected + kSlack)) return;
+  const auto n = static_cast<size_t>(read);
+  if (n <= shape.head) {
+    input_.commit(n);
+    parse(c, p, p + n);
+    return;
+  }
+  input_.commit(shape.head);
+  const RequestParser::Limits limits = limits_of(core, c);
+  QueuedRequest item(&c);
+  const size_t got = std::min(n, expected) - shape.head;
+  const size_t more = n - shape.head - got;
+  switch (c.parser.adopt(p, shape, value.get(), got, limits, &args_, &item.pending.request)) {
+    case RequestParser::Adopted::kRequest:
+      static_cast<void>(value.take());
+      engine_->prepare(&item.pending, c.last_command);
+      queue_.push_back(item);
+      c.turn_requests++;
+      if (more > 0) {
+        c.parser.keep(slack, more);
+        parse_rest(c);
+      }
+      return;
+    case RequestParser::Adopted::kMore:
+      static_cast<void>(value.take());
+      enforce_input_limit(c);
+      return;
+    case RequestParser::Adopted::kWrongGuess:
+      c.shape_seen = 0;
+      c.shape_holdoff = kHoldoff;
+      c.parser.keep(p, shape.head);
+      c.parser.keep(value->data(), got);
+      c.parser.keep(slack, more);
+      parse_rest(c);
+      return;
+  }
+}
+
+// Reads the rest of a big argument whose start was just parsed.
+void RequestReader::read_big(Connection& c) {
+  size_t room = 0;
+  char* p = c.parser.read_buffer(0, &room);
+  const ssize_t n = c.socket.receive(p, room);
+  stats_.count_read(c);
+  if (n <= 0) {
+    // EOF or an error is handled by the next read.
+    if (n == 0 || (errno != EAGAIN && errno != EWOULDBLOCK)) events_.mark_unread(c);
+    return;
+  }
+  stats_.count_input(c, static_cast<size_t>(n));
+  c.parser.did_read(static_cast<size_t>(n));
+  if (!enforce_input_limit(c)) parse_rest(c);
+}
+
+void RequestReader::parse(Connection& c, const char* p, const char* end) {
+  Core& core = engine_->core;
+  const RequestParser::Limits limits = limits_of(core, c);
+  const char* const begin = p;
+  while (p < end) {
+    // Built in place: a copy would stall on the preceding stores.
+    QueuedRequest& item = queue_.emplace_back(&c);
+    Request& request = item.pending.request;
+    const ParseResult r = limits.authenticated && c.parser.parse_alike(&p, end, &args_, &request)
+                              ? ParseResult::kRequest
+                              : c.parser.parse(&p, end, limits, &args_, &request);
+    if (r == ParseResult::kError) {
+      item.state = QueuedRequest::State::kProtocolError;
+      c.parser.keep(p, static_cast<size_t>(end - p));
+      return;
+    }
+    if (r == ParseResult::kMore || item.pending.request.argc == 0) {
+      queue_.pop_back();
+      if (r == ParseResult::kMore) break;
+      continue;
+    }
+    engine_->prepare(&item.pending, c.last_parsed);
+    c.last_parsed = item.pending.command;
+    c.turn_requests++;
+    // Shapes are not guessed for pipelines.
+    if (p == end && *begin == '*' && c.turn_requests == 1) record_shape(c, item.pending.request);
+    if (!limits.authenticated) {
+      // The limits depend on what this request does (AUTH): the rest is parsed after it ran.
+      c.has_rest = p < end;
+      break;
+    }
+  }
+  if (p < end) {
+    c.parser.keep(p, static_cast<size_t>(end - p));
+    if (!c.has_rest) {
+      // Lets the parser allocate the final buffer of a big argument.
+      parse_rest(c);
+    }
+  }
+}
+
+void RequestReader::parse_rest(Connection& c) {
+  Core& core = engine_->core;
+  const RequestParser::Limits limits = limits_of(core, c);
+  const Command* hint = c.last_command;
+  c.has_rest = false;
+  compacting_.push_back(&c);
+  while (true) {
+    QueuedRequest& item = queue_.emplace_back(&c);
+    const ParseResult r = c.parser.parse_pending(limits, &args_, &item.pending.request);
+    if (r == ParseResult::kError) {
+      item.state = QueuedRequest::State::kProtocolError;
+      return;
+    }
+    if (r == ParseResult::kMore || item.pending.request.argc == 0) {
+      queue_.pop_back();
+      if (r == ParseResult::kMore) break;
+      continue;
+    }
+    engine_->prepare(&item.pending, hint);
+    hint = item.pending.command;
+    c.turn_requests++;
+    if (c.parser.pending().size == 0 && c.turn_requests == 1 && item.pending.request.bufs != nullptr) {
+      record_shape(c, item.pending.request);
+    }
+    if (!limits.authenticated) {
+      c.has_rest = c.parser.pending().size > 0;
+      break;
+    }
+  }
+  enforce_input_limit(c);
+}
+
+// Closes a connection that is over its query buffer limit, and returns whether it did.
+bool RequestReader::enforce_input_limit(Connection& c) {
+  Core& core = engine_->core;
+  if (c.obeyed()) return false;
+  const size_t unauthenticated = 1 << 20;
+  const size_t used = c.parser.held();
+  const bool over = used > static_cast<size_t>(core.settings.client_query_buffer_limit) ||
+                    (core.settings.auth_required && !c.flags.authenticated && used > unauthenticated);
+  if (!over) return false;
+  core.log(LogLevel::kWarning, "Closing client that reached max query buffer length: %s",
+           client_info(core, c, core.settings.hide_user_data_from_log).c_str());
+  core.counters.query_buffer_limit_disconnections++;
+  connections_.close(c);
+  return true;
+}
+
+Pending RequestReader::take_saved(Connection& c) {
+  Pending p;
+  // Removed first, because running it may save it again.
+  SavedRequest saved = std::move(c.saved.front());
+  c.saved.pop_front();
+  p.request = saved.restore(&args_);
+  engine_->prepare(&p, nullptr);
+  return p;
+}
+
+void RequestReader::queue_saved(Connection& c) {
+  QueuedRequest& item = queue_.emplace_back(&c);
+  item.state = QueuedRequest::State::kSaved;
+  item.pending = take_saved(c);
+}
+
+void RequestReader::compact_parsers(const Connection* busy) {
+  drain_except(busy, &compacting_, [](Connection& c) { c.parser.compact(); });
+}
+
+void RequestReader::reset() {
+  args_.reset();
+  input_.reset();
+  events_.release_buffers(0);
+}
+
+void RequestReader::rewind(const Mark& mark) {
+  args_.rewind(mark.args);
+  input_.rewind(mark.input);
+  events_.release_buffers(mark.ring_buffers);
+}
+
+}  // namespace kvasir

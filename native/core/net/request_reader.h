@@ -1,0 +1,90 @@
+// The receive phase of a turn: reads sockets and parses their input into a queue of requests. Most reads go
+// to an arena, where the arguments stay until the turn ends. An incomplete request moves to its connection's
+// parser.
+#pragma once
+
+#include <vector>
+
+#include "net/batch_io.h"
+#include "net/connection_table.h"
+#include "net/input_arena.h"
+
+namespace kvasir {
+
+struct QueuedRequest {
+  explicit QueuedRequest(Connection* c) : connection(c) {}
+  Connection* connection;
+  Pending pending;
+  // kSaved: taken from Connection::saved; the client's later requests wait for it.
+  enum class State : uint8_t { kRequest, kSaved, kProtocolError, kDone } state = State::kRequest;
+};
+
+class RequestReader {
+ public:
+  RequestReader(Engine* engine, const TurnState* turn, TurnStats* stats, SocketEvents* events,
+                BatchIo* batch_io, ConnectionTable* connections)
+      : engine_(engine),
+        turn_(*turn),
+        stats_(*stats),
+        events_(*events),
+        batch_io_(*batch_io),
+        connections_(*connections) {}
+
+  void on_readable(Connection& c, bool ended);
+  // Reads the connections in SocketEvents::unread(), in a batch where possible.
+  void receive();
+  // The same without a batch, which would overwrite the arguments of a running command.
+  void read_unread();
+  // Parses the input that the connection's parser holds.
+  void parse_rest(Connection& c);
+  // Removes the connection's first saved request and prepares it for execution.
+  Pending take_saved(Connection& c);
+  void queue_saved(Connection& c);
+
+  [[nodiscard]] bool has_requests() const { return !queue_.empty(); }
+  void swap_queue(std::vector<QueuedRequest>* other) { queue_.swap(*other); }
+
+  // Frees the parsers' consumed input, except that of `busy`, whose command is still running.
+  void compact_parsers(const Connection* busy = nullptr);
+  // Frees the memory of all requests of the turn.
+  void reset();
+  struct Mark {
+    InputArena::Mark input;
+    ArgArena::Mark args;
+    size_t ring_buffers;
+  };
+  [[nodiscard]] Mark mark() const { return {input_.mark(), args_.mark(), events_.held_buffers()}; }
+  // Frees the memory of the requests read since the mark.
+  void rewind(const Mark& mark);
+  void trim() { input_.trim(); }
+
+ private:
+  void read(Connection& c);
+  void begin_read(Connection& c);
+  void read_batch_result(Connection& c, const IoResult& result);
+  void read_ring_input(Connection& c);
+  void read_buffered(Connection& c);
+  void read_pending(Connection& c);
+  void read_shaped(Connection& c);
+  void read_big(Connection& c);
+  bool handle_read_result(Connection& c, ssize_t n, size_t asked);
+  void consider_multishot(Connection& c);
+  static void record_shape(Connection& c, const Request& r);
+  void parse(Connection& c, const char* p, const char* end);
+  bool enforce_input_limit(Connection& c);
+
+  Engine* engine_;
+  const TurnState& turn_;
+  TurnStats& stats_;
+  SocketEvents& events_;
+  BatchIo& batch_io_;
+  ConnectionTable& connections_;
+  InputArena input_;
+  ArgArena args_;
+  std::vector<QueuedRequest> queue_;
+  std::vector<Connection*> compacting_;
+  BatchIo::Results results_;   // for the first connections of SocketEvents::unread()
+  bool reads_at_once_ = true;  // false: ready sockets wait for the turn's batch
+};
+
+}  // namespace kvasir

@@ -1,0 +1,283 @@
+#include "net/request_runner.h"
+
+#include <algorithm>
+
+#include "commands/client_info.h"
+
+namespace kvasir {
+
+namespace {
+
+// A printable excerpt of the query buffer for the log: all of it, or its two ends.
+std::string query_sample(Slice rest) {
+  constexpr size_t kShown = 128;
+  std::string text(1, '\'');
+  if (rest.size < kShown) {
+    text.append(rest.data, rest.size);
+  } else {
+    text.append(rest.data, kShown / 2);
+    text.append("' (... more ").append(std::to_string(rest.size - kShown)).append(" bytes ...) '");
+    text.append(rest.end() - kShown / 2, kShown / 2);
+  }
+  text.push_back('\'');
+  for (char& c : text) {
+    if (c < ' ' || c > '~') c = '.';
+  }
+  return text;
+}
+
+}  // namespace
+
+void RequestRunner::run_queued(const ReplyArena& replies, const std::function<void()>& deliver) {
+  // Executing may queue more requests, such as those that followed an AUTH.
+  while (reader_.has_requests()) {
+    reader_.swap_queue(&running_);
+    run_batches(replies, deliver);
+    running_.clear();
+  }
+}
+
+// Before a batch runs, the entries of the next batch and the buckets of the one after it are prefetched. A
+// SELECT in between only wastes a prefetch. Prefetches are issued in a row because a TLB miss stalls other
+// instructions but not other prefetches.
+void RequestRunner::run_batches(const ReplyArena& replies, const std::function<void()>& deliver) {
+  const auto max_batch =
+      static_cast<size_t>(std::max<int64_t>(1, engine_->core.settings.prefetch_batch_max_size));
+  const bool prefetching = max_batch > 1 && running_.size() > 1;
+  const size_t batch = prefetching ? max_batch : running_.size();
+  if (prefetching) {
+    prefetch_buckets(0, 2 * batch);
+    prefetch_entries(0, batch);
+  }
+  for (size_t i = 0; i < running_.size(); i += batch) {
+    const size_t end = std::min(i + batch, running_.size());
+    if (prefetching) {
+      prefetch_buckets(end + batch, end + 2 * batch);
+      prefetch_entries(end, end + batch);
+      for (size_t j = i; j < end; j++) {
+        engine_->prefetch_value(&running_[j].pending, running_[j].connection->db);
+      }
+      engine_->run_prefetch();
+    }
+    for (size_t j = i; j < end; j++) {
+      running_at_ = j;
+      run(running_[j]);
+      if (replies.crowded()) deliver();
+    }
+  }
+}
+
+void RequestRunner::prefetch_buckets(size_t from, size_t end) {
+  end = std::min(end, running_.size());
+  for (; from < end; from++) {
+    engine_->prefetch_bucket(running_[from].pending, running_[from].connection->db);
+  }
+}
+
+void RequestRunner::prefetch_entries(size_t from, size_t end) {
+  end = std::min(end, running_.size());
+  if (from >= end) return;
+  Counters& n = engine_->core.counters;
+  n.prefetch_batches++;
+  uint64_t entries = 0;
+  for (; from < end; from++) {
+    const Pending& p = running_[from].pending;
+    entries += p.hash != 0 ? 1 : 0;
+    engine_->prefetch_entry(p, running_[from].connection->db);
+  }
+  n.prefetch_entries += entries;
+}
+
+void RequestRunner::run_remaining_except(const Connection* busy) {
+  std::vector<QueuedRequest> others;
+  for (size_t i = running_at_ + 1; i < running_.size(); i++) {
+    QueuedRequest& item = running_[i];
+    if (item.connection == busy || item.connection->obeyed() || item.state == QueuedRequest::State::kDone) {
+      continue;
+    }
+    others.push_back(item);
+    item.state = QueuedRequest::State::kDone;
+  }
+  for (QueuedRequest& item : others) run(item);
+}
+
+void RequestRunner::run_queued_while_busy() {
+  while (reader_.has_requests()) {
+    std::vector<QueuedRequest> items;
+    reader_.swap_queue(&items);
+    for (QueuedRequest& item : items) run(item);
+  }
+}
+
+void RequestRunner::run(QueuedRequest& item) {
+  Connection& c = *item.connection;
+  if (item.state == QueuedRequest::State::kRequest) [[likely]] {
+    execute(c, item.pending);
+  } else if (item.state == QueuedRequest::State::kSaved) {
+    run_saved(c, item.pending);
+  } else if (item.state == QueuedRequest::State::kProtocolError && !c.closing && !c.flags.close_after_reply) {
+    report_protocol_error(c);
+  }
+}
+
+// Drops the request and returns false if the connection is ending.
+bool RequestRunner::begin_request(Connection& c, Pending& p) {
+  connections_.touch(c);
+  // The cached clock was stale when the request was read.
+  c.last_interaction_s = engine_->core.mono_s;
+  if (!turn_.halted && !c.closing && !c.flags.close_after_reply) return true;
+  p.request.release_buffers();
+  return false;
+}
+
+void RequestRunner::execute(Connection& c, Pending& p) {
+  if (c.turn_requests > 0) c.turn_requests--;
+  if (!begin_request(c, p)) return;
+  if (c.blocked != Blocked::kNo) {
+    postpone(c, p);
+    return;
+  }
+  switch (engine_->execute(c, p)) {
+    case Executed::kPostponed:
+      postpone(c, p);
+      return;
+    case Executed::kBlocked:
+      block(c, p);
+      return;
+    case Executed::kDone:
+      finish_request(c, p);
+      return;
+  }
+}
+
+void RequestRunner::finish_request(Connection& c, Pending& p) {
+  p.request.release_buffers();
+  c.flags.reply_skip = c.flags.reply_skip_next;
+  c.flags.reply_skip_next = false;
+  if (c.flags.replica && !c.flags.monitor && !c.out.empty()) [[unlikely]]
+    replica_feed_.close_if_replied(c);
+  if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
+  engine_->client_changed(c);
+  // A pipeline must not pile up replies beyond the limit before the turn's end.
+  if ((c.out.bytes() > kReplyBufferMax || engine_->core.settings.enforce_reply_list) &&
+      engine_->enforce_output_limit(c)) {
+    return;
+  }
+  if (c.has_rest) {
+    c.has_rest = false;
+    reader_.parse_rest(c);
+  }
+}
+
+void RequestRunner::report_protocol_error(Connection& c) {
+  Core& core = engine_->core;
+  c.reply.error(parse_error_reply(c.parser.error(), c.parser.got()));
+  engine_->count_errors(c, nullptr);
+  const LogLevel level = c.flags.primary ? LogLevel::kWarning : LogLevel::kVerbose;
+  if (!core.logs(level)) {
+    // Nothing to format.
+  } else if (core.settings.hide_user_data_from_log) {
+    core.log(level, "Protocol error (%s) from client: %s. Query buffer: *redacted*",
+             parse_error_log(c.parser.error()), client_info(core, c, true).c_str());
+  } else {
+    core.log(level, "Protocol error (%s) from client: %s. Query buffer: %s",
+             parse_error_log(c.parser.error()), client_info(core, c, false).c_str(),
+             query_sample(c.parser.pending()).c_str());
+  }
+  c.flags.protocol_error = true;
+  if (c.flags.primary) {
+    if (c.parser.error() == ParseError::kReplicatedInline) {
+      core.log(
+          LogLevel::kWarning,
+          "WARNING: Receiving inline protocol from primary, primary stream corruption? Closing the primary "
+          "connection and discarding the cached primary.");
+    }
+    return connections_.close(c);
+  }
+  c.flags.close_after_reply = true;
+  writer_.queue_flush(c);
+}
+
+void RequestRunner::pause_reading(Connection& c) {
+  engine_->core.blocked_clients++;
+  c.reading = false;
+  events_.watch(c);
+}
+
+void RequestRunner::postpone(Connection& c, Pending& p) {
+  if (c.saved.empty()) {
+    postponed_.push_back(&c);
+    pause_reading(c);
+  }
+  c.saved.emplace_back(p.request);
+}
+
+// The blocked request becomes the first saved one.
+void RequestRunner::block(Connection& c, Pending& p) {
+  if (c.reading) pause_reading(c);
+  c.saved.emplace_front(p.request);
+  if (c.waits == nullptr) return;
+  for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
+}
+
+void RequestRunner::run_saved(Connection& c, Pending& p) {
+  if (begin_request(c, p)) {
+    switch (engine_->execute(c, p)) {
+      case Executed::kBlocked:
+        block(c, p);
+        return;
+      case Executed::kPostponed:
+        c.saved.emplace_front(p.request);
+        postponed_.push_back(&c);
+        return;
+      case Executed::kDone:
+        finish_request(c, p);
+    }
+  }
+  resume(c);
+}
+
+void RequestRunner::rerun(Connection& c) {
+  Pending p = reader_.take_saved(c);
+  run_saved(c, p);
+}
+
+void RequestRunner::unblocked(Connection& c) {
+  c.saved.pop_front();
+  writer_.queue_flush(c);
+  resume(c);
+}
+
+// Queues the next saved request, or resumes reading if there is none. They go one at a time because the write
+// gate of a slot export lets only a few through before it closes again.
+void RequestRunner::resume(Connection& c) {
+  c.blocked = Blocked::kNo;
+  if (!c.saved.empty() && !c.closing) {
+    reader_.queue_saved(c);
+  } else {
+    engine_->core.blocked_clients--;
+    if (c.closing) return;
+    c.reading = true;
+    events_.watch(c);
+    if (c.may_have_buffered_input()) events_.mark_unread(c);
+  }
+  if (!turn_.running && (reader_.has_requests() || !events_.unread().empty())) poller_->wake();
+}
+
+void RequestRunner::resume_postponed() {
+  std::vector<Connection*> list;
+  list.swap(postponed_);
+  // MIGRATEs go last, in their order: the first one would postpone the other requests again.
+  const auto migrates = std::stable_partition(list.begin(), list.end(), [](const Connection* c) {
+    return c->last_command == nullptr || c->last_command->key_rule != KeyRule::kMigrate;
+  });
+  // Rotate for fairness: a slot export lets only a few writes through at a time.
+  if (migrates != list.begin()) std::rotate(list.begin(), list.begin() + 1, migrates);
+  for (Connection* c : list) resume(*c);
+}
+
+void RequestRunner::forget(Connection& c) {
+  if (!c.saved.empty() && std::erase(postponed_, &c) > 0) engine_->core.blocked_clients--;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,71 @@
+// The execute phase of a turn: runs the queued requests in order, and saves those of blocked and postponed
+// clients until they can continue.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "net/reply_writer.h"
+#include "net/request_reader.h"
+
+namespace kvasir {
+
+class RequestRunner {
+ public:
+  RequestRunner(Engine* engine, Poller* poller, const TurnState* turn, SocketEvents* events,
+                ConnectionTable* connections, RequestReader* reader, ReplyWriter* writer,
+                ReplicaFeed* replica_feed)
+      : engine_(engine),
+        poller_(poller),
+        turn_(*turn),
+        events_(*events),
+        connections_(*connections),
+        reader_(*reader),
+        writer_(*writer),
+        replica_feed_(*replica_feed) {}
+
+  // Runs requests until the reader has none. Calls `deliver` between two requests when `replies` is crowded.
+  void run_queued(const ReplyArena& replies, const std::function<void()>& deliver);
+  // During a long command of `busy`: runs the other clients' requests that were to follow it.
+  void run_remaining_except(const Connection* busy);
+  // During a long command: runs the reader's requests and leaves the interrupted batch alone.
+  void run_queued_while_busy();
+
+  // Runs a blocked client's request again.
+  void rerun(Connection& c);
+  // Resumes a blocked client whose request has been answered.
+  void unblocked(Connection& c);
+  void resume_postponed();
+  [[nodiscard]] bool has_postponed() const { return !postponed_.empty(); }
+  // Called before the connection is freed.
+  void forget(Connection& c);
+
+ private:
+  void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);
+  void prefetch_buckets(size_t from, size_t end);
+  void prefetch_entries(size_t from, size_t end);
+  void run(QueuedRequest& item);
+  bool begin_request(Connection& c, Pending& p);
+  void execute(Connection& c, Pending& p);
+  void run_saved(Connection& c, Pending& p);
+  void finish_request(Connection& c, Pending& p);
+  void report_protocol_error(Connection& c);
+  void pause_reading(Connection& c);
+  void postpone(Connection& c, Pending& p);
+  void block(Connection& c, Pending& p);
+  void resume(Connection& c);
+
+  Engine* engine_;
+  Poller* poller_;
+  const TurnState& turn_;
+  SocketEvents& events_;
+  ConnectionTable& connections_;
+  RequestReader& reader_;
+  ReplyWriter& writer_;
+  ReplicaFeed& replica_feed_;
+  std::vector<QueuedRequest> running_;
+  size_t running_at_ = 0;  // index of the executing request
+  std::vector<Connection*> postponed_;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,14 @@
+// The position of the event loop. Only the Reactor changes it; its parts hold a const reference.
+#pragma once
+
+#include <cstdint>
+
+namespace kvasir {
+
+struct TurnState {
+  uint64_t number = 1;
+  bool running = false;  // work that is queued outside a turn must wake the poller
+  bool halted = false;   // see Reactor::halt()
+};
+
+}  // namespace kvasir
