@@ -9,7 +9,7 @@
 
 #include "base/rng.h"
 #include "check.h"
-#include "persist/rdb_stream.h"
+#include "persist/stream_codec.h"
 #include "types/stream.h"
 
 using namespace kvasir;

@@ -3,11 +3,11 @@
 #include <array>
 #include <string>
 
-#include "persist/rdb_hash.h"
-#include "persist/rdb_list.h"
-#include "persist/rdb_set.h"
-#include "persist/rdb_stream.h"
-#include "persist/rdb_zset.h"
+#include "persist/hash_codec.h"
+#include "persist/list_codec.h"
+#include "persist/set_codec.h"
+#include "persist/stream_codec.h"
+#include "persist/zset_codec.h"
 
 namespace kvasir {
 

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "persist/rdb_hash.h"
-#include "persist/rdb_list.h"
-#include "persist/rdb_stream.h"
-#include "persist/rdb_zset.h"
+#include "persist/hash_codec.h"
+#include "persist/list_codec.h"
+#include "persist/stream_codec.h"
+#include "persist/zset_codec.h"
 
 namespace kvasir {
 

@@ -1,4 +1,4 @@
-#include "persist/rdb_hash.h"
+#include "persist/hash_codec.h"
 
 #include <algorithm>
 #include <cstring>

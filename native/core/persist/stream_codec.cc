@@ -4,7 +4,7 @@
 //         consumers: number, (name, seen, [active], pending: number, raw id ...) ...) ...
 //
 // Ids are two lengths, except where said otherwise. What is in brackets came with type 19; `active` with 21.
-#include "persist/rdb_stream.h"
+#include "persist/stream_codec.h"
 
 namespace kvasir {
 

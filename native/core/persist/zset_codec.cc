@@ -1,4 +1,4 @@
-#include "persist/rdb_zset.h"
+#include "persist/zset_codec.h"
 
 #include <strings.h>
 

@@ -1,4 +1,4 @@
-#include "persist/rdb_list.h"
+#include "persist/list_codec.h"
 
 #include <optional>
 #include <string>

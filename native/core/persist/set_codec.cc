@@ -1,4 +1,4 @@
-#include "persist/rdb_set.h"
+#include "persist/set_codec.h"
 
 #include <algorithm>
 
