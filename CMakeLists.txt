@@ -20,7 +20,7 @@ option(KVASIR_LTO "Link-time optimisation in Release builds" ON)
 option(KVASIR_UNITY "Compile files several at a time" ON)
 set(KVASIR_SANITIZE "" CACHE STRING "Sanitizers for everything built, e.g. address,undefined")
 
-add_compile_options(-Wall -Wextra -Wno-unused-parameter -fno-strict-aliasing)
+add_compile_options(-Wall -Wextra -Werror=switch -Wno-unused-parameter -fno-strict-aliasing)
 set(KVASIR_OPTIMIZE "-O3" CACHE STRING "Optimisation in Release builds")
 set(CMAKE_CXX_FLAGS_RELEASE "${KVASIR_OPTIMIZE} -DNDEBUG")
 # The baseline every prebuilt binary runs on; faster instruction sets only behind run-time dispatch.

@@ -36,16 +36,11 @@ bool parse_scan_options(const Call& call, ScanOf of, int from, ScanOptions* out)
       out->filtered = out->pattern != Slice("*");
     } else if (equals_nocase(word, "type") && (of == ScanOf::kKeys || of == ScanOf::kCluster) && has_value) {
       const std::string name = call.arg(++i).str();
-      constexpr Type kTypes[] = {Type::kString, Type::kList, Type::kSet,
-                                 Type::kZset,   Type::kHash, Type::kStream};
-      const auto* type = std::find_if(std::begin(kTypes), std::end(kTypes),
-                                      [&](Type t) { return equals_nocase(name.c_str(), type_name(t)); });
-      if (type == std::end(kTypes)) {
+      if (!parse_type_name(name.c_str(), &out->type)) {
         call.reply().error(std::string("ERR unknown type name '") + name.c_str() + "'");
         return false;
       }
       out->any_type = false;
-      out->type = *type;
     } else if (equals_nocase(word, "slot") && of == ScanOf::kCluster && has_value) {
       if (out->slot >= 0) {
         call.reply().error("ERR SLOT option can only be specified once");

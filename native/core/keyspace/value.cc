@@ -1,7 +1,5 @@
 #include "keyspace/value.h"
 
-#include <array>
-
 #include "types/hash.h"
 #include "types/list.h"
 #include "types/set.h"
@@ -33,23 +31,28 @@ void string_mix(const Entry& e, Sha1::Digest* digest) {
   digest_mix(digest, e.string_value(tmp));
 }
 
-// By Type; a type without a row is not built and has no entries.
-constexpr std::array<const CollectionOps*, kTypes> kCollections = {
-    nullptr,    // strings live in their entry
-    &kListOps,  // list
-    &kSetOps,   // set
-    &kZsetOps,  // sorted set
-    &kHashOps,  // hash
-    nullptr,    // -
-    &kStreamOps,
-};
-
-const CollectionOps& ops(const Entry& e) { return *kCollections[static_cast<size_t>(e.type())]; }
+const CollectionOps& ops(const Entry& e) { return *value_ops(e.type()); }
 bool is_string(const Entry& e) { return e.type() == Type::kString; }
 
 }  // namespace
 
-const CollectionOps* value_ops(Type t) { return kCollections[static_cast<size_t>(t)]; }
+const CollectionOps* value_ops(Type t) {
+  switch (t) {
+    case Type::kString:
+      break;
+    case Type::kList:
+      return &kListOps;
+    case Type::kSet:
+      return &kSetOps;
+    case Type::kZset:
+      return &kZsetOps;
+    case Type::kHash:
+      return &kHashOps;
+    case Type::kStream:
+      return &kStreamOps;
+  }
+  return nullptr;
+}
 
 Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
   if (is_string(e)) return string_duplicate(e, key, expire_ms);

@@ -1,6 +1,6 @@
 // What differs from type to type when a value is handled as a whole: duplicating (COPY), freeing and what
 // that costs (UNLINK, FLUSHALL ASYNC), its size (MEMORY USAGE) and its digest (DEBUG DIGEST). A new type adds
-// its row to the table in value.cc; nothing else in the keyspace knows the types apart.
+// its case to value_ops(); nothing else in the keyspace knows the types apart.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 
 namespace kvasir {
 
-// The row of a type; nullptr of strings.
+// Returns nullptr for strings.
 const CollectionOps* value_ops(Type t);
 
 // An independent copy of the value under another key and deadline; access data starts anew. A long string is

@@ -13,14 +13,13 @@
 // A command has 64 elements at most, so that loading never stands still for long.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
 #include "keyspace/entry.h"
 #include "persist/chunk.h"
 #include "persist/load_types.h"
-#include "types/hash.h"
-#include "types/stream.h"
 
 namespace kvasir {
 
@@ -48,6 +47,10 @@ class AofCommands {
   void arg(uint64_t v);
   // As scores are written: every digit that counts.
   void arg(double v);
+  void command(std::initializer_list<Slice> argv) {
+    begin(argv.size());
+    for (const Slice word : argv) arg(word);
+  }
   // What another one has written.
   void written(Slice commands) { out_->append(commands.data, commands.size); }
 
@@ -59,6 +62,37 @@ class AofCommands {
   const StrBuf* pinned_ = nullptr;
 };
 
+// A command of the form "name key item...".
+struct AofAddCommand {
+  const char* name;
+  size_t args_per_item;
+};
+
+// Splits a known number of items into commands of at most kItemsPerCommand.
+class AofBatches {
+ public:
+  AofBatches(AofCommands* out, AofAddCommand command, Slice key, size_t items)
+      : out_(*out), command_(command), key_(key), left_(items) {}
+  // Call before writing the arguments of each item.
+  void item() {
+    if (in_command_ == 0) {
+      in_command_ = std::min(left_, AofCommands::kItemsPerCommand);
+      out_.begin(2 + in_command_ * command_.args_per_item);
+      out_.arg(Slice(command_.name));
+      out_.arg(key_);
+    }
+    in_command_--;
+    left_--;
+  }
+
+ private:
+  AofCommands& out_;
+  AofAddCommand command_;
+  Slice key_;
+  size_t left_;
+  size_t in_command_ = 0;
+};
+
 // The annotation that dates what follows; Unix time.
 void aof_write_time(std::string* out, int64_t second);
 void aof_write_select(AofCommands& out, int db);
@@ -67,18 +101,7 @@ void aof_write_library(AofCommands& out, Slice source);
 void aof_write_slot_import(AofCommands& out, const SlotImport& import);
 void aof_write_entry(AofCommands& out, const Entry& e);
 
-// Parts of it, for values that come in pieces: a field that has a deadline; of a stream the live entries of a
-// node, what follows all of them, a group, an entry that is pending in it, a consumer for whom nothing is;
-// and the deadline of the key, if it has one.
-void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value);
-void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp);
-void aof_write_numbers(AofCommands& out, Slice key, const Stream& s);
-void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
-void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
-                       int64_t delivered_ms, uint64_t deliveries);
-// After the pending entries of each group.
-void aof_write_pending_end(AofCommands& out, Slice key);
-void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer);
+// Writes nothing for a key without a deadline.
 void aof_write_deadline(AofCommands& out, const Entry& e);
 
 }  // namespace kvasir

@@ -2,18 +2,13 @@
 
 #include "base/lzf.h"
 #include "base/numbers.h"
-#include "types/hash.h"
+#include "persist/hash_codec.h"
+#include "persist/stream_codec.h"
 #include "types/list.h"
-#include "types/stream.h"
 
 namespace kvasir {
 
 namespace {
-
-// Of a stream there is none: its entries are commands.
-Slice name_of(Type type) {
-  return type == Type::kList ? "RPUSH" : type == Type::kSet ? "SADD" : type == Type::kZset ? "ZADD" : "HMSET";
-}
 
 bool worth_pinning(const StrBuf* buffer) {
   return buffer != nullptr && buffer->size() >= StringPin::kMinSize;
@@ -25,11 +20,10 @@ AofPieces::AofPieces(AofOutput* out, int db, const Entry& e, SnapshotMemory* mem
     : out_(*out),
       db_(db),
       key_(e.key().str()),
-      name_(name_of(e.type())),
-      width_(e.type() == Type::kZset || e.type() == Type::kHash ? 2 : 1),
+      add_(descriptor_of(e.type())->aof_add),
       charge_(memory, SnapshotCharge::Account::kBuffers) {
   AofCommands trailer(&trailer_);
-  if (e.type() == Type::kStream) aof_write_numbers(trailer, key_, Stream::of(e.collection()));
+  if (const auto write = descriptor_of(e.type())->aof_write_metadata) write(trailer, key_, e.collection());
   aof_write_deadline(trailer, e);
 }
 
@@ -43,8 +37,8 @@ AofCommands AofPieces::item() {
 void AofPieces::flush() {
   if (count_ == 0) return;
   AofCommands out = out_.commands(db_);
-  out.begin(2 + count_ * width_);
-  out.arg(name_);
+  out.begin(2 + count_ * add_.args_per_item);
+  out.arg(Slice(add_.name));
   out.arg(key_);
   out.written(items_);
   out_.done();
@@ -55,8 +49,8 @@ void AofPieces::flush() {
 AofCommands AofPieces::single_item() {
   flush();
   AofCommands out = out_.commands(db_);
-  out.begin(2 + width_);
-  out.arg(name_);
+  out.begin(2 + add_.args_per_item);
+  out.arg(Slice(add_.name));
   out.arg(key_);
   return out;
 }

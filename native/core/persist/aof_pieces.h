@@ -48,10 +48,9 @@ class AofPieces final : public CollectionSink {
   AofOutput& out_;
   const int db_;
   const std::string key_;
-  Slice name_;             // of the command that is being gathered,
-  size_t width_;           // how many arguments an item of it has,
-  std::string items_;      // those that there are,
-  size_t count_ = 0;       // and their number
+  const AofAddCommand add_;
+  std::string items_;      // the arguments gathered for the next add_
+  size_t count_ = 0;       // items in items_
   std::string trailer_;    // the last commands: a stream's counters, the key's deadline
   std::string group_;      // the name of the one that it is at
   SnapshotCharge charge_;  // for items_

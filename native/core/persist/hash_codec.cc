@@ -5,6 +5,7 @@
 #include <optional>
 #include <unordered_set>
 
+#include "base/numbers.h"
 #include "persist/rdb_pack.h"
 
 namespace kvasir {
@@ -176,6 +177,34 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   return result;
 }
 
+constexpr RdbType kRdbTypes[] = {RdbType::kHash, RdbType::kHashZipmap, RdbType::kHashZiplist,
+                                 RdbType::kHashListpack, RdbType::kHash2};
+constexpr AofAddCommand kAddCommand = {"HMSET", 2};
+
+void write_hash(AofCommands& out, Slice key, CollectionView c) {
+  size_t lasting = hash_size(c);
+  if (hash_has_deadlines(c)) {
+    hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
+      if (value.deadline == kNoExpiry) return;
+      lasting--;
+      aof_write_dated_field(out, key, field, value);
+    });
+  }
+  char number[kInt64Chars + 1];
+  AofBatches batches(&out, kAddCommand, key, lasting);
+  hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
+    if (value.deadline != kNoExpiry) return;
+    batches.item();
+    out.arg(field);
+    out.arg(value.str(number));
+  });
+}
+
+uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
+  hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) { visit(field.size + value.size()); });
+  return hash_size(c);
+}
+
 }  // namespace
 
 void rdb_save_field(RdbWriter& out, const Slice& field, const HashValue& value, bool dated) {
@@ -184,6 +213,30 @@ void rdb_save_field(RdbWriter& out, const Slice& field, const HashValue& value, 
   if (dated) out.le64(static_cast<uint64_t>(value.deadline));
 }
 
-const RdbCollection kRdbHash = {type, save, load};
+void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value) {
+  if (equals_nocase(key, "fields")) {  // HSETEX would take the key for its keyword
+    out.command({"HMSET", key, field, value.text});
+    return out.command({"HPEXPIREAT", key, std::to_string(value.deadline), "FIELDS", "1", field});
+  }
+  out.begin(8);
+  out.arg(Slice("HSETEX"));
+  out.arg(key);
+  out.arg(Slice("PXAT"));
+  out.arg(value.deadline);
+  out.arg(Slice("FIELDS"));
+  out.arg(Slice("1"));
+  out.arg(field);
+  out.arg(value.text, value.buffer);
+}
+
+constinit const TypeDescriptor kHashDescriptor = {
+    .rdb_types = kRdbTypes,
+    .rdb_type = type,
+    .rdb_save = save,
+    .rdb_load = load,
+    .aof_write = write_hash,
+    .aof_add = kAddCommand,
+    .scan_elements = scan_elements,
+};
 
 }  // namespace kvasir

@@ -1,16 +1,18 @@
-// Hashes as RDB objects.
+// Hashes as RDB objects and AOF commands.
+//
+// Loading keeps expired fields, as RESTORE requires. A primary that loads a file drops them with
+// hash_take_due() and propagates HDEL; a hash with no field left is not added.
 #pragma once
 
-#include "persist/rdb_object.h"
+#include "persist/type_descriptor.h"
 #include "types/hash.h"
 
 namespace kvasir {
 
-// Loading keeps fields whose deadline is past, as RESTORE must. Who loads a file as a primary drops them with
-// hash_take_due() and propagates HDEL; a hash without a field left is no key.
-extern const RdbCollection kRdbHash;
-
 // One field of a hash in a table, after their number. dated: of a type that has deadlines.
 void rdb_save_field(RdbWriter& out, const Slice& field, const HashValue& value, bool dated);
+
+// Writes a field that has a deadline.
+void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value);
 
 }  // namespace kvasir

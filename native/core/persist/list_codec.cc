@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "base/numbers.h"
 #include "persist/rdb_pack.h"
 #include "types/list.h"
 #include "types/ziplist.h"
@@ -111,6 +112,26 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   return result;
 }
 
+constexpr RdbType kRdbTypes[] = {RdbType::kList, RdbType::kListZiplist, RdbType::kListQuicklist,
+                                 RdbType::kListQuicklist2};
+constexpr AofAddCommand kAddCommand = {"RPUSH", 1};
+
+void write_list(AofCommands& out, Slice key, CollectionView c) {
+  char number[kInt64Chars + 1];
+  AofBatches batches(&out, kAddCommand, key, list_size(c));
+  ListReader reader(c, 0, ListEnd::kTail);
+  for (ListItem item; reader.take(&item);) {
+    batches.item();
+    out.arg(item.str(number));
+  }
+}
+
+uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
+  ListReader reader(c, 0, ListEnd::kTail);
+  for (ListItem item; reader.take(&item);) visit(item.size());
+  return list_size(c);
+}
+
 }  // namespace
 
 void rdb_save_node(RdbWriter& out, const ListNodeView& node) {
@@ -122,6 +143,14 @@ void rdb_save_node(RdbWriter& out, const ListNodeView& node) {
   }
 }
 
-const RdbCollection kRdbList = {type, save, load};
+constinit const TypeDescriptor kListDescriptor = {
+    .rdb_types = kRdbTypes,
+    .rdb_type = type,
+    .rdb_save = save,
+    .rdb_load = load,
+    .aof_write = write_list,
+    .aof_add = kAddCommand,
+    .scan_elements = scan_elements,
+};
 
 }  // namespace kvasir

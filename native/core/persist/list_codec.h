@@ -1,12 +1,10 @@
-// Lists as RDB objects.
+// Lists as RDB objects and AOF commands.
 #pragma once
 
-#include "persist/rdb_object.h"
+#include "persist/type_descriptor.h"
 #include "types/quicklist.h"
 
 namespace kvasir {
-
-extern const RdbCollection kRdbList;
 
 // One node, after their number.
 void rdb_save_node(RdbWriter& out, const ListNodeView& node);

@@ -1,64 +1,23 @@
 #include "persist/rdb_object.h"
 
-#include <array>
+#include <algorithm>
 #include <string>
 
-#include "persist/hash_codec.h"
-#include "persist/list_codec.h"
-#include "persist/set_codec.h"
-#include "persist/stream_codec.h"
-#include "persist/zset_codec.h"
+#include "persist/type_descriptor.h"
 
 namespace kvasir {
 
 namespace {
 
-// By Type.
-constexpr std::array<const RdbCollection*, kTypes> kCollections = {
-    nullptr,      // strings are no collections
-    &kRdbList,    // list
-    &kRdbSet,     // set
-    &kRdbZset,    // sorted set
-    &kRdbHash,    // hash
-    nullptr,      // -
-    &kRdbStream,  // stream
-};
-
-// The type a value of this RDB type has.
-bool type_from(uint8_t rdb, Type* type) {
-  switch (static_cast<RdbType>(rdb)) {
-    case RdbType::kString:
-      *type = Type::kString;
-      return true;
-    case RdbType::kList:
-    case RdbType::kListZiplist:
-    case RdbType::kListQuicklist:
-    case RdbType::kListQuicklist2:
-      *type = Type::kList;
-      return true;
-    case RdbType::kSet:
-    case RdbType::kSetIntset:
-    case RdbType::kSetListpack:
-      *type = Type::kSet;
-      return true;
-    case RdbType::kZset:
-    case RdbType::kZset2:
-    case RdbType::kZsetZiplist:
-    case RdbType::kZsetListpack:
-      *type = Type::kZset;
-      return true;
-    case RdbType::kHash:
-    case RdbType::kHashZipmap:
-    case RdbType::kHashZiplist:
-    case RdbType::kHashListpack:
-    case RdbType::kHash2:
-      *type = Type::kHash;
-      return true;
-    case RdbType::kStreamListpacks:
-    case RdbType::kStreamListpacks2:
-    case RdbType::kStreamListpacks3:
-      *type = Type::kStream;
-      return true;
+// Finds the type that values of an RDB type load as.
+bool type_from(uint8_t byte, Type* type) {
+  const auto rdb_type = static_cast<RdbType>(byte);
+  *type = Type::kString;
+  if (rdb_type == RdbType::kString) return true;
+  for (size_t i = 0; i < kTypes; i++) {
+    *type = static_cast<Type>(i);
+    const TypeDescriptor* descriptor = descriptor_of(*type);
+    if (descriptor != nullptr && std::ranges::count(descriptor->rdb_types, rdb_type) > 0) return true;
   }
   return false;
 }
@@ -101,12 +60,12 @@ const char* rdb_type_name(uint8_t type) {
 
 RdbType rdb_type_of(const Entry& e) {
   if (e.type() == Type::kString) return RdbType::kString;
-  return kCollections[static_cast<size_t>(e.type())]->type(e.collection());
+  return descriptor_of(e.type())->rdb_type(e.collection());
 }
 
 void rdb_save_value(RdbWriter& out, const Entry& e) {
   if (e.type() != Type::kString) {
-    kCollections[static_cast<size_t>(e.type())]->save(out, e.collection());
+    descriptor_of(e.type())->rdb_save(out, e.collection());
   } else if (e.is_int()) {
     out.integer_string(e.int_value());
   } else if (e.has_buffer()) {
@@ -130,10 +89,8 @@ RdbLoaded rdb_load_value(RdbInput& in, uint8_t rdb_type, Slice key, int64_t expi
                   : Entry::make_string(key, value, expire_ms);
     return RdbLoaded::kOk;
   }
-  const RdbCollection* ops = kCollections[static_cast<size_t>(type)];
-  if (ops == nullptr) return RdbLoaded::kCorrupt;
   Collection c{};
-  const RdbLoaded loaded = ops->load(in, static_cast<RdbType>(rdb_type), limits, &c);
+  const RdbLoaded loaded = descriptor_of(type)->rdb_load(in, static_cast<RdbType>(rdb_type), limits, &c);
   if (loaded == RdbLoaded::kOk) *out = Entry::make_collection(key, type, c, expire_ms);
   return loaded;
 }

@@ -51,12 +51,4 @@ enum class RdbLoaded : uint8_t {
 RdbLoaded rdb_load_value(RdbInput& in, uint8_t type, Slice key, int64_t expire_ms,
                          const EncodingLimits& limits, Entry** out);
 
-// How a collection is written; a row a type.
-struct RdbCollection {
-  RdbType (*type)(CollectionView c);
-  void (*save)(RdbWriter& out, CollectionView c);
-  // Of any of the RDB types that become this type. On kOk *c is the caller's.
-  RdbLoaded (*load)(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c);
-};
-
 }  // namespace kvasir

@@ -21,11 +21,11 @@ RdbPieces::~RdbPieces() {
 void RdbPieces::begin(const Entry& e, size_t elements) {
   out().length(elements);
   const CollectionView c = e.collection();
-  if (e.type() == Type::kHash) {
-    dated_ = hash_has_deadlines(c);
-  } else if (e.type() == Type::kStream) {
+  const TypeDescriptor& type = *descriptor_of(e.type());
+  dated_ = type.rdb_type(c) == RdbType::kHash2;
+  if (type.rdb_save_metadata != nullptr) {
     RdbWriter numbers(&numbers_, compress_);
-    rdb_save_numbers(numbers, Stream::of(c));
+    type.rdb_save_metadata(numbers, c);
   }
 }
 

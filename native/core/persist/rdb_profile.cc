@@ -2,12 +2,7 @@
 
 #include <algorithm>
 
-#include "base/numbers.h"
-#include "types/hash.h"
-#include "types/list.h"
-#include "types/set.h"
-#include "types/stream.h"
-#include "types/zset.h"
+#include "persist/type_descriptor.h"
 
 namespace kvasir {
 
@@ -46,44 +41,8 @@ void RdbProfile::note_elements(const Entry& e) {
     note_count(1);
     return note_element(e.string_size());
   }
-  const CollectionView c = e.collection();
-  char tmp[std::max(kInt64Chars + 1, kDoubleChars)];
-  switch (e.type()) {
-    case Type::kString:
-      break;
-    case Type::kList: {
-      ListReader reader(c, 0, ListEnd::kTail);
-      for (ListItem item; reader.take(&item);) note_element(item.size());
-      return note_count(list_size(c));
-    }
-    case Type::kSet:
-      set_for_each(c, [&](const SetItem& item) {
-        note_element(item.size());
-        return true;
-      });
-      return note_count(set_size(c));
-    case Type::kZset:
-      for (ZsetCursor at(c, 0); at.valid(); at.next()) {
-        const size_t score = format_double_short(tmp, at.score());
-        note_element(score + at.member(tmp).size);
-      }
-      return note_count(c.encoding == Encoding::kListpack ? 2 * zset_size(c) : zset_size(c));
-    case Type::kHash:
-      hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
-        note_element(field.size + value.size());
-      });
-      return note_count(hash_size(c));
-    case Type::kStream: {
-      const Stream& s = Stream::of(c);
-      StreamReader reader(s, {}, StreamId::greatest());
-      while (reader.next()) {
-        reader.for_each_field([&](const ListpackItem& field, const ListpackItem& value) {
-          note_element(field.size() + value.size());
-        });
-      }
-      return note_count(s.length);
-    }
-  }
+  note_count(
+      descriptor_of(e.type())->scan_elements(e.collection(), [this](size_t bytes) { note_element(bytes); }));
 }
 
 }  // namespace kvasir

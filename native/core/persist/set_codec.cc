@@ -1,7 +1,8 @@
-#include "persist/set_codec.h"
-
+// Sets as RDB objects and AOF commands.
 #include <algorithm>
 
+#include "base/numbers.h"
+#include "persist/type_descriptor.h"
 #include "types/set.h"
 
 namespace kvasir {
@@ -111,8 +112,37 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   return loaded;
 }
 
+constexpr RdbType kRdbTypes[] = {RdbType::kSet, RdbType::kSetIntset, RdbType::kSetListpack};
+constexpr AofAddCommand kAddCommand = {"SADD", 1};
+
+void write_set(AofCommands& out, Slice key, CollectionView c) {
+  char number[kInt64Chars + 1];
+  AofBatches batches(&out, kAddCommand, key, set_size(c));
+  set_for_each(c, [&](const SetItem& item) {
+    batches.item();
+    out.arg(item.str(number));
+    return true;
+  });
+}
+
+uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
+  set_for_each(c, [&](const SetItem& item) {
+    visit(item.size());
+    return true;
+  });
+  return set_size(c);
+}
+
 }  // namespace
 
-const RdbCollection kRdbSet = {type, save, load};
+constinit const TypeDescriptor kSetDescriptor = {
+    .rdb_types = kRdbTypes,
+    .rdb_type = type,
+    .rdb_save = save,
+    .rdb_load = load,
+    .aof_write = write_set,
+    .aof_add = kAddCommand,
+    .scan_elements = scan_elements,
+};
 
 }  // namespace kvasir

@@ -6,6 +6,10 @@
 // Ids are two lengths, except where said otherwise. What is in brackets came with type 19; `active` with 21.
 #include "persist/stream_codec.h"
 
+#include <algorithm>
+
+#include "base/numbers.h"
+
 namespace kvasir {
 
 namespace {
@@ -186,6 +190,62 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits&, Collection* c)
   return RdbLoaded::kCorrupt;
 }
 
+constexpr RdbType kRdbTypes[] = {RdbType::kStreamListpacks, RdbType::kStreamListpacks2,
+                                 RdbType::kStreamListpacks3};
+// Not batched: each entry is a command of its own (aof_write_node).
+constexpr AofAddCommand kAddCommand = {"XADD", 0};
+
+void write_id(AofCommands& out, const StreamId& id) { out.arg(StreamIdText(id).slice()); }
+
+// Commands accept counters only up to INT64_MAX.
+void write_counter(AofCommands& out, uint64_t n) { out.arg(std::min<uint64_t>(n, INT64_MAX)); }
+
+void write_group(AofCommands& out, Slice key, const StreamGroup& group) {
+  aof_write_group(out, key, group.name(), group.last_id, group.entries_read);
+  for (PendingEntries::Place p = group.pending().first(); p; p.next()) {
+    const PendingEntry& entry = p.value();
+    aof_write_pending(out, key, group.name(), entry.consumer->name(), p.key(), entry.delivered_ms,
+                      entry.deliveries);
+  }
+  aof_write_pending_end(out, key);
+  for (Consumers::Place p = group.consumers().first(); p; p.next()) {
+    if (p.key()->pending.empty()) aof_write_consumer(out, key, group.name(), p.key()->name());
+  }
+}
+
+void write_metadata(AofCommands& out, Slice key, CollectionView c) {
+  const Stream& s = Stream::of(c);
+  // An entry that is trimmed at once creates an empty stream.
+  if (s.length == 0) out.command({"XADD", key, "MAXLEN", "0", "0-1", "x", "y"});
+  out.begin(7);
+  out.arg(Slice("XSETID"));
+  out.arg(key);
+  write_id(out, s.last_id);
+  out.arg(Slice("ENTRIESADDED"));
+  write_counter(out, s.entries_added);
+  out.arg(Slice("MAXDELETEDID"));
+  write_id(out, s.max_deleted_id);
+}
+
+void write_stream(AofCommands& out, Slice key, CollectionView c) {
+  const Stream& s = Stream::of(c);
+  for (StreamGroups::Place p = s.first_group(); p; p.next()) write_group(out, key, *p.key());
+  for (StreamNodes::Place p = s.nodes().first(); p; p.next()) aof_write_node(out, key, p.id(), p.listpack());
+  write_metadata(out, key, c);
+}
+
+void save_metadata(RdbWriter& out, CollectionView c) { rdb_save_numbers(out, Stream::of(c)); }
+
+uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
+  const Stream& s = Stream::of(c);
+  StreamReader reader(s, {}, StreamId::greatest());
+  while (reader.next()) {
+    reader.for_each_field(
+        [&](const ListpackItem& field, const ListpackItem& value) { visit(field.size() + value.size()); });
+  }
+  return s.length;
+}
+
 }  // namespace
 
 void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entries) {
@@ -230,6 +290,65 @@ void rdb_save_raw_id(RdbWriter& out, const StreamId& id) {
   out.bytes({raw, sizeof raw});
 }
 
-const RdbCollection kRdbStream = {type, save, load};
+void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp) {
+  char number[kInt64Chars + 1];
+  const StreamNode node(lp, id);
+  for (StreamEntry e = node.skip_deleted(node.first()); e; e = node.skip_deleted(node.next(e))) {
+    out.begin(3 + e.fields * 2);
+    out.arg(Slice("XADD"));
+    out.arg(key);
+    write_id(out, e.id);
+    node.for_each_field(e, [&](const ListpackItem& field, const ListpackItem& value) {
+      out.arg(field.str(number));
+      out.arg(value.str(number));
+    });
+  }
+}
+
+void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id,
+                     int64_t entries_read) {
+  out.begin(8);
+  for (const Slice word : {Slice("XGROUP"), Slice("CREATE"), key, group}) out.arg(word);
+  write_id(out, last_id);
+  out.arg(Slice("MKSTREAM"));
+  out.arg(Slice("ENTRIESREAD"));
+  out.arg(std::max(entries_read, StreamGroup::kUnknown));
+}
+
+void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
+                       int64_t delivered_ms, uint64_t deliveries) {
+  if (id.is_zero()) return;  // only from a crafted payload; XADD rejects it
+  out.command({"XADD", key, StreamIdText(id).slice(), "x", "y"});
+  out.begin(12);
+  for (const Slice word : {Slice("XCLAIM"), key, group, consumer, Slice("0")}) out.arg(word);
+  write_id(out, id);
+  out.arg(Slice("TIME"));
+  out.arg(delivered_ms);
+  out.arg(Slice("RETRYCOUNT"));
+  write_counter(out, deliveries);
+  out.arg(Slice("JUSTID"));
+  out.arg(Slice("FORCE"));
+}
+
+void aof_write_pending_end(AofCommands& out, Slice key) {
+  out.command({"XTRIM", key, "MAXLEN", "0"});
+  out.command({"XSETID", key, "0-0"});
+}
+
+void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer) {
+  out.command({"XGROUP", "CREATECONSUMER", key, group, consumer});
+}
+
+constinit const TypeDescriptor kStreamDescriptor = {
+    .rdb_types = kRdbTypes,
+    .rdb_type = type,
+    .rdb_save = save,
+    .rdb_load = load,
+    .aof_write = write_stream,
+    .aof_add = kAddCommand,
+    .scan_elements = scan_elements,
+    .rdb_save_metadata = save_metadata,
+    .aof_write_metadata = write_metadata,
+};
 
 }  // namespace kvasir

@@ -1,12 +1,10 @@
-// Streams as RDB objects.
+// Streams as RDB objects and AOF commands.
 #pragma once
 
-#include "persist/rdb_object.h"
+#include "persist/type_descriptor.h"
 #include "types/stream.h"
 
 namespace kvasir {
-
-extern const RdbCollection kRdbStream;
 
 // One node, after their number; and the numbers of the stream, which come after all of them.
 void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entries);
@@ -18,5 +16,14 @@ void rdb_save_group(RdbWriter& out, Slice name, const StreamId& last_id, int64_t
 void rdb_save_pending(RdbWriter& out, const StreamId& id, int64_t delivered_ms, uint64_t deliveries);
 void rdb_save_consumer(RdbWriter& out, Slice name, int64_t seen_ms, int64_t active_ms, size_t pending);
 void rdb_save_raw_id(RdbWriter& out, const StreamId& id);
+
+// The commands for the parts of a stream; persist/aof_object.h gives their order.
+void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const ListpackView& lp);
+void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
+void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
+                       int64_t delivered_ms, uint64_t deliveries);
+// After the pending entries of each group.
+void aof_write_pending_end(AofCommands& out, Slice key);
+void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer);
 
 }  // namespace kvasir

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "base/numbers.h"
 #include "persist/rdb_pack.h"
 #include "types/zset_builder.h"
 
@@ -135,6 +136,29 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   return RdbLoaded::kOk;
 }
 
+constexpr RdbType kRdbTypes[] = {RdbType::kZset, RdbType::kZset2, RdbType::kZsetZiplist,
+                                 RdbType::kZsetListpack};
+constexpr AofAddCommand kAddCommand = {"ZADD", 2};
+
+void write_zset(AofCommands& out, Slice key, CollectionView c) {
+  char number[kInt64Chars + 1];
+  AofBatches batches(&out, kAddCommand, key, zset_size(c));
+  for (ZsetCursor at(c, 0); at.valid(); at.next()) {
+    batches.item();
+    out.arg(at.score());
+    out.arg(at.member(number));
+  }
+}
+
+uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
+  char tmp[std::max(kInt64Chars + 1, kDoubleChars)];
+  for (ZsetCursor at(c, 0); at.valid(); at.next()) {
+    const size_t score = format_double_short(tmp, at.score());
+    visit(score + at.member(tmp).size);
+  }
+  return c.encoding == Encoding::kListpack ? 2 * zset_size(c) : zset_size(c);
+}
+
 }  // namespace
 
 void rdb_save_scored(RdbWriter& out, const Slice& member, double score) {
@@ -142,6 +166,14 @@ void rdb_save_scored(RdbWriter& out, const Slice& member, double score) {
   out.real(score);
 }
 
-const RdbCollection kRdbZset = {type, save, load};
+constinit const TypeDescriptor kZsetDescriptor = {
+    .rdb_types = kRdbTypes,
+    .rdb_type = type,
+    .rdb_save = save,
+    .rdb_load = load,
+    .aof_write = write_zset,
+    .aof_add = kAddCommand,
+    .scan_elements = scan_elements,
+};
 
 }  // namespace kvasir

@@ -1,11 +1,9 @@
-// Sorted sets as RDB objects.
+// Sorted sets as RDB objects and AOF commands.
 #pragma once
 
-#include "persist/rdb_object.h"
+#include "persist/type_descriptor.h"
 
 namespace kvasir {
-
-extern const RdbCollection kRdbZset;
 
 // One member of a sorted set that is no listpack, after their number.
 void rdb_save_scored(RdbWriter& out, const Slice& member, double score);

@@ -20,6 +20,15 @@ const char* type_name(Type t) {
   return "unknown";
 }
 
+bool parse_type_name(Slice name, Type* type) {
+  if (equals_nocase(name, "unknown")) return false;  // the numbering has gaps
+  for (size_t i = 0; i < kTypes; i++) {
+    *type = static_cast<Type>(i);
+    if (equals_nocase(name, type_name(*type))) return true;
+  }
+  return false;
+}
+
 const char* encoding_name(Encoding e) {
   switch (e) {
     case Encoding::kRaw:

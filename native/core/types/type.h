@@ -37,6 +37,8 @@ enum class Encoding : uint8_t {
 };
 
 const char* type_name(Type t);
+// The inverse of type_name(), ignoring case.
+bool parse_type_name(Slice name, Type* type);
 // As OBJECT ENCODING says it.
 const char* encoding_name(Encoding e);
 
@@ -73,7 +75,8 @@ struct Collection {
   operator CollectionView() const { return {encoding, data}; }
 };
 
-// The row of a type in the table of keyspace/value.cc; what strings do stands there.
+// The in-memory operations of a collection type (keyspace/value.h). Its file formats are in its
+// TypeDescriptor.
 struct CollectionOps {
   // An independent copy in the same encoding.
   Collection (*duplicate)(CollectionView c);

@@ -1,0 +1,63 @@
+// The operations that RDB files, DUMP, the AOF, slot exports and the RDB checker need from a collection type.
+// Each type defines its descriptor in persist/<type>_codec.cc. Strings are stored in their Entry and have
+// none.
+//
+// The build fails for a Type without a descriptor (-Werror=switch) and for a descriptor without a required
+// operation (they are references).
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "persist/aof_object.h"
+#include "persist/rdb_object.h"
+
+namespace kvasir {
+
+using ElementSizeVisitor = std::function<void(size_t bytes)>;
+
+struct TypeDescriptor {
+  // Every RDB type that loads as this type, including those of older versions.
+  std::span<const RdbType> rdb_types;
+  RdbType (&rdb_type)(CollectionView c);
+  void (&rdb_save)(RdbWriter& out, CollectionView c);
+  // On kOk the caller owns *c.
+  RdbLoaded (&rdb_load)(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c);
+
+  // Writes the commands that rebuild the value.
+  void (&aof_write)(AofCommands& out, Slice key, CollectionView c);
+  // The command that adds the elements of a value that is written in pieces.
+  const AofAddCommand& aof_add;
+
+  // Visits every element and returns the element count that the RDB checker reports.
+  uint64_t (&scan_elements)(CollectionView c, const ElementSizeVisitor& visit);
+
+  // Optional: metadata that is captured when a value is opened to be written in pieces, and follows its
+  // elements.
+  void (*rdb_save_metadata)(RdbWriter& out, CollectionView c) = nullptr;
+  void (*aof_write_metadata)(AofCommands& out, Slice key, CollectionView c) = nullptr;
+};
+
+extern const TypeDescriptor kListDescriptor, kSetDescriptor, kZsetDescriptor, kHashDescriptor,
+    kStreamDescriptor;
+
+// Returns nullptr for strings and for numbers that are not a Type.
+constexpr const TypeDescriptor* descriptor_of(Type type) {
+  switch (type) {
+    case Type::kString:
+      break;
+    case Type::kList:
+      return &kListDescriptor;
+    case Type::kSet:
+      return &kSetDescriptor;
+    case Type::kZset:
+      return &kZsetDescriptor;
+    case Type::kHash:
+      return &kHashDescriptor;
+    case Type::kStream:
+      return &kStreamDescriptor;
+  }
+  return nullptr;
+}
+
+}  // namespace kvasir
