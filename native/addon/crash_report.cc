@@ -1,7 +1,6 @@
 #include "crash_report.h"
 
 #include <dlfcn.h>
-#include <execinfo.h>
 #include <fcntl.h>
 #include <sys/time.h>
 #include <ucontext.h>
@@ -19,6 +18,7 @@
 #include <string>
 
 #include "addon_values.h"
+#include "base/stack_trace.h"
 #include "commands/client_info.h"
 #include "commands/core.h"
 
@@ -29,7 +29,6 @@ namespace {
 constexpr int kFatal[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT};
 // Seconds that asking about clients may take.
 constexpr unsigned kPatience = 3;
-constexpr int kFrames = 100;
 constexpr size_t kShownArg = 128;
 
 char logfile[PATH_MAX];  // empty: standard output
@@ -76,9 +75,8 @@ class Report {
     raw(text, static_cast<size_t>(n) + 1);
   }
   void stack() const {
-    void* frames[kFrames];
     raw("\n------ STACK TRACE ------\nBacktrace:\n");
-    backtrace_symbols_fd(frames, backtrace(frames, kFrames), fd_);
+    write_stack_trace(fd_);
     raw("\n------ STACK TRACE DONE ------\n");
   }
 
@@ -172,9 +170,7 @@ void copy_text(const Napi::Value& value, char* to, size_t size) {
 Napi::Value install(const Napi::CallbackInfo& info) {
   copy_text(info[0], logfile, sizeof logfile);
   copy_text(info[1], version, sizeof version);
-  // The first backtrace loads a library, which a handler must not.
-  void* frame[1];
-  backtrace(frame, 1);
+  prepare_stack_trace();
   wasm_trap =
       reinterpret_cast<WasmTrap>(dlsym(RTLD_DEFAULT, "_ZN2v829TryHandleWebAssemblyTrapPosixEiP9siginfo_tPv"));
   handle(SIGALRM, alarm_signal, SA_RESTART);

@@ -3,7 +3,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <cstdint>
 #include <new>
 #include <utility>
 
@@ -64,14 +63,8 @@ Fiber::Fiber(std::function<void(Fiber&)> body) : body_(std::move(body)) {
   if (p == MAP_FAILED) throw std::bad_alloc();
   map_ = static_cast<char*>(p);
   mprotect(map_, page, PROT_NONE);
-  getcontext(&own_);
-  own_.uc_stack.ss_sp = map_ + page;
-  own_.uc_stack.ss_size = kStackBytes;
-  own_.uc_link = nullptr;
-  const auto self = reinterpret_cast<uintptr_t>(this);
-  // makecontext() passes ints only.
-  makecontext(&own_, reinterpret_cast<void (*)()>(enter), 2, static_cast<unsigned>(self >> 32),
-              static_cast<unsigned>(self));
+  own_.prepare(
+      map_ + page, kStackBytes, [](void* self) { static_cast<Fiber*>(self)->run(); }, this);
 #if defined(KVASIR_TSAN)
   own_tsan_ = __tsan_create_fiber(0);
 #endif
@@ -84,10 +77,6 @@ Fiber::~Fiber() {
   munmap(map_, map_bytes_);
 }
 
-void Fiber::enter(unsigned high, unsigned low) {
-  reinterpret_cast<Fiber*>(static_cast<uintptr_t>(high) << 32 | low)->run();
-}
-
 void Fiber::run() {
   enter_stack(nullptr, &caller_stack_, &caller_stack_bytes_);
   body_(*this);
@@ -96,7 +85,7 @@ void Fiber::run() {
   running_ = false;
   leave_stack(nullptr, caller_stack_, caller_stack_bytes_);
   tsan_switch(caller_tsan_);
-  setcontext(&caller_);
+  own_.switch_to(caller_);
 }
 
 void Fiber::resume() {
@@ -104,9 +93,9 @@ void Fiber::resume() {
 #if defined(KVASIR_TSAN)
   caller_tsan_ = __tsan_get_current_fiber();
 #endif
-  leave_stack(&caller_fake_stack_, own_.uc_stack.ss_sp, own_.uc_stack.ss_size);
+  leave_stack(&caller_fake_stack_, map_ + map_bytes_ - kStackBytes, kStackBytes);
   tsan_switch(own_tsan_);
-  swapcontext(&caller_, &own_);
+  caller_.switch_to(own_);
   enter_stack(caller_fake_stack_, nullptr, nullptr);
 }
 
@@ -114,7 +103,7 @@ void Fiber::yield() {
   running_ = false;
   leave_stack(&own_fake_stack_, caller_stack_, caller_stack_bytes_);
   tsan_switch(caller_tsan_);
-  swapcontext(&own_, &caller_);
+  own_.switch_to(caller_);
   enter_stack(own_fake_stack_, &caller_stack_, &caller_stack_bytes_);
 }
 

@@ -7,10 +7,10 @@
 // one stack.
 #pragma once
 
-#include <ucontext.h>
-
 #include <cstddef>
 #include <functional>
+
+#include "base/stack_context.h"
 
 namespace kvasir {
 
@@ -33,13 +33,12 @@ class Fiber {
   [[nodiscard]] bool running() const { return running_; }
 
  private:
-  static void enter(unsigned high, unsigned low);
   void run();
 
   std::function<void(Fiber&)> body_;
   char* map_;  // guard page, then the stack
   size_t map_bytes_;
-  ucontext_t caller_{}, own_{};
+  StackContext caller_, own_;
   bool running_ = false;
   bool done_ = false;
   // What the sanitizers keep for a stack that is not the running one.
