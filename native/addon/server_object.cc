@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "commands/client_info.h"
+#include "commands/handlers.h"
 #include "crash_report.h"
 #include "keyspace/lazyfree.h"
 

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "check.h"
+#include "commands/handlers.h"
 #include "keyspace/digest.h"
 #include "no_hooks.h"
 #include "persist/aof_object.h"

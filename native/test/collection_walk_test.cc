@@ -11,6 +11,7 @@
 #include "check.h"
 #include "collection_images.h"
 #include "command_bench.h"
+#include "commands/handlers.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/expire_cycle.h"
 #include "persist/aof_save.h"

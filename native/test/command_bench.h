@@ -10,6 +10,7 @@
 
 #include "base/strbuf.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 #include "no_hooks.h"
 
 namespace kvasir {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "check.h"
+#include "commands/handlers.h"
 #include "engine/engine.h"
 #include "no_hooks.h"
 

@@ -15,6 +15,7 @@
 #include <sstream>
 
 #include "base/background.h"
+#include "commands/handlers.h"
 #include "engine/engine.h"
 #include "keyspace/value.h"
 #include "no_hooks.h"

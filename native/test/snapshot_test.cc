@@ -9,6 +9,7 @@
 #include "base/rng.h"
 #include "check.h"
 #include "command_bench.h"
+#include "commands/handlers.h"
 #include "engine/rehearsal.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/digest.h"

@@ -1,5 +1,6 @@
 // ACL WHOAMI, ACL DRYRUN: what of ACL the data plane answers by itself.
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

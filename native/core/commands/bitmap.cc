@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/string_value.h"
 #include "types/bitmap.h"
 

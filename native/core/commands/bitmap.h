@@ -1,6 +1,7 @@
 // What the bitmap commands share.
 #pragma once
 
+#include "commands/handlers.h"
 #include "commands/string_value.h"
 
 namespace kvasir {

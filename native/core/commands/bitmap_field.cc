@@ -6,6 +6,7 @@
 
 #include "base/numbers.h"
 #include "commands/bitmap.h"
+#include "commands/handlers.h"
 #include "types/bitmap.h"
 
 namespace kvasir {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "commands/bitmap.h"
+#include "commands/handlers.h"
 #include "commands/key_batch.h"
 #include "commands/string_value.h"
 #include "simd/kernels.h"

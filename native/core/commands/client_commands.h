@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commands/command.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "commands/client_commands.h"
 #include "commands/client_filter.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -2,6 +2,7 @@
 #include "commands/client_commands.h"
 #include "commands/client_filter.h"
 #include "commands/client_info.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -2,6 +2,7 @@
 #include "base/numbers.h"
 #include "commands/client_commands.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

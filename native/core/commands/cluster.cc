@@ -1,6 +1,7 @@
 // Commands of cluster mode that are about keys: ASKING, CLUSTER KEYSLOT, COUNTKEYSINSLOT, GETKEYSINSLOT,
 // FLUSHSLOT. The others are the control plane's (src/commands/cluster-handlers.ts).
 #include "commands/core.h"
+#include "commands/handlers.h"
 #include "keyspace/slot_deletion.h"
 
 namespace kvasir {

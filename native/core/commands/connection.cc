@@ -5,6 +5,7 @@
 #include "commands/auth.h"
 #include "commands/client_attributes.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "commands/core.h"
 #include "commands/expire_args.h"
+#include "commands/handlers.h"
 #include "persist/rdb_file.h"
 #include "persist/rdb_object.h"
 

@@ -3,6 +3,7 @@
 
 #include "base/numbers.h"
 #include "commands/geo_args.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

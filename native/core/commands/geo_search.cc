@@ -7,6 +7,7 @@
 
 #include "base/numbers.h"
 #include "commands/geo_args.h"
+#include "commands/handlers.h"
 #include "types/zset_builder.h"
 
 namespace kvasir {

@@ -1,4 +1,4 @@
-#include "commands/command.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -4,6 +4,7 @@
 
 #include "base/glob.h"
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/hash_value.h"
 #include "commands/scan_args.h"
 

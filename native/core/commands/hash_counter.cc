@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/hash_value.h"
 
 namespace kvasir {

@@ -2,6 +2,7 @@
 #include "commands/hash_deadline.h"
 
 #include "commands/expire_args.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

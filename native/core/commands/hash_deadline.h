@@ -1,6 +1,7 @@
 // Giving fields deadlines and taking them away: what HEXPIRE, HPERSIST and HGETEX share.
 #pragma once
 
+#include "commands/handlers.h"
 #include "commands/hash_value.h"
 
 namespace kvasir {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/hash_value.h"
 #include "commands/integer_args.h"
 

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "commands/handlers.h"
 #include "commands/key_batch.h"
 
 namespace kvasir {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commands/core.h"
+#include "commands/handlers.h"
 #include "commands/string_value.h"
 #include "types/hyperloglog.h"
 

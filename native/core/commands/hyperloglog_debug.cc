@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "commands/handlers.h"
 #include "commands/hyperloglog.h"
 
 namespace kvasir {

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/key_batch.h"
 #include "keyspace/value.h"
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -3,6 +3,7 @@
 
 #include "base/numbers.h"
 #include "commands/expire_args.h"
+#include "commands/handlers.h"
 #include "commands/keys.h"
 
 namespace kvasir {

@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/keys.h"
 #include "keyspace/value.h"
 

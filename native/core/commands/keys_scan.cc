@@ -7,6 +7,7 @@
 #include "base/crc16.h"
 #include "base/glob.h"
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/keys.h"
 #include "commands/scan_args.h"
 

@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/list_value.h"
 

@@ -6,6 +6,7 @@
 
 #include "base/numbers.h"
 #include "commands/block_timeout.h"
+#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/list_value.h"
 

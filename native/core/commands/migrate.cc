@@ -3,6 +3,8 @@
 #include "base/numbers.h"
 #include "commands/core.h"
 #include "commands/dump.h"
+#include "commands/handlers.h"
+#include "commands/migrate_keys.h"
 #include "persist/aof_object.h"
 
 namespace kvasir {

@@ -48,17 +48,6 @@ void append_quoted(std::string* out, Slice s) {
   out->push_back('"');
 }
 
-// MONITOR. The client's commands run as before; only those that touch the keyspace are refused.
-void monitor_command(Call& call) {
-  if (call.client.flags.no_blocking) {
-    call.reply().error("ERR MONITOR isn't allowed for DENY BLOCKING client");
-    return;
-  }
-  if (call.client.flags.replica || call.client.flags.monitor) return;
-  call.core.monitors.add(&call.client);
-  call.reply().ok();
-}
-
 }  // namespace
 
 void Monitors::add(Client* c) {
@@ -100,7 +89,5 @@ void Monitors::feed(const Client& c, std::span<const Slice> argv, uint64_t redac
   // One that showed a huge command does not stay huge.
   if (line_.capacity() > 64 * 1024) line_ = std::string();
 }
-
-void register_monitor_command(HandlerMap& map) { map["monitor"] = monitor_command; }
 
 }  // namespace kvasir

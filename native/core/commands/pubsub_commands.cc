@@ -1,6 +1,7 @@
 // SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and their opposites, PUBLISH, SPUBLISH, PUBSUB.
 #include "base/glob.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "commands/block_timeout.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 #include "commands/integer_args.h"
 
 namespace kvasir {

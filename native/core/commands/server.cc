@@ -1,6 +1,7 @@
 // Databases as a whole: DBSIZE, FLUSHALL, FLUSHDB, SWAPDB; and TIME.
 #include "base/clock.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 #include "commands/keys.h"
 
 namespace kvasir {

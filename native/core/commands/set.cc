@@ -3,6 +3,7 @@
 
 #include "base/glob.h"
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/scan_args.h"
 #include "commands/set_args.h"
 

@@ -5,6 +5,7 @@
 #include <limits>
 #include <vector>
 
+#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/key_batch.h"
 #include "commands/set_args.h"

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/propagation_batch.h"
 #include "commands/set_args.h"

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

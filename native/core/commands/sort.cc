@@ -5,6 +5,7 @@
 
 #include "base/crc16.h"
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/propagation_batch.h"
 #include "commands/scan_args.h"
 #include "commands/sort_pattern.h"

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/stream_args.h"
 
 namespace kvasir {

@@ -3,6 +3,7 @@
 #include <limits>
 #include <vector>
 
+#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/stream_args.h"
 

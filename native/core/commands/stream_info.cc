@@ -1,6 +1,7 @@
 // XINFO: what a stream, its groups and their consumers are like.
 #include <algorithm>
 
+#include "commands/handlers.h"
 #include "commands/stream_args.h"
 
 namespace kvasir {

@@ -8,6 +8,7 @@
 
 #include "commands/block_timeout.h"
 #include "commands/blocking.h"
+#include "commands/handlers.h"
 #include "commands/stream_args.h"
 
 namespace kvasir {

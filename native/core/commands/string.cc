@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "commands/core.h"
 #include "commands/expire_args.h"
+#include "commands/handlers.h"
 #include "commands/key_batch.h"
 #include "commands/string_value.h"
 

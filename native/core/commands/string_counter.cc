@@ -4,6 +4,7 @@
 
 #include "base/numbers.h"
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

@@ -1,5 +1,6 @@
 // MULTI, EXEC, DISCARD, WATCH, UNWATCH.
 #include "commands/core.h"
+#include "commands/handlers.h"
 
 namespace kvasir {
 

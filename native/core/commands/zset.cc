@@ -5,6 +5,7 @@
 
 #include "base/glob.h"
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/scan_args.h"
 #include "commands/zset_args.h"
 

@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/zset_args.h"
 #include "types/set.h"
 #include "types/zset_builder.h"

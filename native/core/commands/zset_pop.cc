@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "commands/block_timeout.h"
 #include "commands/blocking.h"
+#include "commands/handlers.h"
 #include "commands/zset_args.h"
 
 namespace kvasir {

@@ -4,6 +4,7 @@
 #include <unordered_set>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/zset_args.h"
 
 namespace kvasir {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/numbers.h"
+#include "commands/handlers.h"
 #include "commands/zset_args.h"
 
 namespace kvasir {

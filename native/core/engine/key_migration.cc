@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "commands/key_access.h"
+#include "commands/migrate_keys.h"
 #include "engine/engine.h"
 
 namespace kvasir {
