@@ -19,8 +19,8 @@
 
 #include "addon_values.h"
 #include "base/stack_trace.h"
-#include "commands/client_info.h"
-#include "commands/core.h"
+#include "state/client_info.h"
+#include "state/core.h"
 
 namespace kvasir {
 

@@ -20,7 +20,7 @@ std::unordered_map<int, int> pairs(const Napi::Value& list) {
   return out;
 }
 
-// ("map", ClusterMapState): see commands/cluster_map.h. endpoints: four a node.
+// ("map", ClusterMapState): see state/cluster_map.h. endpoints: four a node.
 Napi::Value map(const Door& d) {
   const Napi::Object o = d.info[1].As<Napi::Object>();
   ClusterMap::State state;

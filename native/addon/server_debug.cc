@@ -17,7 +17,7 @@
 #include "keyspace/value.h"
 #include "server_object.h"
 #include "simd/kernels.h"
-#include "types/quicklist.h"
+#include "types/list/quicklist.h"
 
 namespace kvasir {
 

@@ -5,10 +5,10 @@
 #include "addon_values.h"
 #include "base/clock.h"
 #include "base/text.h"
-#include "commands/client_info.h"
 #include "commands/handlers.h"
 #include "crash_report.h"
 #include "keyspace/lazyfree.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "addon_values.h"
-#include "commands/dump.h"
+#include "commands/generic/dump.h"
 #include "program_values.h"
 #include "server_object.h"
 

@@ -1,8 +1,8 @@
 // What the control plane reads: counters, statistics, logs.
 #include "addon_values.h"
-#include "commands/client_info.h"
 #include "keyspace/lazyfree.h"
 #include "server_object.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

@@ -1,10 +1,10 @@
 // What users may do: one request against the compiled rules of one user.
-#include "commands/acl.h"
+#include "state/acl.h"
 
 #include <initializer_list>
 
-#include "commands/key_access.h"
 #include "engine_fixture.h"
+#include "state/key_access.h"
 
 using namespace kvasir;
 

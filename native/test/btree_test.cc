@@ -1,5 +1,5 @@
 // B+-trees against std::map under random operations, and in the order in which streams use them.
-#include "types/btree.h"
+#include "types/stream/btree.h"
 
 #include <iterator>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 #include "check.h"
-#include "types/stream_nodes.h"
+#include "types/stream/stream_nodes.h"
 
 using namespace kvasir;
 

@@ -1,12 +1,12 @@
-#include "commands/client_memory.h"
+#include "state/client_memory.h"
 
 #include <memory>
 #include <vector>
 
 #include "base/rng.h"
 #include "check.h"
-#include "commands/client.h"
-#include "commands/transaction.h"
+#include "state/client.h"
+#include "state/transaction.h"
 
 using namespace kvasir;
 

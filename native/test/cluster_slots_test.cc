@@ -3,11 +3,11 @@
 #include <vector>
 
 #include "check.h"
-#include "commands/cluster_map.h"
 #include "engine/engine.h"
 #include "keyspace/slot_deletion.h"
 #include "no_hooks.h"
-#include "types/hash.h"
+#include "state/cluster_map.h"
+#include "types/hash/hash.h"
 
 using namespace kvasir;
 

@@ -11,11 +11,11 @@
 #include "base/lzf.h"
 #include "check.h"
 #include "keyspace/keyspace.h"
-#include "types/hash.h"
-#include "types/list.h"
-#include "types/set.h"
-#include "types/stream.h"
-#include "types/zset.h"
+#include "types/hash/hash.h"
+#include "types/list/list.h"
+#include "types/set/set.h"
+#include "types/stream/stream.h"
+#include "types/zset/zset.h"
 
 namespace kvasir {
 

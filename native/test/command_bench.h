@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/strbuf.h"
-#include "commands/core.h"
 #include "commands/handlers.h"
 #include "no_hooks.h"
+#include "state/core.h"
 
 namespace kvasir {
 

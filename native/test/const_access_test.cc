@@ -2,10 +2,10 @@
 #include <type_traits>
 
 #include "keyspace/keyspace.h"
-#include "types/list.h"
-#include "types/set.h"
-#include "types/stream.h"
-#include "types/zset.h"
+#include "types/list/list.h"
+#include "types/set/set.h"
+#include "types/stream/stream.h"
+#include "types/zset/zset.h"
 
 using namespace kvasir;
 

@@ -1,5 +1,5 @@
 // The index of deadlines against an ordered set, under random operations and under those it is made for.
-#include "types/deadline_index.h"
+#include "types/hash/deadline_index.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "commands/error_stats.h"
+#include "state/error_stats.h"
 
 #include "check.h"
 

@@ -1,5 +1,5 @@
 // Geohash scores, distances, and the cells that a search visits.
-#include "types/geohash.h"
+#include "types/geo/geohash.h"
 
 #include <algorithm>
 #include <cmath>

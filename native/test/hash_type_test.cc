@@ -10,7 +10,7 @@
 #include "check.h"
 #include "keyspace/entry.h"
 #include "persist/rdb_object.h"
-#include "types/hash.h"
+#include "types/hash/hash.h"
 
 using namespace kvasir;
 

@@ -1,5 +1,5 @@
 // Lists against a plain model: random changes at small and large limits, with and without compression.
-#include "types/list.h"
+#include "types/list/list.h"
 
 #include <algorithm>
 #include <deque>

@@ -1,7 +1,7 @@
 // A core that nobody controls: what commands ask of the control plane is not done.
 #pragma once
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

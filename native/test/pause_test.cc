@@ -1,4 +1,4 @@
-#include "commands/pause.h"
+#include "state/pause.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "commands/pubsub.h"
+#include "state/pubsub.h"
 
 #include <map>
 #include <memory>
@@ -8,8 +8,8 @@
 
 #include "base/rng.h"
 #include "check.h"
-#include "commands/command_keys.h"
-#include "commands/core.h"
+#include "state/command_keys.h"
+#include "state/core.h"
 
 using namespace kvasir;
 

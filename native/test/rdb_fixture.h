@@ -16,10 +16,10 @@
 #include "keyspace/value.h"
 #include "persist/rdb_load.h"
 #include "persist/rdb_save.h"
-#include "types/hash.h"
-#include "types/list.h"
-#include "types/set.h"
-#include "types/zset.h"
+#include "types/hash/hash.h"
+#include "types/list/list.h"
+#include "types/set/set.h"
+#include "types/zset/zset.h"
 
 namespace kvasir::test {
 

@@ -1,5 +1,5 @@
 // Intersection, difference and union against the standard library's, over sets of all encodings and sizes.
-#include "types/set_algebra.h"
+#include "types/set/set_algebra.h"
 
 #include <algorithm>
 #include <set>

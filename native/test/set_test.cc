@@ -1,5 +1,5 @@
 // Sets in all encodings against a plain model: members, encodings step by step, builders, random members.
-#include "types/set.h"
+#include "types/set/set.h"
 
 #include <algorithm>
 #include <cmath>
@@ -10,8 +10,8 @@
 
 #include "base/rng.h"
 #include "check.h"
-#include "types/set_builder.h"
-#include "types/set_random.h"
+#include "types/set/set_builder.h"
+#include "types/set/set_random.h"
 
 using namespace kvasir;
 

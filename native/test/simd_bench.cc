@@ -6,7 +6,7 @@
 
 #include "base/rng.h"
 #include "simd/kernels.h"
-#include "types/hyperloglog.h"
+#include "types/hyperloglog/hyperloglog.h"
 
 using namespace kvasir;
 

@@ -1,10 +1,9 @@
-#include "stream/stream.h"
-
 #include <memory>
 #include <string>
 
 #include "base/rng.h"
 #include "check.h"
+#include "replog/replication_log.h"
 
 using namespace kvasir;
 

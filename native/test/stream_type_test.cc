@@ -10,7 +10,7 @@
 #include "base/rng.h"
 #include "check.h"
 #include "persist/stream_codec.h"
-#include "types/stream.h"
+#include "types/stream/stream.h"
 
 using namespace kvasir;
 

@@ -8,7 +8,7 @@
 #include "base/strbuf.h"
 #include "check.h"
 #include "command_bench.h"
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "check.h"
 #include "command_bench.h"
-#include "commands/blocking.h"
+#include "state/blocking.h"
 
 namespace kvasir {
 namespace {

@@ -1,5 +1,5 @@
 // Sorted sets in both encodings against a plain ordered model, under random operations.
-#include "types/zset.h"
+#include "types/zset/zset.h"
 
 #include <map>
 #include <set>
@@ -8,7 +8,7 @@
 
 #include "base/rng.h"
 #include "check.h"
-#include "types/zset_builder.h"
+#include "types/zset/zset_builder.h"
 
 using namespace kvasir;
 

@@ -23,7 +23,7 @@ const COMPARED = 10;
 /** ms between events that may still be one entry. */
 const GROUPED_WITHIN = 60_000;
 
-/** A refusal as the data plane tells it: log_denied in native/core/commands/acl.cc. */
+/** A refusal as the data plane tells it: log_denied in native/core/state/acl.cc. */
 export function parseRefusal(text: string): Refusal {
   const [head, reason, context, user, object] = /^([\w-]+) (\w+) (\d+) (\d+)\n/.exec(text)!;
   const userEnd = head.length + Number(user);

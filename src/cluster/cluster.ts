@@ -1,6 +1,6 @@
 /**
  * The cluster as one server lives in it: the core of the bus (bus/core.ts) among sockets, nodes.conf, the data and
- * replication. What the core decides is made known to the data plane as a map (native/core/commands/cluster_map.h),
+ * replication. What the core decides is made known to the data plane as a map (native/core/state/cluster_map.h),
  * which judges requests by it.
  */
 import { monotonicMs } from '../base/clock.js';

@@ -1,4 +1,4 @@
-/** CLUSTER: what is not about keys (native/core/commands/cluster.cc). The work is done by src/cluster/bus. */
+/** CLUSTER: what is not about keys (native/core/commands/cluster/cluster.cc). The work is done by src/cluster/bus. */
 import type { Refusal, SetSlot } from '../cluster/bus/commands.js';
 import type { Asker, SlotsNode } from '../cluster/bus/views.js';
 import { SLOTS } from '../cluster/bus/wire.js';

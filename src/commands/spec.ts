@@ -9,7 +9,7 @@
 import type { TsHandler } from './context.js';
 
 /**
- * The bits of command flags. They are Valkey's, and native/core/commands/command.h has the same. The gaps are flags of
+ * The bits of command flags. They are Valkey's, and native/core/state/command.h has the same. The gaps are flags of
  * modules and of Sentinel.
  */
 export const COMMAND_FLAG = {

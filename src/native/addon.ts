@@ -299,7 +299,7 @@ export type ReplicationFields = Required<
   Pick<SaveFileOptions, 'replicationId' | 'replicationOffset' | 'streamDb'>
 >;
 
-/** native/core/commands/replica_link.h says what these are. */
+/** native/core/state/replica_link.h says what these are. */
 export type ReplicaStage =
   | 'none'
   | 'wait-save'
@@ -342,7 +342,7 @@ export interface ReplicaFigures {
   pendingOutput: boolean;
 }
 
-/** Of the history of changes: native/core/commands/replication.h. */
+/** Of the history of changes: native/core/state/replication.h. */
 export interface HistoryFigures {
   recording: boolean;
   offset: number;
@@ -355,7 +355,7 @@ export interface HistoryFigures {
   streamDb: number;
 }
 
-/** native/core/commands/cluster_map.h. Nodes are numbers; four endpoints each, plain and TLS, over IPv4 and IPv6. */
+/** native/core/state/cluster_map.h. Nodes are numbers; four endpoints each, plain and TLS, over IPv4 and IPv6. */
 export interface ClusterMapState {
   myself: number;
   /** Ours; we, if we are one; -1: we know none. */
@@ -369,7 +369,7 @@ export interface ClusterMapState {
   endpoints: readonly string[];
 }
 
-/** native/core/commands/acl.h; names of users and patterns are latin1 bytes. */
+/** native/core/state/acl.h; names of users and patterns are latin1 bytes. */
 export interface CompiledSelector {
   allCommands: boolean;
   allKeys: boolean;

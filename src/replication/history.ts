@@ -3,7 +3,7 @@
  *
  * A server that is promoted begins a history of its own, of which the old one is a part up to there: who followed the
  * old primary may go on with this one (the second id). Offsets count the bytes of a history; the core keeps the present
- * one (native/core/commands/replication.h).
+ * one (native/core/state/replication.h).
  */
 import { randomBytes } from 'node:crypto';
 import type { NativeServer } from '../native/addon.js';

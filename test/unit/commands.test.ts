@@ -187,7 +187,7 @@ describe('rename', () => {
 
 describe('derived flags and categories', () => {
   test('the bits of flags are those of the native dispatcher', () => {
-    const header = readFileSync(new URL('../../native/core/commands/command.h', import.meta.url), 'utf8');
+    const header = readFileSync(new URL('../../native/core/state/command.h', import.meta.url), 'utf8');
     const native = new Map<string, number>();
     for (const [, name, bit] of header.matchAll(/\bkCmd(\w+) = 1ULL << (\d+)/g)) {
       native.set(name!.toLowerCase(), 2 ** Number(bit));

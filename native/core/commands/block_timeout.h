@@ -1,7 +1,7 @@
 // The timeout argument of blocking commands.
 #pragma once
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

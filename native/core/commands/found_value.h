@@ -1,7 +1,7 @@
 // The result of looking up a key that must hold a collection of one type.
 #pragma once
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "commands/command.h"
+#include "state/command.h"
 
 namespace kvasir {
 

@@ -6,7 +6,7 @@
 #include <limits>
 
 #include "base/numbers.h"
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

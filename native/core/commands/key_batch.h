@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

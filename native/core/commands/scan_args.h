@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "commands/client.h"
 #include "engine/engine.h"
 #include "persist/aof_reader.h"
+#include "state/client.h"
 
 namespace kvasir {
 

@@ -1,6 +1,6 @@
 // maxmemory-clients: disconnects the clients that take most memory.
-#include "commands/client_info.h"
 #include "engine/engine.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

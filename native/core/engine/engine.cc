@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
-#include "commands/client_info.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "commands/core.h"
 #include "engine/background_save.h"
 #include "engine/commandlog.h"
 #include "engine/eviction.h"
@@ -22,8 +21,9 @@
 #include "keyspace/expire_cycle.h"
 #include "keyspace/value_prefetch.h"
 #include "persist/aof_writer.h"
+#include "replog/replication_log.h"
 #include "resp/parser.h"
-#include "stream/stream.h"
+#include "state/core.h"
 
 namespace kvasir {
 

@@ -1,11 +1,11 @@
-// Isolates the MIGRATE in flight from other requests, and commits it. See commands/migrate.h.
+// Isolates the MIGRATE in flight from other requests, and commits it. See state/migrate.h.
 //
 // Expiry and eviction may remove a key in flight. Its name stays locked, and the target has its deadlines.
 #include <algorithm>
 
-#include "commands/key_access.h"
-#include "commands/migrate_keys.h"
+#include "commands/generic/migrate_keys.h"
 #include "engine/engine.h"
+#include "state/key_access.h"
 
 namespace kvasir {
 

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

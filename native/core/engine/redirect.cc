@@ -1,8 +1,8 @@
-// Cluster mode: which requests are served here, and where the others are sent. See commands/cluster_map.h.
-#include "commands/command_keys.h"
-#include "commands/key_access.h"
+// Cluster mode: which requests are served here, and where the others are sent. See state/cluster_map.h.
 #include "engine/engine.h"
 #include "persist/aof_object.h"
+#include "state/command_keys.h"
+#include "state/key_access.h"
 
 namespace kvasir {
 

@@ -1,5 +1,5 @@
 // Replication as commands meet it: what the primary sends is obeyed and passed on, clients that wait for
-// replicas are told. See commands/replication.h.
+// replicas are told. See state/replication.h.
 #include "engine/engine.h"
 #include "persist/aof_object.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "commands/acl.h"
 #include "engine/engine.h"
+#include "state/acl.h"
 
 namespace kvasir {
 

@@ -12,10 +12,10 @@
 #include <string>
 #include <unordered_map>
 
-#include "commands/client.h"
-#include "commands/core.h"
-#include "commands/pending.h"
 #include "resp/output.h"
+#include "state/client.h"
+#include "state/core.h"
+#include "state/pending.h"
 
 namespace kvasir {
 

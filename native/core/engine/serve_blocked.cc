@@ -1,4 +1,4 @@
-// Clients that wait for keys: serving them, and ending their wait. See commands/blocking.h for the rules.
+// Clients that wait for keys: serving them, and ending their wait. See state/blocking.h for the rules.
 #include "engine/engine.h"
 
 namespace kvasir {

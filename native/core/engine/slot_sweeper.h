@@ -7,8 +7,8 @@
 #include <deque>
 #include <functional>
 
-#include "commands/core.h"
 #include "keyspace/slot_deletion.h"
+#include "state/core.h"
 
 namespace kvasir {
 

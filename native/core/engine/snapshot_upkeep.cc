@@ -5,7 +5,7 @@
 
 #include "base/background.h"
 #include "base/clock.h"
-#include "commands/core.h"
+#include "state/core.h"
 
 namespace kvasir {
 

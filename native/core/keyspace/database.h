@@ -13,7 +13,7 @@
 #include "dict/dict.h"
 #include "keyspace/entry.h"
 #include "keyspace/memory.h"
-#include "types/hash.h"
+#include "types/hash/hash.h"
 
 namespace kvasir {
 

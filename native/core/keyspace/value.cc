@@ -1,10 +1,10 @@
 #include "keyspace/value.h"
 
-#include "types/hash.h"
-#include "types/list.h"
-#include "types/set.h"
-#include "types/stream.h"
-#include "types/zset.h"
+#include "types/hash/hash.h"
+#include "types/list/list.h"
+#include "types/set/set.h"
+#include "types/stream/stream.h"
+#include "types/zset/zset.h"
 
 namespace kvasir {
 

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "commands/client.h"
 #include "net/poller.h"
 #include "net/socket.h"
 #include "resp/parser.h"
 #include "resp/saved_request.h"
+#include "state/client.h"
 
 namespace kvasir {
 

@@ -5,7 +5,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "commands/auth.h"
+#include "state/auth.h"
 
 namespace kvasir {
 

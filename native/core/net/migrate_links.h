@@ -1,4 +1,4 @@
-// The network side of MIGRATE (commands/migrate.h): the transfer in progress and a cache of idle connections.
+// The network side of MIGRATE (state/migrate.h): the transfer in progress and a cache of idle connections.
 //
 //   resolve --> connect --> AUTH and SELECT --> RESTOREs
 //
@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "commands/migrate.h"
 #include "net/host_lookup.h"
 #include "net/outbound_link.h"
+#include "state/migrate.h"
 
 namespace kvasir {
 

@@ -7,8 +7,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "commands/client_info.h"
 #include "net/reply_writer.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

@@ -1,5 +1,5 @@
 // Sends replicas the data set, from a file or from a running save, and then the replication log.
-// commands/replica_link.h describes the stages.
+// state/replica_link.h describes the stages.
 #pragma once
 
 #include <memory>

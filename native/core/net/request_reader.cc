@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "commands/client_info.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

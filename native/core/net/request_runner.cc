@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "commands/client_info.h"
+#include "state/client_info.h"
 
 namespace kvasir {
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 
 #include "base/clock.h"
-#include "commands/core.h"
 #include "net/connection.h"
 #include "net/gathering.h"
+#include "state/core.h"
 
 namespace kvasir {
 

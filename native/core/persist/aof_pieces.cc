@@ -4,7 +4,7 @@
 #include "base/numbers.h"
 #include "persist/hash_codec.h"
 #include "persist/stream_codec.h"
-#include "types/list.h"
+#include "types/list/list.h"
 
 namespace kvasir {
 

@@ -25,7 +25,7 @@
 #include <vector>
 
 #include "persist/file_sync.h"
-#include "stream/stream.h"
+#include "replog/replication_log.h"
 
 namespace kvasir {
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "persist/type_descriptor.h"
-#include "types/hash.h"
+#include "types/hash/hash.h"
 
 namespace kvasir {
 

@@ -5,7 +5,7 @@
 
 #include "base/numbers.h"
 #include "persist/rdb_pack.h"
-#include "types/list.h"
+#include "types/list/list.h"
 #include "types/ziplist.h"
 
 namespace kvasir {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "persist/type_descriptor.h"
-#include "types/quicklist.h"
+#include "types/list/quicklist.h"
 
 namespace kvasir {
 

@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "keyspace/value.h"
-#include "types/hash.h"
+#include "types/hash/hash.h"
 
 namespace kvasir {
 

@@ -3,7 +3,7 @@
 
 #include "base/numbers.h"
 #include "persist/type_descriptor.h"
-#include "types/set.h"
+#include "types/set/set.h"
 
 namespace kvasir {
 

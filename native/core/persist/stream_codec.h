@@ -2,7 +2,7 @@
 #pragma once
 
 #include "persist/type_descriptor.h"
-#include "types/stream.h"
+#include "types/stream/stream.h"
 
 namespace kvasir {
 

@@ -11,7 +11,7 @@
 
 #include "base/numbers.h"
 #include "persist/rdb_pack.h"
-#include "types/zset_builder.h"
+#include "types/zset/zset_builder.h"
 
 namespace kvasir {
 

@@ -16,8 +16,8 @@
 //
 // So a write costs no more than the elements that it writes. In what order elements are ahead and behind is
 // the type's: that of Dict::scan() in hash tables (types/table_walk.h), of scores in sorted sets
-// (types/zset_walk.h). A list and a stream have nodes, whose order matters: their walks keep the images of
-// nodes that change until it is their turn (types/list_walk.h, types/stream_walk.h).
+// (types/zset/zset_walk.h). A list and a stream have nodes, whose order matters: their walks keep the images
+// of nodes that change until it is their turn (types/list/list_walk.h, types/stream/stream_walk.h).
 //
 // A value keeps the list of its walks, `Walks`, which is empty nearly always: a mutator looks at one pointer.
 // The value must stay where it is until the last of them is done: whose key it is, if anybody's, does not

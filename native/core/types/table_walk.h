@@ -9,7 +9,7 @@
 #include "dict/dict.h"
 #include "dict/scan_ahead.h"
 #include "types/collection_walk.h"
-#include "types/hash_field.h"
+#include "types/hash/hash_field.h"
 #include "types/member.h"
 
 namespace kvasir {

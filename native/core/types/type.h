@@ -1,8 +1,9 @@
 // What kinds of values there are, and what every collection can be asked to do as a whole.
 //
 // A collection is two words that its entry keeps: how it is encoded and where it is. The functions of a type
-// (types/list.h, types/hash.h, ...) read through a CollectionView and write through a Collection. A write may
-// move the collection or change its encoding, so the caller stores it again (Entry::set_collection).
+// (types/list/list.h, types/hash/hash.h, ...) read through a CollectionView and write through a Collection. A
+// write may move the collection or change its encoding, so the caller stores it again
+// (Entry::set_collection).
 #pragma once
 
 #include <cstddef>

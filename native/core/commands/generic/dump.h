@@ -1,0 +1,19 @@
+// The payload of DUMP, as other commands need it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+// Appends the payload of an entry's value.
+void append_dump(const Core& core, const Entry& e, std::string* out);
+
+// The payload of FUNCTION DUMP: libraries as in an RDB file, then the same version and checksum.
+std::string dump_libraries(const Core& core);
+// Returns what is wrong with such a payload; empty: *sources are its libraries.
+std::string undump_libraries(const Core& core, Slice payload, std::vector<std::string>* sources);
+
+}  // namespace kvasir

@@ -1,0 +1,148 @@
+#include "state/migrate.h"
+
+#include "base/numbers.h"
+#include "commands/generic/dump.h"
+#include "commands/generic/migrate_keys.h"
+#include "commands/handlers.h"
+#include "persist/aof_object.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr int64_t kDefaultTimeoutMs = 1000;
+
+struct Options {
+  bool copy = false, replace = false;
+  std::vector<Slice> auth;  // [user,] password
+  int first_key = 3, keys = 1;
+  int64_t timeout_ms = kDefaultTimeoutMs, db = 0;
+};
+
+bool parse_options(const Call& call, Options* o) {
+  const auto secret = [&](int i) {
+    call.core.redact(i);
+    return call.arg(i);
+  };
+  for (int i = 6; i < call.argc(); i++) {
+    const Slice word = call.arg(i);
+    const int more = call.argc() - 1 - i;
+    if (equals_nocase(word, "copy")) {
+      o->copy = true;
+    } else if (equals_nocase(word, "replace")) {
+      o->replace = true;
+    } else if (equals_nocase(word, "auth") && more >= 1) {
+      // After AUTH2 it replaces the password only.
+      if (o->auth.empty()) o->auth.resize(1);
+      o->auth.back() = secret(++i);
+    } else if (equals_nocase(word, "auth2") && more >= 2) {
+      o->auth = {secret(i + 1), secret(i + 2)};
+      i += 2;
+    } else if (equals_nocase(word, "keys")) {
+      if (!call.arg(3).empty()) {
+        call.reply().error(
+            "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string");
+        return false;
+      }
+      o->first_key = i + 1;
+      o->keys = more;
+      break;
+    } else {
+      call.syntax_error();
+      return false;
+    }
+  }
+  if (!parse_i64(call.arg(5), &o->timeout_ms) || !parse_i64(call.arg(4), &o->db)) {
+    call.not_an_integer();
+    return false;
+  }
+  if (o->timeout_ms <= 0) o->timeout_ms = kDefaultTimeoutMs;
+  return true;
+}
+
+void append_restore(const Call& call, const Entry& e, bool replace, std::string* commands) {
+  const Keyspace& ks = call.ks();
+  std::string payload;
+  append_dump(call.core, e, &payload);
+  AofCommands out(commands);
+  out.begin(replace ? 5 : 4);
+  out.arg(Slice(ks.clustered() ? "RESTORE-ASKING" : "RESTORE"));
+  out.arg(e.key());
+  out.arg(e.expire_ms() == kNoExpiry ? 0 : std::max<int64_t>(1, e.expire_ms() - ks.now_ms));
+  // With room for the framing, a large payload is not copied a second time.
+  commands->reserve(commands->size() + payload.size() + 64);
+  out.arg(Slice(payload));
+  if (replace) out.arg(Slice("REPLACE"));
+}
+
+std::unique_ptr<KeyMigration> prepare_migration(const Call& call, const Options& o) {
+  auto migration = std::make_unique<KeyMigration>();
+  migration->host = call.arg(1).str();
+  if (!parse_i64(call.arg(2), &migration->port)) migration->port = -1;
+  migration->target_db = o.db;
+  migration->tls = call.core.settings.tls_cluster;
+  migration->copy = o.copy;
+  migration->timeout_ms = std::min<int64_t>(o.timeout_ms, INT32_MAX);
+  for (const Slice word : o.auth) migration->auth.push_back(word.str());
+  migration->source_db = call.client.db;
+  for (int i = o.first_key; i < o.first_key + o.keys; i++) {
+    const Entry* e = call.ks().lookup_read(call.db(), call.key(i));
+    if (e == nullptr) continue;
+    migration->keys.push_back(call.arg(i).str());
+    append_restore(call, *e, o.replace, &migration->commands);
+  }
+  return migration;
+}
+
+void reply_to_migrate(const Call& call, const std::string& error) {
+  error.empty() ? call.reply().ok() : call.reply().error(error);
+}
+
+// MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH password | AUTH2 user password] [KEYS key ...]
+void migrate_command(Call& call) {
+  Core& core = call.core;
+  Options o;
+  // The second run parses too: that redacts the passwords in the command log.
+  if (!parse_options(call, &o)) return;
+  if (call.client.task != nullptr) return reply_to_migrate(call, std::exchange(call.client.task, {})->answer);
+  // Only a hand-written AOF gets here, as its commands are not postponed.
+  if (core.migration != nullptr) return call.reply().error("ERR another MIGRATE is in progress");
+
+  std::unique_ptr<KeyMigration> migration = prepare_migration(call, o);
+  if (migration->keys.empty()) return call.reply().status("NOKEY");
+  core.migrate_transport->start(migration.get());
+  if (!migration->done && call.may_block()) {
+    migration->locked.insert(migration->keys.begin(), migration->keys.end());
+    migration->client_id = call.client.id;
+    migration->on_replica = core.replica;
+    core.migration = std::move(migration);
+    return call.start_task();
+  }
+  core.migrate_transport->wait();
+  const std::vector<Slice> del = delete_migrated_keys(call.ks(), *migration);
+  if (!del.empty() && call.propagating()) call.propagation().rewrite(std::span<const Slice>(del));
+  reply_to_migrate(call, migration->error);
+}
+
+}  // namespace
+
+std::vector<Slice> delete_migrated_keys(Keyspace& ks, const KeyMigration& migration) {
+  if (migration.copy) return {};
+  Database& db = ks.db(migration.source_db);
+  std::vector<Slice> del;
+  for (size_t i = 0; i < migration.accepted.size(); i++) {
+    const Slice key = migration.keys[i];
+    if (!migration.accepted[i] || !ks.remove(db, ks.ref(key), ks.lazyfree_server_del)) continue;
+    ks.modified(db, key);
+    ks.notify(kNotifyGeneric, "del", key, db);
+    ks.dirty++;
+    if (del.empty()) del.emplace_back("DEL");
+    del.push_back(key);
+  }
+  return del;
+}
+
+void register_migrate_command(HandlerMap& map) { map["migrate"] = migrate_command; }
+
+}  // namespace kvasir

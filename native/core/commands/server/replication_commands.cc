@@ -1,0 +1,229 @@
+// REPLCONF, WAIT, WAITAOF: what replicas say of themselves, and clients that wait for them.
+#include <netdb.h>
+
+#include "base/numbers.h"
+#include "commands/block_timeout.h"
+#include "commands/handlers.h"
+#include "commands/integer_args.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+namespace {
+
+// "9.1.2" as 0x090102. False: it is none.
+bool parse_version(Slice text, uint32_t* version) {
+  uint32_t v = 0, part = 0;
+  int dots = 0;
+  for (const char c : text.view()) {
+    if (c >= '0' && c <= '9') {
+      part = part * 10 + static_cast<uint32_t>(c - '0');
+      if (part > 255) return false;
+    } else if (c == '.' && dots < 2) {
+      dots++;
+      v = (v << 8) | part;
+      part = 0;
+    } else {
+      return false;
+    }
+  }
+  *version = (v << 8) | part;
+  return dots == 2;
+}
+
+// Others are passed over: those we do not know.
+void note_capability(const Call& call, ReplicaLink& link, Slice name) {
+  const Settings& s = call.core.settings;
+  if (equals_nocase(name, "eof")) {
+    link.capa_eof = true;
+  } else if (equals_nocase(name, "psync2")) {
+    link.capa_psync2 = true;
+  } else if (equals_nocase(name, "skip-rdb-checksum")) {
+    link.skip_checksum = call.client.over_tls();
+  } else if (equals_nocase(name, "dual-channel") && s.dual_channel) {
+    link.capa_dual_channel = s.diskless_sync;
+    if (!s.diskless_sync) {
+      call.core.log(LogLevel::kNotice, "Dual channel capability ignored: repl-diskless-sync disabled");
+    }
+  }
+}
+
+// rdb-filter-only: the words of what is wanted; nothing else is.
+bool note_filter(const Call& call, ReplicaLink& link, Slice words) {
+  link.without_data = link.without_functions = true;
+  const std::string text = words.str();
+  for (size_t at = 0; at < text.size();) {
+    const size_t end = std::min(text.find(' ', at), text.size());
+    const std::string word = text.substr(at, end - at);
+    at = end + 1;
+    if (word.empty()) continue;
+    if (!equals_nocase(word, "functions")) {
+      call.reply().errorf("ERR Unsupported rdb-filter-only option: %s", word.c_str());
+      return false;
+    }
+    link.without_functions = false;
+  }
+  return true;
+}
+
+// REPLCONF ACK offset [FACK offset]: never answered. The control plane hears of it when that changes what the
+// replica is sent.
+void note_ack(const Call& call, int at) {
+  Client& c = call.client;
+  int64_t offset = 0, synced = 0;
+  if (!c.flags.replica || !parse_i64(call.arg(at + 1), &offset)) return;
+  if (call.argc() > at + 3 && equals_nocase(call.arg(at + 2), "fack")) {
+    if (!parse_i64(call.arg(at + 3), &synced)) return;
+  }
+  call.core.replication.acknowledged(c, offset, synced, call.core.mono_s);
+  if (c.replica->held || c.replica->stage == ReplicaStage::kLoadsApart) {
+    call.core.hooks->control("replica-ack", std::to_string(c.id));
+  }
+  if (call.core.replication.tells_acks) call.core.hooks->control("replica-acked", "");
+}
+
+// One option. False: it was answered, or is not to be.
+bool note_option(const Call& call, ReplicaLink& link, int at) {
+  const Slice name = call.arg(at);
+  const Slice value = call.arg(at + 1);
+  int64_t n = 0;
+  if (equals_nocase(name, "listening-port")) {
+    if (!parse_i64(value, &n)) {
+      call.not_an_integer();
+      return false;
+    }
+    link.listening_port = static_cast<int>(n);
+  } else if (equals_nocase(name, "ip-address")) {
+    if (value.size >= NI_MAXHOST) {
+      call.reply().errorf("ERR REPLCONF ip-address provided by replica instance is too long: %zu bytes",
+                          value.size);
+      return false;
+    }
+    link.address = value.str();
+  } else if (equals_nocase(name, "capa")) {
+    note_capability(call, link, value);
+  } else if (equals_nocase(name, "ack")) {
+    note_ack(call, at);
+    return false;
+  } else if (equals_nocase(name, "getack")) {
+    if (call.client.flags.primary) call.core.replication.owes_ack = true;
+    return false;
+  } else if (equals_nocase(name, "rdb-only")) {
+    if (!parse_in_range(call, at + 1, 0, 1, &n)) return false;
+    link.rdb_only = n == 1;
+  } else if (equals_nocase(name, "rdb-channel")) {
+    if (!parse_in_range(call, at + 1, 0, 1, &n)) return false;
+    link.rdb_channel = n == 1;
+  } else if (equals_nocase(name, "rdb-filter-only")) {
+    return note_filter(call, link, value);
+  } else if (equals_nocase(name, "version")) {
+    if (!parse_version(value, &link.version)) {
+      call.reply().errorf("ERR Unrecognized version format: %s", value.str().c_str());
+      return false;
+    }
+  } else if (equals_nocase(name, "set-rdb-client-id")) {
+    if (!parse_i64(value, &n)) {
+      call.not_an_integer();
+      return false;
+    }
+    const auto id = static_cast<uint64_t>(n);
+    const auto it = call.core.clients.find(id);
+    const bool there =
+        it != call.core.clients.end() && it->second->replica != nullptr && it->second->replica->rdb_channel;
+    if (!there && !call.core.replication.places.contains(id)) {
+      call.reply().errorf("ERR Unrecognized RDB client id %" PRId64, n);
+      return false;
+    }
+    link.rdb_client_id = id;
+  } else if (equals_nocase(name, "set-cluster-node-id")) {
+    if (!call.ks().clustered()) {
+      call.reply().error("ERR This instance has cluster support disabled");
+      return false;
+    }
+    constexpr size_t kIdSize = 40;
+    if (value.size != kIdSize) {
+      call.reply().errorf("ERR Unknown node %s", value.str().c_str());
+      return false;
+    }
+    link.node_id = value.str();
+  } else {
+    call.reply().errorf("ERR Unrecognized REPLCONF option: %s", name.str().c_str());
+    return false;
+  }
+  return true;
+}
+
+void replconf_command(Call& call) {
+  if (call.argc() % 2 == 0) return call.syntax_error();
+  Client& c = call.client;
+  if (c.replica == nullptr) c.replica = std::make_unique<ReplicaLink>();
+  for (int i = 1; i < call.argc(); i += 2) {
+    if (!note_option(call, *c.replica, i)) return;
+  }
+  call.reply().ok();
+}
+
+void wait_for_replicas(const Call& call, std::unique_ptr<WaitsForReplicas> what) {
+  call.client.blocked = Blocked::kReplicas;
+  call.core.replication.wait(&call.client, std::move(what));
+}
+
+// WAIT numreplicas timeout
+void wait_command(Call& call) {
+  if (call.core.replica) {
+    call.reply().error(
+        "ERR WAIT cannot be used with replica instances. Please also note that if a replica is configured to "
+        "be writable (which is not the default) writes to replicas are just local and are not propagated.");
+    return;
+  }
+  auto what = std::make_unique<WaitsForReplicas>();
+  if (!parse_i64(call.arg(1), &what->replicas)) return call.not_an_integer();
+  if (!parse_block_ms(call, 2, &what->deadline_ms)) return;
+  what->offset = call.client.write_offset;
+  const int64_t reached = call.core.replication.count_reached(what->offset, false);
+  if (reached >= what->replicas || !call.may_block()) return call.reply().integer(reached);
+  wait_for_replicas(call, std::move(what));
+}
+
+// WAITAOF numlocal numreplicas timeout
+void waitaof_command(Call& call) {
+  auto what = std::make_unique<WaitsForReplicas>();
+  what->aof = true;
+  int64_t local = 0;
+  if (!parse_in_range(call, 1, 0, 1, &local) || !parse_positive(call, 2, &what->replicas) ||
+      !parse_block_ms(call, 3, &what->deadline_ms)) {
+    return;
+  }
+  what->local = local != 0;
+  if (call.core.replica) {
+    call.reply().error(
+        "ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are "
+        "just "
+        "local and are not propagated.");
+    return;
+  }
+  if (what->local && !call.core.settings.aof_enabled) {
+    call.reply().error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+    return;
+  }
+  what->offset = call.client.write_offset;
+  const int64_t reached = call.core.replication.count_reached(what->offset, true);
+  const bool synced = call.core.executor->on_our_disk(what->offset);
+  if ((reached >= what->replicas && (synced || !what->local)) || !call.may_block()) {
+    call.reply().array(2);
+    call.reply().integer(synced ? 1 : 0);
+    call.reply().integer(reached);
+    return;
+  }
+  wait_for_replicas(call, std::move(what));
+}
+
+}  // namespace
+
+void register_replication_commands(HandlerMap& map) {
+  map["replconf"] = replconf_command;
+  map["wait"] = wait_command;
+  map["waitaof"] = waitaof_command;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,26 @@
+// What the set commands share: finding their keys, showing members, ending a change.
+#pragma once
+
+#include "commands/found_value.h"
+#include "types/set/set.h"
+
+namespace kvasir {
+
+using FoundSet = FoundValue<const Entry>;
+inline FoundSet read_set(const Call& call, int key_arg) {
+  return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kSet);
+}
+using WritableSet = FoundValue<Entry>;
+inline WritableSet write_set(const Call& call, const KeyRef& k) {
+  return expect_type(call, call.ks().lookup_write(call.db(), k), Type::kSet);
+}
+
+inline void reply_member(const Call& call, const SetItem& item) {
+  if (item.is_int) return call.reply().bulk_integer(item.number);
+  call.reply().bulk(item.text);
+}
+
+// All members, as a set or as an array.
+void reply_members(const Call& call, CollectionView c, bool as_set);
+
+}  // namespace kvasir

@@ -1,0 +1,210 @@
+#include "state/key_access.h"
+
+#include <cstdlib>
+
+#include "base/numbers.h"
+#include "state/command_keys.h"
+
+namespace kvasir {
+
+namespace {
+
+using Keys = std::vector<KeyAccess>;
+
+constexpr uint32_t kRead = kKeyReads | kKeyAccess;
+constexpr uint32_t kReadUpdate = kKeyReadsAndWrites | kKeyAccess | kKeyUpdate;
+constexpr uint32_t kOverwrite = kKeyOverwrites | kKeyUpdate;
+constexpr uint32_t kMoveAway = kKeyReadsAndWrites | kKeyAccess | kKeyDelete;
+
+// A number the way C's atoi reads it: what follows the digits is ignored, and no digits are 0.
+int number_at_begin(Slice arg) { return static_cast<int>(strtoll(arg.str().c_str(), nullptr, 10)); }
+
+// False: a spec does not fit the arguments, or says that it does not find every key.
+bool keys_by_specs(const Command& command, std::span<const Slice> argv, Keys* out) {
+  const int argc = static_cast<int>(argv.size());
+  for (size_t s = 0; s < command.key_specs.size(); s += KeySpecView::kInts) {
+    const KeySpecView spec{command.key_specs.data() + s};
+    const auto flags = static_cast<uint32_t>(spec.at[0]);
+    if ((flags & kKeyNone) != 0) continue;
+    if (spec.begin() == KeySpecView::kBeginUnknown || spec.find() == KeySpecView::kFindUnknown) return false;
+    int first = key_spec_begin(spec, argv);
+    if (first == 0) continue;  // the keyword is not there
+    int last = 0;
+    int step = 1;
+    if (spec.find() == KeySpecView::kKeynum) {
+      const int at = first + spec.at[5];
+      int64_t n = 0;
+      if (at >= argc || !parse_i64(argv[static_cast<size_t>(at)], &n) || n < 0) return false;
+      first += spec.at[6];
+      step = spec.at[7];
+      if (n > argc) return false;
+      last = first + (static_cast<int>(n) - 1) * step;
+    } else {
+      const int relative = spec.at[5];
+      const int limit = spec.at[7];
+      step = spec.at[6];
+      last = relative >= 0 ? first + relative
+             : limit == 0  ? argc + relative
+                           : first + (argc - first) / limit + relative;
+    }
+    if (last >= argc || last < first || first >= argc) return false;
+    for (int i = first; i <= last; i += step) out->push_back({i, flags});
+    if ((flags & kKeyIncomplete) != 0) return false;
+  }
+  return true;
+}
+
+// The count may be one of which the command itself accepts no more than the beginning.
+void counted(std::span<const Slice> argv, size_t count_at, Keys* out) {
+  const int first = static_cast<int>(count_at) + 1;
+  const int n = number_at_begin(argv[count_at]);
+  if (n < 1 || n > static_cast<int>(argv.size()) - first) return;
+  for (int i = 0; i < n; i++) out->push_back({first + i, 0});
+}
+
+uint32_t set_access(std::span<const Slice> argv) {
+  for (size_t i = 3; i < argv.size(); i++) {
+    if (is_word(argv[i], "get")) return kReadUpdate;
+  }
+  return kOverwrite;
+}
+
+// Read only as long as there is nothing but GET and OVERFLOW; what does not parse counts as a write.
+uint32_t bitfield_access(std::span<const Slice> argv) {
+  for (size_t i = 2; i < argv.size(); i++) {
+    const size_t following = argv.size() - i - 1;
+    if (is_word(argv[i], "get") && following >= 2) {
+      i += 2;
+    } else if (is_word(argv[i], "overflow") && following >= 1) {
+      i += 1;
+    } else {
+      return kReadUpdate;
+    }
+  }
+  return kRead;
+}
+
+// The last of several STORE options wins, as in SORT itself.
+int sort_store(std::span<const Slice> argv) {
+  int store = 0;
+  for (size_t i = 2; i < argv.size(); i++) {
+    if (is_word(argv[i], "limit")) {
+      i += 2;
+    } else if (is_word(argv[i], "get") || is_word(argv[i], "by")) {
+      i++;
+    } else if (is_word(argv[i], "store") && i + 1 < argv.size()) {
+      store = static_cast<int>(i) + 1;
+    }
+  }
+  return store;
+}
+
+// One key, or an empty one and the real ones after KEYS.
+void migrate_keys(std::span<const Slice> argv, Keys* out) {
+  size_t first = 3;
+  size_t end = 4;
+  for (size_t i = 6; i < argv.size(); i++) {
+    if (is_word(argv[i], "keys")) {
+      if (!argv[3].empty()) return;
+      first = i + 1;
+      end = argv.size();
+      break;
+    }
+    if (is_word(argv[i], "auth")) {
+      i++;
+    } else if (is_word(argv[i], "auth2")) {
+      i += 2;
+    }
+  }
+  for (size_t i = first; i < end; i++) out->push_back({static_cast<int>(i), kMoveAway});
+}
+
+// The last of several STORE and STOREDIST options wins, as in GEORADIUS itself.
+int georadius_store(std::span<const Slice> argv) {
+  int store = 0;
+  for (size_t i = 5; i + 1 < argv.size(); i++) {
+    if (is_word(argv[i], "store") || is_word(argv[i], "storedist")) store = static_cast<int>(++i);
+  }
+  return store;
+}
+
+// STREAMS may also be the name of a group or of a stream: the options before it have to be understood.
+void xread_keys(std::span<const Slice> argv, Keys* out) {
+  for (size_t i = 1; i < argv.size(); i++) {
+    if (is_word(argv[i], "block") || is_word(argv[i], "count")) {
+      i++;
+    } else if (is_word(argv[i], "group")) {
+      i += 2;
+    } else if (is_word(argv[i], "streams")) {
+      const size_t rest = argv.size() - i - 1;
+      if (rest % 2 != 0) return;
+      for (size_t k = 0; k < rest / 2; k++) out->push_back({static_cast<int>(i + 1 + k), 0});
+      return;
+    } else if (!is_word(argv[i], "noack")) {
+      return;
+    }
+  }
+}
+
+void source_and_store(int store, Keys* out) {
+  out->push_back({1, kRead});
+  if (store > 0) out->push_back({store, kOverwrite});
+}
+
+void keys_by_rule(KeyRule rule, std::span<const Slice> argv, Keys* out) {
+  switch (rule) {
+    case KeyRule::kSpecs:
+      return;
+    case KeyRule::kSet:
+      return out->push_back({1, set_access(argv)});
+    case KeyRule::kBitfield:
+      return out->push_back({1, bitfield_access(argv)});
+    case KeyRule::kSort:
+      return source_and_store(sort_store(argv), out);
+    case KeyRule::kSortRo:
+      return source_and_store(0, out);
+    case KeyRule::kMigrate:
+      return migrate_keys(argv, out);
+    case KeyRule::kGeoradius:
+      return source_and_store(georadius_store(argv), out);
+    case KeyRule::kXread:
+      return xread_keys(argv, out);
+    case KeyRule::kCountAt1:
+      return counted(argv, 1, out);
+    case KeyRule::kCountAt2:
+      return counted(argv, 2, out);
+    case KeyRule::kStoreAndCountAt2:
+      counted(argv, 2, out);
+      if (!out->empty()) out->push_back({1, 0});
+  }
+}
+
+template <class F>
+bool any_spec(const Command& command, F f) {
+  for (size_t s = 0; s < command.key_specs.size(); s += KeySpecView::kInts) {
+    if (f(static_cast<uint32_t>(command.key_specs[s]))) return true;
+  }
+  return false;
+}
+
+bool has_real_spec(const Command& command) {
+  return any_spec(command, [](uint32_t flags) { return (flags & kKeyNone) == 0; });
+}
+
+}  // namespace
+
+bool has_keys(const Command& command) {
+  return command.key_rule != KeyRule::kSpecs || has_real_spec(command);
+}
+
+void find_keys(const Command& command, std::span<const Slice> argv, Keys* out) {
+  out->clear();
+  const bool variable = any_spec(command, [](uint32_t flags) { return (flags & kKeyVariable) != 0; });
+  if (!variable && has_real_spec(command)) {
+    if (keys_by_specs(command, argv, out)) return;
+    out->clear();
+  }
+  keys_by_rule(command.key_rule, argv, out);
+}
+
+}  // namespace kvasir

@@ -1,0 +1,42 @@
+// The keys of a request and what it does with each: by the key specs, or by a rule of the command's own where
+// these do not tell everything (SORT ... STORE) or the kind of access depends on options (SET ... GET).
+// Positions and flags are those of COMMAND GETKEYSANDFLAGS.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "base/slice.h"
+#include "state/command.h"
+
+namespace kvasir {
+
+// As KEY_FLAG of src/commands/spec.ts.
+enum KeyFlag : uint32_t {
+  kKeyReads = 1U << 0,
+  kKeyReadsAndWrites = 1U << 1,
+  kKeyOverwrites = 1U << 2,
+  kKeyRemoves = 1U << 3,
+  kKeyAccess = 1U << 4,
+  kKeyUpdate = 1U << 5,
+  kKeyInsert = 1U << 6,
+  kKeyDelete = 1U << 7,
+  kKeyNone = 1U << 8,  // no key: only routes the request to a slot
+  kKeyIncomplete = 1U << 9,
+  kKeyVariable = 1U << 10,
+};
+
+struct KeyAccess {
+  int at;          // index of the argument
+  uint32_t flags;  // 0: not known
+};
+
+// Whether a request of this command can have keys.
+[[nodiscard]] bool has_keys(const Command& command);
+
+// Fills *out; it stays empty if there are none or the arguments make no sense. The number of arguments agrees
+// with the command's arity.
+void find_keys(const Command& command, std::span<const Slice> argv, std::vector<KeyAccess>* out);
+
+}  // namespace kvasir

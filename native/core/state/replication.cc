@@ -1,0 +1,86 @@
+#include "state/replication.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "state/blocking.h"
+
+namespace kvasir {
+
+ReplicaLink::~ReplicaLink() {
+  if (file >= 0) ::close(file);
+}
+
+void Replication::record_from(int64_t offset) {
+  backlog_ = std::make_unique<PropagationStream::Reader>(stream_);
+  base_ = offset - static_cast<int64_t>(stream_->offset());
+}
+
+void Replication::stop_recording() {
+  if (!recording()) return;
+  resting_offset_ = offset();
+  places.clear();
+  backlog_.reset();
+}
+
+void Replication::trim() {
+  if (!recording() || backlog_->pending() <= backlog_size) return;
+  const uint64_t from = backlog_->offset();
+  uint64_t to = from + backlog_->pending() - backlog_size;
+  for (const Client* c : replicas_) {
+    if (c->replica->reader != nullptr) to = std::min(to, c->replica->reader->offset());
+  }
+  for (const auto& [id, place] : places) to = std::min(to, place.reader->offset());
+  if (to > from) backlog_->consume(std::min(to - from, kMostTrimmed));
+}
+
+std::unique_ptr<PropagationStream::Reader> Replication::reader_from(int64_t offset) const {
+  if (!recording() || offset < first_offset() || offset > this->offset()) return nullptr;
+  return std::make_unique<PropagationStream::Reader>(*backlog_, static_cast<uint64_t>(offset - base_));
+}
+
+void Replication::add(Client* c) { replicas_.push_back(c); }
+
+void Replication::remove(Client* c) {
+  std::erase(replicas_, c);
+  if (c->replica == nullptr || !c->replica->rdb_channel || c->replica->reader == nullptr) return;
+  places[c->id] = {std::move(c->replica->reader), c->replica->initial_offset};
+}
+
+void Replication::acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s) {
+  ReplicaLink& link = *c.replica;
+  link.ack_offset = std::max(link.ack_offset, offset);
+  link.aof_offset = std::max(link.aof_offset, aof_offset);
+  link.ack_s = now_s;
+}
+
+int64_t Replication::count_reached(uint64_t stream_offset, bool aof) const {
+  const int64_t offset = base_ + static_cast<int64_t>(stream_offset);
+  return std::count_if(replicas_.begin(), replicas_.end(), [&](const Client* c) {
+    const ReplicaLink& link = *c->replica;
+    return link.stage == ReplicaStage::kOnline && (aof ? link.aof_offset : link.ack_offset) >= offset;
+  });
+}
+
+void Replication::wait(Client* c, std::unique_ptr<WaitsForReplicas> what) {
+  c->waits_for_replicas = std::move(what);
+  waiting_.push_back(c);
+  wants_acks = true;
+}
+
+std::unique_ptr<WaitsForReplicas> Replication::stop_waiting(Client* c) {
+  std::erase(waiting_, c);
+  return std::move(c->waits_for_replicas);
+}
+
+int64_t Replication::next_deadline_ms() const {
+  int64_t next = kNoDeadline;
+  for (const Client* c : waiting_) {
+    const int64_t at = c->waits_for_replicas->deadline_ms;
+    if (at != kNoDeadline && (next == kNoDeadline || at < next)) next = at;
+  }
+  return next;
+}
+
+}  // namespace kvasir

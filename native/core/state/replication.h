@@ -1,0 +1,123 @@
+// Replication as the data plane knows it: the history of changes and how much of it is kept, who follows it,
+// and who waits for others to have followed. Decisions (who is synchronised how, which history we are part
+// of) are the control plane's: src/replication.
+//
+// Offsets. The propagation stream counts its own bytes. The history counts its bytes too, over the lives of
+// several servers: an offset of the history is one of the stream plus a constant, which changes only when
+// another history begins. While nothing is recorded (no backlog) the history's offset grows by one for each
+// command that goes into an AOF, as Valkey has it: who compares two servers' offsets must see that they
+// differ.
+//
+// The backlog is a reader of the stream that stays behind: what it holds can be given to replicas that were
+// away for a while.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "replog/replication_log.h"
+#include "state/client.h"
+#include "state/replica_link.h"
+
+namespace kvasir {
+
+// A client in WAIT or WAITAOF.
+struct WaitsForReplicas {
+  uint64_t offset = 0;      // of the stream, that must have been reached
+  int64_t replicas = 0;     // by how many
+  bool aof = false;         // and be on their disks
+  bool local = false;       // and on ours
+  int64_t deadline_ms = 0;  // monotonic clock; kNoDeadline: for ever
+  uint64_t run_ns = 0;      // time spent in the command so far
+};
+
+class Replication {
+ public:
+  explicit Replication(PropagationStream* stream) : stream_(stream) {}
+  bool tells_acks = false;  // the control plane wants to hear of every acknowledgement
+  Replication(const Replication&) = delete;
+  Replication& operator=(const Replication&) = delete;
+
+  // --- the history ---
+  [[nodiscard]] bool recording() const { return backlog_ != nullptr; }
+  // How many bytes it has.
+  [[nodiscard]] int64_t offset() const {
+    return recording() ? base_ + static_cast<int64_t>(stream_->offset()) : resting_offset_;
+  }
+  // Records from here on, where the history has so many bytes. What was kept before is forgotten.
+  void record_from(int64_t offset);
+  // Nothing is kept any more. Precondition: nobody reads the stream but the AOF.
+  void stop_recording();
+  // What is recorded turns out to follow so many bytes more of the history.
+  void shift(int64_t bytes) { base_ += bytes; }
+  // While nothing is recorded: where the history stands.
+  void set_offset(int64_t offset) { resting_offset_ = offset; }
+  // A command went into the stream.
+  void count_command() {
+    if (!recording()) resting_offset_++;
+  }
+  // Bytes that are kept at most; more is kept while a replica still has to get it.
+  uint64_t backlog_size = 10 << 20;
+  // In one go: when a slow replica is dropped there may be gigabytes to free.
+  static constexpr uint64_t kMostTrimmed = 4 << 20;
+  void trim();
+  // The backlog has the bytes (first_offset(), offset()].
+  [[nodiscard]] int64_t first_offset() const { return base_ + static_cast<int64_t>(backlog_->offset()); }
+  [[nodiscard]] int64_t length() const { return recording() ? static_cast<int64_t>(backlog_->pending()) : 0; }
+  // A reader of what follows the history's first `offset` bytes; nullptr: they are not kept.
+  std::unique_ptr<PropagationStream::Reader> reader_from(int64_t offset) const;
+
+  // --- replicas of this server ---
+  // In the order of their coming; each has a link with a stage.
+  [[nodiscard]] const std::vector<Client*>& replicas() const { return replicas_; }
+  void add(Client* c);
+  // The client is gone, or was none. If a data set came with it whose stream another connection is to ask
+  // for, what that needs stays here.
+  void remove(Client* c);
+  // By the id of the client that is gone.
+  struct Place {
+    std::unique_ptr<PropagationStream::Reader> reader;
+    int64_t offset;  // of the history
+  };
+  std::map<uint64_t, Place> places;
+  // An ACK has come.
+  void acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s);
+
+  // An offset of the stream as one of the history.
+  [[nodiscard]] int64_t offset_of(uint64_t stream_offset) const {
+    return base_ + static_cast<int64_t>(stream_offset);
+  }
+
+  // --- the primary of this server ---
+  Client* primary = nullptr;  // who speaks for it, once we are synchronised
+  // It sent a command, which has been executed and goes on to our own replicas byte by byte; `db` is the one
+  // it is in now. Returns where in the stream the command begins.
+  uint64_t pass_on(Slice bytes, int db) {
+    const uint64_t begin = stream_->offset();
+    stream_->append_raw(bytes, db);
+    return begin;
+  }
+
+  // --- clients that wait ---
+  [[nodiscard]] int64_t count_reached(uint64_t stream_offset, bool aof) const;
+  void wait(Client* c, std::unique_ptr<WaitsForReplicas> what);
+  std::unique_ptr<WaitsForReplicas> stop_waiting(Client* c);
+  [[nodiscard]] const std::vector<Client*>& waiting() const { return waiting_; }
+  [[nodiscard]] int64_t next_deadline_ms() const;
+  // Replicas are to be asked for their offsets: somebody waits.
+  bool wants_acks = false;
+  // The primary asked how far we are.
+  bool owes_ack = false;
+
+ private:
+  PropagationStream* stream_;
+  std::unique_ptr<PropagationStream::Reader> backlog_;
+  int64_t base_ = 0;
+  int64_t resting_offset_ = 0;
+  std::vector<Client*> replicas_;
+  std::vector<Client*> waiting_;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,62 @@
+#include "types/list/list_walk.h"
+
+#include "base/clock.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr unsigned kNodesPerLook = 4;
+
+}  // namespace
+
+ListWalk::ListWalk(Quicklist* list) : OpenWalk(&list->walks, list->nodes()) {
+  nodes_.reserve(list->nodes());
+  places_.reserve(list->nodes());
+  for (const Quicklist::Node* n = list->first_node(); n != nullptr; n = n->next) {
+    places_.emplace(n, nodes_.size());
+    nodes_.push_back(n);
+  }
+}
+
+void ListWalk::leaving(const Quicklist::Node* n) {
+  const auto found = places_.find(n);
+  if (found == places_.end()) return;
+  const size_t place = found->second;
+  places_.erase(found);
+  if (place < at_) return;
+  const ListNodeView view = Quicklist::view(n);
+  Image& image = images_[place];
+  image.plain = view.plain;
+  image.size = view.size;
+  if (view.buffer != nullptr) {
+    image.buffer = StrRef(view.buffer->retain());
+    retained_.add(view.buffer->footprint());
+  } else {
+    image.bytes = view.bytes.str();
+    copies_.add(image.bytes.size());
+  }
+  nodes_[place] = nullptr;
+}
+
+void ListWalk::deliver(size_t place) {
+  if (nodes_[place] != nullptr) return deliver_one().list_node(Quicklist::view(nodes_[place]));
+  const auto found = images_.find(place);
+  const Image& image = found->second;
+  StrBuf* const buffer = image.buffer.get();
+  deliver_one().list_node(
+      {image.plain, buffer != nullptr ? buffer->slice() : Slice(image.bytes), image.size, buffer});
+  if (buffer != nullptr) retained_.subtract(buffer->footprint());
+  copies_.subtract(image.bytes.size());
+  images_.erase(found);
+}
+
+bool ListWalk::step(uint64_t until_us) {
+  for (unsigned n = 1; left() > 0; n++) {
+    deliver(at_++);
+    if (n % kNodesPerLook == 0 && mono_us() >= until_us) break;
+  }
+  return left() > 0;
+}
+
+}  // namespace kvasir

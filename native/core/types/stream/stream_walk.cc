@@ -1,0 +1,77 @@
+#include "types/stream/stream_walk.h"
+
+#include "base/clock.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr unsigned kNodesPerLook = 4;
+
+}  // namespace
+
+StreamWalk::StreamWalk(Stream* stream)
+    : OpenWalk(&stream->walks, stream->nodes().size()), nodes_(stream->nodes()) {
+  if (nodes_.size() > 0) last_ = nodes_.last().id();
+  for (StreamGroups::Place p = stream->first_group(); p; p.next()) {
+    groups_.push_back(std::make_unique<GroupWalk>(stream->group(p.key()->name())));
+  }
+}
+
+void StreamWalk::charge_to(SnapshotMemory* memory) {
+  OpenWalk::charge_to(memory);
+  for (const auto& group : groups_) group->charge_to(memory);
+}
+
+void StreamWalk::leaving(const StreamId& id, const ListpackView& lp) {
+  if (!ahead(id) || side_.contains(id)) return;
+  side_.emplace(id, lp.image().str());
+  copies_.add(lp.image().size);
+}
+
+void StreamWalk::arrived(const StreamId& id) {
+  if (ahead(id)) side_.try_emplace(id);
+}
+
+bool StreamWalk::step(uint64_t until_us) {
+  if (sink().wants_groups_first()) return !step_groups(until_us) || !step_nodes(until_us);
+  return !step_nodes(until_us) || !step_groups(until_us);
+}
+
+bool StreamWalk::step_nodes(uint64_t until_us) {
+  if (left() == 0) return true;
+  StreamNodes::Place place = begun_ ? nodes_.after(cursor_) : nodes_.first();
+  for (unsigned n = 1; left() > 0; n++) {
+    const auto kept = side_.begin();
+    const bool from_side = kept != side_.end() && (!place || kept->first <= place.id());
+    if (!from_side && !place) expect_done();
+    begun_ = true;
+    cursor_ = from_side ? kept->first : place.id();
+    if (!from_side) {
+      deliver_one().stream_node(cursor_, place.listpack());
+    } else if (kept->second) {
+      deliver_one().stream_node(cursor_, Listpack(kept->second->data()));
+      copies_.subtract(kept->second->size());
+    }
+    if (place && place.id() == cursor_) place.next();
+    if (from_side) side_.erase(kept);
+    if (n % kNodesPerLook == 0 && mono_us() >= until_us) return false;
+  }
+  return true;
+}
+
+bool StreamWalk::step_groups(uint64_t until_us) {
+  if (!counted_) sink().groups(groups_.size());
+  counted_ = true;
+  while (group_ < groups_.size()) {
+    GroupWalk& group = *groups_[group_];
+    group.deliver_to(&sink());
+    if (!group.step(until_us)) {
+      groups_[group_++].reset();
+    }
+    if (mono_us() >= until_us) return group_ == groups_.size();
+  }
+  return true;
+}
+
+}  // namespace kvasir
