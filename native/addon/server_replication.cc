@@ -159,11 +159,11 @@ Napi::Value stream_from(const ReplicationDoor& d) {
   // What its second connection got the data set with is kept for it.
   const Connection* other = d.reactor.connections().find(c->replica->rdb_client_id);
   const auto place = d.repl().places.find(c->replica->rdb_client_id);
-  const PropagationStream::Reader* kept = nullptr;
+  const ReplicationLog::Reader* kept = nullptr;
   if (other != nullptr && other->replica->initial_offset == offset) kept = other->replica->reader.get();
   if (place != d.repl().places.end() && place->second.offset == offset) kept = place->second.reader.get();
   if (reader == nullptr && kept != nullptr) {
-    reader = std::make_unique<PropagationStream::Reader>(*kept, kept->offset());
+    reader = std::make_unique<ReplicationLog::Reader>(*kept, kept->offset());
   }
   if (reader == nullptr) return Napi::Number::New(d.env(), -1);
   c->replica->reader = std::move(reader);
@@ -192,8 +192,8 @@ Napi::Value stream_like(const ReplicationDoor& d) {
   Connection* c = d.client();
   const Connection* other = d.reactor.connections().find(static_cast<uint64_t>(integer(d.info[2])));
   if (c == nullptr || other == nullptr || other->replica->reader == nullptr) return d.undefined();
-  const PropagationStream::Reader& reader = *other->replica->reader;
-  c->replica->reader = std::make_unique<PropagationStream::Reader>(reader, reader.offset());
+  const ReplicationLog::Reader& reader = *other->replica->reader;
+  c->replica->reader = std::make_unique<ReplicationLog::Reader>(reader, reader.offset());
   c->replica->initial_offset = other->replica->initial_offset;
   return d.undefined();
 }

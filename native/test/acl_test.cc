@@ -80,7 +80,7 @@ class Fixture {
 
  private:
   NoHooks hooks_;
-  PropagationStream stream_;
+  ReplicationLog stream_;
 
  public:
   Core core;

@@ -205,7 +205,7 @@ TEST(what_cannot_be_run_ends_the_load) {
 
 TEST(nobody_waits_and_nothing_is_propagated) {
   Server s;
-  PropagationStream::Reader reader(&s.engine.stream);
+  ReplicationLog::Reader reader(&s.engine.stream);
   // A command that would block answers as if its time was over; a subscriber is nobody.
   CHECK(s.load(words("BLPOP nothing 0") + words("SUBSCRIBE c") + words("SET a 1") + words("QUIT")) ==
         AofLoader::Status::kDone);

@@ -72,7 +72,7 @@ std::string set(const std::string& k, const std::string& v) {
 std::string select(int db) { return "*2\r\n" + bulk("SELECT") + bulk(std::to_string(db)); }
 
 struct Bench {
-  PropagationStream stream;
+  ReplicationLog stream;
   Told told;
   Scratch file;
   AofWriter aof{&stream, &told};
@@ -127,7 +127,7 @@ TEST(another_file_begins_with_a_select) {
 
 TEST(a_file_that_exists_is_continued) {
   const Scratch file;
-  PropagationStream stream;
+  ReplicationLog stream;
   Told told;
   for (int i = 0; i < 2; i++) {
     AofWriter aof(&stream, &told);

@@ -1,5 +1,5 @@
 // Runs command handlers on a Core of their own, without engine and sockets, and shows what they hand to the
-// propagation stream and which events they raise.
+// replication log and which events they raise.
 #pragma once
 
 #include <algorithm>
@@ -112,7 +112,7 @@ class CommandBench {
 
   RecordedSignals signals;
   NoHooks hooks;
-  PropagationStream propagation_stream;
+  ReplicationLog propagation_stream;
   Core core;
   ReplyArena arena;
   std::unique_ptr<Client> client;

@@ -97,7 +97,7 @@ class EngineFixture {
 };
 
 // The commands that arrived, "SET k v;SET l v;".
-inline std::string read_commands(PropagationStream::Reader& reader) {
+inline std::string read_commands(ReplicationLog::Reader& reader) {
   std::string wire;
   iovec iov[4];
   for (int n; (n = reader.peek(iov, 4)) > 0;) {

@@ -291,7 +291,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static const bool trace = getenv("KVASIR_FUZZ_TRACE") != nullptr;
   Engine& engine = world.engine;
   Choices p(data, size);
-  PropagationStream::Reader reader(&engine.stream);
+  ReplicationLog::Reader reader(&engine.stream);
   std::unique_ptr<Session> sessions[3];
   uint64_t ids = 1;
   for (auto& s : sessions) s = std::make_unique<Session>(&engine, ids++, &world.replies);

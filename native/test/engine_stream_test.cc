@@ -1,4 +1,4 @@
-// What commands leave for the propagation stream when they go through the engine, with and without a reader.
+// What commands leave for the replication log when they go through the engine, with and without a reader.
 #include "engine_fixture.h"
 
 using namespace kvasir;
@@ -8,7 +8,7 @@ using kvasir::test::read_commands;
 TEST(a_transaction_is_propagated_as_its_commands) {
   EngineFixture f;
   const auto b = f.connect();
-  PropagationStream::Reader reader(&f.engine.stream);
+  ReplicationLog::Reader reader(&f.engine.stream);
   b->run({"MULTI"});
   b->run({"SET", "a", "1"});
   b->run({"GET", "a"});
@@ -25,7 +25,7 @@ TEST(what_was_left_while_nobody_read_does_not_swallow_a_command) {
   b->run({"MULTI"});
   b->run({"SET", "a", "1"});
   b->run({"EXEC"});
-  PropagationStream::Reader reader(&f.engine.stream);
+  ReplicationLog::Reader reader(&f.engine.stream);
   b->run({"SET", "b", "2"});
   b->run({"SET", "c", "3"});
   CHECK_EQ(read_commands(reader), "SELECT 0;SET b 2;SET c 3;");

@@ -28,7 +28,7 @@ struct Load {
       cpu += cost_us;
       g.read(&clients[next++ % clients.size()]);
       if (!g.turn_ended(now_us + static_cast<uint64_t>(at))) continue;
-      g.judge(now_us + static_cast<uint64_t>(at), cpu_us + static_cast<uint64_t>(cpu));
+      g.end_window(now_us + static_cast<uint64_t>(at), cpu_us + static_cast<uint64_t>(cpu));
       // As behind a turn with one request.
       g.read(&clients[next++ % clients.size()]);
       (void)g.turn_ended(now_us + static_cast<uint64_t>(at));

@@ -1,4 +1,4 @@
-// What the list commands hand to the propagation stream, the events they raise, and what they count as
+// What the list commands hand to the replication log, the events they raise, and what they count as
 // changes.
 #include <string>
 

@@ -40,7 +40,7 @@ TEST(offsets_of_the_history_stand_still_while_nothing_is_recorded) {
   EngineFixture f;
   Replication& r = f.engine.core.replication;
   const auto c = f.connect();
-  PropagationStream::Reader aof(&f.engine.stream);
+  ReplicationLog::Reader aof(&f.engine.stream);
   c->run({"SET", "a", "1"});
   CHECK(f.engine.stream.offset() > 0);
   CHECK_EQ(r.offset(), 1);
@@ -89,7 +89,7 @@ TEST(the_backlog_gives_what_it_has_and_no_more) {
 TEST(what_the_primary_sends_is_done_and_passed_on_as_it_came) {
   EngineFixture f;
   const auto primary = primary_of(f);
-  PropagationStream::Reader reader(&f.engine.stream);
+  ReplicationLog::Reader reader(&f.engine.stream);
   primary->run({"SELECT", "2"});
   primary->run({"SET", "a", "1"});
   primary->run({"PING"});
@@ -103,7 +103,7 @@ TEST(what_the_primary_sends_is_done_and_passed_on_as_it_came) {
 TEST(half_a_transaction_counts_when_it_is_whole) {
   EngineFixture f;
   const auto primary = primary_of(f);
-  PropagationStream::Reader reader(&f.engine.stream);
+  ReplicationLog::Reader reader(&f.engine.stream);
   primary->run({"MULTI"});
   primary->run({"SET", "a", "1"});
   CHECK_EQ(f.engine.core.replication.offset(), 1000);

@@ -56,7 +56,7 @@ Programs* Programs::current = nullptr;
 
 TEST(what_a_program_changes_is_one_transaction) {
   Programs f;
-  PropagationStream::Reader reader(&f.engine.stream);
+  ReplicationLog::Reader reader(&f.engine.stream);
   f.run("eval", "", [](Scripts& s) {
     CHECK_EQ(Programs::call(s, {"SET", "a", "1"}), "+OK\r\n");
     CHECK_EQ(Programs::call(s, {"GET", "a"}), "$1\r\n1\r\n");
@@ -68,7 +68,7 @@ TEST(what_a_program_changes_is_one_transaction) {
 
 TEST(a_program_says_who_gets_its_changes) {
   Programs f;
-  PropagationStream::Reader reader(&f.engine.stream);
+  ReplicationLog::Reader reader(&f.engine.stream);
   f.run("eval", "", [](Scripts& s) {
     s.replicate_to(kToNobody);
     Programs::call(s, {"SET", "a", "1"});

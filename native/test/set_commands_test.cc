@@ -1,4 +1,4 @@
-// What the set commands and SORT hand to the propagation stream, the events they raise, what they count as
+// What the set commands and SORT hand to the replication log, the events they raise, what they count as
 // changes, and the encodings of what they store.
 #include <string>
 

@@ -9,7 +9,7 @@ using namespace kvasir;
 
 namespace {
 
-std::string read_all(PropagationStream::Reader& r, size_t limit) {
+std::string read_all(ReplicationLog::Reader& r, size_t limit) {
   std::string out;
   iovec iov[4];
   while (out.size() < limit) {
@@ -29,7 +29,7 @@ std::string read_all(PropagationStream::Reader& r, size_t limit) {
 }  // namespace
 
 TEST(nothing_is_kept_without_readers) {
-  PropagationStream s;
+  ReplicationLog s;
   const Slice argv[] = {"SET", "k", "v"};
   s.append(0, argv);
   CHECK_EQ(s.offset(), 0U);
@@ -37,8 +37,8 @@ TEST(nothing_is_kept_without_readers) {
 }
 
 TEST(select_goes_before_a_command_of_another_database) {
-  PropagationStream s;
-  PropagationStream::Reader r(&s);
+  ReplicationLog s;
+  ReplicationLog::Reader r(&s);
   const Slice set[] = {"SET", "k", "v"};
   s.append(0, set);
   s.append(0, set);
@@ -49,11 +49,11 @@ TEST(select_goes_before_a_command_of_another_database) {
 }
 
 TEST(a_late_reader_starts_at_the_end_with_a_select) {
-  PropagationStream s;
-  auto first = std::make_unique<PropagationStream::Reader>(&s);
+  ReplicationLog s;
+  auto first = std::make_unique<ReplicationLog::Reader>(&s);
   const Slice set[] = {"SET", "k", "v"};
   s.append(2, set);
-  PropagationStream::Reader second(&s);
+  ReplicationLog::Reader second(&s);
   CHECK_EQ(second.pending(), 0U);
   s.append(2, set);
   CHECK(read_all(second, SIZE_MAX).rfind("*2\r\n$6\r\nSELECT", 0) == 0);
@@ -61,12 +61,12 @@ TEST(a_late_reader_starts_at_the_end_with_a_select) {
 
 TEST(readers_of_all_speeds_see_the_same_bytes) {
   Rng rng(7);
-  PropagationStream s;
-  std::vector<std::unique_ptr<PropagationStream::Reader>> readers;
+  ReplicationLog s;
+  std::vector<std::unique_ptr<ReplicationLog::Reader>> readers;
   std::vector<std::string> seen;
   std::vector<size_t> joined;
   // A model of the stream: what the reader that never lags has seen.
-  PropagationStream::Reader witness(&s);
+  ReplicationLog::Reader witness(&s);
   std::string all;
   for (int step = 0; step < 4000; step++) {
     const std::string value(rng.below(20) == 0 ? rng.below(100000) : rng.below(50),
@@ -75,7 +75,7 @@ TEST(readers_of_all_speeds_see_the_same_bytes) {
     s.append(static_cast<int>(rng.below(3)), argv);
     all += read_all(witness, SIZE_MAX);
     if (rng.below(100) == 0) {
-      readers.push_back(std::make_unique<PropagationStream::Reader>(&s));
+      readers.push_back(std::make_unique<ReplicationLog::Reader>(&s));
       seen.emplace_back();
       joined.push_back(all.size());
     }

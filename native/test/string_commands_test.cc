@@ -1,4 +1,4 @@
-// What the string commands hand to the propagation stream, the events they raise, and how they treat the
+// What the string commands hand to the replication log, the events they raise, and how they treat the
 // buffers of long values. The handlers run on a Core of their own, without engine and sockets.
 #include <algorithm>
 #include <memory>

@@ -101,7 +101,7 @@ void Engine::reject(Client& c, Command* command, Slice error) {
                   (text.starts_with("ERR ") ? text.substr(4) : text));
     count_errors(c, nullptr);
     // Monitors saw MULTI: they see that the transaction is over.
-    if (core.monitors.any()) core.monitors.feed(c, judged_, 0);
+    if (core.monitors.any()) core.monitors.feed(c, dispatched_argv_, 0);
     return;
   }
   c.reply.error(error);
@@ -176,7 +176,9 @@ void Engine::count_errors(Client& c, Command* command) {
 Executed Engine::execute(Client& c, Pending& p) {
   if (core.tracking.clients() > 0) [[unlikely]]
     core.tracking.limit_keys();
-  const Executed how = c.flags.primary ? obey(c, p) : c.flags.slot_import ? import(c, p) : judge(c, p);
+  const Executed how = c.flags.primary       ? execute_from_primary(c, p)
+                       : c.flags.slot_import ? import(c, p)
+                                             : check_and_dispatch(c, p);
   if (c.tracking != nullptr && how == Executed::kDone) [[unlikely]]
     Tracking::command_done(c, p.command);
   if (c.flags.asking && how == Executed::kDone && c.transaction == nullptr) [[unlikely]]
@@ -184,11 +186,11 @@ Executed Engine::execute(Client& c, Pending& p) {
   return how;
 }
 
-Executed Engine::judge(Client& c, Pending& p) {
+Executed Engine::check_and_dispatch(Client& c, Pending& p) {
   Command* cmd = p.command;
   const Request& r = p.request;
   Reply& reply = c.reply;
-  judged_ = {r.argv, r.argc};
+  dispatched_argv_ = {r.argv, r.argc};
   reply.muted = c.flags.reply_off || c.flags.reply_skip || obeying_;
   core.redacted_args = 0;
   // The work of an answered task is done, so nothing may refuse or delay its reply.
@@ -243,7 +245,7 @@ Executed Engine::judge(Client& c, Pending& p) {
   // EXEC is judged by what it will run, and so is who calls a program.
   uint64_t flags = cmd->flags;
   if (cmd->program != Program::kNone) [[unlikely]]
-    flags = scripts.command_flags(*cmd, judged_);
+    flags = scripts.command_flags(*cmd, dispatched_argv_);
   if (c.transaction != nullptr && cmd->fullname == "exec") flags |= c.transaction->command_flags;
   if (core.replica && c.flags.capa_redirect && !obeying_ && !core.keyspace.clustered()) [[unlikely]] {
     if ((flags & kCmdWrite) != 0 || ((flags & kCmdReadonly) != 0 && !c.flags.readonly)) {
@@ -361,10 +363,10 @@ inline Executed Engine::dispatch(Client& c, Pending& p) {
 bool Engine::refuse_by_acl(Client& c, const Pending& p) {
   const bool queueing = c.transaction != nullptr;
   const AclVerdict verdict =
-      check_acl(core, c.user, *p.command, judged_, queueing ? c.transaction->db : c.db);
+      check_acl(core, c.user, *p.command, dispatched_argv_, queueing ? c.transaction->db : c.db);
   if (verdict.allowed()) return false;
   const AclContext context = queueing ? AclContext::kMulti : AclContext::kToplevel;
-  reject(c, p.command, "NOPERM " + acl_denied(core, c, *p.command, judged_, verdict, context));
+  reject(c, p.command, "NOPERM " + acl_denied(core, c, *p.command, dispatched_argv_, verdict, context));
   return true;
 }
 
@@ -528,7 +530,7 @@ void Engine::run_nested(Client& c, Pending p) {
 Engine::Aside::Aside(Engine* engine)
     : engine_(*engine),
       executing_(std::exchange(engine->core.executing, nullptr)),
-      judged_(engine->judged_),
+      dispatched_argv_(engine->dispatched_argv_),
       propagation_(std::exchange(engine->core.propagation, {})),
       redacted_args_(engine->core.redacted_args),
       stream_active_(engine->core.stream_active) {
@@ -540,7 +542,7 @@ Engine::Aside::~Aside() {
   engine_.core.stream_active = stream_active_;
   engine_.core.redacted_args = redacted_args_;
   engine_.core.propagation = std::move(propagation_);
-  engine_.judged_ = judged_;
+  engine_.dispatched_argv_ = dispatched_argv_;
   engine_.core.executing = executing_;
   engine_.last_ticks_ = ticks();
 }

@@ -37,7 +37,7 @@ class Engine final : public Signals, public Executor, private AofListener {
  public:
   Engine(int databases, bool clustered, Hooks* hooks);
 
-  PropagationStream stream;
+  ReplicationLog stream;
   Core core;
   CommandLog commandlog;
   LatencyMonitor latency;
@@ -90,7 +90,7 @@ class Engine final : public Signals, public Executor, private AofListener {
    private:
     Engine& engine_;
     Client* executing_;
-    std::span<const Slice> judged_;
+    std::span<const Slice> dispatched_argv_;
     Propagation propagation_;
     uint64_t redacted_args_;
     bool stream_active_;
@@ -229,10 +229,11 @@ class Engine final : public Signals, public Executor, private AofListener {
   // False: the command has no key, or its position is not fixed.
   void hash_first_key(Pending* p) const;
   static void encode_as_it_came(const Request& r, std::string* out);
-  // judge() of a command that nothing of our own stands in the way of; *error: the first that it answered.
-  Executed judge_obeying(Client& c, Pending& p, std::string* error);
+  // check_and_dispatch() of a command that nothing of our own stands in the way of; *error: the first that it
+  // answered.
+  Executed dispatch_replicated(Client& c, Pending& p, std::string* error);
   // A command of the primary: nothing of our own stands in its way.
-  Executed obey(Client& c, Pending& p);
+  Executed execute_from_primary(Client& c, Pending& p);
   // The same of a node whose slots are on their way to us; but what it changes is our own change.
   Executed import(Client& c, Pending& p);
   void report_unexpected_error(Client& c, Slice error);
@@ -243,7 +244,7 @@ class Engine final : public Signals, public Executor, private AofListener {
   // Ends WAIT or WAITAOF: with the counts as they are, or with another reply.
   void finish_wait(Client& c, const std::function<void(Client&)>& reply);
   // execute() without what follows every request, refused or not.
-  Executed judge(Client& c, Pending& p);
+  Executed check_and_dispatch(Client& c, Pending& p);
   // Queues or runs a request that has passed the checks.
   Executed dispatch(Client& c, Pending& p);
   // True: the client's user may not do that, and has been told so.
@@ -264,7 +265,7 @@ class Engine final : public Signals, public Executor, private AofListener {
   // As reject(), of a request that is to be sent elsewhere: EXEC is told so as it is.
   void refer(Client& c, Command* command, const std::string& error);
   // Why a request is not served here, as an error that says where it is; empty: it is. Cluster mode.
-  [[nodiscard]] std::string elsewhere(const Client& c, const Pending& p) const;
+  [[nodiscard]] std::string redirect_error(const Client& c, const Pending& p) const;
   // What CLUSTER SLOT-STATS counts of a request that has been executed or queued, and of what it has added to
   // the stream, which was in database `db` before.
   void count_request(const Command& command, uint64_t wire_bytes);
@@ -290,7 +291,7 @@ class Engine final : public Signals, public Executor, private AofListener {
   [[nodiscard]] std::string disk_error() const;
   // False: it has been refused. Of commands with the flag PROTECTED: DEBUG, and subcommands of MODULE.
   bool may_run_protected(Client& c, Command& command);
-  // Appends what the command did to the propagation stream: one command, or several in MULTI/EXEC.
+  // Appends what the command did to the replication log: one command, or several in MULTI/EXEC.
   void propagate(const Call& call, bool changed);
   // One command of what is propagated; within a group (EXEC, scripts) what is more than one is wrapped in
   // MULTI/EXEC. to: ReplicateTo.
@@ -342,10 +343,10 @@ class Engine final : public Signals, public Executor, private AofListener {
   bool serving_ = false;
   bool replaying_ = false;
   bool out_of_memory_ = false;
-  bool obeying_ = false;               // the running command is the primary's
-  std::string from_primary_;           // what it sent and is not passed on yet
-  bool from_primary_changed_ = false;  // the data
-  std::span<const Slice> judged_;      // the request that judge() was given last
+  bool obeying_ = false;                    // the running command is the primary's
+  std::string from_primary_;                // what it sent and is not passed on yet
+  bool from_primary_changed_ = false;       // the data
+  std::span<const Slice> dispatched_argv_;  // the request that check_and_dispatch() was given last
   bool client_memory_followed_ = false;
   std::string channel_;      // of a keyspace notification
   uint64_t last_ticks_ = 0;  // when the previous command of this turn ended: the start of the next

@@ -137,7 +137,7 @@ void Engine::count_replicated(uint64_t bytes, int db) {
   core.slot_stats.add(core.slot_stats.slot, {.bytes_out = bytes * core.replication.replicas().size()});
 }
 
-std::string Engine::elsewhere(const Client& c, const Pending& p) const {
+std::string Engine::redirect_error(const Client& c, const Pending& p) const {
   const Command& cmd = *p.command;
   const ClusterMap& map = core.cluster;
   const Transaction* run = cmd.fullname == "exec" ? c.transaction.get() : nullptr;
@@ -187,7 +187,7 @@ std::string Engine::elsewhere(const Client& c, const Pending& p) const {
 }
 
 bool Engine::redirect_slow(Client& c, const Pending& p) {
-  const std::string where = elsewhere(c, p);
+  const std::string where = redirect_error(c, p);
   if (where.empty()) return false;
   refer(c, p.command, where);
   return true;

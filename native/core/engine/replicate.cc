@@ -14,23 +14,23 @@ void Engine::encode_as_it_came(const Request& r, std::string* out) {
   for (uint32_t i = 0; i < r.argc; i++) commands.arg(r.argv[i]);
 }
 
-Executed Engine::judge_obeying(Client& c, Pending& p, std::string* error) {
+Executed Engine::dispatch_replicated(Client& c, Pending& p, std::string* error) {
   c.reply.first_error = error;
   obeying_ = true;
-  const Executed how = judge(c, p);
+  const Executed how = check_and_dispatch(c, p);
   obeying_ = false;
   c.reply.first_error = nullptr;
   return how;
 }
 
-Executed Engine::obey(Client& c, Pending& p) {
+Executed Engine::execute_from_primary(Client& c, Pending& p) {
   const bool in_transaction = c.transaction != nullptr;
   const uint64_t dirty = core.keyspace.dirty;
   const size_t before = from_primary_.size();
   encode_as_it_came(p.request, &from_primary_);
   const Slice name = p.command == nullptr ? Slice() : Slice(p.command->fullname);
   std::string error;
-  const Executed how = judge_obeying(c, p, &error);
+  const Executed how = dispatch_replicated(c, p, &error);
   if (!error.empty()) report_unexpected_error(c, error);
   if (how == Executed::kPostponed) {
     from_primary_.resize(before);
@@ -49,7 +49,7 @@ Executed Engine::obey(Client& c, Pending& p) {
 
 Executed Engine::import(Client& c, Pending& p) {
   std::string error;
-  const Executed how = judge_obeying(c, p, &error);
+  const Executed how = dispatch_replicated(c, p, &error);
   if (error.empty()) return how;
   const char* name = c.last_command == nullptr ? "<unknown>" : c.last_command->fullname.c_str();
   core.log(LogLevel::kWarning,

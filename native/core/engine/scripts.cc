@@ -191,11 +191,11 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
 
 void Scripts::end() { caller_ = nullptr; }
 
-std::string Scripts::elsewhere(const Pending& p) {
+std::string Scripts::redirect_error(const Pending& p) {
   const Core& core = engine_.core;
   if (!core.keyspace.clustered() || core.loading || caller_->client_class() == ClientClass::kPrimary)
     return {};
-  if (!engine_.elsewhere(runner_->client, p).empty()) return kNonLocal;
+  if (!engine_.redirect_error(runner_->client, p).empty()) return kNonLocal;
   const int slot = Engine::slot_of_request(runner_->client, p);
   if (slot < 0) return {};
   if ((flags_ & (kProgramSilent | kProgramAllowCrossSlot)) == 0 && slot_ >= 0 && slot_ != slot)
@@ -247,7 +247,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
       (flags_ & kProgramAllowOom) == 0) {
     return "OOM command not allowed when used memory > 'maxmemory'.";
   }
-  return elsewhere(p);
+  return redirect_error(p);
 }
 
 std::optional<bool> Scripts::may_run(std::span<const Slice> argv) const {

@@ -102,7 +102,7 @@ class Scripts {
   [[nodiscard]] uint32_t flags_of(const Command& command, std::span<const Slice> argv) const;
   [[nodiscard]] std::string not_now(const Client& c) const;
   [[nodiscard]] std::string refusal(const Pending& p, std::span<const Slice> argv);
-  [[nodiscard]] std::string elsewhere(const Pending& p);
+  [[nodiscard]] std::string redirect_error(const Pending& p);
 
   // The client that runs the commands, made for the first program.
   struct Runner {

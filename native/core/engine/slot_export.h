@@ -13,7 +13,7 @@
 // gets there (CLUSTER SYNCSLOTS CAPA kvasir-at <place>; Valkey ignores that).
 //
 // That a target falls behind for ever is what must not happen. Writes to the slots are held back (a gate,
-// which Engine::judge() asks) in three ways:
+// which Engine::check_and_dispatch() asks) in three ways:
 //
 //   closed    for good, while the slots change hands
 //   closing   once the target has asked for the end of writes and has little left to do, until nothing waits

@@ -71,7 +71,7 @@ class Connection final : public Client, public Pollable {
   void unblocked() override;
 
   // Its commands have already run on another server, so they must not be refused.
-  [[nodiscard]] bool obeyed() const { return flags.primary || flags.slot_import; }
+  [[nodiscard]] bool is_replication_source() const { return flags.primary || flags.slot_import; }
 
   static constexpr uint8_t kShapeRepeats = 2;  // requests of one shape before the next is guessed
   // See RequestReader::read_shaped().

@@ -22,7 +22,7 @@ void Gathering::learn(double rate, double cpu_us) {
   if (tried_) rate_before_trial_ = rate_;
 }
 
-void Gathering::judge(uint64_t now_us, uint64_t cpu_us) {
+void Gathering::end_window(uint64_t now_us, uint64_t cpu_us) {
   const auto us = static_cast<double>(now_us - began_us_);
   const double rate = reads_ / us;
   learn(rate, static_cast<double>(cpu_us - cpu_before_us_));

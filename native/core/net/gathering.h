@@ -40,14 +40,14 @@ class Gathering {
     *window = window_;
     clients_++;
   }
-  // now_us: any clock that does not go back. True: a window has ended, and judge() must follow.
+  // now_us: any clock that does not go back. True: a window has ended, and end_window() must follow.
   [[nodiscard]] bool turn_ended(uint64_t now_us) {
     of_turn_ = reads_ - reads_before_;
     reads_before_ = reads_;
     return now_us - began_us_ >= kWindowUs;
   }
   // cpu_us: what the thread has used so far.
-  void judge(uint64_t now_us, uint64_t cpu_us);
+  void end_window(uint64_t now_us, uint64_t cpu_us);
 
   // How long the next wait may go on although something has come, unless it is enough(). 0: not at all.
   [[nodiscard]] uint32_t wait_us() const { return of_turn_ > 0 && of_turn_ < enough_ ? wait_us_ : 0; }

@@ -77,7 +77,7 @@ void RequestReader::read(Connection& c) {
   if (c.flags.close_after_reply) return;
   // One read per turn, even if the socket is reported twice: parsed arguments must not move. A replication
   // source waits until a long command has ended.
-  if (c.read_turn == turn_.number || (engine_->core.busy != nullptr && c.obeyed())) {
+  if (c.read_turn == turn_.number || (engine_->core.busy != nullptr && c.is_replication_source())) {
     events_.mark_unread(c);
     return;
   }
@@ -378,7 +378,7 @@ void RequestReader::parse_rest(Connection& c) {
 // Closes a connection that is over its query buffer limit, and returns whether it did.
 bool RequestReader::enforce_input_limit(Connection& c) {
   Core& core = engine_->core;
-  if (c.obeyed()) return false;
+  if (c.is_replication_source()) return false;
   const size_t unauthenticated = 1 << 20;
   const size_t used = c.parser.held();
   const bool over = used > static_cast<size_t>(core.settings.client_query_buffer_limit) ||

@@ -92,7 +92,8 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
   std::vector<QueuedRequest> others;
   for (size_t i = running_at_ + 1; i < running_.size(); i++) {
     QueuedRequest& item = running_[i];
-    if (item.connection == busy || item.connection->obeyed() || item.state == QueuedRequest::State::kDone) {
+    if (item.connection == busy || item.connection->is_replication_source() ||
+        item.state == QueuedRequest::State::kDone) {
       continue;
     }
     others.push_back(item);

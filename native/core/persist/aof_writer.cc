@@ -42,7 +42,7 @@ void AofWriter::open(int fd, uint64_t now_ms) {
     aof_write_select(out, written_db_);
   } else {
     // A new reader makes the stream go on with a SELECT.
-    reader_ = std::make_unique<PropagationStream::Reader>(stream_);
+    reader_ = std::make_unique<ReplicationLog::Reader>(stream_);
     marks_.clear();
     inserted_bytes_ = 0;
   }

@@ -1,4 +1,4 @@
-// The increment of the append-only file that is being written: a reader of the propagation stream that hands
+// The increment of the append-only file that is being written: a reader of the replication log that hands
 // its bytes to a file, from the stream's own blocks.
 //
 // flush() is called once a turn, before any reply leaves. What it promises depends on the policy:
@@ -42,7 +42,7 @@ class AofListener {
 
 class AofWriter {
  public:
-  AofWriter(PropagationStream* stream, AofListener* listener) : stream_(stream), listener_(listener) {}
+  AofWriter(ReplicationLog* stream, AofListener* listener) : stream_(stream), listener_(listener) {}
   // What was not flushed is lost.
   ~AofWriter();
   AofWriter(const AofWriter&) = delete;
@@ -78,7 +78,7 @@ class AofWriter {
   // Only between commands, and not inside of MULTI.
   void note_time(int64_t s);
   // A command that is in the file and not in the stream: on a replica, what is not the primary's. In database
-  // db, as of PropagationStream::append().
+  // db, as of ReplicationLog::append().
   void insert(int db, std::span<const Slice> argv);
   // The stream's bytes from `from` to its end are for replicas only.
   void exclude(uint64_t from);
@@ -121,10 +121,10 @@ class AofWriter {
   bool sync(uint64_t now_ms, bool syncing);
   [[nodiscard]] bool unsynced() const { return synced_size_ != size_; }
 
-  PropagationStream* stream_;
+  ReplicationLog* stream_;
   AofListener* listener_;
   FsyncPolicy policy_ = FsyncPolicy::kEverysec;
-  std::unique_ptr<PropagationStream::Reader> reader_;
+  std::unique_ptr<ReplicationLog::Reader> reader_;
   int fd_ = -1;
   uint64_t size_ = 0;            // of the file
   uint64_t synced_size_ = 0;     // of it, for which a sync was asked for

@@ -7,11 +7,11 @@
 
 namespace kvasir {
 
-PropagationStream::~PropagationStream() {
+ReplicationLog::~ReplicationLog() {
   if (tail_ != nullptr) release(tail_);
 }
 
-PropagationStream::Block* PropagationStream::grow(size_t n) {
+ReplicationLog::Block* ReplicationLog::grow(size_t n) {
   const size_t cap = std::clamp<size_t>(n, kBlockBytes, size_t{64} << 20);
   auto* b = static_cast<Block*>(mem_alloc(sizeof(Block) + cap));
   b->next = nullptr;
@@ -29,7 +29,7 @@ PropagationStream::Block* PropagationStream::grow(size_t n) {
   return b;
 }
 
-void PropagationStream::release(Block* b) {
+void ReplicationLog::release(Block* b) {
   // Letting go of a block lets go of the one behind it, which may have waited only for that.
   while (b != nullptr && --b->refs == 0) {
     Block* next = b->next;
@@ -39,7 +39,7 @@ void PropagationStream::release(Block* b) {
   }
 }
 
-void PropagationStream::write(const char* p, size_t n) {
+void ReplicationLog::write(const char* p, size_t n) {
   while (n > 0) {
     if (tail_ == nullptr || tail_->used == tail_->cap) grow(n);
     const size_t take = std::min<size_t>(n, tail_->cap - tail_->used);
@@ -51,18 +51,18 @@ void PropagationStream::write(const char* p, size_t n) {
   }
 }
 
-void PropagationStream::write_header(char type, size_t n) {
+void ReplicationLog::write_header(char type, size_t n) {
   char line[kInt64Chars + 3];
   write(line, format_length_line(line, type, n));
 }
 
-void PropagationStream::write_bulk(Slice s) {
+void ReplicationLog::write_bulk(Slice s) {
   write_header('$', s.size);
   write(s.data, s.size);
   write("\r\n", 2);
 }
 
-uint64_t PropagationStream::append(int db, std::span<const Slice> argv) {
+uint64_t ReplicationLog::append(int db, std::span<const Slice> argv) {
   if (!active()) return offset_;
   if (db >= 0 && db != db_) {
     db_ = db;
@@ -77,13 +77,13 @@ uint64_t PropagationStream::append(int db, std::span<const Slice> argv) {
   return begin;
 }
 
-void PropagationStream::append_raw(Slice bytes, int db) {
+void ReplicationLog::append_raw(Slice bytes, int db) {
   if (!active()) return;
   write(bytes.data, bytes.size);
   db_ = db;
 }
 
-PropagationStream::Reader::Reader(PropagationStream* stream) : stream_(stream), offset_(stream->offset_) {
+ReplicationLog::Reader::Reader(ReplicationLog* stream) : stream_(stream), offset_(stream->offset_) {
   stream_->readers_++;
   stream_->forget_db();
   if (stream_->tail_ == nullptr) stream_->grow(0);
@@ -91,14 +91,14 @@ PropagationStream::Reader::Reader(PropagationStream* stream) : stream_(stream), 
   block_->refs++;
 }
 
-PropagationStream::Reader::Reader(const Reader& other, uint64_t offset)
+ReplicationLog::Reader::Reader(const Reader& other, uint64_t offset)
     : stream_(other.stream_), block_(other.block_), offset_(offset) {
   stream_->readers_++;
   while (block_->next != nullptr && offset_ >= block_->start + block_->used) block_ = block_->next;
   block_->refs++;
 }
 
-PropagationStream::Reader::~Reader() {
+ReplicationLog::Reader::~Reader() {
   stream_->release(block_);
   if (--stream_->readers_ == 0) {
     stream_->release(stream_->tail_);
@@ -106,7 +106,7 @@ PropagationStream::Reader::~Reader() {
   }
 }
 
-int PropagationStream::Reader::peek(iovec* iov, int max, uint64_t skip, uint64_t most) const {
+int ReplicationLog::Reader::peek(iovec* iov, int max, uint64_t skip, uint64_t most) const {
   int n = 0;
   uint64_t at = offset_ + skip;
   for (Block* b = block_; b != nullptr && n < max && most > 0; b = b->next) {
@@ -123,7 +123,7 @@ int PropagationStream::Reader::peek(iovec* iov, int max, uint64_t skip, uint64_t
   return n;
 }
 
-void PropagationStream::Reader::consume(uint64_t n) {
+void ReplicationLog::Reader::consume(uint64_t n) {
   offset_ += n;
   // A full block behind the position is let go; the tail is kept, since bytes will follow in it.
   while (block_->next != nullptr && offset_ >= block_->start + block_->used) {

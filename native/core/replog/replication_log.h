@@ -1,4 +1,4 @@
-// The propagation stream: every change of the data set, encoded once as the RESP commands that reproduce it,
+// The replication log: every change of the data set, encoded once as the RESP commands that reproduce it,
 // in blocks that all its readers share - the AOF, replicas and the backlog, slot migrations. Each reader has
 // a position of its own and holds the blocks from there on; a block that no reader needs is freed.
 //
@@ -16,14 +16,14 @@
 
 namespace kvasir {
 
-class PropagationStream {
+class ReplicationLog {
  public:
   class Reader;
 
-  PropagationStream() = default;
-  ~PropagationStream();
-  PropagationStream(const PropagationStream&) = delete;
-  PropagationStream& operator=(const PropagationStream&) = delete;
+  ReplicationLog() = default;
+  ~ReplicationLog();
+  ReplicationLog(const ReplicationLog&) = delete;
+  ReplicationLog& operator=(const ReplicationLog&) = delete;
 
   [[nodiscard]] bool active() const { return readers_ > 0; }
   [[nodiscard]] uint32_t readers() const { return readers_; }
@@ -70,9 +70,9 @@ class PropagationStream {
 };
 
 // A reader stands at the stream's end when it is made and sees everything appended from then on.
-class PropagationStream::Reader {
+class ReplicationLog::Reader {
  public:
-  explicit Reader(PropagationStream* stream);
+  explicit Reader(ReplicationLog* stream);
   // One that stands at `offset`, of which `other` still holds the bytes; the SELECT before them is not
   // repeated. Precondition: other.offset() <= offset <= the stream's.
   Reader(const Reader& other, uint64_t offset);
@@ -88,7 +88,7 @@ class PropagationStream::Reader {
   void consume(uint64_t n);
 
  private:
-  PropagationStream* stream_;
+  ReplicationLog* stream_;
   Block* block_;
   uint64_t offset_;
 };

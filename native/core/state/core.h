@@ -293,7 +293,7 @@ struct Call {
   }
   // Commands from the primary or from a file must succeed as they did there: no limits of our own apply.
   [[nodiscard]] bool must_obey() const;
-  // True when somebody reads the propagation stream, so that preparing a rewritten form is worth the work.
+  // True when somebody reads the replication log, so that preparing a rewritten form is worth the work.
   [[nodiscard]] bool propagating() const;
   Propagation& propagation() const;
 
@@ -323,7 +323,7 @@ struct Call {
 class Core {
  public:
   // The stream is where changes are recorded.
-  Core(int databases, bool clustered, Signals* signals, Hooks* hooks, PropagationStream* stream)
+  Core(int databases, bool clustered, Signals* signals, Hooks* hooks, ReplicationLog* stream)
       : keyspace(databases, clustered, signals),
         hooks(hooks),
         watched(&keyspace),
@@ -388,7 +388,7 @@ class Core {
   MigrateTransport* migrate_transport = nullptr;
 
   Propagation propagation;
-  bool stream_active = false;  // somebody reads the propagation stream
+  bool stream_active = false;  // somebody reads the replication log
   bool loading = false;
   bool loading_aside = false;  // a data set is loaded that is not the one which clients see
   Replication replication;

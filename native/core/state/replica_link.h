@@ -36,12 +36,12 @@ struct ReplicaLink {
   uint64_t rdb_client_id = 0;  // of its second connection
   std::string node_id;         // in the cluster; empty: it did not say
   // --- what we know ---
-  std::unique_ptr<PropagationStream::Reader> reader;  // where it stands in the stream
-  bool held = false;                                  // nothing of the stream before its first ACK
-  int64_t initial_offset = 0;                         // that its data set was taken at
-  int64_t ack_offset = 0, aof_offset = 0;             // applied, and synced to its AOF
-  int64_t ack_s = 0;                                  // when it was heard of last
-  int64_t stuck_since_s = 0;                          // since when the data set does not get on; 0: it does
+  std::unique_ptr<ReplicationLog::Reader> reader;  // where it stands in the stream
+  bool held = false;                               // nothing of the stream before its first ACK
+  int64_t initial_offset = 0;                      // that its data set was taken at
+  int64_t ack_offset = 0, aof_offset = 0;          // applied, and synced to its AOF
+  int64_t ack_s = 0;                               // when it was heard of last
+  int64_t stuck_since_s = 0;                       // since when the data set does not get on; 0: it does
   // The file that is being sent.
   int file = -1;
   uint64_t file_at = 0, file_size = 0;

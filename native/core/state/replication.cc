@@ -13,7 +13,7 @@ ReplicaLink::~ReplicaLink() {
 }
 
 void Replication::record_from(int64_t offset) {
-  backlog_ = std::make_unique<PropagationStream::Reader>(stream_);
+  backlog_ = std::make_unique<ReplicationLog::Reader>(stream_);
   base_ = offset - static_cast<int64_t>(stream_->offset());
 }
 
@@ -35,9 +35,9 @@ void Replication::trim() {
   if (to > from) backlog_->consume(std::min(to - from, kMostTrimmed));
 }
 
-std::unique_ptr<PropagationStream::Reader> Replication::reader_from(int64_t offset) const {
+std::unique_ptr<ReplicationLog::Reader> Replication::reader_from(int64_t offset) const {
   if (!recording() || offset < first_offset() || offset > this->offset()) return nullptr;
-  return std::make_unique<PropagationStream::Reader>(*backlog_, static_cast<uint64_t>(offset - base_));
+  return std::make_unique<ReplicationLog::Reader>(*backlog_, static_cast<uint64_t>(offset - base_));
 }
 
 void Replication::add(Client* c) { replicas_.push_back(c); }

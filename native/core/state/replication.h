@@ -2,7 +2,7 @@
 // and who waits for others to have followed. Decisions (who is synchronised how, which history we are part
 // of) are the control plane's: src/replication.
 //
-// Offsets. The propagation stream counts its own bytes. The history counts its bytes too, over the lives of
+// Offsets. The replication log counts its own bytes. The history counts its bytes too, over the lives of
 // several servers: an offset of the history is one of the stream plus a constant, which changes only when
 // another history begins. While nothing is recorded (no backlog) the history's offset grows by one for each
 // command that goes into an AOF, as Valkey has it: who compares two servers' offsets must see that they
@@ -35,7 +35,7 @@ struct WaitsForReplicas {
 
 class Replication {
  public:
-  explicit Replication(PropagationStream* stream) : stream_(stream) {}
+  explicit Replication(ReplicationLog* stream) : stream_(stream) {}
   bool tells_acks = false;  // the control plane wants to hear of every acknowledgement
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
@@ -67,7 +67,7 @@ class Replication {
   [[nodiscard]] int64_t first_offset() const { return base_ + static_cast<int64_t>(backlog_->offset()); }
   [[nodiscard]] int64_t length() const { return recording() ? static_cast<int64_t>(backlog_->pending()) : 0; }
   // A reader of what follows the history's first `offset` bytes; nullptr: they are not kept.
-  std::unique_ptr<PropagationStream::Reader> reader_from(int64_t offset) const;
+  std::unique_ptr<ReplicationLog::Reader> reader_from(int64_t offset) const;
 
   // --- replicas of this server ---
   // In the order of their coming; each has a link with a stage.
@@ -78,7 +78,7 @@ class Replication {
   void remove(Client* c);
   // By the id of the client that is gone.
   struct Place {
-    std::unique_ptr<PropagationStream::Reader> reader;
+    std::unique_ptr<ReplicationLog::Reader> reader;
     int64_t offset;  // of the history
   };
   std::map<uint64_t, Place> places;
@@ -112,8 +112,8 @@ class Replication {
   bool owes_ack = false;
 
  private:
-  PropagationStream* stream_;
-  std::unique_ptr<PropagationStream::Reader> backlog_;
+  ReplicationLog* stream_;
+  std::unique_ptr<ReplicationLog::Reader> backlog_;
   int64_t base_ = 0;
   int64_t resting_offset_ = 0;
   std::vector<Client*> replicas_;

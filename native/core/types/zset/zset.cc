@@ -111,7 +111,7 @@ bool allowed(unsigned flags, double now, double before) {
 }
 
 // What to do with a member that is there. kUpdated: *score is new.
-ZaddResult judge(unsigned flags, double before, double* score) {
+ZaddResult apply_zadd_flags(unsigned flags, double before, double* score) {
   if (flags & kZaddNx) return ZaddResult::kSkipped;
   double now = *score;
   if (flags & kZaddIncrement) {
@@ -221,7 +221,7 @@ ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, u
     Listpack lp = pack(*c);
     const Pos at = lp.find(lp.first(), member, 1);
     if (at != Listpack::kNone) {
-      const ZaddResult result = judge(flags, score_at(lp, lp.next(at)), score);
+      const ZaddResult result = apply_zadd_flags(flags, score_at(lp, lp.next(at)), score);
       if (result == ZaddResult::kUpdated) {
         lp.erase(at, 2);
         c->data = lp.data();
@@ -242,7 +242,7 @@ ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, u
   if (flags & kZaddXx) {
     ScoredMember* m = z.dict.find(member, hash);
     if (m == nullptr) return ZaddResult::kSkipped;
-    const ZaddResult result = judge(flags, m->score, score);
+    const ZaddResult result = apply_zadd_flags(flags, m->score, score);
     if (result == ZaddResult::kUpdated) rescore(z, m, *score);
     return result;
   }
@@ -250,7 +250,7 @@ ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, u
   const auto slot = z.dict.find_or_prepare(member, hash, &room);
   if (slot) {
     ScoredMember* m = slot.get();
-    const ZaddResult result = judge(flags, m->score, score);
+    const ZaddResult result = apply_zadd_flags(flags, m->score, score);
     if (result == ZaddResult::kUpdated) rescore(z, m, *score);
     return result;
   }
