@@ -35,7 +35,7 @@ void append(Quicklist* list, Slice text, const EncodingLimits& limits) {
   list->push(ListEnd::kTail, {text, nullptr}, limits.list_packed_threshold);
 }
 
-// Lists that nobody has made for long: one string an element.
+// The oldest list format: one string per element.
 bool load_elements(RdbInput& in, Quicklist* list, const EncodingLimits& limits) {
   uint64_t count;
   if (!in.length(&count)) return false;

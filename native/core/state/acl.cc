@@ -223,7 +223,7 @@ void end_clients(Core& core, F ends) {
   }
 }
 
-// The channels of a user who may now subscribe to less than before; false: to nothing less.
+// Whether the change removes any of the user's channel permissions.
 bool channels_lost(const User& before, const User& now, std::vector<AclPattern>* left) {
   for (const Selector& s : now.selectors) {
     if (s.all_channels) return false;
@@ -351,7 +351,7 @@ bool Users::remove(Core& core, Slice name) {
   if (it == by_name_.end()) return false;
   end_clients(core, [&](Client& c) {
     if (c.user != it->second.get()) return false;
-    // What is left of it is nobody in particular.
+    // The client falls back to the default user.
     c.user = standard_;
     c.flags.authenticated = false;
     return true;

@@ -1,4 +1,4 @@
-// Who a client is: the one place where a name and a password become a user.
+// Authentication: resolves a name and a password to a user.
 #pragma once
 
 #include <span>
@@ -15,8 +15,8 @@ struct Client;
 // of the running command and leaves the client as it was.
 bool authenticate(Core& core, Client& c, Slice user, Slice password);
 
-// Makes the client the first user among the names that its certificate gives it; without one it stays who it
-// is.
+// Authenticates the client as the first existing user named by its certificate. Without one, its user is
+// unchanged.
 void authenticate_by_certificate(Core& core, Client& c, std::span<const std::string> names);
 
 // The state of a client that has just connected: the default user, authenticated when that needs no password.

@@ -44,7 +44,7 @@ void BlockedClients::mark_ready(int db, Slice key) {
 }
 
 void BlockedClients::key_ready(int db, Slice key, Type type) {
-  // Those who want to know that a key is gone also want to know that it has become something else.
+  // A change of type also wakes the clients that wait for the key's deletion.
   if (waiting(type) > 0 || on_gone_ > 0) mark_ready(db, key);
 }
 

@@ -1,5 +1,5 @@
-// Clients that wait for keys (BLPOP and its kind, BZPOPMIN, XREAD BLOCK): who waits for what, who is to be
-// served, and until when they wait.
+// Clients blocked on keys (BLPOP, BZPOPMIN, XREAD BLOCK and similar): their keys, their order and their
+// timeouts.
 //
 // A command that finds nothing to do calls Call::block() and returns without a reply. The request is kept and
 // run again, whole, when one of its keys may serve it; if it still finds nothing it blocks again, with the
@@ -67,7 +67,7 @@ class BlockedClients {
   std::vector<DbKey> take_ready() { return std::exchange(ready_, {}); }
   // In the order in which they are to be served.
   [[nodiscard]] std::vector<Client*> queue(const DbKey& key) const;
-  // All keys of a database that somebody waits for (SWAPDB: the databases' contents change).
+  // All keys of a database that have blocked clients, for SWAPDB.
   [[nodiscard]] std::vector<std::string> keys_in(int db) const;
 
   // The client whose time is over first and is over, or nullptr.

@@ -59,10 +59,10 @@ struct ClientFlags {
   bool rerunning : 1;  // runs again the command that it was blocked in
   bool monitor : 1;
   bool pubsub : 1;
-  bool replica : 1;  // sends its writes to nobody: receives ours
+  bool replica : 1;  // receives our replication log
   bool primary : 1;
   bool tracking : 1;
-  bool slot_import : 1;  // brings slots of another node: what it sends is obeyed, and passed on
+  bool slot_import : 1;  // the source of a slot import: its commands are applied and propagated
   bool slot_export : 1;  // takes slots to another node
   bool fake : 1;         // has no socket: AOF loading, scripts
   bool protected_from_eviction : 1;

@@ -9,7 +9,7 @@
 namespace kvasir {
 
 namespace {
-// Below this nobody could talk to the server any more, not even to raise the limit.
+// A lower limit would evict every client, even one that tries to raise it.
 constexpr size_t kLeastLimit = size_t{128} * 1024;
 }  // namespace
 

@@ -1,8 +1,8 @@
 // The memory of clients, kept up to date while maxmemory-clients limits it.
 //
-// Every client is in the sum of its class with what it had when it was last looked at; who may be evicted is
-// also in the list of its size, a power of two. So the sums cost nothing to read, looking at a client costs
-// what changed, and one of the largest clients (by less than a factor of two) is found at once.
+// Each client's last measured size is part of the sum for its class. An evictable client is also in a list
+// for its size, a power of two. So reading a sum, updating a client and finding one of the largest (within a
+// factor of two) take constant time.
 #pragma once
 
 #include <array>
@@ -31,7 +31,7 @@ class ClientMemory {
   void forget(Client& c);
   // What counts against maxmemory-clients: normal and Pub/Sub clients, whether or not they may be evicted.
   [[nodiscard]] size_t limited_bytes() const;
-  // The first of the list with the largest clients, or nullptr if nobody may be evicted.
+  // The first client in the list of the largest, or nullptr if none is evictable.
   [[nodiscard]] Client* largest() const;
 
  private:

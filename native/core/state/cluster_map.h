@@ -1,5 +1,5 @@
-// Which slots of the cluster this node serves, and who serves the others, as the control plane (src/cluster)
-// knows it: what is needed to judge a request without asking there.
+// The slot owners as published by the control plane (src/cluster), so that requests are routed without
+// calling it.
 #pragma once
 
 #include <bitset>
@@ -25,9 +25,8 @@ class ClusterMap {
  public:
   static constexpr int kNobody = -1;
 
-  // Nodes are known by their places in `nodes`. `owners` has kSlotCount places, or kNobody; `primary` is ours
-  // if we are a replica, else ourselves. Slots that are being moved by hand lead to who they go to, or come
-  // from.
+  // Nodes are indexes into `nodes`. `owners` has kSlotCount entries, each a node or kNobody. `primary` is our
+  // primary, or this node if it is not a replica. Slots in a manual migration map to their target or source.
   struct State {
     std::vector<NodeEndpoints> nodes;
     std::vector<int16_t> owners = std::vector<int16_t>(kSlotCount, kNobody);

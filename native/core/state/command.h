@@ -50,7 +50,7 @@ enum CommandFlag : uint64_t {
   kCmdAllDbs = 1ULL << 29,
 };
 
-// Commands that run a program (engine/scripts.h), by what their first argument is.
+// Commands that run a script (engine/scripts.h), by the meaning of their first argument.
 enum class Program : uint8_t { kNone, kSource, kDigest, kFunction };
 
 // How keys are found that the key specs do not tell in full (key_access.h); numbers as GET_KEYS_NAMES in

@@ -1,5 +1,5 @@
-// Who has paused clients, until when, and how: CLIENT PAUSE, a shutdown that waits for replicas, a failover,
-// a slot migration. Each reason has one pause; what clients feel is the strictest that is not over.
+// Client pauses: CLIENT PAUSE, a shutdown that waits for replicas, a failover, a slot migration. Each reason
+// has one pause, and the strictest active one applies.
 #pragma once
 
 #include <array>

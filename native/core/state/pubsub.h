@@ -1,4 +1,4 @@
-// Who listens to what: channels, patterns and sharded channels.
+// Subscriptions to channels, patterns and sharded channels.
 //
 // A topic is the name of one of them with its subscribers. A client knows its topics and its place in each
 // topic's list, so that subscribing, unsubscribing and going away cost what the client's own subscriptions

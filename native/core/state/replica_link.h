@@ -1,5 +1,4 @@
-// What a server knows of one of its replicas, or of who may become one: lives in the client that the replica
-// is, from its first REPLCONF on. Units and terms follow docs/internals/replication-protocol.md.
+// The primary's state for one replica, kept in its Client from the first REPLCONF on.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +39,7 @@ struct ReplicaLink {
   bool held = false;                               // nothing of the stream before its first ACK
   int64_t initial_offset = 0;                      // that its data set was taken at
   int64_t ack_offset = 0, aof_offset = 0;          // applied, and synced to its AOF
-  int64_t ack_s = 0;                               // when it was heard of last
+  int64_t ack_s = 0;                               // time of its last ACK
   int64_t stuck_since_s = 0;                       // since when the data set does not get on; 0: it does
   // The file that is being sent.
   int file = -1;

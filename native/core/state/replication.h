@@ -1,12 +1,9 @@
-// Replication as the data plane knows it: the history of changes and how much of it is kept, who follows it,
-// and who waits for others to have followed. Decisions (who is synchronised how, which history we are part
-// of) are the control plane's: src/replication.
+// The data plane's replication state: offsets, the backlog, the replicas and the clients in WAIT. The control
+// plane (src/replication) decides how replicas are synchronised and which history this server follows.
 //
-// Offsets. The replication log counts its own bytes. The history counts its bytes too, over the lives of
-// several servers: an offset of the history is one of the stream plus a constant, which changes only when
-// another history begins. While nothing is recorded (no backlog) the history's offset grows by one for each
-// command that goes into an AOF, as Valkey has it: who compares two servers' offsets must see that they
-// differ.
+// Offsets. The replication log counts its own bytes. A history spans several servers: its offset is the log's
+// plus a constant that changes only when a new history begins. Without a backlog, the history's offset grows
+// by one for each command written to the AOF, as in Valkey, so that diverged servers have different offsets.
 //
 // The backlog is a reader of the stream that stays behind: what it holds can be given to replicas that were
 // away for a while.
@@ -36,7 +33,7 @@ struct WaitsForReplicas {
 class Replication {
  public:
   explicit Replication(ReplicationLog* stream) : stream_(stream) {}
-  bool tells_acks = false;  // the control plane wants to hear of every acknowledgement
+  bool tells_acks = false;  // report every ACK to the control plane
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
 
@@ -48,7 +45,7 @@ class Replication {
   }
   // Records from here on, where the history has so many bytes. What was kept before is forgotten.
   void record_from(int64_t offset);
-  // Nothing is kept any more. Precondition: nobody reads the stream but the AOF.
+  // Drops the backlog. Precondition: only the AOF still reads the log.
   void stop_recording();
   // What is recorded turns out to follow so many bytes more of the history.
   void shift(int64_t bytes) { base_ += bytes; }
@@ -91,7 +88,7 @@ class Replication {
   }
 
   // --- the primary of this server ---
-  Client* primary = nullptr;  // who speaks for it, once we are synchronised
+  Client* primary = nullptr;  // its connection, once we are synchronised
   // It sent a command, which has been executed and goes on to our own replicas byte by byte; `db` is the one
   // it is in now. Returns where in the stream the command begins.
   uint64_t pass_on(Slice bytes, int db) {
@@ -106,7 +103,7 @@ class Replication {
   std::unique_ptr<WaitsForReplicas> stop_waiting(Client* c);
   [[nodiscard]] const std::vector<Client*>& waiting() const { return waiting_; }
   [[nodiscard]] int64_t next_deadline_ms() const;
-  // Replicas are to be asked for their offsets: somebody waits.
+  // A waiting client needs REPLCONF GETACK to be sent.
   bool wants_acks = false;
   // The primary asked how far we are.
   bool owes_ack = false;

@@ -100,7 +100,7 @@ void Tracking::disable(Client* c) {
 void Tracking::forget(Client* c) {
   disable(c);
   if (former_.erase(c->id) == 0) return;
-  // Nobody is left whom the keys in the table could concern.
+  // No client is left that the table refers to.
   if (trackers_.empty() && former_.empty()) drop_table();
   update_interest();
 }

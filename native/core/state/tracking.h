@@ -1,13 +1,13 @@
-// Client-side caching: who may have a copy of which key, and telling them when it is no longer good.
+// Client-side caching: tracks which clients may have cached a key, and sends them invalidations.
 //
 // Two ways of tracking. By default the server remembers which client read which key (the table: key name,
 // whatever the database, to client ids) and forgets the key when it has told them. In broadcasting mode it
 // remembers only prefixes: changed keys are collected under every prefix that they begin with, and one
 // message per prefix and turn tells its clients.
 //
-// The table is bounded (tracking-table-max-keys): beyond it random keys are invalidated, a slice at a time. A
-// client that stops tracking leaves its id in the table, to be told of the same keys should it begin anew;
-// once no such client is connected the table goes. Ids are never used again.
+// Above tracking-table-max-keys, random keys are invalidated in slices. A client that stops tracking keeps
+// its ids in the table, so it gets those invalidations if it resumes. The table is dropped once no such
+// client is connected. Ids are never reused.
 //
 // What a command invalidates for its own client is told after its reply, see push.h.
 #pragma once
@@ -75,7 +75,7 @@ class Tracking {
   void disable(Client* c);
   // The client is being closed.
   void forget(Client* c);
-  // Changes must be told: somebody tracks, or a client that did may be in the table.
+  // Whether changes must be reported: a client is tracking, or a former one may be in the table.
   [[nodiscard]] bool interested() const { return !trackers_.empty() || !order_.empty(); }
   // Two prefixes that would invalidate one key: of those given the first that is in the way of another, and
   // whether that one is the client's already. False: there are none.
@@ -87,7 +87,7 @@ class Tracking {
 
   // The client has read the keys of this request.
   void remember(Client& tracker, const Command& command, std::span<const Slice> argv);
-  // A key changed. changer: the client that did it, nullptr if it was nobody's command.
+  // `changer` is the client whose command changed the key, or nullptr.
   void key_modified(Slice key, const Client* changer);
   // A database is being emptied: to be on the safe side, everything is invalid.
   void flushed();

@@ -73,7 +73,7 @@ void WatchedKeys::key_modified(const Database& db, Slice key) {
     for (Watching::Key& k : c->watching->keys) {
       if (k.db != db.id() || !(Slice(k.name) == key)) continue;
       if (k.was_due && !exists) {
-        // A key that was due all along has been removed: nothing changed for those who watch.
+        // The key had already expired at WATCH, so its removal is not a change.
         k.was_due = false;
       } else {
         mark_changed(c);

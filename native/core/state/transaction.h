@@ -1,4 +1,4 @@
-// MULTI: what a client has queued, and WATCH: who wants to know whether a key changed before EXEC.
+// The command queue of MULTI and the watched keys of WATCH.
 #pragma once
 
 #include <cstdint>
@@ -47,7 +47,7 @@ struct Watching {
   bool changed = false;  // one of them was: EXEC answers null. No more is watched from then on.
 };
 
-// Who watches which key. A client appears under a key at most once.
+// Maps keys to the clients that watch them. A client appears under a key at most once.
 class WatchedKeys {
  public:
   explicit WatchedKeys(Keyspace* ks) : ks_(ks) {}

@@ -96,7 +96,7 @@ void restore_command(Call& call) {
   }
   const bool expires = deadline_ms != 0;
   if (expires && !options.absttl) {
-    // As the original does: a sum beyond the range of time wraps and lies in the past.
+    // As in Valkey, a sum that overflows wraps to a time in the past.
     deadline_ms = static_cast<int64_t>(static_cast<uint64_t>(deadline_ms) + static_cast<uint64_t>(ks.now_ms));
   }
   RdbInput in({payload.data, payload.size - kFooter});

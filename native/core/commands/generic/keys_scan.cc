@@ -198,7 +198,7 @@ std::string order_print() {
 
 std::string first_cursor(int slot) { return "0-{" + slot_tag(slot) + "}-0"; }
 
-// "<print>-<hash tag>-<cursor>". Somebody else's cursor begins the slot anew.
+// "<print>-<hash tag>-<cursor>". A cursor from another server restarts the slot.
 bool parse_cluster_cursor(Slice text, int* slot, uint64_t* cursor) {
   const std::string_view s(text.data, text.size);
   const size_t tag = s.find('-');

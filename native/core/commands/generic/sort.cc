@@ -389,7 +389,8 @@ void sort_generic(const Call& call, bool may_store) {
   }
   if (!options.sorted && e != nullptr && e->type() == Type::kSet &&
       (options.store != 0 || call.client.flags.fake)) {
-    // The order of a set is the table's own: what is stored, or a program sees, must be the same everywhere.
+    // A set's order depends on its hash table, but a stored result or one seen by a script must be
+    // deterministic.
     options.sorted = options.alpha = true;
     options.by.reset();
   }

@@ -5,7 +5,7 @@
 //   a*b->f       field f of the hash under that key
 //   without *    nothing
 //
-// A pattern ends at a NUL as far as signs with a meaning are looked for, as in the original.
+// As in Valkey, special characters are recognized only before the first NUL of a pattern.
 #pragma once
 
 #include <array>
@@ -39,8 +39,7 @@ struct SortValue {
   const StrBuf* buffer = nullptr;  // holds the text, if that is a long string
 };
 
-// Looks values up, a batch at a time: the buckets and the entries of all its keys are sent for before the
-// first is used.
+// Looks up values in batches, prefetching the buckets and entries of a batch first.
 class SortLookup {
  public:
   explicit SortLookup(const Call& call) : call_(call) {}

@@ -9,7 +9,7 @@ namespace kvasir {
 
 namespace {
 
-// Stores the sum, under the deadline that the field has, and tells of it.
+// Stores the sum, keeping the field's deadline, and signals the change.
 void store_sum(const Call& call, HashEdit* edit, Slice digits, int64_t deadline, const char* event) {
   if (!edit->exists()) edit->c = hash_make(call.core.settings.encodings, 1, 0);
   const HashStored stored = edit->set(call.arg(2), {digits}, deadline, false, call.known_hash(2));

@@ -50,7 +50,7 @@ class HashEdit {
   // The same for what may also have added or redated fields.
   bool store_or_delete(int64_t deadline);
 
-  // Watchers hear of the change.
+  // Signals the change to WATCH and client tracking.
   void modified() { ks_.modified(db_, key_.key); }
   void notify(const char* event, uint32_t klass = kNotifyHash) { ks_.notify(klass, event, key_.key, db_); }
   // Fields that were past their deadline were overwritten: as if they had expired now.

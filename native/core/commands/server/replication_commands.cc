@@ -66,7 +66,7 @@ bool note_filter(const Call& call, ReplicaLink& link, Slice words) {
   return true;
 }
 
-// REPLCONF ACK offset [FACK offset]: never answered. The control plane hears of it when that changes what the
+// REPLCONF ACK offset [FACK offset] has no reply. The control plane is notified if it changes what the
 // replica is sent.
 void note_ack(const Call& call, int at) {
   Client& c = call.client;

@@ -48,7 +48,7 @@ void swapdb_command(Call& call) {
 }
 
 void time_command(Call& call) {
-  // Time stands still in a program.
+  // The clock is frozen during a script.
   const int64_t us = call.client.flags.fake ? call.core.wall_us : wall_us();
   call.reply().array(2);
   call.reply().bulk_integer(us / 1000000);

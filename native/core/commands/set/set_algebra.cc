@@ -148,7 +148,7 @@ struct Difference {
   bool tabled = false;  // the members of the others go into one table, rather than the first's through each
 };
 
-// As the original, which may be seen in the encoding of what is stored: the table is for many small sets.
+// Follows Valkey's choice, which shows in the encoding of the result: the table is for many small sets.
 Difference plan(const Sets& sets) {
   Difference d;
   CollectionView first = sets.front();

@@ -11,8 +11,8 @@
 
 namespace kvasir {
 
-// --- ids; each: false means that an error was replied ---
-// `ms-seq`, or `ms` with a number that is given. Like the original, it ends at a NUL.
+// ID parsers return false after replying with an error. This one takes `ms-seq`, or `ms` with a default
+// sequence number, and stops at a NUL as Valkey does.
 bool parse_stream_id(const Slice& text, uint64_t missing_seq, StreamId* id);
 bool parse_stream_id(const Call& call, int arg, StreamId* id, uint64_t missing_seq = 0);
 // The same, and `-` and `+` for the least and the greatest.

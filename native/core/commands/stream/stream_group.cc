@@ -111,7 +111,7 @@ void destroy_command(Call& call) {
   a.stream->remove_group(a.group);
   changed(call, "xgroup-destroy");
   call.reply().integer(1);
-  // Who waits for the group is to hear that it has gone.
+  // Wakes the clients that are blocked on the group.
   call.ks().ready(call.db(), call.arg(2), Type::kStream);
 }
 
@@ -406,7 +406,7 @@ struct AutoclaimArguments {
   bool just_id = false;
 };
 
-// Of pending entries that are looked at in vain, so many for each one wanted.
+// Pending entries examined for each one requested.
 constexpr int64_t kAttempts = 10;
 // What no machine has the memory for.
 constexpr int64_t kCountTooHigh = int64_t{1} << 43;

@@ -160,7 +160,7 @@ void reply_history(const Call& call, Slice key, const Stream& s, StreamGroup& g,
   for (PendingIds::Place p = c.pending.at_or_after(from); p && (count == 0 || n < count); p.next(), n++) {
     StreamReader reader(s, p.key(), p.key());
     if (!reader.next()) {
-      // Deleted from the stream, but nobody has told the consumer.
+      // The entry was deleted from the stream but is still pending.
       call.reply().array(2);
       reply_id(call, p.key());
       call.reply().null_array();

@@ -323,7 +323,7 @@ void msetex_command(Call& call) {
   }
   const bool expires = deadline_ms != kNoExpiry;
   const bool keep = options.has(kOptKeepTtl);
-  // A deadline that is past already is stored as well, and takes effect when somebody looks.
+  // A deadline in the past is stored too, and takes effect at the next lookup.
   for_each_key(call, 2, end, 2, [&](int arg, const KeyRef& k) {
     if (keep) {
       const EntrySlot slot = ks.find_write(db, k);

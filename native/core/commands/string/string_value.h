@@ -31,15 +31,14 @@ inline void reply_string(const Call& call, const Entry* e) {
 // Replies with the string of k, or null. False: it is something else, and an error was replied.
 bool reply_value_of(const Call& call, const KeyRef& k);
 
-// Stores argument `value_arg` at k with the given deadline, whatever is there. As in setKey, watchers hear of
-// it; the caller counts and notifies.
+// Stores argument `value_arg` at k with the given deadline, replacing any value. Signals WATCH and tracking;
+// the caller counts the change and sends the keyspace event.
 void store_string(const Call& call, const KeyRef& k, int value_arg, int64_t deadline_ms = kNoExpiry);
 // The same when the key was looked up already: slot is where it is, or nothing if it is not there.
 void store_string(const Call& call, const KeyRef& k, EntrySlot slot, int value_arg, int64_t deadline_ms);
 
-// Prepares the string at slot for being written to: it becomes raw and `size` bytes long, with bytes that
-// nobody else refers to; those beyond its old length are not initialised. Leaves room to grow.
-// Returns the bytes. The entry may have moved (slot stays valid).
+// Makes the string at `slot` raw, unshared and `size` bytes long, with room to grow, and returns its bytes.
+// Added bytes are not initialised. The entry may move, but `slot` stays valid.
 char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot, size_t size);
 // Adds an absent key with a raw string of `size` bytes that the caller fills in; returns the bytes.
 char* add_raw_string(Keyspace& ks, Database& db, const KeyRef& k, size_t size);

@@ -11,8 +11,7 @@ void end_transaction(const Call& call) {
   call.client.transaction.reset();
 }
 
-// Sends for the entries of the first keys of the commands that come next. (A SELECT among them makes that
-// useless, no more.)
+// The first key of this many upcoming commands is prefetched. A SELECT among them only wastes the prefetch.
 constexpr size_t kPrefetched = 16;
 void prefetch_keys(const Call& call, const std::vector<Transaction::Queued>& queue, size_t from) {
   const size_t end = std::min(queue.size(), from + kPrefetched);

@@ -5,8 +5,8 @@
 // those that have a deadline (types/hash/deadline_index.h), by which the due ones are found without looking
 // at the others. A hash never goes back to a listpack.
 //
-// A field past its deadline is hidden until the expiry cycle removes it (keyspace/field_expiry.cc): it is not
-// found, visited or removed, but counted by hash_size(). Who looks says when "past" is, with a FieldClock.
+// An expired field is hidden until the expiry cycle removes it (keyspace/field_expiry.cc): it is not found,
+// visited or removed, but hash_size() counts it. The caller's FieldClock gives the current time.
 //
 // A hash may be empty while a command works on it; no key holds an empty one.
 #pragma once
@@ -88,7 +88,7 @@ bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t h
 // Gives a field that is there another deadline. Precondition: a hashtable, and hash_get() finds the field.
 void hash_redate(const Collection& c, Slice field, int64_t deadline);
 
-// Takes out up to `max` fields whose deadline is before `time`: they are the caller's, who destroys them.
+// Removes up to `max` fields whose deadline is before `time`. The caller must destroy them.
 size_t hash_take_due(const Collection& c, int64_t time, HashField** out, size_t max);
 // The earliest deadline; DeadlineTree::kNever if there is none.
 int64_t hash_earliest_deadline(CollectionView c);

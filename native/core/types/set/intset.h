@@ -5,8 +5,7 @@
 //
 // The width is that of the widest integer there has been: removing does not narrow it.
 //
-// An Intset is a handle of one pointer that does not own, like Listpack: whoever stores the pointer owns the
-// memory, and stores data() again after a change.
+// Like Listpack, an Intset is a non-owning pointer. The owner must store data() again after a change.
 #pragma once
 
 #include <cstddef>

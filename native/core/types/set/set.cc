@@ -98,8 +98,8 @@ bool intset_add(Collection* c, const EncodingLimits& limits, int64_t number) {
   return added;
 }
 
-// Members of a table, a batch at a time: all are hashed and their buckets and then their elements sent for
-// before the first is used. f(index, hash) may return false to end.
+// Looks up members in batches, hashing them and prefetching their buckets and elements first. f(index, hash)
+// returns false to stop.
 constexpr size_t kBatch = 16;
 template <class F>
 void for_each_hashed(const MemberDict& dict, std::span<const Slice> members, uint64_t first, F&& f) {

@@ -1,8 +1,8 @@
 // Intersection, difference and union of sets, member by member.
 //
-// Members go through in batches: while one batch is looked up in a set, the elements of the next are on their
-// way from memory, and in a table the buckets and then the elements of a whole batch are sent for before the
-// first comparison. A member is hashed once, however many sets it is looked up in.
+// Members are processed in batches. While one batch is looked up, the next one's elements are prefetched, and
+// in a table the buckets and elements of a batch are prefetched before the first comparison. Each member is
+// hashed once for all sets.
 //
 // A listpack in which much is to be looked up gets a table of its own for the time of the operation.
 #pragma once
@@ -37,8 +37,8 @@ class SetBatch {
   [[nodiscard]] size_t size() const { return n_; }
   [[nodiscard]] bool empty() const { return n_ == 0; }
   SetCandidate& operator[](size_t i) { return at_[i]; }
-  // Reads the members of a table: as late as possible, since the reader has sent for them. Computes hashes if
-  // they will be needed.
+  // Reads the members of a table, as late as possible to let their prefetch finish. Computes hashes if
+  // needed.
   void resolve(bool hashes);
 
  private:

@@ -2,9 +2,8 @@
 // consumers with the ids of what is theirs. It is part of the walk of its stream
 // (types/stream/stream_walk.h), which owns it.
 //
-// Who the consumers are is noted at the opening. An entry that is about to change or to be acknowledged
-// leaves its image behind until it is its turn, as the nodes of a stream do. A group that is removed from its
-// stream meanwhile stays until the last of its walks is done.
+// The consumers are recorded when the walk opens. An entry that is about to change or be acknowledged is
+// copied and delivered in its turn, as stream nodes are. A deleted group lives until its last walk ends.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
-// Consumer groups: how far a group has read a stream, what its consumers were given and have not acknowledged
-// yet (the pending entries list, PEL), and who they are.
+// Consumer groups: the read position, the consumers, and their unacknowledged entries (the pending entries
+// list, PEL).
 //
 // The group's list holds for each pending entry when it was delivered, how often, and to whom; a consumer's
 // has the ids alone.
@@ -89,8 +89,8 @@ class StreamGroup {
   // With its pending entries.
   void remove_consumer(Consumer* c);
 
-  // The pending entry with that id is the consumer's from now on; it may be new or anybody's. What it says is
-  // kept; *added tells whether it is new.
+  // Assigns the pending entry to the consumer, creating it if needed (*added). An existing entry keeps its
+  // other fields.
   PendingEntry& assign(const StreamId& id, Consumer* c, bool* added = nullptr);
   // The pending entry with that id, which is there, to be changed.
   PendingEntry& change(const StreamId& id);
@@ -99,9 +99,9 @@ class StreamGroup {
 
   // For loading: the list comes before the consumers. False: it is there already.
   bool load_pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries);
-  // Of an entry that is nobody's.
+  // The entry must not have a consumer yet.
   void load_owner(const PendingEntries::Place& place, Consumer* c);
-  // Whether every entry has become somebody's.
+  // Whether every pending entry has a consumer.
   [[nodiscard]] bool owned() const;
 
   StreamId last_id;      // delivered

@@ -56,7 +56,7 @@ class OrderedMembers {
     [[nodiscard]] ScoredMember* member() const;
     void next();
     void prev();
-    // Sends for the member so many places on, or back.
+    // Prefetches the member `distance` places ahead or back.
     void prefetch_member(unsigned distance, bool back) const;
 
    private:

@@ -5,7 +5,7 @@
 // (the name that clients know): our Dict from bytes to member and a counted tree (types/zset/ordered.h) over
 // the same members; each is one allocation that the dict owns.
 //
-// Ranges by score and by bytes are turned into intervals of ranks; who walks or removes them goes by rank.
+// Score and lexicographic ranges are converted to rank intervals, which are then walked or removed.
 #pragma once
 
 #include <cstddef>
@@ -87,7 +87,7 @@ class ZsetCursor {
   Slice member(char* tmp) const { return big_ ? place_.member()->bytes() : listpack_.get(at_).str(tmp); }
   void next();
   void prev();
-  // Sends for the member so many places on, or back: for long walks.
+  // Prefetches the member `distance` places ahead or back, for long walks.
   void prefetch_member(unsigned distance, bool back) const {
     if (big_) place_.prefetch_member(distance, back);
   }
