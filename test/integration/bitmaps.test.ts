@@ -56,3 +56,16 @@ test('DEBUG SIMD forces a set of kernels, and all agree', async () => {
   expect(await client.send('DEBUG', 'SIMD', 'AUTO')).toBe(fastest);
   expect(await run()).toEqual(expected);
 });
+
+test.each([
+  ['no', 0],
+  ['yes', 1],
+])('BITOP deletes its destination as lazyfree-lazy-server-del %s says', async (lazy, freed) => {
+  const info = async () => String(await client.send('INFO', 'memory'));
+  await expect.poll(info).toContain('lazyfree_pending_objects:0\r');
+  await client.send('CONFIG', 'SET', 'lazyfree-lazy-server-del', lazy);
+  await client.send('CONFIG', 'RESETSTAT');
+  await client.send('SADD', 'large', ...Array.from({ length: 1000 }, (_, i) => `m${i}`));
+  expect(await client.send('BITOP', 'OR', 'large', 'missing')).toBe(0);
+  await expect.poll(info).toContain(`lazyfree_pending_objects:0\r\nlazyfreed_objects:${freed}\r`);
+});

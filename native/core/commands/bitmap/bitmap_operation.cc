@@ -101,7 +101,7 @@ void bitop_command(Call& call) {
 
   const KeyRef target = call.key(2);
   if (size == 0) {
-    if (ks.remove(db, target, call.core.settings.lazyfree_lazy_server_del)) {
+    if (ks.remove(db, target, ks.lazyfree_server_del)) {
       ks.modified(db, target.key);
       ks.notify(kNotifyGeneric, "del", target.key, db);
       ks.dirty++;
