@@ -54,7 +54,7 @@ list(FILTER ADDON_SOURCES INCLUDE REGEX "^native/addon/")
 if(KVASIR_UNITY)
   set(ALONE ${KVASIR_SOURCES})
   list(FILTER ALONE INCLUDE REGEX
-    "^native/(core/(simd/|types/[a-z]+/(hash|list|set|stream|zset)[.]cc|persist/[a-z]+_codec[.]cc)|addon/server_(cluster|link|replication)[.]cc)")
+    "^native/(core/(simd/|types/[a-z]+/(hash|list|set|stream|zset)[.]cc|persist/[a-z]+_codec[.]cc)|addon/bindings/generated[.]cc)")
   set_source_files_properties(${ALONE} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
 

@@ -4,6 +4,7 @@
  *   node scripts/build.mjs [--native] [--ts] [--force] [--install]
  *
  * Without --native or --ts it builds both. --install first installs missing dependencies.
+ * --bindings builds nothing and regenerates the C++ side of src/native.
  */
 import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
@@ -60,11 +61,15 @@ const ENTRIES = [
   'cli/process/program.js',
 ];
 
-/** A few files in place of more than two hundred: Node takes as long to find and link those as the server to start. */
-async function bundle() {
+function loadEsbuild() {
   const esbuild = findTool('esbuild');
   if (esbuild === null) throw new Error('esbuild is not installed: run npm ci');
-  const { build } = await import(pathToFileURL(esbuild).href);
+  return import(pathToFileURL(esbuild).href);
+}
+
+/** A few files in place of more than two hundred: Node takes as long to find and link those as the server to start. */
+async function bundle() {
+  const { build } = await loadEsbuild();
   const common = {
     absWorkingDir: join(root, 'dist'),
     bundle: true,
@@ -99,12 +104,22 @@ function copyDeclarationsForCommonJs() {
   writeFileSync(join(root, 'dist/cjs/package.json'), '{ "type": "commonjs" }\n');
 }
 
+/** Checks that the generated C++ matches src/native, or with `write` regenerates it. */
+async function syncBindings(write) {
+  const { build } = await loadEsbuild();
+  const outfile = join(root, '.cache/bindings.mjs');
+  const entryPoints = [join(root, 'scripts/bindings/generate.ts')];
+  await build({ entryPoints, outfile, bundle: true, platform: 'node', format: 'esm', packages: 'external' });
+  (await import(pathToFileURL(outfile).href)).syncBindings(root, write);
+}
+
 export async function buildTypeScript(force = false) {
   if (!force && isFresh(STAMP, ['src', 'tsconfig.json', 'tsconfig.build.json', 'package.json'])) return;
   await withProgress('Compiling TypeScript', async () => {
     const packageFile = findTool('typescript/package.json');
     if (packageFile === null) throw new Error('typescript is not installed: run npm ci');
     const tsc = join(packageFile, '../bin/tsc');
+    await syncBindings(false);
     rmSync(join(root, 'dist'), { recursive: true, force: true });
     const { code, output } = await run([process.execPath, tsc, '-p', 'tsconfig.build.json']);
     if (code !== 0) throw new Error(output);
@@ -119,12 +134,13 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     const args = new Set(process.argv.slice(2));
     // npm's `prepare` hook, the only one that an install from git runs. `npm ci --omit=dev` runs it without the tools.
     if (args.has('--prepare')) return findTool('typescript/package.json') && buildTypeScript();
+    if (args.has('--bindings')) return syncBindings(true);
     const force = args.delete('--force');
     const native = args.delete('--native');
     const ts = args.delete('--ts');
     const install = args.delete('--install');
     if (args.size > 0)
-      throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force --install --prepare`);
+      throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force --install --prepare --bindings`);
     if (install) {
       checkNodeVersion();
       await installDependencies();

@@ -17,7 +17,6 @@
 #include <ctime>
 #include <string>
 
-#include "addon_values.h"
 #include "base/stack_trace.h"
 #include "state/client_info.h"
 #include "state/core.h"
@@ -162,42 +161,29 @@ void handle(int sig, void (*handler)(int, siginfo_t*, void*), int flags) {
   sigaction(sig, &action, nullptr);
 }
 
-void copy_text(const Napi::Value& value, char* to, size_t size) {
-  const std::string text = latin1_bytes(value);
-  snprintf(to, size, "%s", text.c_str());
-}
+}  // namespace
 
-Napi::Value install(const Napi::CallbackInfo& info) {
-  copy_text(info[0], logfile, sizeof logfile);
-  copy_text(info[1], version, sizeof version);
+void install_crash_report(const std::string& log_path, const std::string& version_text, bool fatal) {
+  snprintf(logfile, sizeof logfile, "%s", log_path.c_str());
+  snprintf(version, sizeof version, "%s", version_text.c_str());
   prepare_stack_trace();
   wasm_trap =
       reinterpret_cast<WasmTrap>(dlsym(RTLD_DEFAULT, "_ZN2v829TryHandleWebAssemblyTrapPosixEiP9siginfo_tPv"));
   handle(SIGALRM, alarm_signal, SA_RESTART);
-  if (info[2].ToBoolean().Value()) {
+  if (fatal) {
     // On the stack that Node gives its threads for that, should it be the stack that is exhausted.
     for (const int sig : kFatal) handle(sig, fatal_signal, SA_NODEFER | SA_ONSTACK);
   }
-  return info.Env().Undefined();
 }
 
-Napi::Value set_watchdog(const Napi::CallbackInfo& info) {
-  const int64_t ms = info[0].ToNumber().Int64Value();
+void set_watchdog(int64_t ms) {
   itimerval timer{};
   timer.it_value.tv_sec = ms / 1000;
   timer.it_value.tv_usec = ms % 1000 * 1000;
   setitimer(ITIMER_REAL, &timer, nullptr);
-  return info.Env().Undefined();
 }
-
-}  // namespace
 
 void set_crash_subject(const Core* core) { subject.store(core); }
 const Core* crash_subject() { return subject.load(); }
-
-void define_crash_functions(Napi::Env env, Napi::Object exports) {
-  exports.Set("installCrashReport", Napi::Function::New(env, install));
-  exports.Set("setWatchdog", Napi::Function::New(env, set_watchdog));
-}
 
 }  // namespace kvasir

@@ -6,7 +6,8 @@
 // structures that may be broken or locked: a second fault, or an alarm, cuts it off.
 #pragma once
 
-#include <napi.h>
+#include <cstdint>
+#include <string>
 
 namespace kvasir {
 
@@ -16,9 +17,9 @@ class Core;
 void set_crash_subject(const Core* core);
 const Core* crash_subject();
 
-// installCrashReport(logfile, version, fatal): where reports go ('' is standard output) and whether signals
-// that end the process are reported. setWatchdog(ms): SIGALRM after that time unless it is set again before;
-// 0 ends it.
-void define_crash_functions(Napi::Env env, Napi::Object exports);
+// An empty path is standard output. fatal: also report signals that end the process.
+void install_crash_report(const std::string& log_path, const std::string& version_text, bool fatal);
+// Raises SIGALRM after `ms` unless it is called again first; 0 turns it off.
+void set_watchdog(int64_t ms);
 
 }  // namespace kvasir

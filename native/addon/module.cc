@@ -1,19 +1,20 @@
 // The addon's entry: what `src/native/addon.ts` describes.
 #include <napi.h>
 
-#include "crash_report.h"
-#include "descriptors.h"
-#include "file_checks.h"
-#include "process.h"
+#include "bindings/context.h"
 #include "program_values.h"
 #include "server_object.h"
 
 static Napi::Object init(Napi::Env env, Napi::Object exports) {
   exports.Set("NativeServer", kvasir::ServerObject::define(env));
-  kvasir::define_process_functions(env, exports);
-  kvasir::define_crash_functions(env, exports);
-  kvasir::define_descriptor_functions(env, exports);
-  kvasir::define_file_checks(env, exports);
+  for (const auto& methods : kvasir::js::module_bindings()) {
+    for (const auto& method : methods) {
+      const auto call = [invoke = method.invoke](const Napi::CallbackInfo& info) {
+        return invoke({info.Env()}, info);
+      };
+      exports.Set(method.name, Napi::Function::New(env, call, method.name));
+    }
+  }
   kvasir::define_text_functions(env, exports);
   return exports;
 }

@@ -1,11 +1,8 @@
 // Commands that programs inside the server run: from src/scripting into engine/scripts.h and back.
 //
-// A script's calls are as frequent as clients' commands, so this door is plain N-API: one function, a string
-// an argument, and a reply that is a JavaScript value as src/scripting/reply-value.ts describes it.
-#include <algorithm>
-
+// A script's calls are as frequent as clients' commands, so this path is plain N-API: one function, a string
+// an argument, and a reply that is a JavaScript value as src/native/scripts.ts describes it.
 #include "addon_values.h"
-#include "commands/generic/dump.h"
 #include "program_values.h"
 #include "server_object.h"
 
@@ -35,20 +32,6 @@ Slice checked_reply(Slice reply, bool text, const ScriptWatchdog& watchdog) {
   return watchdog.has_room(*bytes) ? reply : Slice("-ERR not enough memory for the reply in a script\r\n");
 }
 
-template <class Strings>
-Napi::Array string_list(Napi::Env env, const Strings& list) {
-  Napi::Array out = Napi::Array::New(env, list.size());
-  for (uint32_t i = 0; i < list.size(); i++) out.Set(i, latin1(env, list[i]));
-  return out;
-}
-
-// Whether the caller's user may run a command; undefined: there is none of that name.
-Napi::Value may_run(Napi::Env env, Engine& e, const std::vector<std::string>& argv) {
-  const std::vector<Slice> slices(argv.begin(), argv.end());
-  const std::optional<bool> may = e.scripts.may_run(slices);
-  return may ? Napi::Boolean::New(env, *may) : env.Undefined();
-}
-
 }  // namespace
 
 void ServerObject::name_commands() {
@@ -60,7 +43,7 @@ void ServerObject::name_commands() {
   }
 }
 
-// An argument of a command that is a number (CommandArgument of src/scripting/js/realm.ts); false: it is
+// An argument of a command that is a number (CommandArgument of src/native/scripts.ts); false: it is
 // none.
 bool ServerObject::add_by_number(napi_env env, napi_value value, bool is_name) {
   int32_t n = 0;
@@ -116,9 +99,9 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   return program_reply(env, checked_reply(reply, kText, *self.watchdog_), kText, self.ok_);
 }
 
-// scriptCaller(text): the function above. It must not be called after this object is gone.
-Napi::Value ServerObject::script_caller(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
+// Returns the function above. It must not be called after this object is gone.
+Napi::Value ServerObject::script_caller(bool text) {
+  const Napi::Env env = Env();
   if (ok_.IsEmpty()) {
     Napi::Object ok = Napi::Object::New(env);
     ok.Set("ok", "OK");
@@ -126,9 +109,8 @@ Napi::Value ServerObject::script_caller(const Napi::CallbackInfo& info) {
     ok_ = Napi::Persistent(ok);
   }
   napi_value f;
-  napi_create_function(env, "call", NAPI_AUTO_LENGTH,
-                       info[0].ToBoolean().Value() ? call_from_script<true> : call_from_script<false>, this,
-                       &f);
+  napi_create_function(env, "call", NAPI_AUTO_LENGTH, text ? call_from_script<true> : call_from_script<false>,
+                       this, &f);
   return {env, f};
 }
 
@@ -184,90 +166,6 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
     call.reply().raw({"-", 1});
     call.reply().raw({reply.data() + 1, reply.size() - 1});
   }
-}
-
-// script(what, ...): see src/native/addon.ts.
-Napi::Value ServerObject::script(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
-  Engine& e = engine(info);
-  const std::string what = info[0].ToString().Utf8Value();
-  if (what == "declare" || what == "forget") {
-    ProgramNames& names = latin1_bytes(info[1]) == "script" ? e.scripts.by_digest : e.scripts.functions;
-    const std::string name = latin1_bytes(info[2]);
-    if (what == "forget") {
-      names.forget(name);
-    } else {
-      names.declare(name,
-                    {.number = info[3].ToNumber().Int32Value(), .flags = info[4].ToNumber().Uint32Value()});
-    }
-  } else if (what == "supervise") {
-    watchdog_ = std::make_unique<ScriptWatchdog>(info[1].As<Napi::Object>());
-  } else if (what == "watch") {
-    const HeapGrowthScope growth;
-    return {env, watchdog_->watch(info[1], {}).value_or(env.Undefined())};
-  } else if (what == "grow-heap") {
-    V8Isolate().begin_heap_growth();
-  } else if (what == "retained") {
-    control_plane_memory_.set(static_cast<size_t>(info[1].ToNumber().Int64Value()));
-  } else if (what == "replaying") {
-    const Client* client = e.core.pushes.current();
-    return Napi::Boolean::New(
-        env, e.core.loading || (client != nullptr && client->client_class() == ClientClass::kPrimary));
-  } else if (what == "resp") {
-    e.scripts.speak(static_cast<uint8_t>(info[1].ToNumber().Uint32Value()));
-  } else if (what == "replicate") {
-    e.scripts.replicate_to(static_cast<uint8_t>(info[1].ToNumber().Uint32Value()));
-  } else if (what == "state") {
-    Napi::Object o = Napi::Object::New(env);
-    const Client* caller = e.scripts.caller();
-    // What will be taken back does not count.
-    o.Set("written", e.scripts.has_written() && rehearsal_ == nullptr);
-    o.Set("fromPrimary", caller != nullptr && caller->client_class() == ClientClass::kPrimary);
-    return o;
-  } else if (what == "called-by") {
-    if (!e.scripts.running()) return env.Undefined();
-    return string_list(env, e.scripts.called_by());
-  } else if (what == "busy") {
-    const std::string kind = info[1].ToString().Utf8Value();
-    const ScriptWatchdog::ServerCall server_call(watchdog_.get());
-    if (!kind.empty() && !server_call.may_proceed()) return {};
-    e.core.busy =
-        kind == "script"
-            ? "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
-        : kind == "function"
-            ? "BUSY Valkey is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
-            : nullptr;
-    if (e.core.busy != nullptr) reactor(info).serve_while_busy();
-  } else if (what == "libraries") {
-    if (info.Length() > 1) {
-      e.core.libraries = strings(info[1].As<Napi::Array>());
-    } else {
-      return string_list(env, e.core.libraries);
-    }
-  } else if (what == "add-library") {
-    e.core.libraries.push_back(latin1_bytes(info[1]));
-  } else if (what == "remove-library") {
-    std::vector<std::string>& all = e.core.libraries;
-    const auto at = std::find(all.begin(), all.end(), latin1_bytes(info[1]));
-    if (at != all.end()) all.erase(at);
-  } else if (what == "dump") {
-    return latin1(env, dump_libraries(e.core));
-  } else if (what == "undump") {
-    std::vector<std::string> sources;
-    const std::string problem = undump_libraries(e.core, latin1_bytes(info[1]), &sources);
-    if (!problem.empty()) return Napi::String::New(env, problem);
-    return string_list(env, sources);
-  } else if (what == "words") {
-    if (program_words_.empty()) name_commands();
-    return string_list(env, program_words_);
-  } else if (what == "may-run") {
-    return may_run(env, e, strings(info[1].As<Napi::Array>()));
-  } else if (what == "allow-all") {
-    e.scripts.allow_all_commands = info[1].ToBoolean().Value();
-  } else {
-    throw Napi::Error::New(env, "script: unknown: " + what);
-  }
-  return env.Undefined();
 }
 
 }  // namespace kvasir

@@ -7,6 +7,7 @@
 #include "keyspace/slot_deletion.h"
 #include "no_hooks.h"
 #include "state/cluster_map.h"
+#include "state/events.h"
 #include "types/hash/hash.h"
 
 using namespace kvasir;
@@ -19,10 +20,12 @@ std::string key_of(int i) { return kTag + std::to_string(i); }
 int slot_of_tag() { return static_cast<int>(key_slot(std::string(kTag))); }
 
 struct Told : NoHooks {
-  void control(const char* event, Slice detail) override {
-    events.push_back(std::string(event) + " " + detail.str());
+  void emit(const Event& event) override { events.push_back(event); }
+  [[nodiscard]] bool drained(uint64_t client) const {
+    const auto* last = std::get_if<ExportDrainedEvent>(&events.back());
+    return last != nullptr && last->client == client && last->remaining == 0;
   }
-  std::vector<std::string> events;
+  std::vector<Event> events;  // their slices are no longer valid
 };
 
 // A clustered engine with some keys of one slot, and some of others.
@@ -192,7 +195,7 @@ TEST(a_sweep_ends_when_the_keys_are_anothers) {
   CHECK_EQ(node.ks.keys_in_slot(node.slot), 2000U);
   // Who waits for the end of it hears of it.
   CHECK_EQ(node.hooks.events.size(), 1U);
-  CHECK(node.hooks.events[0] == "slots-swept ");
+  CHECK(std::holds_alternative<SlotsSweptEvent>(node.hooks.events[0]));
 }
 
 TEST(an_export_is_what_there_is_and_then_what_changes) {
@@ -215,7 +218,7 @@ TEST(an_export_is_what_there_is_and_then_what_changes) {
   CHECK(all.find("new") > all.find(key_of(0)));
   CHECK(all.find("new") < all.find(key_of(8)));
   CHECK_EQ(node.hooks.events.size(), 1U);
-  CHECK(node.hooks.events[0] == "slot-export 7 snapshot");
+  CHECK(std::get<ExportSnapshotDoneEvent>(node.hooks.events[0]).client == 7);
 }
 
 TEST(a_gate_outlives_its_client) {
@@ -226,7 +229,7 @@ TEST(a_gate_outlives_its_client) {
   exports.await_low(&target, 0);
   target.taken();
   exports.run();
-  CHECK(exported.node.hooks.events.back() == "slot-export 7 low 0");
+  CHECK(exported.node.hooks.drained(7));
   exports.close_gate(&target);
   CHECK(exported.gated() && !exports.gated(exported.node.slot == 0 ? 1 : 0));
   // What is said while writers wait does not wait for a turn.
@@ -290,7 +293,7 @@ TEST(the_end_waits_for_a_target_that_tells_how_far_it_is) {
   asked = places(target.taken());
   exports.applied(&target, asked.back());
   exports.run();
-  CHECK(exported.node.hooks.events.back() == "slot-export 7 low 0");
+  CHECK(exported.node.hooks.drained(7));
 }
 
 TEST(a_gate_that_closes_opens_again_where_the_target_stands_still) {
@@ -316,7 +319,7 @@ TEST(a_gate_that_closes_opens_again_where_the_target_stands_still) {
   }
   target.taken();
   exports.run();
-  CHECK(exported.node.hooks.events.back() == "slot-export 7 low 0");
+  CHECK(exported.node.hooks.drained(7));
 }
 
 TEST(writers_share_the_room_that_is_left_while_the_walk_lasts) {

@@ -10,7 +10,7 @@ class NoHooks : public Hooks {
   void upcall(Call&) override {}
   void log(LogLevel, Slice) override {}
   void close(Client&) override {}
-  void control(const char*, Slice) override {}
+  void emit(const Event&) override {}
 };
 
 }  // namespace kvasir

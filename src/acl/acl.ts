@@ -14,7 +14,7 @@ import type { NativeServer } from '../native/addon.js';
 import type { Log } from '../observability/log.js';
 import type { UserDeclaration } from './declarations.js';
 import { parseAclFile, writeAclFile } from './file.js';
-import { AclLog, parseRefusal } from './log.js';
+import { AclLog, type Refusal } from './log.js';
 import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
 import { DEFAULT_USER, User } from './user.js';
@@ -92,8 +92,8 @@ export class Acl {
   }
 
   /** The data plane refused something. */
-  refused(text: string): void {
-    this.log.add(parseRefusal(text), Date.now(), this.#options.config.int('acllog-max-len'));
+  refused(refusal: Refusal): void {
+    this.log.add(refusal, Date.now(), this.#options.config.int('acllog-max-len'));
   }
 
   get(name: string): User | undefined {
@@ -124,7 +124,7 @@ export class Acl {
   /** False: there is none of that name. The default user cannot be removed. */
   remove(name: string): boolean {
     if (!this.#users.delete(name)) return false;
-    this.#options.native.acl('remove', name);
+    this.#options.native.acl.removeUser(name);
     return true;
   }
 
@@ -171,7 +171,7 @@ export class Acl {
 
   #put(user: User): void {
     this.#users.set(user.name, user);
-    this.#options.native.acl('set', user.compile());
+    this.#options.native.acl.setUser(user.compile());
   }
 }
 

@@ -23,20 +23,6 @@ const COMPARED = 10;
 /** ms between events that may still be one entry. */
 const GROUPED_WITHIN = 60_000;
 
-/** A refusal as the data plane tells it: log_denied in native/core/state/acl.cc. */
-export function parseRefusal(text: string): Refusal {
-  const [head, reason, context, user, object] = /^([\w-]+) (\w+) (\d+) (\d+)\n/.exec(text)!;
-  const userEnd = head.length + Number(user);
-  const objectEnd = userEnd + Number(object);
-  return {
-    reason: reason!,
-    context: context!,
-    username: text.slice(head.length, userEnd),
-    object: text.slice(userEnd, objectEnd),
-    clientInfo: text.slice(objectEnd),
-  };
-}
-
 export class AclLog {
   /** Latest first. */
   #entries: AclLogEntry[] = [];

@@ -9,7 +9,7 @@
 import type { Command, CommandTable } from '../commands/registry.js';
 import { ACL_CATEGORY_NAMES } from '../commands/spec.js';
 import { asciiLower, cString } from '../config/bytes.js';
-import type { CompiledSelector } from '../native/addon.js';
+import type { CompiledSelector } from '../native/acl.js';
 import { hasSpaces, type RuleError } from './rules.js';
 
 /** What rules refer to beyond themselves. */

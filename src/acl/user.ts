@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { asciiLower, cString } from '../config/bytes.js';
 import { splitWords } from '../config/quoting.js';
-import type { CompiledUser } from '../native/addon.js';
+import type { CompiledUser } from '../native/acl.js';
 import type { RuleError } from './rules.js';
 import { type RuleContext, Selector } from './selector.js';
 

@@ -7,7 +7,8 @@ import { monotonicMs } from '../base/clock.js';
 import { ServerError } from '../base/server-error.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
-import type { NativeServer, SlotFields } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { SlotFields } from '../native/rdb.js';
 import type { Log } from '../observability/log.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
@@ -80,7 +81,7 @@ export class Cluster {
     this.#around = around;
     const { config, log, native } = around;
     this.#file = new NodesFile(config.directory.path, config.str('cluster-config-file'), {
-      lock: (path) => native.cluster('lock', path),
+      lock: (path) => native.cluster.lockFile(path),
       warn: (text) => log.warning(text),
     });
     const saved = this.#load();
@@ -198,7 +199,7 @@ export class Cluster {
 
   /** An RDB file is loaded; commands may follow. */
   rdbLoaded(): void {
-    const { imports, open } = this.#around.native.cluster('loaded');
+    const { imports, open } = this.#around.native.cluster.loadedSlots();
     this.migrations.adopt(imports);
     if (open !== '') this.order(({ commands }) => commands.adoptOpenSlots(open));
   }
@@ -232,7 +233,7 @@ export class Cluster {
       return;
     }
     // All replicas get it; it is for the one that it names.
-    native.replication('append', ['CLUSTER', 'FAILOVER', 'FORCE', 'REPLICAID', best.nodeId]);
+    native.replication.append(['CLUSTER', 'FAILOVER', 'FORCE', 'REPLICAID', best.nodeId]);
     log.notice(`Perform auto failover to replica ${best.nodeId} on shutdown.`);
   }
 
@@ -293,46 +294,8 @@ export class Cluster {
 
   // ------------------------------------------------------------------ events of the core
 
-  /** False: it is none of the cluster's. */
-  event(event: string, detail: string): boolean {
-    const [first, second, third] = detail.split(' ', 3) as [string, string?, string?];
-    const rest = () => detail.slice(first.length + (second ?? '').length + 2);
-    switch (event) {
-      case 'publish':
-      case 'spublish':
-        this.#publish(detail, event === 'spublish');
-        return true;
-      case 'link':
-        return this.migrations.linkEvent(Number(first), second ?? '', rest());
-      case 'slot-export':
-        if (second === 'snapshot') this.migrations.snapshotDone(Number(first));
-        else this.migrations.low(Number(first), Number(third));
-        return true;
-      case 'slot-import':
-        this.migrations.importRefused(Number(first), second ?? '', rest());
-        return true;
-      case 'slot-client-closing':
-        this.migrations.clientClosing(Number(first), detail.slice(first.length + 1));
-        return true;
-      case 'slot-client-gone':
-        this.migrations.clientGone(Number(first));
-        return true;
-      case 'slots-swept':
-        this.migrations.swept();
-        return true;
-      case 'flushed':
-        this.migrations.flushed(detail === '' ? undefined : Number(detail));
-        return true;
-      default:
-        return false;
-    }
-  }
-
-  #publish(detail: string, sharded: boolean): void {
-    const blank = detail.indexOf(' ');
-    const length = Number(detail.slice(0, blank));
-    const bytes = Buffer.from(detail.slice(blank + 1), 'latin1');
-    this.bus.publish(bytes.subarray(0, length), bytes.subarray(length), sharded);
+  publishToBus(channel: string, message: string, sharded: boolean): void {
+    this.bus.publish(Buffer.from(channel, 'latin1'), Buffer.from(message, 'latin1'), sharded);
     this.#settleSoon();
   }
 
@@ -340,7 +303,7 @@ export class Cluster {
 
   /** Data are being loaded. */
   get restoring(): boolean {
-    return !this.#restored || this.#around.native.loading().active;
+    return !this.#restored || this.#around.native.rdb.loading().active;
   }
 
   get linkCount(): number {
@@ -416,9 +379,9 @@ export class Cluster {
       offset: () => replication.clusterOffset,
       dataAge: () => replication.replicaSide.dataAge,
       replicates: () => replication.following,
-      keysInSlot: (slot) => native.cluster('keys', slot),
-      slotsWithKeys: (slots) => native.cluster('with-keys', slots.flat()),
-      hasKeys: () => native.cluster('has-keys'),
+      keysInSlot: (slot) => native.cluster.countKeys(slot),
+      slotsWithKeys: (slots) => native.cluster.slotsWithKeys(slots.flat()),
+      hasKeys: () => native.cluster.hasKeys(),
       saveNodes: (fsync) => this.#save(fsync),
       slotsChanged: changed,
       stateChanged: changed,
@@ -426,17 +389,17 @@ export class Cluster {
       becomePrimary: () => replication.replicaSide.unfollow(),
       flush: () => {
         // From our append-only file the data would come back.
-        native.cluster('propagate', ['FLUSHALL']);
-        native.link('empty', config.bool('replica-lazy-flush'));
+        native.cluster.propagate(['FLUSHALL']);
+        native.links.clearDataset(config.bool('replica-lazy-flush'));
         rdb.flushed();
       },
       deleteKeys: (slots, line) => {
-        native.cluster('sweep', slots);
+        native.cluster.sweep(slots);
         if (log.enabled('notice')) this.#sayInSlices(slots, line);
       },
-      pauseWrites: () => native.replication('pause', 'failover'),
-      resumeWrites: () => native.replication('unpause', 'failover'),
-      publish: (channel, message, sharded) => native.cluster('publish', channel, message, sharded),
+      pauseWrites: () => native.replication.pause('failover'),
+      resumeWrites: () => native.replication.unpause('failover'),
+      publish: (channel, message, sharded) => native.cluster.publish(channel, message, sharded),
       moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };
   }

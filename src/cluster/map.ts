@@ -43,7 +43,7 @@ export class ClusterMapWriter {
     const migrating = moving(table.migrating);
     const importing = moving(table.importing);
     const primary = myself.isPrimary ? myself : myself.primary;
-    this.#native.cluster('map', {
+    this.#native.cluster.setMap({
       myself: place(myself),
       primary: primary === null ? NOBODY : place(primary),
       up: bus.up,

@@ -82,7 +82,7 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
       return config.str('primaryauth') || null;
     },
     connect: ({ host, port }) =>
-      native.link('open', {
+      native.links.open({
         addresses: [host],
         port,
         source: config.str('bind-source-addr'),
@@ -90,33 +90,33 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
         keepalive: config.int('tcp-keepalive'),
         tls: config.bool('tls-replication'),
       }),
-    write: (link, bytes) => native.link('write', link, bytes),
-    listen: (link) => native.link('line', link),
-    closeLink: (link) => native.link('close', link),
-    becomeClient: (link) => native.cluster('export-client', link),
-    exportSlots: (client, slots, mark) => native.cluster('export', client, slots, mark),
-    send: (client, bytes) => native.cluster('export-send', client, bytes),
-    awaitLow: (client, bytes) => native.cluster('export-await', client, bytes),
-    applied: (client, place) => native.cluster('export-applied', client, place),
-    closeGate: (client) => native.cluster('export-gate', client),
-    endExport: (client) => native.cluster('export-end', client),
-    remaining: (client) => native.cluster('export-rest', client),
-    closeClient: (client) => native.cluster('close-client', client),
+    write: (link, bytes) => native.links.write(link, bytes),
+    listen: (link) => native.links.readLine(link),
+    closeLink: (link) => native.links.close(link),
+    becomeClient: (link) => native.migration.convertLink(link),
+    exportSlots: (client, slots, mark) => native.migration.beginExport(client, slots, mark),
+    send: (client, bytes) => native.migration.send(client, bytes),
+    awaitLow: (client, bytes) => native.migration.awaitDrain(client, bytes),
+    applied: (client, place) => native.migration.setApplied(client, place),
+    closeGate: (client) => native.migration.closeGate(client),
+    endExport: (client) => native.migration.endExport(client),
+    remaining: (client) => native.migration.remainingBytes(client),
+    closeClient: (client) => native.migration.close(client),
     doubt: (slots) => {
       bus.doubt(slots);
       settle();
     },
-    bytesReceived: (client) => native.cluster('bytes-received', client),
-    selectDatabaseZero: (client) => native.cluster('select-zero', client),
-    markImport: (client) => native.cluster('import', client),
-    hide: (slots, hidden) => native.cluster('hide', slots, hidden),
+    bytesReceived: (client) => native.migration.receivedBytes(client),
+    selectDatabaseZero: (client) => native.migration.selectFirstDatabase(client),
+    markImport: (client) => native.migration.beginImport(client),
+    hide: (slots, hidden) => native.cluster.setHidden(slots, hidden),
     deleteKeys: (slots) => {
-      if (slots.length > 0) native.cluster('sweep', slots);
+      if (slots.length > 0) native.cluster.sweep(slots);
       else setImmediate(swept);
     },
-    finishSweeps: () => native.cluster('finish-sweeps'),
-    propagateCommand: () => native.cluster('propagate-command'),
-    propagate: (argv) => native.cluster('propagate', argv),
+    finishSweeps: () => native.cluster.finishSweeps(),
+    propagateCommand: () => native.cluster.propagateCommand(),
+    propagate: (argv) => native.cluster.propagate(argv),
     take: (slots) => {
       bus.take(slots);
       settle();

@@ -23,7 +23,7 @@ const wrongArguments = (subcommand: string) =>
 
 /** Who is meant, and what is said of it, must not show in logs. */
 function redactFrom({ server }: CommandCall, args: readonly string[], first: number): void {
-  for (let i = first; i < args.length; i++) server.native.redact(i);
+  for (let i = first; i < args.length; i++) server.native.commands.redact(i);
 }
 
 /** ACL CAT [category] */

@@ -39,11 +39,11 @@ function answer(refusal: Refusal): Reply {
 }
 
 function askerOf({ server, client }: CommandCall): Asker {
-  return server.native.cluster('asker', client.id);
+  return server.native.cluster.transportOf(client.id);
 }
 
 function byWhom({ server, client }: CommandCall): string {
-  return server.native.identity(client.id);
+  return server.native.reactor.describeClient(client.id);
 }
 
 function endpointType({ server }: CommandCall): 'ip' | 'hostname' | 'unknown-endpoint' {
@@ -51,7 +51,7 @@ function endpointType({ server }: CommandCall): 'ip' | 'hostname' | 'unknown-end
 }
 
 function isFromPrimary({ server, client }: CommandCall): boolean {
-  return server.native.link('primary')?.id === client.id;
+  return server.native.links.primary()?.id === client.id;
 }
 
 function slotOf(text: string): number | null {
@@ -136,7 +136,7 @@ const setSlot = handler((cluster, call, args) => {
   );
   // Replicas do it first: should we die after having done it, whoever takes over knows of it.
   if (cluster.bus.myself.isReplica || replicas.length === 0 || !call.client.mayBlock) return run();
-  call.server.native.cluster('replicate-command');
+  call.server.native.cluster.replicateCommand();
   return primarySide.acks
     .by(replicas.length, timeout)
     .then((all) => (all ? run() : new ErrorReply('NOREPLICAS Not enough good replicas to write.')));

@@ -11,9 +11,9 @@ export function configGetCommand({ server }: CommandCall, args: string[]): Reply
 export function configSetCommand({ server, client }: CommandCall, args: string[]): Reply {
   // Secrets must not show in COMMANDLOG and MONITOR, whether the command succeeds or not.
   for (let i = 2; i + 1 < args.length; i += 2) {
-    if (isSensitive(args[i]!)) server.native.redact(i + 1);
+    if (isSensitive(args[i]!)) server.native.commands.redact(i + 1);
   }
-  const loading = server.native.loading();
+  const loading = server.native.rdb.loading();
   return configSet(server.config, args.slice(2), {
     loading: loading.active || loading.aside,
     local: client.local,
@@ -25,7 +25,7 @@ export function configRewriteCommand({ server }: CommandCall): Reply {
 }
 
 export function configResetStatCommand({ server }: CommandCall): Reply {
-  server.native.resetStats();
+  server.native.stats.reset();
   server.programs.scripts.evicted = 0;
   server.cluster?.bus.resetStats();
   server.rdb.resetFigures();

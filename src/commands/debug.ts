@@ -5,6 +5,7 @@
 
 import { parseMemory } from '../config/numbers.js';
 import { rewriteConfig } from '../config/rewrite.js';
+import type { CrashKind, DebugBinding } from '../native/debug.js';
 import {
   Double,
   ErrorReply,
@@ -52,17 +53,17 @@ function integer(text: string): number | undefined {
 }
 
 /** A handler that turns something on (1) or off (0). */
-function switches(what: string): TsHandler {
+function switches(set: (debug: DebugBinding, on: boolean) => void): TsHandler {
   return ({ server }, args) => {
-    server.native.debug(what, flag(args[2]!));
+    set(server.native.debug, flag(args[2]!));
     return OK;
   };
 }
 
 const crash =
-  (how: string): TsHandler =>
+  (how: CrashKind): TsHandler =>
   ({ server }) => {
-    server.native.debug('crash', how);
+    server.native.debug.crash(how);
     return OK;
   };
 
@@ -75,7 +76,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'aof-flush-sleep': {
     argc: [3, 3],
     run: ({ server }, args) => {
-      server.native.aof('flush-sleep', Math.max(0, Number.parseInt(args[2]!, 10) || 0));
+      server.native.aof.setFlushSleepUs(Math.max(0, Number.parseInt(args[2]!, 10) || 0));
       return OK;
     },
     help: 'AOF-FLUSH-SLEEP <microseconds>\n    Delays every AOF write, to imitate a slow disk.',
@@ -116,13 +117,13 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   digest: {
     argc: [2, 2],
-    run: ({ server }) => new Status(server.native.debug('digest')),
+    run: ({ server }) => new Status(server.native.debug.digest()),
     help: 'DIGEST\n    Hashes the whole data set. Servers with equal data give equal digests.',
   },
   'digest-value': {
     argc: ANY,
     run: ({ server, client }, args) =>
-      args.slice(2).map((key) => new Status(server.native.debug('digest', client.db, key))),
+      args.slice(2).map((key) => new Status(server.native.debug.digestValue(client.db, key))),
     help: "DIGEST-VALUE <key> [<key> ...]\n    Hashes each key's value.",
   },
   error: {
@@ -150,16 +151,16 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       const db = integer(args[2]!);
       if (db === undefined) return NOT_AN_INTEGER;
       if (db < 0 || db >= databases(server)) return new ErrorReply('ERR Out of range database');
-      return new Verbatim('txt', server.native.debug('htstats', db, same(args[3], 'full')));
+      return new Verbatim('txt', server.native.debug.tableStats(db, same(args[3], 'full')));
     },
     help: "HTSTATS <dbid> [full]\n    Reports the size and fill of a database's key and expiry tables.",
   },
   'htstats-key': {
     argc: [3, Number.POSITIVE_INFINITY],
     run: ({ server, client }, args) => {
-      const text = server.native.debug('htstats-key', client.db, args[2]!, same(args[3], 'full'));
+      const text = server.native.debug.valueTableStats(client.db, args[2]!, same(args[3], 'full'));
       if (text === undefined) return NO_SUCH_KEY;
-      if (text !== false) return new Verbatim('txt', text);
+      if (text !== null) return new Verbatim('txt', text);
       return new ErrorReply(
         'ERR The value stored at the specified key is not represented using an hash table',
       );
@@ -169,7 +170,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   object: {
     argc: [3, 4],
     run: ({ server, client }, args) => {
-      const text = server.native.debug('object', client.db, args[2]!, same(args[3], 'fast'));
+      const text = server.native.debug.object(client.db, args[2]!, same(args[3], 'fast'));
       return text === undefined ? NO_SUCH_KEY : new Status(text);
     },
     help: `OBJECT <key> [fast]
@@ -196,7 +197,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (bytes === null || bytes > MAX_PACKED_THRESHOLD) {
         return new ErrorReply('ERR argument must be a memory value bigger than 1 and smaller than 4gb');
       }
-      server.native.debug('quicklist-packed-threshold', Number(bytes));
+      server.native.debug.setListPackedThreshold(Number(bytes));
       return OK;
     },
     help: `QUICKLIST-PACKED-THRESHOLD <size>
@@ -212,14 +213,14 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   segfault: { argc: ANY, run: crash('segfault'), help: 'SEGFAULT\n    Ends the process with SIGSEGV.' },
   'set-active-expire': {
     argc: [3, 3],
-    run: switches('active-expire'),
+    run: switches((debug, on) => debug.setActiveExpire(on)),
     help: `SET-ACTIVE-EXPIRE <0|1>
     With 0, an expired key stays in memory until a command touches it.`,
   },
   replicate: {
     argc: [3, Number.POSITIVE_INFINITY],
     run: ({ server }, args) => {
-      server.native.replication('append', args.slice(2));
+      server.native.replication.append(args.slice(2));
       return OK;
     },
     help: `REPLICATE <command> [<arg> ...]
@@ -228,22 +229,23 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'set-disable-deny-scripts': {
     argc: [3, 3],
     run: ({ server }, args) => {
-      server.native.script('allow-all', flag(args[2]!));
+      server.native.scripts.allowAllCommands(flag(args[2]!));
       return OK;
     },
     help: 'SET-DISABLE-DENY-SCRIPTS <0|1>\n    With 1, scripts may call commands flagged noscript.',
   },
   'set-skip-checksum-validation': {
     argc: [3, 3],
-    run: switches('skip-checksum-validation'),
+    run: switches((debug, on) => debug.setSkipChecksumValidation(on)),
     help: 'SET-SKIP-CHECKSUM-VALIDATION <0|1>\n    With 1, loading and RESTORE accept a wrong CRC.',
   },
   simd: {
     argc: [2, 3],
     run: ({ server }, args) => {
-      const names = args.length > 2 ? server.native.debug('simd', args[2]!) : server.native.debug('simd');
+      const names =
+        args.length > 2 ? server.native.debug.simdKernels(args[2]!) : server.native.debug.simdKernels();
       if (names !== undefined) return names[0]!;
-      const [, ...known] = server.native.debug('simd')!;
+      const [, ...known] = server.native.debug.simdKernels()!;
       return new ErrorReply(
         `ERR SIMD implementation not available on this CPU. Choose one of: auto, ${known.join(', ')}`,
       );
@@ -255,7 +257,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     argc: [3, 3],
     run: ({ server }, args) => {
       const seconds = Number.parseFloat(args[2]!) || 0;
-      if (seconds > 0) server.native.debug('sleep', Math.trunc(seconds * 1e6));
+      if (seconds > 0) server.native.debug.sleep(Math.trunc(seconds * 1e6));
       return OK;
     },
     help: 'SLEEP <seconds>\n    Blocks the main thread, for example for 0.5 seconds.',
@@ -263,7 +265,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'stringmatch-test': {
     argc: [2, 2],
     run: ({ server }) => {
-      server.native.debug('glob-test');
+      server.native.debug.fuzzGlob();
       return new Status('Apparently the server did not crash: test passed');
     },
     help: 'STRINGMATCH-TEST\n    Feeds random patterns to the glob matcher.',
@@ -277,7 +279,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   'pause-cron': {
     argc: [3, 3],
-    run: switches('pause-cron'),
+    run: switches((debug, on) => debug.setPauseCron(on)),
     help: 'PAUSE-CRON <0|1>\n    With 1, suspends periodic housekeeping.',
   },
   'pause-after-fork': {
@@ -330,7 +332,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   'force-tls-write-error': {
     argc: [3, 3],
-    run: switches('force-tls-write-error'),
+    run: switches((debug, on) => debug.setForceTlsWriteError(on)),
     help: 'FORCE-TLS-WRITE-ERROR <0|1>\n    With 1, writes to TLS connections fail.',
   },
   clusterlink: {
@@ -368,7 +370,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   'dict-resizing': {
     argc: [3, 3],
-    run: switches('dict-resizing'),
+    run: switches((debug, on) => debug.setDictResizing(on)),
     help: 'DICT-RESIZING <0|1>\n    With 0, the key and expiry tables are not resized.',
   },
   'hashtable-can-abort-shrink': {
@@ -381,7 +383,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   'client-enforce-reply-list': {
     argc: [3, 3],
     run: ({ server }, args) => {
-      server.native.setting('debug-client-enforce-reply-list', flag(args[2]!));
+      server.native.debug.setEnforceReplyList(flag(args[2]!));
       return OK;
     },
     help: `CLIENT-ENFORCE-REPLY-LIST <0|1>
@@ -451,7 +453,7 @@ function populate({ server, client }: CommandCall, args: string[]): Reply {
   for (const n of [count, size]) {
     if (n === undefined || n < 0) return NOT_POSITIVE;
   }
-  server.native.debug('populate', client.db, count!, args[3] ?? 'key', size!);
+  server.native.debug.populate(client.db, count!, args[3] ?? 'key', size!);
   return OK;
 }
 
@@ -503,16 +505,16 @@ function protocol({ client: { resp } }: CommandCall, args: string[]): Reply {
 function replyBuffer({ server }: CommandCall, args: string[]): Reply {
   const value = args[3]!;
   if (same(args[2], 'resizing')) {
-    server.native.debug('reply-buffer-resizing', flag(value));
+    server.native.debug.setReplyBufferResizing(flag(value));
     return OK;
   }
   if (!same(args[2], 'peak-reset-time')) return unknownSubcommand(args);
   if (same(value, 'reset')) {
-    server.native.setting('debug-replybuffer-peak-reset-time', PEAK_RESET_MS);
+    server.native.debug.setReplyPeakResetMs(PEAK_RESET_MS);
     return OK;
   }
   const ms = same(value, 'never') ? -1 : integer(value);
   if (ms === undefined) return NOT_AN_INTEGER;
-  server.native.setting('debug-replybuffer-peak-reset-time', ms);
+  server.native.debug.setReplyPeakResetMs(ms);
   return OK;
 }

@@ -42,7 +42,7 @@ function logCount(word: string): number | null {
 }
 
 function logEntries({ server }: CommandCall, type: number, count: number): Reply {
-  return server.native.commandlog('get', type, count).map((row) => [...row]);
+  return server.native.commandlog.get(type, count).map((row) => [...row]);
 }
 
 /** COMMANDLOG GET count type */
@@ -56,14 +56,14 @@ export function commandlogGet(call: CommandCall, args: string[]): Reply {
 /** COMMANDLOG LEN type */
 export function commandlogLen({ server }: CommandCall, args: string[]): Reply {
   const type = logType(args[2]!);
-  return type < 0 ? BAD_LOG_TYPE : server.native.commandlog('len', type);
+  return type < 0 ? BAD_LOG_TYPE : server.native.commandlog.length(type);
 }
 
 /** COMMANDLOG RESET type */
 export function commandlogReset({ server }: CommandCall, args: string[]): Reply {
   const type = logType(args[2]!);
   if (type < 0) return BAD_LOG_TYPE;
-  server.native.commandlog('reset', type);
+  server.native.commandlog.reset(type);
   return OK;
 }
 
@@ -76,12 +76,12 @@ export function slowlogGet(call: CommandCall, args: string[]): Reply {
 
 /** SLOWLOG LEN */
 export function slowlogLen({ server }: CommandCall): Reply {
-  return server.native.commandlog('len', SLOW);
+  return server.native.commandlog.length(SLOW);
 }
 
 /** SLOWLOG RESET */
 export function slowlogReset({ server }: CommandCall): Reply {
-  server.native.commandlog('reset', SLOW);
+  server.native.commandlog.reset(SLOW);
   return OK;
 }
 
@@ -96,7 +96,7 @@ function subcommandSyntax([container, name]: string[]): ErrorReply {
 
 /** LATENCY LATEST */
 export function latencyLatest({ server }: CommandCall): Reply {
-  return server.native.latency('all').map(([event, max, sum, count, samples]) => {
+  return server.native.latency.all().map(([event, max, sum, count, samples]) => {
     const [time, ms] = samples.at(-1)!;
     return [event, time, ms, max, sum, count];
   });
@@ -104,13 +104,13 @@ export function latencyLatest({ server }: CommandCall): Reply {
 
 /** LATENCY HISTORY event */
 export function latencyHistory({ server }: CommandCall, args: string[]): Reply {
-  const row = server.native.latency('all').find(([event]) => event === args[2]);
+  const row = server.native.latency.all().find(([event]) => event === args[2]);
   return row === undefined ? [] : row[4];
 }
 
 /** LATENCY GRAPH event */
 export function latencyGraphCommand({ server }: CommandCall, args: string[]): Reply {
-  const row = server.native.latency('all').find(([event]) => event === args[2]);
+  const row = server.native.latency.all().find(([event]) => event === args[2]);
   if (row === undefined) {
     // A name ends at its first NUL, as in C.
     const name = args[2]?.split('\0', 1)[0];
@@ -121,17 +121,17 @@ export function latencyGraphCommand({ server }: CommandCall, args: string[]): Re
 
 /** LATENCY DOCTOR */
 export function latencyDoctor({ server }: CommandCall): Reply {
-  return new Verbatim('txt', latencyReport(server.native.latency('all'), server.config, unixTime()));
+  return new Verbatim('txt', latencyReport(server.native.latency.all(), server.config, unixTime()));
 }
 
 /** LATENCY RESET [event ...] */
 export function latencyReset({ server }: CommandCall, args: string[]): Reply {
   const { native } = server;
-  if (args.length === 2) return native.latency('reset');
+  if (args.length === 2) return native.latency.reset();
   let resets = 0;
   for (const asked of args.slice(2)) {
-    for (const [event] of native.latency('all')) {
-      if (event === asciiLower(asked)) resets += native.latency('reset', event);
+    for (const [event] of native.latency.all()) {
+      if (event === asciiLower(asked)) resets += native.latency.reset(event);
     }
   }
   return resets;
@@ -140,7 +140,7 @@ export function latencyReset({ server }: CommandCall, args: string[]): Reply {
 /** LATENCY HISTOGRAM [command ...]: a container stands for its subcommands as well; unknown names are left out. */
 export function latencyHistogram({ server }: CommandCall, args: string[]): Reply {
   if (args.length - 2 > MAX_NAMES) return TOO_MANY_NAMES;
-  const recorded = new Map(server.native.histograms([]).map((row) => [row[0], row]));
+  const recorded = new Map(server.native.stats.histograms([]).map((row) => [row[0], row]));
   const names =
     args.length === 2
       ? [...recorded.keys()]
@@ -229,7 +229,7 @@ export function memoryMallocStats(): Reply {
 
 /** MEMORY PURGE */
 export function memoryPurge({ server }: CommandCall): Reply {
-  server.native.purge();
+  server.native.memory.purge();
   return OK;
 }
 

@@ -8,6 +8,7 @@
  * never its full name, by which ACL rules, COMMAND INFO and statistics know it.
  */
 
+import type { NativeCommand } from '../native/commands.js';
 import { bitmapCommands } from './bitmap.js';
 import { clusterCommands } from './cluster.js';
 import { connectionCommands } from './connection.js';
@@ -99,32 +100,6 @@ export interface Command {
   /** KEY_FLAG bits of each key spec. */
   readonly keySpecFlags: readonly number[];
   readonly legacyKeys: LegacyKeyRange;
-}
-
-/** A command as the native dispatcher loads it. */
-export interface NativeCommand {
-  readonly id: number;
-  /** The name to look it up by; empty if it has been renamed away. */
-  readonly name: string;
-  readonly fullName: string;
-  /** -1 for a command that is no subcommand. */
-  readonly parentId: number;
-  readonly arity: number;
-  readonly flags: number;
-  readonly categories: number;
-  /** The C++ handler; empty if the command is handled in TypeScript (or is a container, which nobody can call). */
-  readonly symbol: string;
-  readonly firstKey: number;
-  readonly lastKey: number;
-  readonly keyStep: number;
-  /** See NativeHandler.element: 0 if there is none, -1 in a command that is not one of collections. */
-  readonly element: number;
-  /** KEY_SPEC_INTS numbers for each key spec, see encodeKeySpec. */
-  readonly keySpecs: readonly number[];
-  /** Where key specs do not tell all keys: an index of GET_KEYS_NAMES. */
-  readonly keyRule: number;
-  /** An index of DB_ARGS_NAMES. */
-  readonly dbArgs: number;
 }
 
 export interface CommandTableOptions {

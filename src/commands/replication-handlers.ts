@@ -12,7 +12,7 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
   const { replicaSide } = replication;
   const [, host, portText] = args as [string, string, string];
   if (config.bool('cluster-enabled')) return new ErrorReply('ERR REPLICAOF not allowed in cluster mode.');
-  const byWhom = () => `(user request from '${native.identity(client.id)}')`;
+  const byWhom = () => `(user request from '${native.reactor.describeClient(client.id)}')`;
   if (asciiLower(host) === 'no' && asciiLower(portText) === 'one') {
     if (replication.following) {
       replicaSide.unfollow();
@@ -21,7 +21,7 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
     return OK;
   }
   // It would be among those who have to synchronise anew.
-  const stage = native.replication('link', client.id)?.stage ?? 'none';
+  const stage = native.replication.describe(client.id)?.stage ?? 'none';
   if (stage !== 'none') return new ErrorReply('ERR Command is not valid when client is a replica.');
   const wanted = parseInteger(portText);
   if (wanted === null || wanted < 0n || wanted > HIGHEST_PORT)

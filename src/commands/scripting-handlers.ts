@@ -1,9 +1,10 @@
 /** SCRIPT and FUNCTION. */
 
 import { globMatch } from '../base/glob.js';
+import type { ProgramKind } from '../native/scripts.js';
 import { ErrorReply, MapReply, OK, type Reply, SetReply, Status } from '../resp/reply.js';
 import type { RestorePolicy } from '../scripting/functions.js';
-import { LibraryError, type ProgramKind } from '../scripting/program.js';
+import { LibraryError } from '../scripting/program.js';
 import type { CommandCall, TsHandler } from './context.js';
 
 const NO_SCRIPT = new ErrorReply('NOSCRIPT No matching script.');
@@ -70,7 +71,7 @@ export const scriptDebug: TsHandler = ({ server, client }, args) => {
 // ------------------------------------------------------------------ FUNCTION
 
 /** What changes libraries goes to replicas and the append-only file as it came. */
-const propagate = ({ server }: CommandCall): void => server.native.cluster('propagate-command');
+const propagate = ({ server }: CommandCall): void => server.native.cluster.propagateCommand();
 
 export const functionKill = killer('function');
 
@@ -158,7 +159,7 @@ export const functionStats: TsHandler = ({ server }) => {
       running?.kind === 'function'
         ? new MapReply([
             ['name', running.name],
-            ['command', server.native.script('called-by')!],
+            ['command', server.native.scripts.calledBy()!],
             ['duration_ms', execution.durationMs],
           ])
         : null,
@@ -167,7 +168,7 @@ export const functionStats: TsHandler = ({ server }) => {
   ]);
 };
 
-export const functionDump: TsHandler = ({ server }) => server.native.script('dump');
+export const functionDump: TsHandler = ({ server }) => server.native.scripts.dump();
 
 /** FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE] */
 export const functionRestore: TsHandler = (call, args) =>
@@ -179,7 +180,7 @@ export const functionRestore: TsHandler = (call, args) =>
         'ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.',
       );
     }
-    const sources = call.server.native.script('undump', args[2]!);
+    const sources = call.server.native.scripts.parseDump(args[2]!);
     if (typeof sources === 'string') return new ErrorReply(`ERR ${sources}`);
     call.server.programs.functions.restore(sources, policy satisfies RestorePolicy);
     propagate(call);

@@ -28,7 +28,7 @@ export function shutdown({ server, client }: CommandCall, args: string[]): Reply
     return new ErrorReply('ERR SHUTDOWN FAILOVER is only supported in cluster mode.');
   if (abort) return server.shutdown.abort() ? OK : new ErrorReply('ERR No shutdown in progress.');
   // A client whose request ends the server reads the end of the connection as the answer.
-  const outcome = server.shutdown.request(flags, server.native.identity(client.id));
+  const outcome = server.shutdown.request(flags, server.native.reactor.describeClient(client.id));
   if (outcome === 'draining') return server.shutdown.failure().then(() => FAILED);
   return outcome === 'failed' ? FAILED : NO_REPLY;
 }

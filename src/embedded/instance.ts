@@ -89,7 +89,7 @@ export class LocalInstance implements Instance {
 
   async connect(): Promise<number> {
     if (this.#server.ended) throw closedError();
-    return checkDescriptor(this.#server.native.connectLocal(), 'socketpair');
+    return checkDescriptor(this.#server.native.reactor.connectLocal(), 'socketpair');
   }
 
   /** Subsystems log the cause of a failure, and the application may never see that log. */

@@ -2,9 +2,12 @@
  * The sections of INFO and their fields, in Valkey's order and by Valkey's names. Subjects that this server does not
  * have (yet) - persistence, replication, cluster, scripts, modules - print what a Valkey prints that does not use them.
  */
+
 import { arch, machine, release, totalmem, type } from 'node:os';
 import { formatDouble } from '../config/numbers.js';
-import { type LoadFigures, openAddon, type PausedClients } from '../native/addon.js';
+import { openAddon } from '../native/addon.js';
+import type { LoadFigures } from '../native/rdb.js';
+import type { CounterName, PausedClients } from '../native/stats.js';
 import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../version.js';
 import { humanBytes, ratio, safeName, seconds } from './format.js';
 import { ALLOCATOR, memoryFigures } from './memory.js';
@@ -47,7 +50,7 @@ const ARCH_BITS = /64|s390x/.test(arch()) ? 64 : 32;
 
 function serverFields(server: ObservedServer): InfoField[] {
   const { config } = server;
-  const stats = server.native.stats();
+  const stats = server.native.stats.counters();
   const addon = openAddon();
   const uptime = Math.floor(server.uptimeMs / 1000);
   const hz = config.int('hz');
@@ -67,21 +70,21 @@ function serverFields(server: ObservedServer): InfoField[] {
     ['arch_bits', ARCH_BITS],
     ['monotonic_clock', addon.clockName()],
     ['multiplexing_api', 'epoll'],
-    ['gcc_version', addon.compilerVersion],
+    ['gcc_version', addon.compilerVersion()],
     ['process_id', process.pid],
     ['process_supervised', server.supervised],
     ['run_id', server.runId],
     ['tcp_port', server.port !== 0 ? server.port : config.int('tls-port')],
-    ['server_time_usec', stats.server_time_usec!],
+    ['server_time_usec', stats.server_time_usec],
     ['uptime_in_seconds', uptime],
     ['uptime_in_days', Math.floor(uptime / 86400)],
     ['hz', hz],
     ['configured_hz', hz],
     ['clients_hz', hz],
-    ['lru_clock', stats.lru_clock!],
+    ['lru_clock', stats.lru_clock],
     ['executable', server.executable],
     ['config_file', config.file ?? ''],
-    ['io_threads_active', server.native.stats().io_threads_active!],
+    ['io_threads_active', server.native.stats.counters().io_threads_active],
     ['availability_zone', config.str('availability-zone')],
   ];
   if (server.shutdownRemainingMs !== null)
@@ -111,7 +114,7 @@ function tlsFields({ tls }: ObservedServer): InfoField[] {
 
 /** What pauses most clients for longest. A slot migration pauses writes, to its slots only. */
 function pausedClients({ native, cluster }: ObservedServer): PausedClients {
-  const { paused } = native.stats();
+  const { paused } = native.stats.counters();
   const left = cluster?.migrations.pauseLeft ?? null;
   if (left === null || paused.actions === 'all') return paused;
   if (paused.actions !== 'none' && paused.timeoutMs >= left) return paused;
@@ -120,23 +123,23 @@ function pausedClients({ native, cluster }: ObservedServer): PausedClients {
 
 function clientFields(server: ObservedServer): InfoField[] {
   const { config, native, cluster } = server;
-  const stats = native.stats();
+  const stats = native.stats.counters();
   const paused = pausedClients(server);
-  const clients = native.clientStats();
+  const clients = native.stats.clients();
   return [
-    ['connected_clients', stats.connected_clients!],
+    ['connected_clients', stats.connected_clients],
     ['cluster_connections', cluster?.linkCount ?? 0],
     ['maxclients', config.int('maxclients')],
-    ['client_recent_max_input_buffer', stats.client_recent_max_input_buffer!],
-    ['client_recent_max_output_buffer', stats.client_recent_max_output_buffer!],
-    ['blocked_clients', stats.blocked_clients!],
-    ['tracking_clients', clients.tracking_clients!],
-    ['pubsub_clients', clients.pubsub_clients!],
-    ['watching_clients', stats.watching_clients!],
-    ['clients_in_timeout_table', stats.clients_in_timeout_table!],
-    ['total_watched_keys', stats.total_watched_keys!],
-    ['total_blocking_keys', stats.total_blocking_keys!],
-    ['total_blocking_keys_on_nokey', stats.total_blocking_keys_on_nokey!],
+    ['client_recent_max_input_buffer', stats.client_recent_max_input_buffer],
+    ['client_recent_max_output_buffer', stats.client_recent_max_output_buffer],
+    ['blocked_clients', stats.blocked_clients],
+    ['tracking_clients', clients.tracking_clients],
+    ['pubsub_clients', clients.pubsub_clients],
+    ['watching_clients', stats.watching_clients],
+    ['clients_in_timeout_table', stats.clients_in_timeout_table],
+    ['total_watched_keys', stats.total_watched_keys],
+    ['total_blocking_keys', stats.total_blocking_keys],
+    ['total_blocking_keys_on_nokey', stats.total_blocking_keys_on_nokey],
     ['paused_reason', paused.reason],
     ['paused_actions', paused.actions],
     ['paused_timeout_milliseconds', paused.timeoutMs],
@@ -145,7 +148,7 @@ function clientFields(server: ObservedServer): InfoField[] {
 
 function memoryFields(server: ObservedServer): InfoField[] {
   const m = memoryFigures(server);
-  const stats = server.native.stats();
+  const stats = server.native.stats.counters();
   const { config } = server;
   const systemMemory = totalmem();
   const maxmemory = config.int('maxmemory');
@@ -195,9 +198,9 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['rss_overhead_bytes', m.rssOverhead.bytes],
     ['mem_fragmentation_ratio', m.fragmentation.ratio.toFixed(2)],
     ['mem_fragmentation_bytes', m.fragmentation.bytes],
-    ['mem_not_counted_for_evict', stats.mem_not_counted_for_evict!],
-    ['mem_snapshots', stats.mem_snapshots!],
-    ['snapshot_spilled_bytes', stats.snapshot_spilled_bytes!],
+    ['mem_not_counted_for_evict', stats.mem_not_counted_for_evict],
+    ['mem_snapshots', stats.mem_snapshots],
+    ['snapshot_spilled_bytes', stats.snapshot_spilled_bytes],
     ['mem_replication_backlog', m.backlog],
     ['mem_total_replication_buffers', m.replicationBuffers],
     ['mem_replicas_repl_buffer', m.pendingStream],
@@ -210,26 +213,26 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['mem_allocator', ALLOCATOR],
     ['mem_overhead_db_hashtable_rehashing', m.tablesRehashing],
     ['active_defrag_running', 0],
-    ['lazyfree_pending_objects', stats.lazyfree_pending_objects!],
-    ['lazyfreed_objects', stats.lazyfreed_objects!],
+    ['lazyfree_pending_objects', stats.lazyfree_pending_objects],
+    ['lazyfreed_objects', stats.lazyfreed_objects],
   ];
 }
 
 function persistenceFields({ aof, config, native, rdb }: ObservedServer): InfoField[] {
   const figure = aof.figures;
-  const load = native.loading();
+  const load = native.rdb.loading();
   const saves = rdb.figures;
-  const stats = native.stats();
+  const stats = native.stats.counters();
   const fields: InfoField[] = [
     ['loading', load.active ? 1 : 0],
     ['async_loading', load.aside ? 1 : 0],
-    ['current_cow_peak', stats.mem_snapshots_peak!],
-    ['current_cow_size', stats.mem_snapshots!],
+    ['current_cow_peak', stats.mem_snapshots_peak],
+    ['current_cow_size', stats.mem_snapshots],
     ['current_cow_size_age', 0],
     ['current_fork_perc', (saves.keys > 0 ? (100 * saves.delivered) / saves.keys : 0).toFixed(2)],
     ['current_save_keys_processed', saves.delivered],
     ['current_save_keys_total', saves.keys],
-    ['rdb_changes_since_last_save', native.stats().dirty!],
+    ['rdb_changes_since_last_save', native.stats.counters().dirty],
     ['rdb_bgsave_in_progress', saves.running ? 1 : 0],
     ['rdb_last_save_time', saves.lastSave],
     ['rdb_last_bgsave_status', saves.lastOk ? 'ok' : 'err'],
@@ -294,9 +297,9 @@ function loadingFields(load: LoadFigures): InfoField[] {
 
 function statsFields({ native, rdb, replication, programs }: ObservedServer): InfoField[] {
   const syncs = replication.primarySide.figures;
-  const s = native.stats();
+  const s = native.stats.counters();
   const kbps = (bytes: number) => (bytes / 1024).toFixed(2);
-  const counter = (name: string): InfoField => [name, s[name] as number];
+  const counter = (name: CounterName): InfoField => [name, s[name]];
   return [
     counter('total_connections_received'),
     counter('total_commands_processed'),
@@ -307,8 +310,8 @@ function statsFields({ native, rdb, replication, programs }: ObservedServer): In
     counter('total_net_repl_output_bytes'),
     counter('total_net_cluster_slot_import_bytes'),
     counter('total_net_cluster_slot_export_bytes'),
-    ['instantaneous_input_kbps', kbps(s.instantaneous_input_bytes!)],
-    ['instantaneous_output_kbps', kbps(s.instantaneous_output_bytes!)],
+    ['instantaneous_input_kbps', kbps(s.instantaneous_input_bytes)],
+    ['instantaneous_output_kbps', kbps(s.instantaneous_output_bytes)],
     ['instantaneous_input_repl_kbps', kbps(0)],
     ['instantaneous_output_repl_kbps', kbps(0)],
     counter('rejected_connections'),
@@ -317,15 +320,15 @@ function statsFields({ native, rdb, replication, programs }: ObservedServer): In
     ['sync_partial_err', syncs.partialFailed],
     counter('expired_keys'),
     counter('expired_fields'),
-    ['expired_stale_perc', s.expired_stale_perc!.toFixed(2)],
-    ['expired_keys_with_volatile_items_stale_perc', s.hashes_stale_perc!.toFixed(2)],
+    ['expired_stale_perc', s.expired_stale_perc.toFixed(2)],
+    ['expired_keys_with_volatile_items_stale_perc', s.hashes_stale_perc.toFixed(2)],
     counter('expired_time_cap_reached_count'),
-    ['expire_cycle_cpu_milliseconds', Math.floor(s.expire_cycle_cpu_microseconds! / 1000)],
+    ['expire_cycle_cpu_milliseconds', Math.floor(s.expire_cycle_cpu_microseconds / 1000)],
     counter('evicted_keys'),
     counter('evicted_clients'),
     ['evicted_scripts', programs.scripts.evicted],
-    ['total_eviction_exceeded_time', Math.floor(s.eviction_exceeded_microseconds! / 1000)],
-    ['current_eviction_exceeded_time', Math.floor(s.eviction_present_exceeded_microseconds! / 1000)],
+    ['total_eviction_exceeded_time', Math.floor(s.eviction_exceeded_microseconds / 1000)],
+    ['current_eviction_exceeded_time', Math.floor(s.eviction_present_exceeded_microseconds / 1000)],
     counter('keyspace_hits'),
     counter('keyspace_misses'),
     counter('pubsub_channels'),
@@ -335,7 +338,7 @@ function statsFields({ native, rdb, replication, programs }: ObservedServer): In
     // What others fork for; here it is a walk over the keyspace.
     ['total_forks', rdb.figures.walks],
     counter('migrate_cached_sockets'),
-    ['slave_expires_tracked_keys', s.replica_keys_with_expiry!],
+    ['slave_expires_tracked_keys', s.replica_keys_with_expiry],
     ['active_defrag_hits', 0],
     ['active_defrag_misses', 0],
     ['active_defrag_key_hits', 0],
@@ -355,8 +358,8 @@ function statsFields({ native, rdb, replication, programs }: ObservedServer): In
     ['io_threaded_freed_objects', 0],
     ['io_threaded_accept_processed', 0],
     ['io_threaded_poll_processed', 0],
-    ['io_threaded_total_prefetch_batches', s.prefetch_batches!],
-    ['io_threaded_total_prefetch_entries', s.prefetch_entries!],
+    ['io_threaded_total_prefetch_batches', s.prefetch_batches],
+    ['io_threaded_total_prefetch_entries', s.prefetch_entries],
     counter('client_query_buffer_limit_disconnections'),
     counter('client_output_buffer_limit_disconnections'),
     counter('reply_buffer_shrinks'),
@@ -381,7 +384,7 @@ function replicationFields({ replication }: ObservedServer): InfoField[] {
 
 function cpuFields({ native }: ObservedServer): InfoField[] {
   const [system, user, childrenSystem, childrenUser, threadSystem, threadUser] = openAddon().cpuUsage();
-  const stats = native.stats();
+  const stats = native.stats.counters();
   return [
     ['used_cpu_sys', seconds(system)],
     ['used_cpu_user', seconds(user)],
@@ -389,7 +392,7 @@ function cpuFields({ native }: ObservedServer): InfoField[] {
     ['used_cpu_user_children', seconds(childrenUser)],
     ['used_cpu_sys_main_thread', seconds(threadSystem)],
     ['used_cpu_user_main_thread', seconds(threadUser)],
-    ['used_active_time_main_thread', seconds(stats.used_active_time_us!)],
+    ['used_active_time_main_thread', seconds(stats.used_active_time_us)],
     ...stats.io_threads_active_us.map(
       (us, i): InfoField => [`used_active_time_io_thread_${i + 1}`, seconds(us)],
     ),
@@ -397,7 +400,7 @@ function cpuFields({ native }: ObservedServer): InfoField[] {
 }
 
 function commandFields({ native }: ObservedServer): InfoField[] {
-  return native.commandStats().map(([name, calls, usec, rejected, failed]) => {
+  return native.stats.commands().map(([name, calls, usec, rejected, failed]) => {
     const perCall = ratio(usec, calls).toFixed(2);
     return [
       `cmdstat_${safeName(name)}`,
@@ -407,13 +410,15 @@ function commandFields({ native }: ObservedServer): InfoField[] {
 }
 
 function errorFields({ native }: ObservedServer): InfoField[] {
-  return native.stats().errors.map(([code, count]) => [`errorstat_${safeName(code)}`, `count=${count}`]);
+  return native.stats
+    .counters()
+    .errors.map(([code, count]) => [`errorstat_${safeName(code)}`, `count=${count}`]);
 }
 
 function latencyFields({ config, native }: ObservedServer): InfoField[] {
   if (!config.bool('latency-tracking')) return [];
   const percentiles = config.value('latency-tracking-info-percentiles');
-  return native.histograms(percentiles).map(([name, , , values]) => {
+  return native.stats.histograms(percentiles).map(([name, , , values]) => {
     const shown = values.map((ns, i) => `p${formatDouble(percentiles[i]!)}=${(ns / 1000).toFixed(3)}`);
     return [`latency_percentiles_usec_${safeName(name)}`, shown.join(',')];
   });
@@ -438,7 +443,7 @@ function scriptingFields(): InfoField[] {
 }
 
 function keyspaceFields({ native }: ObservedServer): InfoField[] {
-  return native
+  return native.stats
     .keyspace()
     .map(([index, keys, expires, avgTtl, datedHashes]) => [
       `db${index}`,
@@ -447,12 +452,12 @@ function keyspaceFields({ native }: ObservedServer): InfoField[] {
 }
 
 function debugFields({ native }: ObservedServer): InfoField[] {
-  const s = native.stats();
+  const s = native.stats.counters();
   return [
-    ['eventloop_duration_aof_sum', s.eventloop_duration_aof_sum!],
-    ['eventloop_duration_cron_sum', s.eventloop_duration_cron_sum!],
-    ['eventloop_duration_max', s.eventloop_duration_max!],
-    ['eventloop_cmd_per_cycle_max', s.eventloop_cmd_per_cycle_max!],
+    ['eventloop_duration_aof_sum', s.eventloop_duration_aof_sum],
+    ['eventloop_duration_cron_sum', s.eventloop_duration_cron_sum],
+    ['eventloop_duration_max', s.eventloop_duration_max],
+    ['eventloop_cmd_per_cycle_max', s.eventloop_cmd_per_cycle_max],
     ['io_threaded_reads_pending', 0],
     ['io_threaded_writes_pending', 0],
   ];

@@ -1,7 +1,7 @@
 /** LATENCY GRAPH and LATENCY DOCTOR: the latency monitor's time series as pictures and as advice. */
 import type { Config } from '../config/config.js';
 import type { BoolName } from '../config/parameters.js';
-import type { LatencyRow } from '../native/addon.js';
+import type { LatencyRow } from '../native/latency.js';
 import { bulletList } from './format.js';
 import { sparkline } from './sparkline.js';
 

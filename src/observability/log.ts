@@ -13,7 +13,7 @@
  * UTF-8; a message ends at its first NUL and at 1023 bytes (LOG_MAX_LEN) unless it is raw.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import type { SignalLine } from '../native/addon.js';
+import type { SignalLine } from '../native/rdb.js';
 
 export type LogLevel = 'debug' | 'verbose' | 'notice' | 'warning' | 'nothing';
 export type LogFormat = 'legacy' | 'logfmt' | 'json';

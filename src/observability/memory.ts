@@ -51,28 +51,28 @@ export interface MemoryFigures {
 }
 
 export function memoryFigures({ native, config, replication, programs }: ObservedServer): MemoryFigures {
-  const m = native.memory();
-  const clients = native.clientStats();
+  const m = native.memory.usage();
+  const clients = native.stats.clients();
   const keys = m.databases.reduce((sum, [, n]) => sum + n, 0);
   const databases = m.databases.map(([index, n, keyTable, expireTable]) => ({
     index,
     keyTable: keyTable + n * m.entryHeader,
     expireTable,
   }));
-  const history = native.replication('state');
+  const history = native.replication.state();
   const held = history.recording ? history.held : 0;
   const pendingStream = replication.replicaSide.buffered;
   const replicationBuffers = held + pendingStream;
   const backlog = Math.min(held, config.int('repl-backlog-size'));
-  const replicas = native.replication('replicas').length;
-  const clientsReplica = clients.mem_clients_slaves! + (replicas > 0 ? held - backlog : 0);
+  const replicas = native.replication.replicas().length;
+  const clientsReplica = clients.mem_clients_slaves + (replicas > 0 ? held - backlog : 0);
   const overhead =
     m.startup +
     programs.retained.total +
-    clients.mem_clients_normal! +
+    clients.mem_clients_normal +
     clientsReplica +
-    clients.mem_cluster_slot_import! +
-    clients.mem_cluster_slot_export! +
+    clients.mem_cluster_slot_import +
+    clients.mem_cluster_slot_export +
     backlog +
     pendingStream +
     databases.reduce((sum, db) => sum + db.keyTable + db.expireTable, 0);
@@ -83,10 +83,10 @@ export function memoryFigures({ native, config, replication, programs }: Observe
     peak,
     peakPercent: ratio(m.used * 100, peak),
     startup: m.startup,
-    clientsNormal: clients.mem_clients_normal!,
+    clientsNormal: clients.mem_clients_normal,
     clientsReplica,
-    slotImports: clients.mem_cluster_slot_import!,
-    slotExports: clients.mem_cluster_slot_export!,
+    slotImports: clients.mem_cluster_slot_import,
+    slotExports: clients.mem_cluster_slot_export,
     backlog,
     replicationBuffers,
     pendingStream,

@@ -4,7 +4,8 @@
  * are served what may be served meanwhile.
  */
 import { readSync } from 'node:fs';
-import type { AofLoadStep, NativeServer } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { AofLoadStep } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
 import type { Log } from '../observability/log.js';
 import type { AofFiles } from './aof-files.js';
@@ -73,7 +74,7 @@ function* loadAll(manifest: Manifest, around: AofLoadSurroundings, now: boolean)
   }
   if (size === 0) return nothing('empty');
   const baseSize = manifest.base === null ? 0 : (files.size(manifest.base.name) ?? 0);
-  native.aof('loading', true, size);
+  native.aof.setLoading(true, size);
   let outcome: AofLoaded = 'ok';
   try {
     for (const [i, file] of list.entries()) {
@@ -94,7 +95,7 @@ function* loadAll(manifest: Manifest, around: AofLoadSurroundings, now: boolean)
       if (outcome === 'failed') break;
     }
   } finally {
-    native.aof('loading', false, 0);
+    native.aof.setLoading(false, 0);
   }
   return { outcome, size, baseSize };
 }
@@ -128,10 +129,10 @@ function* loadFile(file: AofFile, around: AofLoadSurroundings, now: boolean): St
   }
   const fd = files.openForReading(file.name);
   if (typeof fd === 'string') return fd;
-  native.loadAofBegin(fd, offset);
+  native.aof.beginLoad(fd, offset);
   let step: AofLoadStep;
   for (;;) {
-    step = native.loadAofRun(SLICE_US);
+    step = native.aof.continueLoad(SLICE_US);
     if (step.status !== 'more') break;
     yield;
   }

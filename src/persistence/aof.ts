@@ -9,7 +9,8 @@
 import { sleep } from '../base/timers.js';
 import type { ShutdownFlags } from '../commands/shutdown.js';
 import type { Config } from '../config/config.js';
-import type { AofWriterState, NativeServer } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { AofWriterState } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
 import type { Log } from '../observability/log.js';
 import { AofFatal, AofFiles } from './aof-files.js';
@@ -181,8 +182,8 @@ export class AppendOnlyFile {
   /** What is on disk, when all of it is. Null: it cannot be read. */
   #manifestOfNow(): Manifest | null {
     const { fatal, native } = this.#around;
-    if (this.#state.mode !== 'off') native.aof('flush');
-    native.aof('empty');
+    if (this.#state.mode !== 'off') native.aof.flush();
+    native.aof.clearKeyspace();
     this.#around.emptied();
     try {
       this.#manifest = this.#files.readManifest();
@@ -199,7 +200,7 @@ export class AppendOnlyFile {
     if (loaded.outcome !== 'ok' && loaded.outcome !== 'empty') return false;
     this.#around.slots.loadEnded();
     // What was loaded is on disk.
-    this.#around.native.saved(Number.MAX_SAFE_INTEGER);
+    this.#around.native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#around.log.notice('Append Only File loaded by DEBUG LOADAOF');
     return true;
   }
@@ -272,7 +273,7 @@ export class AppendOnlyFile {
     if (fd === null) throw new AofFatal();
     if (manifest !== this.#manifest && !files.writeManifest(manifest)) throw new AofFatal();
     this.#manifest = manifest;
-    native.aof('open', fd);
+    native.aof.open(fd);
     this.#closedSize = this.#sizeOf(manifest.files.slice(0, -1));
     log.notice(`${continued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`);
   }
@@ -325,7 +326,7 @@ export class AppendOnlyFile {
   }
 
   #obstacles() {
-    return { saving: this.#around.saving(), inTransaction: this.#around.native.aof('state').nested };
+    return { saving: this.#around.saving(), inTransaction: this.#around.native.aof.state().nested };
   }
 
   // ------------------------------------------------------------------ replication
@@ -373,7 +374,7 @@ export class AppendOnlyFile {
       return false;
     }
     const fd = files.openIncrement(manifest.increments.at(-1)!.name, true);
-    if (fd === null || !files.writeManifest(manifest) || !native.aof('open', fd)) {
+    if (fd === null || !files.writeManifest(manifest) || !native.aof.open(fd)) {
       if (fd !== null) closeUnused(fd);
       files.rename(files.inside(name), rdb);
       return false;
@@ -381,7 +382,7 @@ export class AppendOnlyFile {
     this.#manifest = manifest;
     this.#closedSize = this.#baseSize = files.size(name) ?? 0;
     this.#state = { ...this.#state, mode: 'on', lastOk: true, failures: 0 };
-    native.aof('forget-errors');
+    native.aof.clearErrors();
     this.#deleteHistory();
     log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
     return true;
@@ -407,18 +408,18 @@ export class AppendOnlyFile {
         this.#noteEnd();
         break;
       case 'stop-writing':
-        native.aof('stop');
+        native.aof.stop();
         this.#closedSize = 0;
         break;
       case 'drop-increment': {
         const name = this.#files.temporaryIncrement;
-        native.aof('discard');
+        native.aof.discard();
         log.notice(`Removing the temp incr aof file ${name} in the background`);
         this.#files.remove(this.#files.inside(name));
         break;
       }
       case 'forget-errors':
-        native.aof('forget-errors');
+        native.aof.clearErrors();
         break;
       case 'log':
         log.write(effect.level, effect.text);
@@ -436,14 +437,14 @@ export class AppendOnlyFile {
     this.#rewrites++;
     this.#rewriteBegan = monotonicSeconds();
     this.#format = this.#baseFormat();
-    native.aof('saving', true);
+    native.aof.setSaving(true);
     const ended = (ok: boolean) => {
       this.#running = null;
       this.#ended(ok);
     };
     const running = this.#around.rewrite(this.#temporaryBase, this.#format, ended);
     if (running === null) {
-      native.aof('saving', false);
+      native.aof.setSaving(false);
       log.warning("Can't rewrite append only file in background");
       return false;
     }
@@ -458,11 +459,11 @@ export class AppendOnlyFile {
     const waiting = this.#state.mode === 'waiting';
     const manifest = waiting ? this.#manifest : this.#manifest.withIncrement(this.#appendfilename);
     const name = waiting ? files.temporaryIncrement : manifest.increments.at(-1)!.name;
-    if (!native.aof('flush')) return false;
+    if (!native.aof.flush()) return false;
     const before = this.#writer();
     const fd = files.openIncrement(name, true);
     if (fd === null) return false;
-    if ((!waiting && !files.writeManifest(manifest)) || !native.aof('open', fd)) {
+    if ((!waiting && !files.writeManifest(manifest)) || !native.aof.open(fd)) {
       closeUnused(fd);
       return false;
     }
@@ -486,7 +487,7 @@ export class AppendOnlyFile {
   }
 
   #noteEnd(): void {
-    this.#around.native.aof('saving', false);
+    this.#around.native.aof.setSaving(false);
     this.#lastRewriteSeconds = monotonicSeconds() - this.#rewriteBegan;
   }
 
@@ -541,8 +542,7 @@ export class AppendOnlyFile {
     const error = rename();
     const ms = performance.now() - began;
     const threshold = config.int('latency-monitor-threshold');
-    if (error === null && threshold > 0 && ms >= threshold)
-      native.latency('add', 'aof-rename', Math.floor(ms));
+    if (error === null && threshold > 0 && ms >= threshold) native.latency.add('aof-rename', Math.floor(ms));
     return error;
   }
 
@@ -573,7 +573,7 @@ export class AppendOnlyFile {
     }
     if (this.#state.mode !== 'off') {
       log.notice('Calling fsync() on the AOF file.');
-      native.aof('sync');
+      native.aof.sync();
     }
     return null;
   }
@@ -582,7 +582,7 @@ export class AppendOnlyFile {
   close(): void {
     this.#closed = true;
     this.#cancelRewrite();
-    if (this.#state.mode !== 'off') this.#around.native.aof('sync');
+    if (this.#state.mode !== 'off') this.#around.native.aof.sync();
   }
 
   #cancelRewrite(): void {
@@ -605,6 +605,6 @@ export class AppendOnlyFile {
   }
 
   #writer(): AofWriterState {
-    return this.#around.native.aof('state');
+    return this.#around.native.aof.state();
   }
 }

@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { fromUtf8, toPath } from '../config/bytes.js';
 import { strerror } from '../config/errno.js';
-import type { RdbFindings, RdbProfile } from '../native/addon.js';
+import type { RdbFindings, RdbProfile } from '../native/files.js';
 
 export interface CheckRdbIo {
   /** Bytes as latin1. */

@@ -14,15 +14,15 @@ import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath } from '../config/directory.js';
 import { strerror } from '../config/errno.js';
 import type { SavePoint } from '../config/special.js';
+import type { NativeServer } from '../native/addon.js';
 import type {
   LoadOptions,
   LoadResult,
-  NativeServer,
   ReplicationFields,
   SaveFailure,
   SaveFileOptions,
   SignalLine,
-} from '../native/addon.js';
+} from '../native/rdb.js';
 import type { Log } from '../observability/log.js';
 import { NO_SAVE, type SaveEffect, type SaveEvent, saveStep } from './background-save.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
@@ -117,8 +117,8 @@ export class Rdb {
     const name = this.#around.config.str('dbfilename');
     const { keepCache = false, interrupt } = options;
     const how = { ...this.#fileOptions(keepCache, false), installAs: this.#path(name), interrupt };
-    if (!this.#written(native.saveNow(this.#path(temporary), how) ?? null, temporary, name)) return false;
-    native.saved(Number.MAX_SAFE_INTEGER);
+    if (!this.#written(native.rdb.saveNow(this.#path(temporary), how) ?? null, temporary, name)) return false;
+    native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#lastSave = saveTime();
     this.#state = { ...this.#state, lastOk: true };
     this.#judgeWrites();
@@ -137,7 +137,7 @@ export class Rdb {
   request(schedule: boolean): ReplyEffect {
     const { native, rewriting, transferring } = this.#around;
     if (transferring()) return error('Background save already in progress');
-    const inTransaction = native.aof('state').nested;
+    const inTransaction = native.aof.state().nested;
     return this.#answer({ type: 'request', schedule, rewriting: rewriting(), inTransaction });
   }
 
@@ -268,14 +268,14 @@ export class Rdb {
     const { log, native, files } = this.#around;
     const temporary = this.#temporary;
     const name = this.#around.config.str('dbfilename');
-    const changes = native.stats().dirty!;
+    const changes = native.stats.counters().dirty;
     this.#saves++;
     const how = { ...this.#fileOptions(forReplicas, forReplicas), installAs: this.#path(name) };
     const running = files.begin(this.#path(temporary), how, (failure) => {
       this.#running = null;
       const ok = this.#written(failure, temporary, name);
       if (ok) {
-        native.saved(changes);
+        native.rdb.markSaved(changes);
         this.#lastSave = saveTime();
       }
       this.#step({ type: 'ended', now: monotonicSeconds(), ok });
@@ -301,7 +301,7 @@ export class Rdb {
   #judgeWrites(): void {
     const { config, native } = this.#around;
     const stops = config.bool('stop-writes-on-bgsave-error') && config.value('save').length > 0;
-    native.setting('saves-failed', stops && !this.#state.lastOk);
+    native.rdb.setSavesFailed(stops && !this.#state.lastOk);
   }
 
   // ------------------------------------------------------------------ the file
@@ -363,7 +363,7 @@ export class Rdb {
 
   /** Writes the base of an append-only file while everything else waits. */
   writeBase(path: string, commands: boolean): boolean {
-    return this.#baseWritten(this.#around.native.saveNow(this.#path(path), this.#baseOptions(commands)));
+    return this.#baseWritten(this.#around.native.rdb.saveNow(this.#path(path), this.#baseOptions(commands)));
   }
 
   #baseOptions(commands: boolean): SaveFileOptions {
@@ -391,7 +391,8 @@ export class Rdb {
   /** Reads the base of an append-only file, or what such a file begins with. Returns where it ends, or null. */
   loadBase(path: Buffer, now: boolean): number | null | Promise<number | null> {
     const file = { name: path.toString('latin1'), path: path.toString('latin1') };
-    const end = (result: RdbLoaded) => (result === 'ok' ? this.#around.native.loading().loadedBytes : null);
+    const end = (result: RdbLoaded) =>
+      result === 'ok' ? this.#around.native.rdb.loading().loadedBytes : null;
     if (now) return end(this.#loadNow(file, { aofBase: true }));
     return this.#load(file, { aofBase: true }).then(end);
   }
@@ -422,10 +423,10 @@ export class Rdb {
   }
 
   /** The core has come to the end of a file. */
-  loadEnded(result: string): void {
+  loadEnded(result: LoadResult): void {
     const resolve = this.#loaded;
     this.#loaded = null;
-    resolve?.(this.#ended(result as LoadResult));
+    resolve?.(this.#ended(result));
   }
 
   /** In the turn in which a load ends: nobody may see keys that it says are hidden. */
@@ -476,7 +477,7 @@ export class Rdb {
   }
 
   #idle(): boolean {
-    const { active, aside } = this.#around.native.loading();
+    const { active, aside } = this.#around.native.rdb.loading();
     if (!active && !aside) return true;
     this.#warn('A load is already in progress');
     return false;
@@ -500,7 +501,7 @@ export class Rdb {
     const { config, native, slots } = this.#around;
     this.#kind = options.aofBase ? 'base' : 'all';
     if (this.#kind === 'all') slots.loadBegins();
-    const answer = native.loadRdb(file.path, {
+    const answer = native.rdb.load(file.path, {
       empty: false,
       emptyLazily: config.bool('replica-lazy-flush'),
       merge: false,
@@ -510,7 +511,7 @@ export class Rdb {
       now: false,
       ...options,
     });
-    if (answer.error === undefined) return answer.result;
+    if (typeof answer !== 'object') return answer ?? '';
     if (answer.error !== '')
       this.#warn(`Fatal error: can't open the RDB file ${file.name} for reading: ${answer.error}`);
     return answer.error === '' ? 'missing' : 'failed';

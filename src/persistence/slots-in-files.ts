@@ -1,5 +1,5 @@
 /** Slots that are changing hands while files of data are written and read: what src/cluster knows of them. */
-import type { SlotFields } from '../native/addon.js';
+import type { SlotFields } from '../native/rdb.js';
 
 export interface SlotsInFiles {
   /** What a file is to say of them. forReplicas: it is a data set for replicas. */

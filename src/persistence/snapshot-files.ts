@@ -1,5 +1,6 @@
 /** Files that the core writes from walks over the keyspace while the loop goes on (native/core/engine/background_save.h). */
-import type { NativeServer, SaveFailure, SaveFileOptions } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
 
 /** `unstorable`: the version of the file cannot hold the value of a key, which `error` tells as "<db> <key>". */
 export type WriteFailure = SaveFailure;
@@ -30,7 +31,7 @@ export class SnapshotFiles {
     options: SaveFileOptions,
     ended: (failure: WriteFailure | null) => void,
   ): RunningWrite | WriteFailure {
-    return this.#begun(this.#native.beginSave(path, options), ended);
+    return this.#begun(this.#native.rdb.beginSave(path, options), ended);
   }
 
   /** The same into the connections of replicas. */
@@ -39,7 +40,7 @@ export class SnapshotFiles {
     options: SaveFileOptions,
     ended: (failure: WriteFailure | null) => void,
   ): RunningWrite | WriteFailure {
-    return this.#begun(this.#native.beginSync(clients, options), ended);
+    return this.#begun(this.#native.rdb.beginSync(clients, options), ended);
   }
 
   #begun(
@@ -53,18 +54,16 @@ export class SnapshotFiles {
     return {
       cancel: () => {
         this.#ended.delete(id);
-        native.cancelSave(id);
+        native.rdb.cancelSave(id);
       },
-      progress: () => native.saveProgress(id),
+      progress: () => native.rdb.saveProgress(id),
     };
   }
 
-  /** What the control event `saved` tells. */
-  report(detail: string): void {
-    const [number, operation, ...rest] = detail.split(' ');
-    const id = Number(number);
+  /** Handles the end of a background save. */
+  report(id: number, failure: WriteFailure | null): void {
     const ended = this.#ended.get(id);
     this.#ended.delete(id);
-    ended?.(operation === 'ok' ? null : { operation: operation!, error: rest.join(' ') });
+    ended?.(failure);
   }
 }

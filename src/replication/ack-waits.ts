@@ -23,9 +23,9 @@ export class AckWaits {
     const native = this.#native;
     // Only behind the handler is the command in the stream.
     await Promise.resolve();
-    const { offset } = native.replication('state');
-    native.replication('tell-acks', true);
-    native.replication('ask');
+    const { offset } = native.replication.state();
+    native.replication.reportAcks(true);
+    native.replication.requestAcks();
     let timer: NodeJS.Timeout | undefined;
     let wait: Wait | undefined;
     const reached = await new Promise<boolean>((done) => {
@@ -35,14 +35,14 @@ export class AckWaits {
     });
     clearTimeout(timer);
     this.#waits.delete(wait!);
-    if (this.#waits.size === 0) native.replication('tell-acks', false);
+    if (this.#waits.size === 0) native.replication.reportAcks(false);
     return reached;
   }
 
   /** A replica has said how far it is. */
   heard(): void {
     if (this.#waits.size === 0) return;
-    const acked = this.#native.replication('replicas').map(({ ackOffset }) => ackOffset);
+    const acked = this.#native.replication.replicas().map(({ ackOffset }) => ackOffset);
     for (const { offset, replicas, done } of this.#waits) {
       if (acked.filter((at) => at >= offset).length >= replicas) done(true);
     }

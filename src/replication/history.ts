@@ -40,7 +40,7 @@ export class History {
 
   /** Bytes of the present history. */
   get offset(): number {
-    return this.#native.replication('state').offset;
+    return this.#native.replication.state().offset;
   }
 
   /** Another history begins, of which nobody else knows. */
@@ -67,7 +67,7 @@ export class History {
   adopt(id: string, offset: number): void {
     this.#id = id;
     this.forgetSecond();
-    this.#native.replication('record-from', offset);
+    this.#native.replication.recordFrom(offset);
   }
 
   /** It goes on under another id: ours, or that of a primary that was promoted while we followed it. */
@@ -83,26 +83,26 @@ export class History {
    * of.
    */
   expectPast(): void {
-    this.#native.replication('record-from', 0);
+    this.#native.replication.recordFrom(0);
   }
 
   /** The data were those of an old history up to there: who followed it may go on with this one. */
   succeed(id: string, offset: number): void {
     this.#secondId = id;
     this.#secondOffset = offset + 1;
-    this.#native.replication('shift', offset);
+    this.#native.replication.shift(offset);
   }
 
   /** The data are of no history. */
   expectNothing(): void {
-    this.#native.replication('stop-recording');
-    this.#native.replication('set-offset', 0);
+    this.#native.replication.stopRecording();
+    this.#native.replication.setOffset(0);
   }
 
   /** What a file of data said, at start: we have so much of that history. */
   resume(id: string, offset: number): void {
     this.#id = id;
-    this.#native.replication('set-offset', offset);
+    this.#native.replication.setOffset(offset);
   }
 }
 

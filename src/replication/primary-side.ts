@@ -2,7 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
-import type { NativeServer, ReplicaFigures, SaveFileOptions } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { SaveFileOptions } from '../native/rdb.js';
+import type { ReplicaFigures } from '../native/replication.js';
 import type { Log } from '../observability/log.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { RunningWrite, SnapshotFiles } from '../persistence/snapshot-files.js';
@@ -73,7 +75,7 @@ export class PrimarySide {
   }
 
   get replicas(): readonly ReplicaFigures[] {
-    return this.#around.native.replication('replicas');
+    return this.#around.native.replication.replicas();
   }
 
   /** A data set is on its way to replicas' sockets. */
@@ -89,7 +91,7 @@ export class PrimarySide {
    */
   synchronise(client: number, wanted: { id: string; offset: number } | null): void {
     const { native, log, config } = this.#around;
-    const link = native.replication('link', client);
+    const link = native.replication.describe(client);
     if (link === undefined) return;
     const name = replicaName(link);
     log.notice(`Replica ${name} asks for synchronization`);
@@ -104,12 +106,12 @@ export class PrimarySide {
           `Dual channel replication: Replica ${name} is capable of dual channel synchronization, and partial sync isn't possible. ` +
             'Full sync will continue with dedicated RDB channel.',
         );
-        native.replication('send', client, '+DUALCHANNELSYNC\r\n');
+        native.replication.send(client, '+DUALCHANNELSYNC\r\n');
         return;
       }
     }
     this.figures.full++;
-    native.replication('attach', client, wanted === null);
+    native.replication.attach(client, wanted === null);
     this.#begin();
     const wishes: ReplicaWishes = {
       name,
@@ -129,9 +131,9 @@ export class PrimarySide {
   /** The backlog exists from the first replica on. */
   #begin(): void {
     const { native, history, log } = this.#around;
-    if (native.replication('state').recording) return;
+    if (native.replication.state().recording) return;
     history.renew();
-    native.replication('record-from', history.offset);
+    native.replication.recordFrom(history.offset);
     log.notice(
       `Replication backlog created, my new replication IDs are '${history.id}' and '${history.secondId}'`,
     );
@@ -163,8 +165,8 @@ export class PrimarySide {
       }
       return false;
     }
-    const state = native.replication('state');
-    const follows = state.recording ? native.replication('stream', client, offset - 1) : -1;
+    const state = native.replication.state();
+    const follows = state.recording ? native.replication.feedFrom(client, offset - 1) : -1;
     if (follows < 0) {
       const why = state.recording
         ? `Replica request was ${id}:${offset}, and I can only reply with the range [${state.firstOffset + 1}, ` +
@@ -179,9 +181,9 @@ export class PrimarySide {
       }
       return false;
     }
-    native.replication('attach', client, false);
-    native.replication('send', client, link.psync2 ? `+CONTINUE ${history.id}\r\n` : '+CONTINUE\r\n');
-    native.replication('stage', client, link.rdbClientId > 0 ? 'loads-apart' : 'online', false);
+    native.replication.attach(client, false);
+    native.replication.send(client, link.psync2 ? `+CONTINUE ${history.id}\r\n` : '+CONTINUE\r\n');
+    native.replication.setStage(client, link.rdbClientId > 0 ? 'loads-apart' : 'online', false);
     if (link.rdbClientId > 0) this.waitingForPsync.joined(link.rdbClientId, name);
     log.notice(
       `Partial resynchronization request from ${name} accepted. Sending ${follows} bytes of backlog starting from ` +
@@ -195,14 +197,14 @@ export class PrimarySide {
 
   acknowledged(client: number): void {
     const { native } = this.#around;
-    const link = native.replication('link', client);
+    const link = native.replication.describe(client);
     if (link === undefined) return;
     if (link.stage === 'loads-apart') {
-      native.replication('stage', client, 'online', false);
+      native.replication.setStage(client, 'online', false);
       this.#around.log.notice(`Synchronization with replica ${replicaName(link)} succeeded`);
     } else {
       // A history without a byte says nothing: a replica of it does not count as synchronised in a cluster.
-      if (this.#around.history.offset === 0) native.replication('ping');
+      if (this.#around.history.offset === 0) native.replication.ping();
       this.#step({ type: 'acknowledged', client });
     }
     this.#judgeReplicas();
@@ -239,7 +241,7 @@ export class PrimarySide {
   /** Everybody is to synchronise anew: the history that they follow is over. */
   dropReplicas(): void {
     this.waitingForPsync.clear();
-    for (const { id } of this.replicas) this.#around.native.replication('close', id);
+    for (const { id } of this.replicas) this.#around.native.replication.close(id);
   }
 
   /** Once a second. */
@@ -251,7 +253,7 @@ export class PrimarySide {
     if (pings && replicas.length > 0) this.#ping();
     for (const replica of replicas) {
       const onDisk = replica.stage === 'saving' && this.#state.save?.target === 'disk';
-      if (replica.stage === 'wait-save' || onDisk) native.replication('send', replica.id, '\n');
+      if (replica.stage === 'wait-save' || onDisk) native.replication.send(replica.id, '\n');
       this.#closeIfLost(replica);
     }
     this.waitingForPsync.tick(now, Number(config.value('client-output-buffer-limit').replica.hard));
@@ -264,7 +266,7 @@ export class PrimarySide {
   #ping(): void {
     // A replica passes on what its primary sends, pings too, so that offsets agree.
     if (this.#around.following() || this.#around.pausing()) return;
-    this.#around.native.replication('ping');
+    this.#around.native.replication.ping();
   }
 
   #closeIfLost(replica: ReplicaFigures): void {
@@ -272,7 +274,7 @@ export class PrimarySide {
     const timeout = config.int('repl-timeout');
     const lost = (kind: string) => {
       log.warning(`Disconnecting timedout replica (${kind}): ${replicaName(replica)}`);
-      native.replication('close', replica.id);
+      native.replication.close(replica.id);
     };
     if (replica.stage === 'online' && !replica.oldProtocol && replica.ackAge > timeout) {
       lost('streaming sync');
@@ -284,18 +286,18 @@ export class PrimarySide {
   #freeBacklog(now: number, replicas: number): void {
     const { native, config, log, history, following } = this.#around;
     const ttl = config.int('repl-backlog-ttl');
-    if (replicas > 0 || ttl === 0 || following() || !native.replication('state').recording) return;
+    if (replicas > 0 || ttl === 0 || following() || !native.replication.state().recording) return;
     if (now - this.#idleSince <= ttl * 1000) return;
     // What changes from here on is not counted: nobody may take the history for the same.
     history.renew();
-    native.replication('stop-recording');
+    native.replication.stopRecording();
     log.notice(`Replication backlog freed after ${ttl} seconds without connected replicas.`);
   }
 
   /** min-replicas-to-write */
   #judgeReplicas(): void {
     const { native, config } = this.#around;
-    native.replication('good', this.goodReplicas(config.int('min-replicas-max-lag')));
+    native.replication.setGoodReplicas(this.goodReplicas(config.int('min-replicas-max-lag')));
   }
 
   goodReplicas(lag: number): number {
@@ -342,7 +344,7 @@ export class PrimarySide {
         this.#beginSave(effect.order);
         break;
       case 'join': {
-        native.replication('stream-like', effect.client, effect.like);
+        native.replication.feedLike(effect.client, effect.like);
         this.#announce(effect.client);
         break;
       }
@@ -355,21 +357,21 @@ export class PrimarySide {
         this.#sendFile(effect.client);
         break;
       case 'send-mark':
-        native.replication('send', effect.client, this.#transfer?.mark ?? '');
+        native.replication.send(effect.client, this.#transfer?.mark ?? '');
         break;
       case 'stage':
-        native.replication('stage', effect.client, effect.stage, effect.held);
+        native.replication.setStage(effect.client, effect.stage, effect.held);
         if (effect.stage === 'online') this.#judgeReplicas();
         break;
       case 'refuse':
-        native.replication('send', effect.client, `-${effect.error}\r\n`);
-        native.replication('close-after-reply', effect.client);
+        native.replication.send(effect.client, `-${effect.error}\r\n`);
+        native.replication.closeAfterReply(effect.client);
         break;
       case 'close':
-        native.replication('close', effect.client);
+        native.replication.close(effect.client);
         break;
       case 'finish':
-        native.replication('close-after-reply', effect.client);
+        native.replication.closeAfterReply(effect.client);
         break;
     }
   }
@@ -378,21 +380,21 @@ export class PrimarySide {
     const { native, history } = this.#around;
     const offset = history.offset;
     // Who joins the stream here knows of no database; of a stream that is our primary's they are told which one it is in.
-    if (!this.#around.following()) native.replication('forget-db');
+    if (!this.#around.following()) native.replication.forceSelect();
     const begun = order.target === 'disk' ? this.#saveToDisk() : this.#saveToSockets(order);
     if (!begun) {
       this.#step({ type: 'not-begun' });
       return;
     }
     for (const client of order.clients) {
-      native.replication('stream', client, offset);
+      native.replication.feedFrom(client, offset);
       this.#announce(client);
       if (!order.rdbChannel) continue;
-      this.waitingForPsync.add(client, replicaName(native.replication('link', client)!));
+      this.waitingForPsync.add(client, replicaName(native.replication.describe(client)!));
     }
     if (this.#around.pause.on) {
       this.#stops = true;
-      native.replication('pause', 'client');
+      native.replication.pause('client');
     }
   }
 
@@ -406,27 +408,27 @@ export class PrimarySide {
     // What has been read is sent at the end of this turn.
     setImmediate(() => {
       this.#around.pause.here();
-      this.#around.native.replication('unpause', 'client');
+      this.#around.native.replication.unpause('client');
     });
   }
 
   /** Tells the replica where its data set belongs, and its stream begins. */
   #announce(client: number): void {
     const { native, history } = this.#around;
-    const link = native.replication('link', client);
+    const link = native.replication.describe(client);
     if (link === undefined) return;
     const offset = link.initialOffset;
     if (link.rdbChannel) {
-      const db = Math.max(0, native.replication('state').streamDb);
-      native.replication('send', client, `$ENDOFF:${offset} ${history.id} ${db} ${client}\r\n`);
+      const db = Math.max(0, native.replication.state().streamDb);
+      native.replication.send(client, `$ENDOFF:${offset} ${history.id} ${db} ${client}\r\n`);
       this.#around.log.notice(
         `Dual channel replication: Sending to replica ${replicaName(link)} RDB end offset ${offset} and client-id ${client}`,
       );
     } else if (!link.oldProtocol) {
-      native.replication('send', client, `+FULLRESYNC ${history.id} ${offset}\r\n`);
+      native.replication.send(client, `+FULLRESYNC ${history.id} ${offset}\r\n`);
     }
     if (this.#transfer !== null && this.#state.save?.target === 'sockets') {
-      native.replication('send', client, `$EOF:${this.#transfer.mark}\r\n`);
+      native.replication.send(client, `$EOF:${this.#transfer.mark}\r\n`);
     }
   }
 
@@ -442,7 +444,7 @@ export class PrimarySide {
     const { rdbVersion: version, withoutData, withoutFunctions } = order;
     const options: SaveFileOptions = { ...rdb.replicaOptions(), version, withoutData, withoutFunctions };
     if (withoutData) options.slotImports = [];
-    options.skipChecksum = order.clients.every((id) => native.replication('link', id)?.skipChecksum);
+    options.skipChecksum = order.clients.every((id) => native.replication.describe(id)?.skipChecksum);
     if (version < RDB_VERSION && (options.slotImports ?? []).length > 0) {
       // Keys that nobody is to see yet would be seen there.
       log.warning(`Can't store slot migrations in RDB version ${version}`);
@@ -481,24 +483,24 @@ export class PrimarySide {
   #closeTransfer(ok: boolean): void {
     this.#step({ type: 'saved', ok });
     this.#transfer = null;
-    this.#around.native.replication('close-pipe');
+    this.#around.native.replication.closeDatasetPipe();
     this.#step({ type: 'tick', now: monotonicMs(), busy: this.#busy });
     this.#stop();
   }
 
   /** The pipe goes first: who writes to it must not wait for us while we wait for them. */
   #abortTransfer(): void {
-    this.#around.native.replication('close-pipe');
+    this.#around.native.replication.closeDatasetPipe();
     this.#transfer?.write.cancel();
     this.#transfer = null;
   }
 
   #sendFile(client: number): void {
     const { native, rdb, log } = this.#around;
-    const problem = native.replication('send-file', client, rdb.filePath);
+    const problem = native.replication.sendFile(client, rdb.filePath);
     if (problem === undefined) return;
     log.warning(`SYNC failed. Can't open DB after BGSAVE: ${problem}`);
-    native.replication('close', client);
+    native.replication.close(client);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Runs the state machine of a replica (replica-core.ts) on the core's link to the primary, on files and on loads. */
+
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns';
 import { constants, unlink } from 'node:fs';
@@ -10,6 +11,7 @@ import { joinPath } from '../config/directory.js';
 import { strerror } from '../config/errno.js';
 import type { NativeServer } from '../native/addon.js';
 import { openForCore } from '../native/descriptors.js';
+import type { LinkStatus } from '../native/events.js';
 import type { InfoField } from '../observability/info-fields.js';
 import type { Log } from '../observability/log.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
@@ -99,7 +101,7 @@ export class ReplicaSide implements ReplicaWorld {
 
   /** Where the data are in the history of a primary; 0: they are of none. */
   get offset(): number {
-    const present = this.#around.native.link('primary') !== undefined;
+    const present = this.#around.native.links.primary() !== undefined;
     return present || this.#state.cached ? this.place.offset : 0;
   }
 
@@ -139,17 +141,14 @@ export class ReplicaSide implements ReplicaWorld {
   tick(): void {
     if (!tickIsDue(this.#state, monotonicMs())) return;
     // Nobody is connected to before our own data are there.
-    if (this.#state.phase === 'connect' && this.#around.native.loading().active) return;
+    if (this.#state.phase === 'connect' && this.#around.native.rdb.loading().active) return;
     this.#event({ type: 'tick' });
   }
 
-  /** The control event `link`. */
-  linkEvent(detail: string): void {
-    const [number, name] = detail.split(' ', 2) as [string, string];
-    const link = Number(number);
+  /** Handles the event `link`. */
+  linkEvent(link: number, name: LinkStatus, text: string): void {
     if (link !== this.#links.main && link !== this.#links.data) return;
     const channel = link === this.#links.main ? 'main' : 'data';
-    const text = detail.slice(number.length + name.length + 2);
     if (name === 'connected') this.#event({ type: name, channel });
     else if (name === 'line') this.#event({ type: name, channel, text });
     else if (name === 'failed') this.#event({ type: name, channel, error: text });
@@ -158,11 +157,10 @@ export class ReplicaSide implements ReplicaWorld {
     else if (name === 'unwritable') this.#event({ type: name, error: text });
   }
 
-  /** The control event `primary-gone`. */
-  primaryGone(detail: string): void {
-    const [db, broken] = detail.split(' ');
-    this.#db = Number(db);
-    this.#event({ type: 'gone', broken: broken === 'broken' });
+  /** Handles the event `primary-gone`. */
+  primaryGone(db: number, broken: boolean): void {
+    this.#db = db;
+    this.#event({ type: 'gone', broken });
   }
 
   close(): void {
@@ -219,7 +217,7 @@ export class ReplicaSide implements ReplicaWorld {
       case 'flush-before-load':
         return 'direct';
       case 'on-empty-db':
-        return native.keyspace().length === 0 ? 'direct' : 'file';
+        return native.stats.keyspace().length === 0 ? 'direct' : 'file';
       default:
         return 'file';
     }
@@ -235,13 +233,13 @@ export class ReplicaSide implements ReplicaWorld {
   }
 
   get #idleSeconds(): number {
-    if (this.#state.phase === 'connected') return this.#around.native.link('primary')?.idle ?? Infinity;
+    if (this.#state.phase === 'connected') return this.#around.native.links.primary()?.idle ?? Infinity;
     return Math.min(this.#progress('main').idle, this.#progress('data').idle);
   }
 
   #progress(channel: Channel): { received: number; buffered: number; idle: number } {
     const link = this.#links[channel];
-    const progress = link === null ? undefined : this.#around.native.link('progress', link);
+    const progress = link === null ? undefined : this.#around.native.links.progress(link);
     return progress ?? { received: 0, buffered: 0, idle: Infinity };
   }
 
@@ -277,13 +275,13 @@ export class ReplicaSide implements ReplicaWorld {
         this.#around.pause.here();
         break;
       case 'listen':
-        this.#onLink(effect.channel, (link) => native.link('line', link));
+        this.#onLink(effect.channel, (link) => native.links.readLine(link));
         break;
       case 'send':
-        this.#onLink(effect.channel, (link) => native.link('write', link, effect.bytes));
+        this.#onLink(effect.channel, (link) => native.links.write(link, effect.bytes));
         break;
       case 'buffer':
-        this.#onLink('main', (link) => native.link('buffer', link, this.#bufferLimit));
+        this.#onLink('main', (link) => native.links.buffer(link, this.#bufferLimit));
         break;
       case 'close-data':
         this.#close('data');
@@ -304,14 +302,14 @@ export class ReplicaSide implements ReplicaWorld {
         void this.#load();
         break;
       case 'take-aside':
-        native.link('take-aside');
+        native.links.swapInLoaded();
         this.#around.rdb.tookAside();
         break;
       case 'drop-aside':
-        native.link('drop-aside');
+        native.links.discardLoaded();
         break;
       case 'empty':
-        native.link('empty', config.bool('replica-lazy-flush'));
+        native.links.clearDataset(config.bool('replica-lazy-flush'));
         break;
       case 'forget-history':
         this.#around.forgetHistory();
@@ -327,10 +325,10 @@ export class ReplicaSide implements ReplicaWorld {
         break;
       case 'branch':
         history.branch();
-        native.replication('forget-db');
+        native.replication.forceSelect();
         break;
       case 'record':
-        if (!native.replication('state').recording) native.replication('record-from', history.offset);
+        if (!native.replication.state().recording) native.replication.recordFrom(history.offset);
         break;
       case 'drop-replicas':
         this.#around.dropReplicas();
@@ -339,15 +337,15 @@ export class ReplicaSide implements ReplicaWorld {
         this.#obey(effect.db);
         break;
       case 'acknowledge':
-        native.link('acknowledge');
+        native.links.acknowledge();
         break;
       case 'close-primary': {
-        const primary = native.link('primary');
-        if (primary !== undefined) native.replication('close', primary.id);
+        const primary = native.links.primary();
+        if (primary !== undefined) native.replication.close(primary.id);
         break;
       }
       case 'turn-away-blocked':
-        native.replication('turn-away-blocked');
+        native.replication.rejectBlockedClients();
         break;
       case 'failover-answered':
         this.#around.failoverAnswered(effect.accepted);
@@ -365,7 +363,7 @@ export class ReplicaSide implements ReplicaWorld {
     const { native, config, roleChanged } = this.#around;
     const [host, port] = primary === null ? ['no', 'one'] : [primary.host, String(primary.port)];
     config.assign('replicaof', host, port);
-    native.replication('role', primary !== null, primary === null ? '' : `${host}:${port}`);
+    native.replication.setRole(primary !== null, primary === null ? '' : `${host}:${port}`);
     roleChanged(primary !== null);
   }
 
@@ -396,7 +394,7 @@ export class ReplicaSide implements ReplicaWorld {
 
   #open(addresses: readonly string[], port: number, channel: Channel): void {
     const { native, config } = this.#around;
-    const link = native.link('open', {
+    const link = native.links.open({
       addresses,
       port,
       source: config.str('bind-source-addr'),
@@ -416,7 +414,7 @@ export class ReplicaSide implements ReplicaWorld {
     this.#attempt++;
     this.#close('main');
     this.#close('data');
-    if (this.#loading) this.#around.native.link('cancel-load');
+    if (this.#loading) this.#around.native.links.cancelLoad();
     this.#loading = false;
     const file = this.#transfer?.file ?? null;
     if (file !== null) this.#removeFile(file);
@@ -424,7 +422,7 @@ export class ReplicaSide implements ReplicaWorld {
   }
 
   #close(channel: Channel): void {
-    this.#onLink(channel, (link) => this.#around.native.link('close', link));
+    this.#onLink(channel, (link) => this.#around.native.links.close(link));
     this.#links[channel] = null;
   }
 
@@ -433,10 +431,10 @@ export class ReplicaSide implements ReplicaWorld {
     const link = this.#links.main!;
     this.#links.main = null;
     this.#transfer = null;
-    if (db === 'file') this.#db = Math.max(0, native.loading().streamDb);
+    if (db === 'file') this.#db = Math.max(0, native.rdb.loading().streamDb);
     else if (db !== 'kept') this.#db = db;
     // A client that cannot be made is one that has gone.
-    if (native.link('obey', link, this.#db) === 0) this.#event({ type: 'gone', broken: false });
+    if (native.links.convertToPrimary(link, this.#db) === 0) this.#event({ type: 'gone', broken: false });
   }
 
   // ------------------------------------------------------------------ the data set
@@ -463,8 +461,7 @@ export class ReplicaSide implements ReplicaWorld {
       this.#receiveFile(link, length, mark);
       return;
     }
-    const begun = native.link(
-      'receive-load',
+    const begun = native.links.receiveAndLoad(
       link,
       {
         empty: mode === 'direct',
@@ -490,7 +487,7 @@ export class ReplicaSide implements ReplicaWorld {
       return;
     }
     this.#transfer!.file = name;
-    this.#around.native.link('receive-file', link, fd, length, mark);
+    this.#around.native.links.receiveFile(link, fd, length, mark);
   }
 
   /** AOF and saves of the old data would cost memory, and a save would overwrite the file that is received. */
@@ -564,7 +561,7 @@ export class ReplicaSide implements ReplicaWorld {
   infoFields(): InfoField[] {
     const { config, native } = this.#around;
     const { primary, phase, cached } = this.#state;
-    const present = native.link('primary');
+    const present = native.links.primary();
     const offset = present !== undefined || cached ? this.place.offset : 1;
     const { buffered } = this;
     this.#bufferPeak = Math.max(this.#bufferPeak, buffered);
@@ -612,7 +609,7 @@ export class ReplicaSide implements ReplicaWorld {
   role(): Reply {
     const { primary, phase } = this.#state;
     const state = phase === 'transfer' ? 'sync' : phase;
-    const offset = this.#around.native.link('primary') === undefined ? -1 : this.place.offset;
+    const offset = this.#around.native.links.primary() === undefined ? -1 : this.place.offset;
     return ['slave', primary?.host ?? '', primary?.port ?? 0, state, offset];
   }
 }

@@ -4,7 +4,9 @@
  */
 import { monotonicMs } from '../base/clock.js';
 import type { Config } from '../config/config.js';
-import type { NativeServer, ReplicaFigures, ReplicationFields } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { ReplicationFields } from '../native/rdb.js';
+import type { ReplicaFigures } from '../native/replication.js';
 import type { InfoField } from '../observability/info-fields.js';
 import type { Log } from '../observability/log.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
@@ -105,7 +107,7 @@ export class Replication {
       dropReplicas: () => this.primarySide.dropReplicas(),
       forgetHistory: () => {
         this.primarySide.dropReplicas();
-        native.replication('stop-recording');
+        native.replication.stopRecording();
         around.dataReplaced();
       },
       roleChanged: around.roleChanged,
@@ -136,7 +138,7 @@ export class Replication {
 
   /** Data have been loaded at start: where in a history they stand, if their file says so. */
   restored(): void {
-    const { replicationId, replicationOffset, streamDb } = this.#around.native.loading();
+    const { replicationId, replicationOffset, streamDb } = this.#around.native.rdb.loading();
     const known = replicationId !== '' && replicationOffset >= 0;
     if (this.#follower) {
       if (known) this.replicaSide.restored(replicationId, replicationOffset, streamDb);
@@ -149,9 +151,9 @@ export class Replication {
 
   /** What files of data say of their place in the history; null: nobody else knows of it. */
   fields(): ReplicationFields | null {
-    const { recording, offset, streamDb } = this.#around.native.replication('state');
+    const { recording, offset, streamDb } = this.#around.native.replication.state();
     if (!recording) return null;
-    const away = this.following && this.#around.native.link('primary') === undefined;
+    const away = this.following && this.#around.native.links.primary() === undefined;
     const db = away ? this.replicaSide.streamDb : streamDb;
     return { replicationId: this.history.id, replicationOffset: offset, streamDb: Math.max(0, db) };
   }
@@ -202,13 +204,13 @@ export class Replication {
     this.#failover = state;
     for (const effect of effects) {
       if (effect.type === 'log') log.write(effect.level, effect.text);
-      else if (effect.type === 'pause') native.replication('pause', 'failover');
+      else if (effect.type === 'pause') native.replication.pause('failover');
       else if (effect.type === 'follow') {
         this.replicaSide.follow(effect.target.host, effect.target.port, { handingOver: true });
       } else if (effect.type === 'unfollow') this.replicaSide.unfollow();
       else if (effect.type === 'unpause') {
-        if (effect.disconnect) native.replication('turn-away-blocked');
-        native.replication('unpause', 'failover');
+        if (effect.disconnect) native.replication.rejectBlockedClients();
+        native.replication.unpause('failover');
       }
     }
     const reply = replyOf(effects);
@@ -228,10 +230,10 @@ export class Replication {
     return {
       inSync: () => lagging().length === 0,
       begin: () => {
-        native.replication('pause', 'shutdown');
-        native.replication('ask');
+        native.replication.pause('shutdown');
+        native.replication.requestAcks();
       },
-      cancel: () => native.replication('unpause', 'shutdown'),
+      cancel: () => native.replication.unpause('shutdown'),
       report: () => this.#reportReplicas(lagging()),
     };
   }
@@ -249,19 +251,6 @@ export class Replication {
     if (all > 0) log.notice(`${all - lagging.length} of ${all} replicas are in sync when shutting down.`);
   }
 
-  /** Events of the core. False: it is none of replication's. */
-  event(event: string, detail: string): boolean {
-    if (event === 'replica-ack') this.primarySide.acknowledged(Number(detail));
-    else if (event === 'replica-acked') this.primarySide.acks.heard();
-    else if (event === 'replica-sent') this.primarySide.sent(Number(detail));
-    else if (event === 'replica-gone') this.primarySide.gone(Number(detail));
-    else if (event === 'link') this.replicaSide.linkEvent(detail);
-    else if (event === 'primary-gone') this.replicaSide.primaryGone(detail);
-    else if (event === 'dataset-read') this.primarySide.transferRead(Number(detail));
-    else return false;
-    return true;
-  }
-
   /** PSYNC ... FAILOVER: our primary hands its role over. Undefined: we have it now. */
   #takeOver(client: number, id: string): Reply | undefined {
     const { log, native } = this.#around;
@@ -270,13 +259,13 @@ export class Replication {
     if (id.toLowerCase() !== this.history.id)
       return new ErrorReply('ERR PSYNC FAILOVER replid must match my replid.');
     this.replicaSide.unfollow();
-    log.notice(`PRIMARY MODE enabled (failover request from '${native.identity(client)}')`);
+    log.notice(`PRIMARY MODE enabled (failover request from '${native.reactor.describeClient(client)}')`);
     return undefined;
   }
 
   /** PSYNC and SYNC. */
   synchronise(client: number, wanted: SyncRequest | null): Reply {
-    const link = this.#around.native.replication('link', client);
+    const link = this.#around.native.replication.describe(client);
     if (link === undefined || link.stage !== 'none') return NO_REPLY;
     if (wanted?.failover) {
       const refusal = this.#takeOver(client, wanted.id);
@@ -296,7 +285,7 @@ export class Replication {
 
   infoFields(): InfoField[] {
     const { config, native } = this.#around;
-    const state = native.replication('state');
+    const state = native.replication.state();
     const replicas = this.primarySide.replicas;
     const fields: InfoField[] = [
       ['role', this.following ? 'slave' : 'master'],

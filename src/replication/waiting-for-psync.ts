@@ -33,7 +33,7 @@ export class WaitingForPsync {
 
   /** A data set has begun to be sent to it. */
   add(client: number, name: string): void {
-    const detached = this.#native.replication('state').length === 0;
+    const detached = this.#native.replication.state().length === 0;
     this.#clients.set(client, { name, lost: null, detached });
     this.#debug(
       `Add rdb replica ${name} to waiting psync, with cid ${client}, ` +
@@ -46,7 +46,7 @@ export class WaitingForPsync {
     if (!this.#clients.has(client)) return;
     this.#debug(
       `Remove psync waiting replica ${name} with cid ${client}, repl buffer block ` +
-        (this.#native.replication('state').length > 0 ? 'ref count decreased' : "doesn't exist"),
+        (this.#native.replication.state().length > 0 ? 'ref count decreased' : "doesn't exist"),
     );
     this.#forget(client);
   }
@@ -55,7 +55,7 @@ export class WaitingForPsync {
   lost(client: number, now: number): void {
     const waiting = this.#clients.get(client);
     if (waiting === undefined) {
-      this.#native.replication('release', client);
+      this.#native.replication.release(client);
       return;
     }
     waiting.lost = now;
@@ -72,7 +72,7 @@ export class WaitingForPsync {
 
   /** Once a second. limit: bytes that may be kept for one of them; 0: any number. */
   tick(now: number, limit: number): void {
-    const growing = this.#native.replication('state').length > 0;
+    const growing = this.#native.replication.state().length > 0;
     for (const [client, waiting] of this.#clients) {
       if (waiting.detached && growing) {
         waiting.detached = false;
@@ -86,7 +86,7 @@ export class WaitingForPsync {
             `(${seconds} seconds). Freeing RDB client ${client}.`,
         );
         this.#forget(client);
-      } else if (limit > 0 && this.#native.replication('place', client) > limit) {
+      } else if (limit > 0 && this.#native.replication.retainedBytes(client) > limit) {
         this.#log.warning(
           `Client id=${client} (${waiting.name}) scheduled to be closed ASAP for overcoming of output buffer limits.`,
         );
@@ -97,7 +97,7 @@ export class WaitingForPsync {
 
   #forget(client: number): void {
     this.#clients.delete(client);
-    this.#native.replication('release', client);
+    this.#native.replication.release(client);
   }
 
   #debug(text: string): void {

@@ -20,7 +20,7 @@ export class DebugConnection implements DebugClient {
 
   tell(lines: readonly string[]): void {
     const text = lines.map((line) => `+${oneLine(line)}\r\n`);
-    this.native.debugger('write', this.clientId, `*${lines.length}\r\n${text.join('')}`);
+    this.native.debugger.write(this.clientId, `*${lines.length}\r\n${text.join('')}`);
   }
 
   listen(): readonly string[] | 'malformed' | null {
@@ -32,7 +32,7 @@ export class DebugConnection implements DebugClient {
         return request.argv;
       }
       if (this.#input.length > LONGEST) return 'malformed';
-      const more = this.native.debugger('read', this.clientId, WAIT_MS);
+      const more = this.native.debugger.read(this.clientId, WAIT_MS);
       if (more === null) return null;
       if (more === '') this.onWait();
       else this.#input += more;
@@ -41,7 +41,7 @@ export class DebugConnection implements DebugClient {
 
   /** To be called when the script has ended. */
   close(): void {
-    this.native.debugger('close', this.clientId);
+    this.native.debugger.closeAfterReply(this.clientId);
   }
 }
 

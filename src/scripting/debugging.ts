@@ -5,6 +5,7 @@
 import { oneLine } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
+import type { ProgramReply, ReplyValue } from '../native/scripts.js';
 import type { Log } from '../observability/log.js';
 import type { RespVersion } from '../resp/reply.js';
 import { DebugConnection } from './debug-connection.js';
@@ -12,8 +13,7 @@ import type { Execution } from './execution.js';
 import { Debugger } from './lua/debugger.js';
 import { LuaEngine } from './lua/engine.js';
 import type { ScriptCalls } from './lua/server-api.js';
-import { LibraryError, type NamedProgram, type Program, type ProgramReply } from './program.js';
-import type { ReplyValue } from './reply-value.js';
+import { LibraryError, type NamedProgram, type Program } from './program.js';
 import { digestOf, header } from './scripts.js';
 
 export type DebugMode = 'yes' | 'sync';
@@ -41,10 +41,11 @@ export class Debugging {
 
   choose(clientId: number, mode: DebugMode | 'no'): void {
     // Those who have gone without a script.
-    for (const id of this.#modes.keys()) if (this.world.native.identity(id) === '') this.#modes.delete(id);
+    for (const id of this.#modes.keys())
+      if (this.world.native.reactor.describeClient(id) === '') this.#modes.delete(id);
     if (mode === 'no') this.#modes.delete(clientId);
     else this.#modes.set(clientId, mode);
-    this.world.native.debugger('expect', clientId, mode !== 'no');
+    this.world.native.debugger.setEnabled(clientId, mode !== 'no');
   }
 
   /** Whether the client's next script is to be debugged. */
@@ -62,7 +63,7 @@ export class Debugging {
     const { native, log } = this.world;
     const isRehearsal = this.#modes.get(clientId) === 'yes';
     this.#modes.delete(clientId);
-    if (isRehearsal && !native.debugger('rehearse')) {
+    if (isRehearsal && !native.debugger.beginRehearsal()) {
       const why =
         'Changes cannot be rolled back during a save or a slot migration. Try again later, or use SCRIPT DEBUG SYNC.';
       return { encoded: `-ERR ${why}\r\n` };
@@ -72,7 +73,7 @@ export class Debugging {
     try {
       return this.#debug(connection, isRehearsal, source, keys, args, resp);
     } finally {
-      if (isRehearsal) native.debugger('undo');
+      if (isRehearsal) native.debugger.undoRehearsal();
       connection.close();
       log.write('notice', 'Valkey debugging eval session ended');
     }

@@ -6,12 +6,13 @@
  * covers steps that take long or allocate much.
  */
 import type { Config } from '../config/config.js';
-import type { NativeServer, ScriptSupervisor } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scripts.js';
 import type { Log } from '../observability/log.js';
 import { HeapLimit } from './heap-limit.js';
 import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';
-import { LibraryError, type NamedProgram, type ProgramKind, type ProgramReply } from './program.js';
+import { LibraryError, type NamedProgram } from './program.js';
 import type { RetainedMemory } from './retained-memory.js';
 
 /** How often other clients are answered while a script is busy. */
@@ -68,7 +69,7 @@ export class Execution implements ScriptSupervisor {
     this.#heap?.end();
     this.#heap = null;
     if (!this.#busy) return;
-    this.world.native.script('busy', '');
+    this.world.native.scripts.endBusy();
     this.#busy = false;
   }
 
@@ -92,7 +93,7 @@ export class Execution implements ScriptSupervisor {
 
   /** Confines a termination to `work`, so that the caller can clean up. Throws a LibraryError after one. */
   watch<T extends NonNullable<unknown>>(work: () => T): T {
-    const result = this.world.native.script('watch', work);
+    const result = this.world.native.scripts.watch(work);
     if (result !== undefined) return result;
     throw new LibraryError(this.#recover());
   }
@@ -157,7 +158,7 @@ export class Execution implements ScriptSupervisor {
     const { config, native } = this.world;
     // Stopping a script that has written would leave half of its writes.
     const mustFinish =
-      this.#running !== null && (native.script('state').written || native.script('replaying'));
+      this.#running !== null && (native.scripts.state().written || native.scripts.isReplaying());
     const limit = mustFinish ? Infinity : config.int('script-memory-limit') || Infinity;
     this.retained.sample();
     this.#heap ??= new HeapLimit();
@@ -178,7 +179,7 @@ export class Execution implements ScriptSupervisor {
     }
     if (now < this.#nextAnswer + delay) return;
     if (!this.#busy) this.#becomeBusy(now);
-    this.world.native.script('busy', this.#running!.kind);
+    this.world.native.scripts.serveWhileBusy(this.#running!.kind);
     this.#nextAnswer = performance.now() + INTERVAL_MS;
   }
 
@@ -197,7 +198,7 @@ export class Execution implements ScriptSupervisor {
     if (this.#running.kind !== kind) {
       return `BUSY Valkey is busy running a script. You can only call ${this.#running.kind.toUpperCase()} KILL or SHUTDOWN NOSAVE.`;
     }
-    const { written, fromPrimary } = this.world.native.script('state');
+    const { written, fromPrimary } = this.world.native.scripts.state();
     if (fromPrimary) {
       return 'UNKILLABLE The busy script was sent by a master instance in the context of replication and cannot be killed.';
     }

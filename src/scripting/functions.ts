@@ -81,7 +81,7 @@ export class Functions {
 
   /** Takes over what a file has brought into the core. Returns why that cannot be, or null. */
   adopt(): string | null {
-    const sources = this.native.script('libraries');
+    const sources = this.native.scripts.libraries();
     const present = this.libraries;
     if (sources.length === present.length && sources.every((source, i) => source === present[i]!.source)) {
       return null;
@@ -114,8 +114,8 @@ export class Functions {
         owners.set(lower, library);
       }
     }
-    if (removed.length === this.#libraries.size) this.native.script('libraries', []);
-    else for (const { source } of removed) this.native.script('remove-library', source);
+    if (removed.length === this.#libraries.size) this.native.scripts.clearLibraries();
+    else for (const { source } of removed) this.native.scripts.removeLibrary(source);
     for (const library of removed) this.#remove(library);
     for (const library of added) this.#add(library);
   }
@@ -133,7 +133,7 @@ export class Functions {
   #add(library: Library): void {
     this.#libraries.set(library.name, library);
     this.retained.add('function', library.size);
-    this.native.script('add-library', library.source);
+    this.native.scripts.addLibrary(library.source);
     for (const fn of library.functions) {
       const entry: Entry = { kind: 'function', name: fn.name, program: fn, library };
       this.#functions.set(fn.name.toLowerCase(), entry);
@@ -143,7 +143,7 @@ export class Functions {
 
   /** Compiles the libraries of a command, and checks that there is memory for them in place of those that they replace. */
   #admit(sources: readonly string[], replacesAll: boolean): Library[] {
-    if (this.native.script('replaying')) return sources.map((source) => this.#compile(source, true));
+    if (this.native.scripts.isReplaying()) return sources.map((source) => this.#compile(source, true));
     let room = this.retained.roomFor('function') + (replacesAll ? bytesOf(this.libraries) : 0);
     return sources.map((source) => {
       const library = this.#compile(source, false);

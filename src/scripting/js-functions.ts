@@ -1,5 +1,6 @@
 /** Function libraries in JavaScript (`#!js name=...`), beside those in Lua. */
 
+import type { ProgramReply } from '../native/scripts.js';
 import type { RespVersion } from '../resp/reply.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
 import { ScriptStopped } from './lua/value.js';
@@ -7,7 +8,6 @@ import {
   type CompiledLibrary,
   type FunctionEngine,
   LibraryError,
-  type ProgramReply,
   type RegisteredFunction,
 } from './program.js';
 import { encodeReplyValue } from './reply-value.js';

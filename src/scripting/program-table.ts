@@ -20,7 +20,7 @@ export class ProgramTable {
     const number = this.#free.pop() ?? this.#programs.length;
     this.#programs[number] = program;
     this.#numbers.set(program, number);
-    this.native.script('declare', program.kind, program.name, number, flags);
+    this.native.scripts.declare(program.kind, program.name, number, flags);
   }
 
   remove(program: NamedProgram): void {
@@ -28,6 +28,6 @@ export class ProgramTable {
     this.#numbers.delete(program);
     this.#programs[number] = undefined;
     this.#free.push(number);
-    this.native.script('forget', program.kind, program.name);
+    this.native.scripts.forget(program.kind, program.name);
   }
 }

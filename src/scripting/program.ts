@@ -1,13 +1,6 @@
 /** Programs inside the server, whatever their language. */
+import type { ProgramKind, ProgramReply } from '../native/scripts.js';
 import type { RespVersion } from '../resp/reply.js';
-
-/** A reply as it is sent: bytes. An error that a command of the program has had already begins with "!", and is counted once. */
-export interface EncodedReply {
-  readonly encoded: string;
-}
-
-/** A bulk string, an integer below 2^53, or any reply. */
-export type ProgramReply = string | Buffer | number | EncodedReply;
 
 export interface Program {
   /**
@@ -24,8 +17,6 @@ export interface NamedProgram {
   readonly name: string;
   readonly program: Program;
 }
-
-export type ProgramKind = 'script' | 'function';
 
 export interface RegisteredFunction extends Program {
   readonly name: string;

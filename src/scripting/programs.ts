@@ -3,6 +3,7 @@ import { oneLine } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import { cut, cutDetached } from '../native/joined.js';
+import type { ProgramReply } from '../native/scripts.js';
 import type { Log, LogLevel } from '../observability/log.js';
 import type { RespVersion } from '../resp/reply.js';
 import { Debugging } from './debugging.js';
@@ -12,7 +13,7 @@ import { ownsHeap } from './heap.js';
 import { JsFunctions } from './js-functions.js';
 import { LuaEngine } from './lua/engine.js';
 import type { ScriptCalls } from './lua/server-api.js';
-import { LibraryError, type NamedProgram, type ProgramReply } from './program.js';
+import { LibraryError, type NamedProgram } from './program.js';
 import { ProgramTable } from './program-table.js';
 import { RetainedMemory } from './retained-memory.js';
 import { digestOf, Scripts } from './scripts.js';
@@ -36,16 +37,16 @@ export class Programs {
     const { native, log } = world;
     this.retained = new RetainedMemory(native);
     this.execution = new Execution(world, this.retained);
-    native.script('supervise', this.execution);
-    if (ownsHeap()) native.script('grow-heap');
+    native.scripts.supervise(this.execution);
+    if (ownsHeap()) native.scripts.growHeap();
     const calls: ScriptCalls = {
-      call: native.scriptCaller(false),
-      setResp: (version) => native.script('resp', version),
-      replicateTo: (whom) => native.script('replicate', whom),
+      call: native.scripts.bytesCaller(),
+      setResp: (version) => native.scripts.setResp(version),
+      replicateTo: (whom) => native.scripts.replicateTo(whom),
       log: (level, message) =>
         log.write(LEVELS[level]!, Buffer.from(message.slice(0, MAX_LOG_BYTES), 'latin1')),
       hasRoom: this.execution.hasRoom,
-      mayRun: (argv) => native.script('may-run', argv),
+      mayRun: (argv) => native.scripts.mayRun(argv),
     };
     const lua = new LuaEngine(calls, this.execution.tick);
     const configure = () => lua.allowInsecure(world.config.bool('lua-enable-insecure-api'));
@@ -60,10 +61,10 @@ export class Programs {
     );
     const js = new JsFunctions(
       {
-        call: native.scriptCaller(true),
+        call: native.scripts.textCaller(),
         // Only who loads such a library needs them.
         get words() {
-          return native.script('words');
+          return native.scripts.commandNames();
         },
         log: calls.log,
         sha1hex: digestOf,

@@ -1,22 +1,8 @@
 /** A command's reply as programs inside the server get it, before it becomes a value of their language. */
 
 import { oneLine } from '../config/bytes.js';
+import type { ReplyValue } from '../native/scripts.js';
 import { formatDouble, type RespVersion } from '../resp/reply.js';
-
-/** Strings are bytes, a character each (latin1), or text: as the program's language has them. Lua gets a Buffer for a huge string. */
-export type ReplyValue =
-  | string // a bulk string
-  | number // an integer
-  | null // nothing, in either protocol
-  | boolean // RESP3
-  | ReplyValue[]
-  | { readonly ok: string } // a status, such as OK
-  | { readonly err: string } // an error, beginning with its code: "WRONGTYPE Operation ..."
-  | { readonly double: number } // these are RESP3's
-  | { readonly map: ReplyValue[] } // keys and values in turns
-  | { readonly set: ReplyValue[] }
-  | { readonly bigNumber: string }
-  | { readonly verbatim: string; readonly format: string };
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 

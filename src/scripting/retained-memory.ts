@@ -5,8 +5,8 @@
  * measured as a whole, after a collection, and only in a heap that no application shares.
  */
 import type { NativeServer } from '../native/addon.js';
+import type { ProgramKind } from '../native/scripts.js';
 import { collectGarbage, heapCapacity, heapInUse, heapRoom, MB, ownsHeap } from './heap.js';
-import type { ProgramKind } from './program.js';
 
 /** The server's own code and tables stay below this, and are not counted. */
 const SERVER_HEAP = 24 * MB;
@@ -57,7 +57,7 @@ export class RetainedMemory {
   add(kind: ProgramKind, { source, compiled }: CodeSize): void {
     this.code[kind].source += source;
     this.code[kind].compiled += compiled;
-    this.native.script('retained', this.total);
+    this.native.scripts.setRetainedBytes(this.total);
   }
 
   remove(kind: ProgramKind, { source, compiled }: CodeSize): void {
@@ -100,6 +100,6 @@ export class RetainedMemory {
       0,
       live - SERVER_HEAP - this.#codeBytes('script') - this.#codeBytes('function'),
     );
-    this.native.script('retained', this.total);
+    this.native.scripts.setRetainedBytes(this.total);
   }
 }

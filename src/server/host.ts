@@ -1,5 +1,5 @@
 import type { ServerContext } from '../commands/context.js';
-import type { SignalLine } from '../native/addon.js';
+import type { SignalLine } from '../native/rdb.js';
 
 /** What an entry point adds to a Server. Everything optional belongs to a process and is absent when embedded. */
 export interface ServerHost {

@@ -50,7 +50,7 @@ function bindPort(
   for (const address of config.value('bind')) {
     const { name, host, optional } = parseBindAddress(address);
     const listen = () =>
-      native.listenTcp(
+      native.reactor.listenTcp(
         host,
         port,
         config.int('tcp-backlog'),
@@ -73,9 +73,9 @@ function bindPort(
     }
     log.warning(`Warning: Could not create server TCP listening socket ${name}:${port}: ${result.error}`);
     if (result.familyMissing || (optional && result.addressMissing)) continue;
-    native.closeListeners(kind);
+    native.reactor.closeListeners(kind);
     throw new ListenError(
-      getSystemErrorName(result.errno),
+      getSystemErrorName(result.errorNumber),
       `Failed listening on port ${port} (${kind}), aborting.`,
     );
   }
@@ -90,7 +90,7 @@ function bindConfigured(deps: ListenDependencies, kind: TcpKind): boolean {
 
 /** Listens on a port that the system chooses, which becomes the value of `port`. */
 function bindEphemeral(deps: ListenDependencies): boolean {
-  deps.native.closeListeners('tcp');
+  deps.native.reactor.closeListeners('tcp');
   const { bound, port } = bindPort(deps, 'tcp', 0);
   deps.config.assign('port', String(port));
   return bound > 0;
@@ -103,7 +103,7 @@ function bindUnix({ config, log, native }: ListenDependencies): boolean {
     const shorter = relative(fromUtf8(process.cwd()), path);
     if (shorter.length <= MAX_SOCKET_PATH) path = shorter;
   }
-  const result = native.listenUnix(
+  const result = native.reactor.listenUnix(
     path,
     config.int('unixsocketperm'),
     config.str('unixsocketgroup'),
@@ -112,7 +112,7 @@ function bindUnix({ config, log, native }: ListenDependencies): boolean {
   if (result.error === '') return true;
   log.warning(`Failed opening Unix socket: ${result.error}`);
   // An unknown `unixsocketgroup` sets no errno.
-  const code = result.errno === 0 ? 'EINVAL' : getSystemErrorName(result.errno);
+  const code = result.errorNumber === 0 ? 'EINVAL' : getSystemErrorName(result.errorNumber);
   throw new ListenError(code, 'Failed listening on port 0 (unix), aborting.');
 }
 
@@ -161,7 +161,7 @@ export async function openListeners(
 function rebindOnChange(deps: ListenDependencies): void {
   const { config, native, tls } = deps;
   const rebind = (kind: TcpKind, failure: string): string | undefined => {
-    native.closeListeners(kind);
+    native.reactor.closeListeners(kind);
     try {
       bindConfigured(deps, kind);
       return undefined;

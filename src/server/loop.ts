@@ -6,11 +6,13 @@
  * commands that are implemented in TypeScript when the reactor calls up (in their place in the order), drives the
  * periodic work, and starts and ends the whole.
  */
+
 import { monotonicMs } from '../base/clock.js';
 import type { ClientContext, CommandCall } from '../commands/context.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { NativeServer } from '../native/addon.js';
 import { openAddon } from '../native/addon.js';
+import type { NativeEvent } from '../native/events.js';
 import { cutDetached } from '../native/joined.js';
 import type { Log, LogLevel } from '../observability/log.js';
 import { ErrorReply, encodeReply } from '../resp/reply.js';
@@ -35,13 +37,13 @@ export interface LoopOptions {
   log: Log;
   /** The server that handlers see; called once per upcall, so that the loop can be made before the server. */
   context: () => CommandCall['server'];
-  onControl: (event: string, detail: string) => void;
+  onEvent: (event: NativeEvent) => void;
   /**
-   * Periodic work of TypeScript; changes: as of NativeServer.changes. True: something is under way, and the next round
+   * Periodic work of TypeScript; changes: as of ReactorBinding.changes. True: something is under way, and the next round
    * has to follow in 1/hz seconds.
    */
   onCron: (changes: number | null) => boolean;
-  /** onControl or onCron threw. */
+  /** onEvent or onCron threw. */
   onError: (error: Error) => void;
 }
 
@@ -79,33 +81,32 @@ export class Loop {
         },
         task: (clientId, taskId) => this.#replyLater(clientId, taskId),
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
-        control: (event, detail) => {
+        event: (event) => {
           this.stir();
-          this.#guard(() => options.onControl(event, detail));
+          this.#guard(() => options.onEvent(event));
         },
         offsets: this.#offsets,
       },
     );
-    const problems = this.native.loadCommands(options.commands.compileForNative());
+    const problems = this.native.commands.load(options.commands.compileForNative());
     if (problems.length > 0) throw new Error(`The command table is inconsistent:\n${problems.join('\n')}`);
   }
 
   /** How often the periodic work runs, per second. */
   set hz(value: number) {
     this.#hz = value;
-    this.native.setting('hz', value);
     if (this.#timer !== undefined) this.start();
   }
 
   /** Starts the periodic work: the reactor's own, and that of TypeScript. */
   start(): void {
-    this.native.cron(this.#hz);
+    this.native.reactor.cron(this.#hz);
     this.#pace(this.#hz);
   }
 
   /** One round of the periodic work at once. */
   tick(): void {
-    this.native.cron(this.#hz);
+    this.native.reactor.cron(this.#hz);
     this.#round();
   }
 
@@ -141,7 +142,7 @@ export class Loop {
 
   /** One round of what TypeScript does, unless DEBUG PAUSE-CRON stops them. */
   #round(): void {
-    const changes = this.native.changes();
+    const changes = this.native.reactor.changes();
     if (changes === undefined) return;
     const stirred = this.#stirred;
     this.#stirred = false;
@@ -166,7 +167,7 @@ export class Loop {
     const promised = this.#promised!;
     this.#promised = undefined;
     void promised.then((reply) => {
-      if (!this.#stopped) this.native.answerTask(clientId, taskId, reply);
+      if (!this.#stopped) this.native.commands.answerTask(clientId, taskId, reply);
     });
   }
 

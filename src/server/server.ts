@@ -6,6 +6,7 @@
  * A shutdown or a fatal error may come in any state. From then on no command runs, and `stopped` resolves once every socket,
  * timer and file is released. A Server is never started twice.
  */
+
 import { randomBytes } from 'node:crypto';
 import { Acl } from '../acl/acl.js';
 import { monotonicMs } from '../base/clock.js';
@@ -17,6 +18,7 @@ import type { CommandTable } from '../commands/registry.js';
 import type { ShutdownFlags } from '../commands/shutdown.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
+import { dispatchEvent, type EventHandlers } from '../native/events.js';
 import type { Log } from '../observability/log.js';
 import { AppendOnlyFile } from '../persistence/aof.js';
 import { Rdb } from '../persistence/rdb.js';
@@ -130,7 +132,7 @@ export class Server implements ServerContext {
 
   /** The keyspace is incomplete, so it must not be saved. Also true before loading has begun. */
   get loading(): boolean {
-    return this.#state !== 'serving' || this.native.loading().active;
+    return this.#state !== 'serving' || this.native.rdb.loading().active;
   }
 
   get ended(): boolean {
@@ -202,14 +204,14 @@ export class Server implements ServerContext {
   #fail(code: string, message: string): void {
     if (this.ended) return;
     this.#host.onFatal?.();
-    this.native.dropConnections();
+    this.native.reactor.dropConnections();
     this.#end(new ServerError(code, message));
   }
 
   #end(error: Error | null): void {
     if (this.ended) return;
     this.#state = 'ended';
-    this.native.halt();
+    this.native.reactor.halt();
     if (this.programs.execution.running !== null) this.#abandonScript();
     if (error !== null) this.cluster?.close();
     this.#resolveStopped(this.#release().then(() => error));
@@ -218,8 +220,8 @@ export class Server implements ServerContext {
   /** The script stops halfway, so its writes must reach neither a replica nor the append-only file. */
   #abandonScript(): void {
     this.programs.execution.abandon();
-    this.native.dropConnections();
-    this.native.aof('discard');
+    this.native.reactor.dropConnections();
+    this.native.aof.discard();
   }
 
   async #release(): Promise<void> {
@@ -236,16 +238,34 @@ export class Server implements ServerContext {
 
   // ------------------------------------------------------------------ calls from the loop
 
-  #onControl(event: string, detail: string): void {
-    if (event === 'loaded') this.rdb.loadEnded(detail);
-    else if (event === 'saved') this.#snapshots.report(detail);
-    else if (event === 'flushall') this.rdb.flushed();
-    else if (event === 'acl-denied') this.acl.refused(detail);
-    else if (event === 'aof-failed')
-      this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.');
-    else if (event === 'panic') this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.');
-    else if (!this.cluster?.event(event, detail)) this.replication.event(event, detail);
-  }
+  readonly #eventHandlers: EventHandlers = {
+    loaded: ({ result }) => this.rdb.loadEnded(result),
+    saved: ({ save }) => this.#snapshots.report(save, null),
+    'save-failed': ({ save, operation, error }) => this.#snapshots.report(save, { operation, error }),
+    flushall: () => this.rdb.flushed(),
+    'acl-denied': (refusal) => this.acl.refused(refusal),
+    'aof-failed': () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.'),
+    panic: () => this.#fail('ERR_KVASIR_FATAL', 'A propagated command cannot be applied.'),
+    link: ({ link, status, text }) => {
+      if (this.cluster?.migrations.linkEvent(link, status, text)) return;
+      this.replication.replicaSide.linkEvent(link, status, text);
+    },
+    'replica-sync-ack': ({ client }) => this.replication.primarySide.acknowledged(client),
+    'replica-ack': () => this.replication.primarySide.acks.heard(),
+    'replica-file-sent': ({ client }) => this.replication.primarySide.sent(client),
+    'replica-gone': ({ client }) => this.replication.primarySide.gone(client),
+    'dataset-read': ({ replicas }) => this.replication.primarySide.transferRead(replicas),
+    'primary-gone': ({ db, broken }) => this.replication.replicaSide.primaryGone(db, broken),
+    publish: ({ channel, message, sharded }) => this.cluster?.publishToBus(channel, message, sharded),
+    'export-snapshot-done': ({ client }) => this.cluster?.migrations.snapshotDone(client),
+    'export-drained': ({ client, remaining }) => this.cluster?.migrations.low(client, remaining),
+    'import-refused': ({ client, command, error }) =>
+      this.cluster?.migrations.importRefused(client, command, error),
+    'slot-client-closing': ({ client, reason }) => this.cluster?.migrations.clientClosing(client, reason),
+    'slot-client-gone': ({ client }) => this.cluster?.migrations.clientGone(client),
+    'slots-swept': () => this.cluster?.migrations.swept(),
+    flushed: ({ slot }) => this.cluster?.migrations.flushed(slot),
+  };
 
   #onCron(changes: number | null): boolean {
     if (this.ended) return false;
@@ -270,7 +290,7 @@ export class Server implements ServerContext {
       commands,
       log,
       context: () => this,
-      onControl: (event, detail) => this.#onControl(event, detail),
+      onEvent: (event) => dispatchEvent(this.#eventHandlers, event),
       onCron: (changes) => this.#onCron(changes),
       onError: (error) => {
         if (!this.ended) log.warning(`Internal error: ${error.stack}`);

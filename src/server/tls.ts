@@ -16,7 +16,8 @@ import { monotonicMs } from '../base/clock.js';
 import { toPath, toUtf8 } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
-import type { NativeServer, TlsIdentity, TlsOptions } from '../native/addon.js';
+import type { NativeServer } from '../native/addon.js';
+import type { TlsIdentity, TlsOptions } from '../native/tls.js';
 import type { Log } from '../observability/log.js';
 
 /** What INFO says of a certificate. */
@@ -144,7 +145,7 @@ export class Tls {
     this.#native = native;
     config.onApply(CONFIGURED, () => (this.#wanted ? this.configure() : undefined));
     const expect = () => {
-      native.tls('clients', config.choice('tls-auth-clients'), config.choice('tls-auth-clients-user'));
+      native.tls.setClientAuth(config.choice('tls-auth-clients'), config.choice('tls-auth-clients-user'));
     };
     config.onChange((names) => {
       if (names.includes('tls-auth-clients') || names.includes('tls-auth-clients-user')) expect();
@@ -166,7 +167,7 @@ export class Tls {
   configure(): string | undefined {
     this.#log.debug('Reconfiguring TLS');
     const seen = this.#marks();
-    const error = this.#missing() ?? this.#native.tls('configure', this.#options());
+    const error = this.#missing() ?? this.#native.tls.configure(this.#options());
     if (error !== '') {
       this.#log.warning(error);
       return 'Unable to update TLS configuration. Check server logs.';

@@ -1,5 +1,5 @@
 /** What a simulated node keeps on its disk: keys, the history of changes that they are the outcome of, imports under way. */
-import type { SlotImportRecord } from '../../src/native/addon.js';
+import type { SlotImportRecord } from '../../src/native/rdb.js';
 import type { Random } from './random.js';
 
 export type Change =

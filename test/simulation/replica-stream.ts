@@ -1,6 +1,6 @@
 /** Replication in the simulator: a primary hands its changes to replicas, who go on from where they are if they can (PSYNC). */
 import type { PrimaryAddress } from '../../src/cluster/bus/world.js';
-import type { SlotImportRecord } from '../../src/native/addon.js';
+import type { SlotImportRecord } from '../../src/native/rdb.js';
 import { FULL_SYNC } from './data.js';
 import type { Change, DataSet, Keyspace } from './keyspace.js';
 import type { End, Holder } from './network.js';

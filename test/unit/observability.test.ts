@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Config, findParameter } from '../../src/config/config.js';
-import type { LatencyRow } from '../../src/native/addon.js';
+import type { LatencyRow } from '../../src/native/latency.js';
 import { pour } from '../../src/observability/art.js';
 import { humanBytes, safeName, seconds } from '../../src/observability/format.js';
 import { latencyGraph, latencyReport } from '../../src/observability/latency.js';

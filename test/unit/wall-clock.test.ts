@@ -12,9 +12,9 @@ const WALL_CLOCK =
 const ALLOWED: Record<string, string> = {
   'crash_report.cc': 'log timestamp',
   'interrupt.cc': 'log timestamp',
-  'server_debug.cc': 'log timestamp',
-  'server_persist.cc': 'RDB and AOF timestamps',
-  'server_stats.cc': 'server_time_usec',
+  'debug.cc': 'log timestamp',
+  'rdb.cc': 'RDB and AOF timestamps',
+  'stats.cc': 'server_time_usec',
   'clock.h': 'definition',
   'core.h': 'cached reading',
   'monitors.cc': 'MONITOR timestamp',

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "engine/engine.h"
 #include "persist/aof_save.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -121,16 +122,16 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
 }
 
 void BackgroundSaves::report(Job& job) {
-  std::string how = std::to_string(job.id);
+  Hooks& hooks = *engine_.core.hooks;
   const FileWriter::Error error = job.writer->error();
   if (job.rdb != nullptr && job.rdb->unstorable()) {
-    how += " unstorable " + std::to_string(job.rdb->unstorable_db()) + " " + *job.rdb->unstorable();
+    const std::string key = std::to_string(job.rdb->unstorable_db()) + " " + *job.rdb->unstorable();
+    hooks.emit(SaveFailedEvent{job.id, "unstorable", key});
   } else if (error.operation != nullptr) {
-    how += std::string(" ") + error.operation + " " + strerror(error.number);
+    hooks.emit(SaveFailedEvent{job.id, error.operation, strerror(error.number)});
   } else {
-    how += " ok";
+    hooks.emit(SavedEvent{job.id});
   }
-  engine_.core.hooks->control("saved", how);
 }
 
 }  // namespace kvasir

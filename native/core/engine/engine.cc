@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "state/client_info.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -280,7 +281,7 @@ Executed Engine::check_and_dispatch(Client& c, Pending& p) {
       }
     } else if (!core.settings.replica_ignore_disk_write_errors) {
       core.log(LogLevel::kWarning, "Replica was unable to write command to disk.");
-      core.hooks->control("panic", "");
+      core.hooks->emit(PanicEvent{});
     }
   }
   if ((flags & kCmdWrite) != 0 && !core.enough_good_replicas()) [[unlikely]] {
@@ -718,7 +719,7 @@ void Engine::cron(int64_t hz) {
 }
 
 bool Engine::between_turns() {
-  if (std::exchange(flushed_, false)) core.hooks->control("flushed", "");
+  if (std::exchange(flushed_, false)) core.hooks->emit(FlushedEvent{});
   bool more = loading.run();
   if (saves.run()) more = true;
   if (sweeper.run()) more = true;

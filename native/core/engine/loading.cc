@@ -9,6 +9,7 @@
 #include "base/file_size.h"
 #include "engine/engine.h"
 #include "persist/rdb_load.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -37,22 +38,6 @@ class Unheard final : public Signals {
 Unheard unheard;
 
 }  // namespace
-
-const char* load_result_name(RdbLoadResult r) {
-  switch (r) {
-    case RdbLoadResult::kOk:
-      return "ok";
-    case RdbLoadResult::kIncompatible:
-      return "incompatible";
-    case RdbLoadResult::kFailed:
-      return "failed";
-    case RdbLoadResult::kUnreadable:
-      return "unreadable";
-    case RdbLoadResult::kExit:
-      break;
-  }
-  return "exit";
-}
 
 Loading::Loading(Engine* engine) : engine_(*engine) {}
 
@@ -248,7 +233,7 @@ void Loading::finish() {
     end();
   }
   pushed_ = false;
-  engine_.core.hooks->control("loaded", load_result_name(result_));
+  engine_.core.hooks->emit(LoadedEvent{result_});
 }
 
 bool Loading::run_first() { return !step(mono_us() + kSliceUs); }

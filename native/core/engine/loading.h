@@ -18,9 +18,6 @@ class Engine;
 class Keyspace;
 class RdbLoader;
 
-// As the control plane knows it.
-const char* load_result_name(RdbLoadResult r);
-
 class Loading {
  public:
   explicit Loading(Engine* engine);

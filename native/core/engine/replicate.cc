@@ -2,6 +2,7 @@
 // replicas are told. See state/replication.h.
 #include "engine/engine.h"
 #include "persist/aof_object.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -56,7 +57,7 @@ Executed Engine::import(Client& c, Pending& p) {
            "== CRITICAL == This slot-import-target is sending an error to its slot-import-source: '%s' after "
            "processing the command '%s'",
            error.c_str(), name);
-  core.hooks->control("slot-import", std::to_string(c.id) + " " + name + " " + error);
+  core.hooks->emit(ImportRefusedEvent{c.id, name, error});
   return how;
 }
 
@@ -71,7 +72,7 @@ bool Engine::waits_for_export(const Client& c, const Pending& p, uint64_t flags)
 
 void Engine::report_close_reason(const Client& c, const char* reason) const {
   if (!c.flags.slot_export && !c.flags.slot_import) return;
-  core.hooks->control("slot-client-closing", std::to_string(c.id) + " " + reason);
+  core.hooks->emit(SlotClientClosingEvent{c.id, reason});
 }
 
 void Engine::forget_primary() {
@@ -98,7 +99,7 @@ void Engine::report_unexpected_error(Client& c, Slice error) {
   core.log(LogLevel::kWarning,
            "This %s panicked sending an error to its %s after processing the command '%.*s'", from, to,
            static_cast<int>(name.size), name.data);
-  core.hooks->control("panic", "");
+  core.hooks->emit(PanicEvent{});
 }
 
 void Engine::acknowledge() {

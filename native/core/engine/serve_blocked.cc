@@ -1,5 +1,6 @@
 // Clients that wait for keys: serving them, and ending their wait. See state/blocking.h for the rules.
 #include "engine/engine.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -159,17 +160,16 @@ void Engine::forget(Client& c) {
     core.primary_alive = false;
     forget_primary();
     // Where the stream stopped, and whether it can be taken up there.
-    core.hooks->control("primary-gone",
-                        std::to_string(c.db) + (c.flags.protocol_error ? " broken" : " whole"));
+    core.hooks->emit(PrimaryGoneEvent{c.db, c.flags.protocol_error});
   }
   if (c.flags.protocol_error) report_close_reason(c, "Protocol error, or a value above proto-max-bulk-len");
   if (c.flags.slot_export) exports.forget(&c);
   if (c.flags.slot_export || c.flags.slot_import) {
-    core.hooks->control("slot-client-gone", std::to_string(c.id));
+    core.hooks->emit(SlotClientGoneEvent{c.id});
   }
   if (c.flags.replica && c.replica != nullptr) {
     core.replication.remove(&c);
-    core.hooks->control("replica-gone", std::to_string(c.id));
+    core.hooks->emit(ReplicaGoneEvent{c.id});
   }
   if (c.blocked == Blocked::kKeys) {
     core.waiting.unblock(&c);

@@ -8,6 +8,7 @@
 #include "engine/engine.h"
 #include "engine/export_snapshot.h"
 #include "persist/aof_object.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -345,7 +346,7 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
     // The answer shows whether the target reports its progress, before it asks for the pause at the mark.
     job.ask();
     job.give(job.mark);
-    engine_.core.hooks->control("slot-export", std::to_string(job.id) + " snapshot");
+    engine_.core.hooks->emit(ExportSnapshotDoneEvent{job.id});
   }
   return true;
 }
@@ -376,8 +377,7 @@ void SlotExports::look_at_rest(Job& job, uint64_t now_us) {
     const uint64_t limit = job.limit < 0 ? UINT64_MAX : static_cast<uint64_t>(job.limit);
     if (rest <= limit && ahead <= std::max(limit, kCloseEnough)) {
       job.awaiting = false;
-      engine_.core.hooks->control("slot-export",
-                                  std::to_string(job.client->id) + " low " + std::to_string(rest));
+      engine_.core.hooks->emit(ExportDrainedEvent{job.client->id, static_cast<uint64_t>(rest)});
       return;
     }
     if (racing && ahead <= kCloseEnough) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -23,13 +24,13 @@ void SlotSweeper::finish(const std::function<bool(int slot)>& is_ours) {
     }
     return true;
   });
-  if (finished > 0 && slots_.empty()) core_->hooks->control("slots-swept", "");
+  if (finished > 0 && slots_.empty()) core_->hooks->emit(SlotsSweptEvent{});
 }
 
 void SlotSweeper::forget() {
   if (slots_.empty()) return;
   slots_.clear();
-  core_->hooks->control("slots-swept", "");
+  core_->hooks->emit(SlotsSweptEvent{});
 }
 
 bool SlotSweeper::step(SlotDeletion& deletion) {
@@ -46,7 +47,7 @@ bool SlotSweeper::run() {
   while (!slots_.empty() && mono_us() < until_us) {
     if (step(slots_.front())) continue;
     slots_.pop_front();
-    if (slots_.empty()) core_->hooks->control("slots-swept", "");
+    if (slots_.empty()) core_->hooks->emit(SlotsSweptEvent{});
   }
   return !slots_.empty();
 }

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "net/reply_writer.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -65,7 +66,7 @@ void DatasetPipe::pump() {
   if (n <= 0) {
     poller_.remove(handle_);
     handle_ = nullptr;
-    core_.hooks->control("dataset-read", std::to_string(clients_.size()));
+    core_.hooks->emit(DatasetReadEvent{clients_.size()});
     return;
   }
   for (const uint64_t id : clients_) {

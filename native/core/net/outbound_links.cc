@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -65,24 +66,24 @@ uint64_t OutboundLinks::due_us() const {
   return waiting ? mono_us() + kSinkPollUs : 0;
 }
 
-void OutboundLinks::report(const OutboundLink& link, const char* event, Slice detail) {
-  core_.hooks->control("link", std::to_string(link.id()) + ' ' + event + ' ' + detail.str());
+void OutboundLinks::report(const OutboundLink& link, LinkStatus status, Slice text) {
+  core_.hooks->emit(LinkEvent{link.id(), status, text});
 }
 
-void OutboundLinks::link_connected(OutboundLink& link) { report(link, "connected", {}); }
+void OutboundLinks::link_connected(OutboundLink& link) { report(link, LinkStatus::kConnected, {}); }
 
-void OutboundLinks::link_line(OutboundLink& link, Slice line) { report(link, "line", line); }
+void OutboundLinks::link_line(OutboundLink& link, Slice line) { report(link, LinkStatus::kLine, line); }
 
-void OutboundLinks::link_received(OutboundLink& link) { report(link, "received", {}); }
+void OutboundLinks::link_received(OutboundLink& link) { report(link, LinkStatus::kReceived, {}); }
 
 void OutboundLinks::link_unwritable(OutboundLink& link, const std::string& error) {
-  report(link, "unwritable", error);
+  report(link, LinkStatus::kUnwritable, error);
 }
 
-void OutboundLinks::link_full(OutboundLink& link) { report(link, "full", {}); }
+void OutboundLinks::link_full(OutboundLink& link) { report(link, LinkStatus::kFull, {}); }
 
 void OutboundLinks::link_failed(OutboundLink& link, const std::string& error) {
-  report(link, "failed", error);
+  report(link, LinkStatus::kFailed, error);
 }
 
 }  // namespace kvasir

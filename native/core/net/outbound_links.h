@@ -12,6 +12,8 @@
 
 namespace kvasir {
 
+enum class LinkStatus : uint8_t;
+
 class OutboundLinks final : private LinkOwner {
  public:
   OutboundLinks(Core* core, Poller* poller, ConnectionTable* connections)
@@ -35,7 +37,7 @@ class OutboundLinks final : private LinkOwner {
   [[nodiscard]] uint64_t due_us() const;
 
  private:
-  void report(const OutboundLink& link, const char* event, Slice detail);
+  void report(const OutboundLink& link, LinkStatus status, Slice text);
   void link_connected(OutboundLink& link) override;
   void link_line(OutboundLink& link, Slice line) override;
   void link_received(OutboundLink& link) override;

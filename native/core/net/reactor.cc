@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -119,7 +120,7 @@ bool Reactor::persist() {
   if (safe) return true;
   drop_connections();
   writer_.discard_output();
-  core.hooks->control("aof-failed", "");
+  core.hooks->emit(AofFailedEvent{});
   return false;
 }
 

@@ -9,6 +9,7 @@
 
 #include "net/reply_writer.h"
 #include "state/client_info.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -109,7 +110,7 @@ bool ReplicaFeed::send_file(Connection& c, bool* more) {
   if (!*more) {
     ::close(std::exchange(link.file, -1));
     // The control plane sets the replica's next stage during this call.
-    engine_->core.hooks->control("replica-sent", std::to_string(c.id));
+    engine_->core.hooks->emit(ReplicaFileSentEvent{c.id});
     *more = !c.closing && link.streams() && link.behind() > 0;
   }
   return !c.closing;

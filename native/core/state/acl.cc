@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "state/client_info.h"
 #include "state/core.h"
+#include "state/events.h"
 #include "state/key_access.h"
 
 namespace kvasir {
@@ -190,17 +191,14 @@ const char* context_name(AclContext context) {
   }
 }
 
-// An entry for ACL LOG, which the control plane keeps: "<reason> <context> <length of the user's name>
-// <length of the object>\n", then the name, the object and the client's line.
+// An entry for ACL LOG, which the control plane keeps.
 void log_denied(Core& core, const Client& c, Denied reason, AclContext context, Slice user, Slice object) {
   // Any client can fill the log, so the size of an entry is limited.
   constexpr size_t kMaxLoggedBytes = 64 << 10;
   user.size = std::min(user.size, kMaxLoggedBytes);
   object.size = std::min(object.size, kMaxLoggedBytes);
-  std::string entry = std::string(reason_name(reason)) + ' ' + context_name(context) + ' ' +
-                      std::to_string(user.size) + ' ' + std::to_string(object.size) + '\n';
-  entry.append(user.data, user.size).append(object.data, object.size).append(client_info(core, c, false));
-  core.hooks->control("acl-denied", entry);
+  core.hooks->emit(
+      AclDeniedEvent{reason_name(reason), context_name(context), user, object, client_info(core, c, false)});
 }
 
 std::string lacks_command(const User& user, const Command& command) {

@@ -63,21 +63,4 @@ Command* CommandTable::find_sub(const Command* container, Slice name) {
   return it == container->subcommands.end() ? nullptr : it->second;
 }
 
-bool CommandTable::rename(Slice name, Slice new_name) {
-  Command* c = find(name);
-  if (c == nullptr || (!new_name.empty() && find(new_name) != nullptr)) return false;
-  std::vector<Command*> keep;
-  for (Command*& slot : index_) {
-    if (slot != nullptr && slot != c) keep.push_back(slot);
-    slot = nullptr;
-  }
-  if (!new_name.empty()) {
-    c->name = new_name.str();
-    for (char& ch : c->name) ch = ascii_lower(ch);
-    keep.push_back(c);
-  }
-  for (Command* k : keep) insert(k);
-  return true;
-}
-
 }  // namespace kvasir

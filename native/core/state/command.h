@@ -133,8 +133,6 @@ class CommandTable {
   // Follows argv[1] for a container. nullptr: unknown command or subcommand.
   static Command* find_sub(const Command* container, Slice name);
   [[nodiscard]] const std::vector<std::unique_ptr<Command>>& all() const { return all_; }
-  // rename-command: new_name empty removes it. False: no such command, or the name is taken.
-  bool rename(Slice name, Slice new_name);
 
  private:
   static uint64_t name_hash(Slice name) {

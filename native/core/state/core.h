@@ -52,8 +52,7 @@ struct OutputLimit {
   int64_t soft_seconds = 0;
 };
 
-// Values of the configuration that the data plane reads; names as in src/config. The addon binds them by name
-// (native/addon/settings.cc).
+// Values of the configuration that the data plane reads; src/native/settings.ts binds them to parameters.
 struct Settings {
   int64_t maxclients = 10000;
   int64_t proto_max_bulk_len = 512LL << 20;
@@ -69,7 +68,6 @@ struct Settings {
   int64_t max_new_connections_per_cycle = 10;
   int64_t max_new_tls_connections_per_cycle = 1;
   int64_t active_expire_effort = 1;
-  int64_t hz = 10;
   // Of a connection that has not said HELLO.
   int64_t client_default_resp = 2;
   int64_t maxmemory = 0;          // bytes; 0: no limit
@@ -83,10 +81,8 @@ struct Settings {
   int64_t min_replicas_max_lag_s = 10;  // a replica that was heard of since then is a good one; 0: as above
   bool tls_cluster = false;
   bool protected_mode = true;
-  bool lazyfree_lazy_expire = true;
   bool lazyfree_lazy_user_del = true;
   bool lazyfree_lazy_user_flush = true;
-  bool lazyfree_lazy_server_del = true;
   bool latency_tracking = true;
   bool activerehashing = true;
   int64_t latency_monitor_threshold_ms = 0;
@@ -111,7 +107,6 @@ struct Settings {
   int64_t rdb_key_save_delay_us = 0;  // as LoadPace::key_delay_us
   LoadPace load_pace;
   bool rdb_version_check_strict = true;
-  bool enable_debug_assert = false;
   bool hide_user_data_from_log = true;
   LogLevel loglevel = LogLevel::kNotice;  // messages below are not even formatted
   // Decided by the control plane: whether a client must authenticate, and who may run protected commands.
@@ -181,6 +176,8 @@ class ClientPeaks {
   size_t slot_ = 0;
 };
 
+struct Event;
+
 // What lies above the commands.
 class Hooks {
  public:
@@ -190,8 +187,8 @@ class Hooks {
   virtual void log(LogLevel level, Slice message) = 0;
   // Closes a client at the end of the turn (at once means: unsent output is dropped).
   virtual void close(Client& c) = 0;
-  // Asks the loop to shut down etc.: an event for the control plane, delivered after this turn.
-  virtual void control(const char* event, Slice detail) = 0;
+  // Delivers an event (state/events.h) to the control plane, which may call back into the core.
+  virtual void emit(const Event& event) = 0;
 };
 
 // How waiting for a key ends without the key.

@@ -1,11 +1,11 @@
 /** Where threads may run: server-cpulist and bio-cpulist. */
 
 import { parseCpuList } from '../../config/cpu-list.js';
-import type { ProcessCalls } from '../../native/addon.js';
+import type { ProcessBinding } from '../../native/process.js';
 
 /** Applies the lists. One that is none, or names no CPU of this machine, changes nothing, as in Valkey. */
 export function applyCpuLists(
-  calls: Pick<ProcessCalls, 'setThreadCpus'>,
+  calls: Pick<ProcessBinding, 'setThreadCpus'>,
   server: string | null,
   bio: string | null,
 ): void {

@@ -7,7 +7,7 @@
 import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { toPath } from '../../config/bytes.js';
 import { strerror } from '../../config/errno.js';
-import type { ProcessCalls } from '../../native/addon.js';
+import type { ProcessBinding } from '../../native/process.js';
 import type { Log } from '../../observability/log.js';
 import { BUILD, KVASIR_VERSION, VALKEY_VERSION } from '../../version.js';
 
@@ -144,7 +144,7 @@ export function adjustOpenFilesLimit(
   log: Log,
   maxclients: number,
   current: [number, number] | null,
-  raise: ProcessCalls['setOpenFilesLimit'],
+  raise: ProcessBinding['setOpenFilesLimit'],
 ): number | null {
   if (current === null) {
     const reduced = 1024 - RESERVED_DESCRIPTORS;

@@ -5,7 +5,7 @@
  * leading `@`, a name in the abstract namespace. upstart is told by stopping ourselves once.
  */
 
-import type { ProcessCalls } from '../../native/addon.js';
+import type { ProcessBinding } from '../../native/process.js';
 import type { Log } from '../../observability/log.js';
 
 export type SupervisedMode = 'no' | 'upstart' | 'systemd' | 'auto';
@@ -24,7 +24,7 @@ export const notifyMessages = {
 
 export interface SuperviseEnvironment {
   env: NodeJS.ProcessEnv;
-  send: ProcessCalls['unixDatagramSend'];
+  send: ProcessBinding['unixDatagramSend'];
   /** Stops this process until somebody continues it. */
   stop: () => void;
 }

@@ -1,6 +1,8 @@
 /** All migrations of slots that a node has to do with, the newest first: orders, messages, and what befalls the node. */
+
 import { asciiLower, cString } from '../../config/bytes.js';
-import type { SlotImportRecord } from '../../native/addon.js';
+import type { LinkStatus } from '../../native/events.js';
+import type { SlotImportRecord } from '../../native/rdb.js';
 import type { SlotRange } from '../bus/slot-set.js';
 import { ExportJob } from './export.js';
 import { ImportJob } from './import.js';
@@ -417,7 +419,7 @@ export class Migrations {
   }
 
   /** False: the link is none of ours. */
-  linkEvent(link: number, event: string, text: string): boolean {
+  linkEvent(link: number, event: LinkStatus, text: string): boolean {
     const job = this.#byLink(link);
     if (job === undefined) return false;
     if (event === 'connected') job.connected();

@@ -6,17 +6,9 @@ import { setFlagsFromString } from 'node:v8';
 import { createContext, Script } from 'node:vm';
 import { openAddon } from '../../native/addon.js';
 import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
-import type { ReplyValue } from '../reply-value.js';
+import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 import { instrument, RESERVED } from './instrument.js';
-import {
-  type Border,
-  type Callback,
-  type CommandArgument,
-  type Packed,
-  type Program,
-  type Realm,
-  realm,
-} from './realm.js';
+import { type Border, type Callback, type Packed, type Program, type Realm, realm } from './realm.js';
 
 /** Until a call looks at the clock for the first time; realm.ts says how often it does afterwards. */
 const FIRST_STEPS = 8;

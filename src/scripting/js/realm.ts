@@ -12,7 +12,7 @@
  * - A library may replace what the prototypes have. What is used after it was loaded is kept in constants, or is syntax; for that
  *   to be safe nobody can add `0` or `ok` to the prototypes of arrays and objects.
  */
-import type { ReplyValue } from '../reply-value.js';
+import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 
 /** What the server lets a library's world call. None of them throws, unless the stack is at its end. */
 export interface Border {
@@ -28,13 +28,6 @@ export interface Border {
   /** V8 ends the process where an array gets too long: a longer string is not made one of its characters or parts. */
   readonly mostParts: number;
 }
-
-/**
- * Text, bytes, or a number, which crosses the border for a fraction of what a string costs. As a command's name it is that word of
- * JsHost.words; behind it one from 0 up to 2^31 - 1 is its digits, and -1 - n is what the program was called with: the nth of its keys
- * and arguments, from 0.
- */
-export type CommandArgument = string | Uint8Array | number;
 
 /** A value on its way out: a plain one, or what it is and its parts. Strings are bytes. */
 export type Packed =

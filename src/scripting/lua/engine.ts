@@ -1,15 +1,14 @@
 /** Scripts and function libraries in Lua. */
 
 import { oneLine } from '../../config/bytes.js';
+import type { EncodedReply, ProgramReply } from '../../native/scripts.js';
 import type { RespVersion } from '../../resp/reply.js';
 import { programFlags } from '../flags.js';
 import {
   type CompiledLibrary,
   type CompiledScript,
-  type EncodedReply,
   type FunctionEngine,
   LibraryError,
-  type ProgramReply,
   type RegisteredFunction,
 } from '../program.js';
 import { useMemoryCheck } from './allocation.js';

@@ -4,9 +4,9 @@
 
 import { createHash } from 'node:crypto';
 import { apply } from '../../native/joined.js';
+import type { ReplyValue } from '../../native/scripts.js';
 import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../../version.js';
-import type { ReplyValue } from '../reply-value.js';
 import { reserve } from './allocation.js';
 import { HugeString } from './huge-string.js';
 import { raised } from './positions.js';

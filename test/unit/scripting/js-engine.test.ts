@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openAddon } from '../../../src/native/addon.js';
 import type { JsFunction } from '../../../src/scripting/js/engine.js';
-import type { ReplyValue } from '../../../src/scripting/reply-value.js';
+import type { ReplyValue } from '../../../src/native/scripts.js';
 import { FakeHost } from './script-host.js';
 
 const { bytesOf, textOf } = openAddon();

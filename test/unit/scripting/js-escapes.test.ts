@@ -5,7 +5,7 @@
  */
 import { createContext, runInContext } from 'node:vm';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ReplyValue } from '../../../src/scripting/reply-value.js';
+import type { ReplyValue } from '../../../src/native/scripts.js';
 import { FakeHost } from './script-host.js';
 
 /** Defines `look(value)`, which notes foreign objects in `foreign`, and `atStackEnd(f)`, which calls f where little stack is left. */

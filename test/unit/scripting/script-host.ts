@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { openAddon } from '../../../src/native/addon.js';
 import { JsEngine, type JsFunction, type JsHost } from '../../../src/scripting/js/engine.js';
-import type { CommandArgument } from '../../../src/scripting/js/realm.js';
-import type { ReplyValue } from '../../../src/scripting/reply-value.js';
+import type { CommandArgument } from '../../../src/native/scripts.js';
+import type { ReplyValue } from '../../../src/native/scripts.js';
 
 const { bytesOf, textOf } = openAddon();
 

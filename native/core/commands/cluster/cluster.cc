@@ -1,8 +1,9 @@
 // Commands of cluster mode that are about keys: ASKING, CLUSTER KEYSLOT, COUNTKEYSINSLOT, GETKEYSINSLOT,
-// FLUSHSLOT. The others are the control plane's (src/commands/cluster-handlers.ts).
+// FLUSHSLOT. The others are the control plane's (src/handlers/cluster.ts).
 #include "commands/handlers.h"
 #include "keyspace/slot_deletion.h"
 #include "state/core.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -69,7 +70,7 @@ void flushslot_command(Call& call) {
     if (!lazy && !equals_nocase(call.arg(3), "sync")) return call.syntax_error();
   }
   // A migration of the slot would bring the keys back, or finish without them.
-  if (!call.must_obey()) call.core.hooks->control("flushed", std::to_string(slot));
+  if (!call.must_obey()) call.core.hooks->emit(FlushedEvent{static_cast<int>(slot)});
   Keyspace& ks = call.ks();
   // The command itself is propagated, whether there were keys or not.
   call.propagation().force();

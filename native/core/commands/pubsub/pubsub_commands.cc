@@ -2,6 +2,7 @@
 #include "base/glob.h"
 #include "commands/handlers.h"
 #include "state/core.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -78,11 +79,8 @@ void unsubscribe_command(Call& call) {
   if (c.subscriptions == nullptr || c.subscriptions->total() == 0) c.flags.pubsub = false;
 }
 
-// The event carries the length of the channel in decimal, a blank, the channel and the message.
 void tell_other_nodes(const Call& call, bool sharded) {
-  std::string detail = std::to_string(call.arg(1).size) + ' ';
-  detail.append(call.arg(1).data, call.arg(1).size).append(call.arg(2).data, call.arg(2).size);
-  call.core.hooks->control(sharded ? "spublish" : "publish", detail);
+  call.core.hooks->emit(PublishEvent{call.arg(1), call.arg(2), sharded});
 }
 
 template <bool kSharded>

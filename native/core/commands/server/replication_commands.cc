@@ -6,6 +6,7 @@
 #include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "state/core.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -77,9 +78,9 @@ void note_ack(const Call& call, int at) {
   }
   call.core.replication.acknowledged(c, offset, synced, call.core.mono_s);
   if (c.replica->held || c.replica->stage == ReplicaStage::kLoadsApart) {
-    call.core.hooks->control("replica-ack", std::to_string(c.id));
+    call.core.hooks->emit(ReplicaSyncAckEvent{c.id});
   }
-  if (call.core.replication.tells_acks) call.core.hooks->control("replica-acked", "");
+  if (call.core.replication.tells_acks) call.core.hooks->emit(ReplicaAckEvent{});
 }
 
 // One option. False: it was answered, or is not to be.

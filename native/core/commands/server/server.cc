@@ -3,6 +3,7 @@
 #include "commands/generic/keys.h"
 #include "commands/handlers.h"
 #include "state/core.h"
+#include "state/events.h"
 
 namespace kvasir {
 
@@ -31,7 +32,7 @@ bool flush(Call& call, int db) {
 void flushdb_command(Call& call) { flush(call, call.db().id()); }
 void flushall_command(Call& call) {
   // Files of data follow.
-  if (flush(call, -1) && !call.core.loading) call.core.hooks->control("flushall", {});
+  if (flush(call, -1) && !call.core.loading) call.core.hooks->emit(FlushallEvent{});
 }
 
 void swapdb_command(Call& call) {

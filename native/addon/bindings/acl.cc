@@ -1,0 +1,48 @@
+// Implements src/native/acl.ts.
+#include "generated.h"
+
+namespace kvasir::js {
+
+namespace {
+
+Sha256::Digest digest(const std::string& hex) {
+  Sha256::Digest out{};
+  const auto nibble = [&](size_t i) { return hex[i] <= '9' ? hex[i] - '0' : hex[i] - 'a' + 10; };
+  for (size_t i = 0; i < out.size(); i++)
+    out[i] = static_cast<uint8_t>(nibble(2 * i) << 4 | nibble(2 * i + 1));
+  return out;
+}
+
+Selector to_selector(const CompiledSelector& compiled) {
+  Selector s;
+  s.all_commands = compiled.all_commands;
+  s.all_keys = compiled.all_keys;
+  s.all_channels = compiled.all_channels;
+  s.all_databases = compiled.all_databases;
+  s.commands.resize((compiled.commands.ElementLength() + 63) / 64);
+  for (size_t i = 0; i < compiled.commands.ElementLength(); i++) {
+    if (compiled.commands[i] != 0) s.commands[i / 64] |= 1ULL << (i % 64);
+  }
+  for (const auto& [command, arguments] : compiled.first_arguments) s.first_arguments[command] = arguments;
+  for (const auto& [pattern, access] : compiled.keys)
+    s.keys.push_back({AclPattern(pattern), static_cast<uint8_t>(access)});
+  for (const std::string& channel : compiled.channels) s.channels.emplace_back(channel);
+  s.databases = compiled.databases;
+  return s;
+}
+
+}  // namespace
+
+void AclBinding::set_user(const CompiledUser& compiled) {
+  User user;
+  user.name = compiled.name;
+  user.enabled = compiled.enabled;
+  user.nopass = compiled.nopass;
+  for (const std::string& hex : compiled.passwords) user.passwords.push_back(digest(hex));
+  for (const CompiledSelector& selector : compiled.selectors) user.selectors.push_back(to_selector(selector));
+  core.users.set(core, std::move(user));
+}
+
+void AclBinding::remove_user(const std::string& name) { core.users.remove(core, name); }
+
+}  // namespace kvasir::js

@@ -1,0 +1,70 @@
+// Implements src/native/aof.ts.
+#include "base/clock.h"
+#include "generated.h"
+
+namespace kvasir::js {
+
+namespace {
+
+uint64_t now_ms() { return mono_us() / 1000; }
+
+}  // namespace
+
+bool AofBinding::open(int fd) {
+  if (engine.aof.torn()) return false;
+  engine.aof.open(fd, now_ms());
+  return true;
+}
+
+bool AofBinding::flush() { return engine.aof.flush(now_ms(), true); }
+
+bool AofBinding::sync() { return engine.aof.flush_and_sync(now_ms()); }
+
+void AofBinding::stop() { engine.aof.stop(now_ms()); }
+
+void AofBinding::discard() { engine.aof.discard(); }
+
+void AofBinding::clear_errors() { engine.aof.forget_errors(); }
+
+void AofBinding::clear_keyspace() { core.keyspace.flush(-1, false); }
+
+void AofBinding::set_loading(bool loading, uint64_t total_bytes) {
+  if (loading) {
+    engine.loading.announce(total_bytes);
+  } else {
+    engine.loading.end();
+  }
+}
+
+AofWriterState AofBinding::state() {
+  const AofWriter& aof = engine.aof;
+  return {.size = aof.size(),
+          .waiting = aof.waiting(),
+          .pending_syncs = aof.pending_syncs(),
+          .delayed_syncs = aof.delayed_syncs(),
+          .error = aof.write_error(),
+          .offset = engine.stream.offset(),
+          .synced = aof.synced_offset(),
+          .nested = engine.nested()};
+}
+
+void AofBinding::begin_load(int fd, uint64_t offset) {
+  kept.aof_loader.reset();
+  kept.aof_loader = std::make_unique<AofLoader>(&engine, fd, offset);
+}
+
+AofLoadStep AofBinding::continue_load(uint64_t budget_us) {
+  if (kept.aof_loader == nullptr) throw Napi::Error::New(env, "no AOF is being loaded");
+  AofLoader& loader = *kept.aof_loader;
+  const AofLoader::Status status = loader.run(budget_us);
+  engine.loading.note(loader.offset());
+  AofLoadStep step{.status = status,
+                   .offset = loader.offset(),
+                   .valid_up_to = loader.valid_up_to(),
+                   .in_transaction = loader.in_transaction(),
+                   .error = loader.error()};
+  if (status != AofLoader::Status::kMore) kept.aof_loader.reset();
+  return step;
+}
+
+}  // namespace kvasir::js

@@ -1,0 +1,104 @@
+// Implements src/native/cluster.ts.
+#include <algorithm>
+#include <unordered_map>
+
+#include "generated.h"
+
+namespace kvasir::js {
+
+namespace {
+
+std::unordered_map<int, int> nodes_by_slot(const std::vector<int>& pairs) {
+  std::unordered_map<int, int> nodes;
+  for (size_t i = 0; i + 1 < pairs.size(); i += 2) nodes[pairs[i]] = pairs[i + 1];
+  return nodes;
+}
+
+}  // namespace
+
+void ClusterBinding::set_map(const ClusterMapState& map) {
+  if (map.owners.ElementLength() != kSlotCount) throw Napi::Error::New(env, "owners must cover all slots");
+  ClusterMap::State state;
+  const std::vector<Utf8>& endpoints = map.endpoints;
+  for (size_t i = 0; i + 3 < endpoints.size(); i += 4) {
+    state.nodes.push_back(
+        {endpoints[i].text, endpoints[i + 1].text, endpoints[i + 2].text, endpoints[i + 3].text});
+  }
+  state.owners.assign(map.owners.Data(), map.owners.Data() + kSlotCount);
+  state.migrating = nodes_by_slot(map.migrating);
+  state.importing = nodes_by_slot(map.importing);
+  state.myself = map.myself;
+  state.primary = map.primary;
+  state.up = map.up;
+  engine.cluster_changed(std::move(state));
+}
+
+Number ClusterBinding::count_keys(int slot) { return core.keyspace.keys_in_slot(slot); }
+
+std::vector<int> ClusterBinding::slots_with_keys(const std::vector<int>& ranges) {
+  std::vector<int> found;
+  for (size_t i = 0; i + 1 < ranges.size(); i += 2) {
+    for (int slot = ranges[i]; slot <= ranges[i + 1]; slot++) {
+      if (core.keyspace.keys_in_slot(slot) > 0) found.push_back(slot);
+    }
+  }
+  return found;
+}
+
+bool ClusterBinding::has_keys() {
+  for (int i = 0; i < core.keyspace.databases(); i++) {
+    if (core.keyspace.db(i).size() > 0) return true;
+  }
+  return false;
+}
+
+ClientTransport ClusterBinding::transport_of(uint64_t client) {
+  const auto it = core.clients.find(client);
+  const Client* c = it == core.clients.end() ? engine.scripts.caller() : it->second;
+  return {.tls = c != nullptr && c->over_tls(), .ipv6 = c != nullptr && c->over_ipv6()};
+}
+
+void ClusterBinding::sweep(const std::vector<int>& slots) {
+  for (const int slot : slots) engine.sweeper.sweep(slot);
+}
+
+void ClusterBinding::finish_sweeps() {
+  engine.sweeper.finish([](int /*slot*/) { return true; });
+}
+
+void ClusterBinding::set_hidden(const std::vector<int>& slots, bool hidden) {
+  // Keys left from an earlier ownership must not mix with the imported ones.
+  if (hidden) engine.sweeper.finish([&](int slot) { return std::ranges::find(slots, slot) != slots.end(); });
+  for (const int slot : slots) {
+    for (int i = 0; i < core.keyspace.databases(); i++) core.keyspace.db(i).hide(slot, hidden);
+  }
+}
+
+LoadedSlots ClusterBinding::loaded_slots() {
+  const ChangingSlots& slots = engine.loading.slots();
+  LoadedSlots loaded{.imports = {}, .open = slots.open};
+  for (const SlotImport& one : slots.imports) {
+    std::vector<int> ends;
+    for (const auto& [first, last] : one.ranges) ends.insert(ends.end(), {first, last});
+    loaded.imports.push_back({.name = one.name, .slots = std::move(ends)});
+  }
+  return loaded;
+}
+
+void ClusterBinding::publish(const Napi::Buffer<char>& channel, const Napi::Buffer<char>& message,
+                             bool sharded) {
+  core.pubsub.publish({channel.Data(), channel.Length()}, {message.Data(), message.Length()}, nullptr,
+                      sharded);
+}
+
+void ClusterBinding::replicate_command() { core.propagation.force_to_replicas(); }
+
+void ClusterBinding::propagate_command() { engine.propagate_running(); }
+
+void ClusterBinding::propagate(const std::vector<std::string>& argv) {
+  engine.tell_followers(std::vector<Slice>(argv.begin(), argv.end()));
+}
+
+std::string ClusterBinding::lock_file(const std::string& path) { return kept.cluster_lock.take(path); }
+
+}  // namespace kvasir::js

@@ -1,0 +1,97 @@
+// The base classes of bindings, and the tables through which JavaScript reaches their methods.
+#pragma once
+
+#include <napi.h>
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <tuple>
+#include <type_traits>
+#include <variant>
+#include <vector>
+
+#include "../tls_contexts.h"
+#include "base/file_lock.h"
+#include "engine/aof_loader.h"
+#include "engine/engine.h"
+#include "engine/rehearsal.h"
+#include "net/reactor.h"
+#include "persist/rdb_check.h"
+
+// A result must set every field that TypeScript declares, and an enum must have no undeclared value.
+#pragma GCC diagnostic error "-Wmissing-field-initializers"
+#pragma GCC diagnostic error "-Wswitch"
+
+namespace kvasir {
+class ServerObject;
+}
+
+namespace kvasir::js {
+
+// A number in a result. It converts from any arithmetic type, also inside braces.
+struct Number {
+  template <class T>
+  requires std::is_arithmetic_v<T> Number(T number) : value(static_cast<double>(number)) {}
+  double value;
+};
+
+struct Utf8 {
+  std::string text;
+};
+
+// The per-server state that bindings keep between calls.
+struct BindingState {
+  TlsContexts tls;
+  std::unique_ptr<AofLoader> aof_loader;  // while a file is being loaded
+  std::unique_ptr<Rehearsal> rehearsal;   // while a debugged script's changes are to be undone
+  FileLock cluster_lock;
+  size_t startup_memory = 0;  // used_memory() of the empty server
+};
+
+// Valid for one call into a running server.
+struct BindingContext {
+  Napi::Env env;
+  ServerObject& server;
+  Engine& engine;
+  Core& core;
+  Reactor& reactor;
+  BindingState& kept;
+};
+
+// For functions that need no server.
+struct ModuleContext {
+  Napi::Env env;
+};
+
+template <class Context>
+struct Method {
+  const char* name;
+  Napi::Value (*invoke)(const Context& context, const Napi::CallbackInfo& info);
+};
+
+template <class Context>
+using MethodTable = std::span<const Method<Context>>;
+
+struct ServerBinding {
+  const char* name;
+  MethodTable<BindingContext> methods;
+  bool wakes_loop;  // every call schedules a turn
+};
+
+// The body of a Setter (src/native/types.ts).
+template <class Variable, class Value>
+void assign(Variable& variable, const Value& value) {
+  static_assert(std::is_same_v<Variable, bool> == std::is_same_v<Value, bool> &&
+                    std::is_arithmetic_v<Variable> == std::is_arithmetic_v<Value>,
+                "the Setter has the wrong type");
+  variable = value;
+}
+
+// Defined in generated.cc.
+std::vector<ServerBinding> server_bindings();
+std::vector<MethodTable<ModuleContext>> module_bindings();
+Napi::Value event_to_js(Napi::Env env, const Event& event);
+
+}  // namespace kvasir::js

@@ -1,0 +1,64 @@
+// Implements src/native/files.ts.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "base/file_size.h"
+#include "generated.h"
+
+namespace kvasir::js {
+
+namespace {
+
+RdbProfile summarize(const kvasir::RdbProfile& p) {
+  return {.keys = p.keys,
+          .expires = p.expires,
+          .expired = p.expired,
+          .key_bytes = p.key_bytes,
+          .elements = p.elements,
+          .element_bytes = p.element_bytes,
+          .most_elements = p.most_elements,
+          .longest_element = p.longest_element,
+          .elements_p99 = p.elements_at(99),
+          .elements_p90 = p.elements_at(90),
+          .elements_p50 = p.elements_at(50),
+          .size_p99 = p.size_at(99),
+          .size_p90 = p.size_at(90),
+          .size_p50 = p.size_at(50)};
+}
+
+}  // namespace
+
+int FilesBinding::open_descriptor(const std::string& path, int flags) {
+  const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0666);
+  return fd < 0 ? -errno : fd;
+}
+
+void FilesBinding::close_descriptor(int fd) { ::close(fd); }
+
+std::optional<RdbFindings> FilesBinding::check_rdb(const std::string& path, bool profiled) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return std::nullopt;
+  RdbCheck check(fd, regular_file_size(fd).value_or(RdbSource::kUnknown), profiled);
+  const RdbCheck::Verdict verdict = check.run();
+  ::close(fd);
+  std::vector<std::vector<RdbProfile>> profiles;
+  for (const RdbCheck::Profiles& types : check.profiles()) {
+    std::vector<RdbProfile>& rows = profiles.emplace_back();
+    for (const auto& profile : types) rows.push_back(summarize(profile));
+  }
+  const RdbCheck::Counts& counts = check.counts();
+  return RdbFindings{.verdict = verdict,
+                     .text = check.text(),
+                     .offset = check.offset(),
+                     .strange_version = check.strange_version(),
+                     .keys = counts.keys,
+                     .expires = counts.expires,
+                     .expired = counts.expired,
+                     .functions = counts.functions,
+                     .scripts = counts.scripts,
+                     .profiles = std::move(profiles)};
+}
+
+}  // namespace kvasir::js

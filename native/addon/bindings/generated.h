@@ -1,0 +1,760 @@
+// Generated from src/native by `npm run bindings`. Do not edit.
+// clang-format off
+#pragma once
+
+#include "context.h"
+
+// Hidden symbols must be defined, so a method without a definition fails at link time.
+#pragma GCC visibility push(hidden)
+namespace kvasir::js {
+
+struct CompiledKeyPattern {
+  std::string pattern;
+  int64_t access;
+};
+
+struct CompiledSelector {
+  bool all_commands;
+  bool all_keys;
+  bool all_channels;
+  bool all_databases;
+  Napi::Uint8Array commands;
+  std::vector<std::tuple<int, std::vector<std::string>>> first_arguments;
+  std::vector<CompiledKeyPattern> keys;
+  std::vector<std::string> channels;
+  std::vector<int> databases;
+};
+
+struct CompiledUser {
+  std::string name;
+  bool enabled;
+  bool nopass;
+  std::vector<std::string> passwords;
+  std::vector<CompiledSelector> selectors;
+};
+
+struct AclBinding : BindingContext {
+  void set_user(const CompiledUser& compiled);
+  void remove_user(const std::string& name);
+};
+
+struct AofWriterState {
+  Number size;
+  Number waiting;
+  Number pending_syncs;
+  Number delayed_syncs;
+  Number error;
+  Number offset;
+  Number synced;
+  bool nested;
+};
+
+struct AofLoadStep {
+  AofLoader::Status status;
+  Number offset;
+  Number valid_up_to;
+  bool in_transaction;
+  std::string error;
+};
+
+struct AofBinding : BindingContext {
+  bool open(int fd);
+  bool flush();
+  bool sync();
+  void stop();
+  void discard();
+  void clear_errors();
+  void clear_keyspace();
+  void set_saving(bool value) { assign(engine.aof.saving, value); }
+  void set_flush_sleep_us(int64_t value) { assign(engine.aof.flush_sleep_us, value); }
+  void set_loading(bool loading, uint64_t total_bytes);
+  AofWriterState state();
+  void begin_load(int fd, uint64_t offset);
+  AofLoadStep continue_load(uint64_t budget_us);
+};
+
+struct ClusterMapState {
+  int64_t myself;
+  int64_t primary;
+  bool up;
+  Napi::Int16Array owners;
+  std::vector<int> migrating;
+  std::vector<int> importing;
+  std::vector<Utf8> endpoints;
+};
+
+struct ClientTransport {
+  bool tls;
+  bool ipv6;
+};
+
+struct SlotImportRecord {
+  std::string name;
+  std::vector<int> slots;
+};
+
+struct LoadedSlots {
+  std::vector<SlotImportRecord> imports;
+  std::string open;
+};
+
+struct ClusterBinding : BindingContext {
+  void set_map(const ClusterMapState& map);
+  Number count_keys(int slot);
+  std::vector<int> slots_with_keys(const std::vector<int>& ranges);
+  bool has_keys();
+  ClientTransport transport_of(uint64_t client);
+  void sweep(const std::vector<int>& slots);
+  void finish_sweeps();
+  void set_hidden(const std::vector<int>& slots, bool hidden);
+  LoadedSlots loaded_slots();
+  void publish(const Napi::Buffer<char>& channel, const Napi::Buffer<char>& message, bool sharded);
+  void replicate_command();
+  void propagate_command();
+  void propagate(const std::vector<std::string>& argv);
+  std::string lock_file(const std::string& path);
+};
+
+struct CommandlogBinding : BindingContext {
+  std::vector<std::tuple<Number, Number, Number, std::vector<std::string>, std::string, std::string>> get(int type, int64_t count);
+  Number length(int type);
+  void reset(int type);
+  void trim(int type, uint64_t max_length);
+};
+
+struct NativeCommand {
+  int id;
+  Utf8 name;
+  std::string full_name;
+  int64_t parent_id;
+  int64_t arity;
+  int64_t flags;
+  int64_t categories;
+  std::string symbol;
+  int64_t first_key;
+  int64_t last_key;
+  int64_t key_step;
+  int64_t element;
+  std::vector<int64_t> key_specs;
+  int64_t key_rule;
+  int64_t db_args;
+};
+
+struct CommandsBinding : BindingContext {
+  std::vector<std::string> load(const std::vector<NativeCommand>& commands);
+  void redact(int argument);
+  void answer_task(uint64_t client, uint64_t task, const std::string& reply);
+};
+
+enum class CrashKind : uint8_t { kSegfault, kPanic, kAssert, kOom };
+
+struct DebugBinding : BindingContext {
+  std::string digest();
+  std::string digest_value(int db, const std::string& key);
+  std::optional<std::string> object(int db, const std::string& key, bool fast);
+  void populate(int db_index, uint64_t count, const std::string& name, uint64_t size);
+  std::string table_stats(int db_index, bool full);
+  std::optional<std::variant<std::string, std::monostate>> value_table_stats(int db, const std::string& key, bool full);
+  std::optional<std::vector<std::string>> simd_kernels(const std::optional<std::string>& select);
+  void sleep(int64_t us);
+  void fuzz_glob();
+  void crash(const CrashKind& how);
+  void set_dict_resizing(bool allowed);
+  void set_force_tls_write_error(bool on);
+  void set_active_expire(bool value) { assign(core.debug.active_expire, value); }
+  void set_pause_cron(bool value) { assign(core.debug.cron_paused, value); }
+  void set_reply_buffer_resizing(bool value) { assign(core.debug.reply_buffer_resizing, value); }
+  void set_skip_checksum_validation(bool value) { assign(core.debug.skip_checksum_validation, value); }
+  void set_list_packed_threshold(int64_t value) { assign(core.settings.encodings.list_packed_threshold, value); }
+  void set_enforce_reply_list(bool value) { assign(core.settings.enforce_reply_list, value); }
+  void set_reply_peak_reset_ms(int64_t value) { assign(core.settings.reply_peak_reset_ms, value); }
+};
+
+struct DebuggerBinding : BindingContext {
+  std::variant<std::string, std::monostate> read(uint64_t client, int wait_ms);
+  void write(uint64_t client, const std::string& data);
+  void set_enabled(uint64_t client, bool enabled);
+  void close_after_reply(uint64_t client);
+  bool begin_rehearsal();
+  void undo_rehearsal();
+};
+
+struct LatencyBinding : BindingContext {
+  std::vector<std::tuple<std::string, Number, Number, Number, std::vector<std::tuple<Number, Number>>>> all();
+  Number reset(const std::optional<std::string>& event);
+  void add(const std::string& event, int64_t ms);
+};
+
+struct LinkTarget {
+  std::vector<std::string> addresses;
+  int64_t port;
+  std::string source;
+  bool mptcp;
+  int64_t keepalive;
+  bool tls;
+};
+
+struct PushedLoadOptions {
+  bool empty;
+  bool empty_lazily;
+  bool aside;
+  bool serving;
+};
+
+struct LinkProgress {
+  Number received;
+  Number buffered;
+  Number idle;
+};
+
+struct PrimaryClient {
+  uint64_t id;
+  Number idle;
+  Number ahead;
+};
+
+struct LinksBinding : BindingContext {
+  std::variant<int, std::string> open(const LinkTarget& to);
+  void close(int id);
+  void write(int id, const std::string& bytes);
+  void read_line(int id);
+  void buffer(int id, uint64_t limit);
+  void receive_file(int id, int fd, uint64_t length, const std::string& mark);
+  bool receive_and_load(int id, const PushedLoadOptions& options, uint64_t length, const std::string& mark);
+  void cancel_load();
+  void swap_in_loaded();
+  void discard_loaded();
+  void clear_dataset(bool lazily);
+  std::optional<LinkProgress> progress(int id);
+  uint64_t convert_to_primary(int id, int db);
+  std::optional<PrimaryClient> primary();
+  void acknowledge();
+};
+
+struct NativeMemory {
+  Number used;
+  Number peak;
+  Number startup;
+  Number sampled_used;
+  Number sampled_rss;
+  Number active;
+  Number resident;
+  Number tables;
+  Number tables_rehashing;
+  Number rehashing;
+  Number entry_header;
+  std::vector<std::tuple<Number, Number, Number, Number>> databases;
+};
+
+struct MemoryBinding : BindingContext {
+  NativeMemory usage();
+  Number purge();
+};
+
+struct MigrationBinding : BindingContext {
+  void begin_import(uint64_t client);
+  uint64_t convert_link(int link);
+  std::string begin_export(uint64_t client, const std::vector<int>& slots, const std::string& mark);
+  void send(uint64_t client, const std::string& bytes);
+  void await_drain(uint64_t client, int64_t bytes);
+  void set_applied(uint64_t client, int64_t position);
+  void close_gate(uint64_t client);
+  void end_export(uint64_t client);
+  Number remaining_bytes(uint64_t client);
+  Number received_bytes(uint64_t client);
+  void close(uint64_t client);
+  void select_first_database(uint64_t client);
+};
+
+enum class VersionCheck : uint8_t { kStrict, kRelaxed };
+
+enum class CommandAccess : uint8_t { kYes, kNo, kLocal };
+
+enum class PropagationErrorBehavior : uint8_t { kIgnore, kPanic, kPanicOnReplicas };
+
+enum class LogThreshold : uint8_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
+
+struct ParametersBinding : BindingContext {
+  void maxclients(int64_t value) { assign(core.settings.maxclients, value); }
+  void proto_max_bulk_len(int64_t value) { assign(core.settings.proto_max_bulk_len, value); }
+  void client_query_buffer_limit(int64_t value) { assign(core.settings.client_query_buffer_limit, value); }
+  void hash_max_listpack_entries(int64_t value) { assign(core.settings.encodings.hash_max_listpack_entries, value); }
+  void hash_max_listpack_value(int64_t value) { assign(core.settings.encodings.hash_max_listpack_value, value); }
+  void list_max_listpack_size(int64_t value) { assign(core.settings.encodings.list_max_listpack_size, value); }
+  void list_compress_depth(int64_t value) { assign(core.settings.encodings.list_compress_depth, value); }
+  void set_max_intset_entries(int64_t value) { assign(core.settings.encodings.set_max_intset_entries, value); }
+  void set_max_listpack_entries(int64_t value) { assign(core.settings.encodings.set_max_listpack_entries, value); }
+  void set_max_listpack_value(int64_t value) { assign(core.settings.encodings.set_max_listpack_value, value); }
+  void zset_max_listpack_entries(int64_t value) { assign(core.settings.encodings.zset_max_listpack_entries, value); }
+  void zset_max_listpack_value(int64_t value) { assign(core.settings.encodings.zset_max_listpack_value, value); }
+  void stream_node_max_bytes(int64_t value) { assign(core.settings.encodings.stream_node_max_bytes, value); }
+  void stream_node_max_entries(int64_t value) { assign(core.settings.encodings.stream_node_max_entries, value); }
+  void hll_sparse_max_bytes(int64_t value) { assign(core.settings.encodings.hll_sparse_max_bytes, value); }
+  void rdbcompression(bool value) { assign(core.settings.rdb_compression, value); }
+  void rdbchecksum(bool value) { assign(core.settings.rdb_checksum, value); }
+  void rdb_key_save_delay(int64_t value) { assign(core.settings.rdb_key_save_delay_us, value); }
+  void timeout(int64_t value) { assign(core.settings.timeout_s, value); }
+  void tcp_keepalive(int64_t value) { assign(core.settings.tcp_keepalive_s, value); }
+  void io_threads(int64_t value) { assign(core.settings.io_threads, value); }
+  void io_threads_always_active(bool value) { assign(core.settings.io_threads_always_active, value); }
+  void io_uring(bool value) { assign(core.settings.io_uring, value); }
+  void prefetch_batch_max_size(int64_t value) { assign(core.settings.prefetch_batch_max_size, value); }
+  void min_string_size_avoid_copy_reply(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply, value); }
+  void max_new_connections_per_cycle(int64_t value) { assign(core.settings.max_new_connections_per_cycle, value); }
+  void max_new_tls_connections_per_cycle(int64_t value) { assign(core.settings.max_new_tls_connections_per_cycle, value); }
+  void active_expire_effort(int64_t value) { assign(core.settings.active_expire_effort, value); }
+  void client_default_resp(int64_t value) { assign(core.settings.client_default_resp, value); }
+  void min_replicas_to_write(int64_t value) { assign(core.settings.min_replicas_to_write, value); }
+  void min_replicas_max_lag(int64_t value) { assign(core.settings.min_replicas_max_lag_s, value); }
+  void tls_cluster(bool value) { assign(core.settings.tls_cluster, value); }
+  void protected_mode(bool value) { assign(core.settings.protected_mode, value); }
+  void latency_tracking(bool value) { assign(core.settings.latency_tracking, value); }
+  void activerehashing(bool value) { assign(core.settings.activerehashing, value); }
+  void commandlog_execution_slower_than(int64_t value) { assign(core.settings.commandlog_execution_slower_than_us, value); }
+  void commandlog_request_larger_than(int64_t value) { assign(core.settings.commandlog_request_larger_than, value); }
+  void commandlog_reply_larger_than(int64_t value) { assign(core.settings.commandlog_reply_larger_than, value); }
+  void commandlog_slow_execution_max_len(int64_t value) { assign(core.settings.commandlog_slow_max_len, value); }
+  void commandlog_large_request_max_len(int64_t value) { assign(core.settings.commandlog_large_request_max_len, value); }
+  void commandlog_large_reply_max_len(int64_t value) { assign(core.settings.commandlog_large_reply_max_len, value); }
+  void hide_user_data_from_log(bool value) { assign(core.settings.hide_user_data_from_log, value); }
+  void lazyfree_lazy_user_del(bool value) { assign(core.settings.lazyfree_lazy_user_del, value); }
+  void lazyfree_lazy_user_flush(bool value) { assign(core.settings.lazyfree_lazy_user_flush, value); }
+  void maxmemory_clients(int64_t value) { assign(core.settings.maxmemory_clients, value); }
+  void maxmemory_samples(int64_t value) { assign(core.settings.maxmemory_samples, value); }
+  void maxmemory_eviction_tenacity(int64_t value) { assign(core.settings.maxmemory_eviction_tenacity, value); }
+  void lazyfree_lazy_eviction(bool value) { assign(core.settings.lazyfree_lazy_eviction, value); }
+  void cluster_allow_reads_when_down(bool value) { assign(core.settings.cluster_allow_reads_when_down, value); }
+  void cluster_allow_pubsubshard_when_down(bool value) { assign(core.settings.cluster_allow_pubsubshard_when_down, value); }
+  void replica_serve_stale_data(bool value) { assign(core.settings.replica_serve_stale_data, value); }
+  void replica_ignore_disk_write_errors(bool value) { assign(core.settings.replica_ignore_disk_write_errors, value); }
+  void dual_channel_replication_enabled(bool value) { assign(core.settings.dual_channel, value); }
+  void repl_diskless_sync(bool value) { assign(core.settings.diskless_sync, value); }
+  void appendonly(bool value) { assign(core.settings.aof_enabled, value); }
+  void replica_ignore_maxmemory(bool value) { assign(core.settings.replica_ignore_maxmemory, value); }
+  void extended_redis_compatibility(bool value) { assign(core.settings.extended_redis_compat, value); }
+  void availability_zone(const std::string& value) { assign(core.settings.availability_zone, value); }
+  void key_load_delay(int64_t value) { assign(core.settings.load_pace.key_delay_us, value); }
+  void loading_process_events_interval_bytes(int64_t value) { assign(core.settings.load_pace.event_bytes, value); }
+  void notify_keyspace_events(int64_t value) { assign(core.keyspace.interest_notify, value); }
+  void tracking_table_max_keys(int64_t value) { assign(core.tracking.max_keys, value); }
+  void no_appendfsync_on_rewrite(bool value) { assign(engine.aof.no_appendfsync_on_rewrite, value); }
+  void aof_timestamp_enabled(bool value) { assign(engine.aof.timestamps, value); }
+  void lazyfree_lazy_expire(bool value) { assign(core.keyspace.lazyfree_expire, value); }
+  void lazyfree_lazy_server_del(bool value) { assign(core.keyspace.lazyfree_server_del, value); }
+  void lfu_log_factor(int64_t value) { assign(core.keyspace.lfu_log_factor, value); }
+  void lfu_decay_time(int64_t value) { assign(core.keyspace.lfu_decay_minutes, value); }
+  void repl_backlog_size(int64_t value) { assign(core.replication.backlog_size, value); }
+  void replica_read_only(bool value) { assign(core.keyspace.replica_read_only, value); }
+  void snapshot_memory_limit(uint64_t bytes);
+  void rdb_version_check(const VersionCheck& check);
+  void appendfsync(const FsyncPolicy& policy);
+  void latency_monitor_threshold(int64_t ms);
+  void enable_debug_command(const CommandAccess& access);
+  void enable_module_command(const CommandAccess& access);
+  void maxmemory(int64_t bytes);
+  void maxmemory_policy(const std::string& policy);
+  void cluster_slot_stats_enabled(bool enabled);
+  void propagation_error_behavior(const PropagationErrorBehavior& behavior);
+  void loglevel(const LogThreshold& level);
+  void import_mode(bool enabled);
+};
+
+struct SaveFailure {
+  std::string operation;
+  std::string error;
+};
+
+struct SignalLine {
+  std::string logfile;
+  std::string before;
+  std::string after;
+};
+
+struct SaveFileOptions {
+  bool aof_base;
+  bool keep_cache;
+  bool incremental_fsync;
+  std::optional<std::string> install_as;
+  std::optional<std::vector<int>> cpus;
+  bool commands;
+  std::optional<SignalLine> interrupt;
+  std::optional<int64_t> version;
+  std::optional<bool> skip_checksum;
+  std::optional<bool> without_data;
+  std::optional<bool> without_functions;
+  std::optional<std::string> replication_id;
+  std::optional<int64_t> replication_offset;
+  std::optional<int> stream_db;
+  std::optional<std::vector<SlotImportRecord>> slot_imports;
+  std::optional<std::string> open_slots;
+};
+
+struct SaveProgress {
+  Number keys;
+  Number delivered;
+};
+
+struct OpenFailure {
+  std::string error;
+};
+
+struct LoadOptions {
+  bool empty;
+  bool empty_lazily;
+  bool merge;
+  bool aof_base;
+  bool propagate;
+  bool from_primary;
+  bool now;
+};
+
+struct LoadFigures {
+  bool active;
+  Number start_time;
+  Number total_bytes;
+  Number loaded_bytes;
+  Number used_memory;
+  Number keys_loaded;
+  Number keys_expired;
+  bool aside;
+  std::string replication_id;
+  Number replication_offset;
+  Number stream_db;
+};
+
+struct RdbBinding : BindingContext {
+  std::optional<SaveFailure> save_now(const std::string& path, const SaveFileOptions& how);
+  std::variant<int, SaveFailure> begin_save(const std::string& path, const SaveFileOptions& how);
+  std::variant<int, SaveFailure> begin_sync(const std::vector<uint64_t>& replicas, const SaveFileOptions& how);
+  void cancel_save(int save);
+  SaveProgress save_progress(int save);
+  void mark_saved(uint64_t changes);
+  void set_saves_failed(bool value) { assign(core.settings.saves_failed, value); }
+  std::optional<std::variant<RdbLoadResult, OpenFailure>> load(const std::string& path, const LoadOptions& how);
+  LoadFigures loading();
+};
+
+struct ListenResult {
+  Number port;
+  std::string error;
+  Number error_number;
+  bool family_missing;
+  bool address_missing;
+};
+
+struct ReactorBinding : BindingContext {
+  ListenResult listen_tcp(const std::string& host, int port, int backlog, bool mptcp, int64_t mark, bool tls);
+  ListenResult listen_unix(const std::string& path, int mode, const std::string& group, int backlog);
+  void close_listeners(const ListenerKind& kind);
+  int connect_local();
+  std::string describe_client(uint64_t client);
+  void cron(int64_t hz);
+  std::optional<std::variant<Number, std::monostate>> changes();
+  void halt();
+  void drop_connections();
+};
+
+struct HistoryFigures {
+  bool recording;
+  Number offset;
+  Number first_offset;
+  Number length;
+  Number held;
+  Number stream_db;
+};
+
+struct ReplicaFigures {
+  Number id;
+  ReplicaStage stage;
+  Number port;
+  std::string address;
+  std::string node_id;
+  Number version;
+  Number rdb_client_id;
+  Number ack_offset;
+  Number ack_age;
+  Number stuck_for;
+  Number behind;
+  Number initial_offset;
+  bool eof;
+  bool psync2;
+  bool dual_channel;
+  bool skip_checksum;
+  bool rdb_only;
+  bool rdb_channel;
+  bool without_data;
+  bool without_functions;
+  bool old_protocol;
+  bool pending_output;
+};
+
+struct ReplicationBinding : BindingContext {
+  HistoryFigures state();
+  std::vector<ReplicaFigures> replicas();
+  std::optional<ReplicaFigures> describe(uint64_t client);
+  void record_from(int64_t offset);
+  void stop_recording();
+  void set_offset(int64_t offset);
+  void shift(int64_t bytes);
+  void attach(uint64_t client, bool old_protocol);
+  void set_stage(uint64_t client, const ReplicaStage& stage, bool held);
+  Number feed_from(uint64_t client, int64_t offset);
+  void feed_like(uint64_t client, uint64_t other_client);
+  Number retained_bytes(uint64_t client);
+  void release(uint64_t client);
+  void send(uint64_t client, const std::string& bytes);
+  std::optional<std::string> send_file(uint64_t client, const std::string& path);
+  void close(uint64_t client);
+  void close_after_reply(uint64_t client);
+  void close_dataset_pipe();
+  void ping();
+  void set_good_replicas(int64_t value) { assign(core.good_replicas, value); }
+  void force_select();
+  void set_role(bool replica, const std::string& primary_address);
+  void pause(const PauseReason& reason);
+  void unpause(const PauseReason& reason);
+  void reject_blocked_clients();
+  void append(const std::vector<std::string>& argv);
+  void request_acks();
+  void report_acks(bool value) { assign(core.replication.tells_acks, value); }
+};
+
+enum class ProgramKind : uint8_t { kScript, kFunction };
+
+struct ScriptState {
+  bool written;
+  bool from_primary;
+};
+
+struct ScriptsBinding : BindingContext {
+  Napi::Value bytes_caller();
+  Napi::Value text_caller();
+  std::vector<std::string> command_names();
+  void supervise(const Napi::Value& supervisor);
+  Napi::Value watch(const Napi::Value& work);
+  void grow_heap();
+  void set_retained_bytes(uint64_t bytes);
+  bool is_replaying();
+  void declare(const ProgramKind& kind, const std::string& name, int id, int64_t flags);
+  void forget(const ProgramKind& kind, const std::string& name);
+  void set_resp(int64_t version);
+  void replicate_to(int64_t targets);
+  std::optional<bool> may_run(const std::vector<std::string>& argv);
+  ScriptState state();
+  std::optional<std::vector<std::string>> called_by();
+  void serve_while_busy(const ProgramKind& kind);
+  void end_busy();
+  std::vector<std::string> libraries();
+  void clear_libraries();
+  void add_library(const std::string& source);
+  void remove_library(const std::string& source);
+  std::string dump();
+  std::variant<std::vector<std::string>, std::string> parse_dump(const std::string& payload);
+  void allow_all_commands(bool value) { assign(engine.scripts.allow_all_commands, value); }
+};
+
+struct SettingsBinding : BindingContext {
+  void set_server_version(const std::string& value) { assign(core.settings.server_version, value); }
+  void set_redis_version(const std::string& value) { assign(core.settings.redis_version, value); }
+  void set_spill_directory(const std::string& path);
+  void set_output_limits(const std::vector<std::tuple<uint64_t, uint64_t, int64_t>>& limits);
+  bool set_collation(const std::string& locale);
+};
+
+struct PausedClients {
+  std::string reason;
+  std::string actions;
+  Number timeout_ms;
+};
+
+struct NativeStats {
+  Number connected_clients;
+  Number blocked_clients;
+  Number client_recent_max_input_buffer;
+  Number client_recent_max_output_buffer;
+  Number instantaneous_ops_per_sec;
+  Number instantaneous_input_bytes;
+  Number instantaneous_output_bytes;
+  Number instantaneous_eventloop_cycles_per_sec;
+  Number instantaneous_eventloop_duration_usec;
+  Number reply_buffer_shrinks;
+  Number reply_buffer_expands;
+  Number total_connections_received;
+  Number rejected_connections;
+  Number total_commands_processed;
+  Number total_net_input_bytes;
+  Number total_net_output_bytes;
+  Number total_net_repl_input_bytes;
+  Number total_net_repl_output_bytes;
+  Number total_net_cluster_slot_import_bytes;
+  Number total_net_cluster_slot_export_bytes;
+  Number total_error_replies;
+  Number unexpected_error_replies;
+  Number client_query_buffer_limit_disconnections;
+  Number client_output_buffer_limit_disconnections;
+  Number evicted_clients;
+  Number total_reads_processed;
+  Number total_writes_processed;
+  Number acl_access_denied_auth;
+  Number acl_access_denied_cmd;
+  Number acl_access_denied_key;
+  Number acl_access_denied_channel;
+  Number acl_access_denied_db;
+  Number acl_access_denied_tls_cert;
+  Number eventloop_cycles;
+  Number eventloop_duration_sum;
+  Number eventloop_duration_cmd_sum;
+  Number eventloop_duration_aof_sum;
+  Number eventloop_duration_cron_sum;
+  Number eventloop_duration_max;
+  Number eventloop_cmd_per_cycle_max;
+  Number used_active_time_us;
+  Number prefetch_batches;
+  Number prefetch_entries;
+  Number keyspace_hits;
+  Number keyspace_misses;
+  Number expired_keys;
+  Number expired_fields;
+  Number hashes_stale_perc;
+  Number evicted_keys;
+  Number eviction_exceeded_microseconds;
+  Number eviction_present_exceeded_microseconds;
+  Number mem_not_counted_for_evict;
+  Number expired_stale_perc;
+  Number expired_time_cap_reached_count;
+  Number expire_cycle_cpu_microseconds;
+  Number lazyfree_pending_objects;
+  Number lazyfreed_objects;
+  Number replica_keys_with_expiry;
+  Number dirty;
+  Number next_client_id;
+  Number server_time_usec;
+  Number pubsub_channels;
+  Number pubsub_patterns;
+  Number pubsubshard_channels;
+  Number tracking_total_keys;
+  Number tracking_total_items;
+  Number tracking_total_prefixes;
+  Number watching_clients;
+  Number total_watched_keys;
+  Number clients_in_timeout_table;
+  Number total_blocking_keys;
+  Number total_blocking_keys_on_nokey;
+  Number mem_snapshots;
+  Number mem_snapshots_peak;
+  Number snapshot_spilled_bytes;
+  Number lru_clock;
+  Number migrate_cached_sockets;
+  Number io_threads_active;
+  Number io_threaded_reads_processed;
+  Number io_threaded_writes_processed;
+  std::vector<std::tuple<std::string, Number>> errors;
+  std::vector<Number> io_threads_active_us;
+  PausedClients paused;
+};
+
+struct ClientStats {
+  Number mem_clients_normal;
+  Number mem_clients_slaves;
+  Number mem_cluster_slot_import;
+  Number mem_cluster_slot_export;
+  Number tracking_clients;
+  Number pubsub_clients;
+};
+
+struct StatsBinding : BindingContext {
+  NativeStats counters();
+  void reset();
+  std::vector<std::tuple<std::string, Number, Number, Number, Number>> commands();
+  std::vector<std::tuple<Number, Number, Number, Number, Number>> keyspace();
+  std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>, std::vector<Number>>> histograms(const std::vector<double>& percentiles);
+  ClientStats clients();
+};
+
+struct TlsIdentity {
+  std::string certificate;
+  std::string key;
+  std::string password;
+};
+
+struct TlsOptions {
+  TlsIdentity server;
+  TlsIdentity client;
+  std::string ca_file;
+  std::string ca_directory;
+  std::string dh_parameters;
+  std::string protocols;
+  std::string ciphers;
+  std::string ciphersuites;
+  bool prefer_server_ciphers;
+  bool session_caching;
+  int64_t session_cache_size;
+  int64_t session_cache_timeout;
+};
+
+enum class TlsAuthClients : uint8_t { kYes, kNo, kOptional };
+
+enum class TlsAuthClientsUser : uint8_t { kCn, kUri, kOff };
+
+struct TlsBinding : BindingContext {
+  std::string configure(const TlsOptions& options);
+  void set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user);
+};
+
+struct RdbProfile {
+  Number keys;
+  Number expires;
+  Number expired;
+  Number key_bytes;
+  Number elements;
+  Number element_bytes;
+  Number most_elements;
+  Number longest_element;
+  Number elements_p99;
+  Number elements_p90;
+  Number elements_p50;
+  Number size_p99;
+  Number size_p90;
+  Number size_p50;
+};
+
+struct RdbFindings {
+  RdbCheck::Verdict verdict;
+  std::string text;
+  Number offset;
+  bool strange_version;
+  Number keys;
+  Number expires;
+  Number expired;
+  Number functions;
+  Number scripts;
+  std::vector<std::vector<RdbProfile>> profiles;
+};
+
+struct FilesBinding : ModuleContext {
+  int open_descriptor(const std::string& path, int flags);
+  void close_descriptor(int fd);
+  std::optional<RdbFindings> check_rdb(const std::string& path, bool profiled);
+};
+
+enum class ThreadKind : uint8_t { kMain, kBackground };
+
+struct ProcessBinding : ModuleContext {
+  bool unix_datagram_send(const Utf8& address, const Utf8& message);
+  std::string set_open_files_limit(uint64_t limit);
+  bool set_title(const std::string& title);
+  void install_crash_report(const std::string& logfile, const std::string& version, bool fatal);
+  void set_watchdog(int64_t ms);
+  bool disable_transparent_huge_pages();
+  void keep_large_objects_in_heap();
+  void deepen_stack();
+  std::string set_thread_cpus(const ThreadKind& thread, const std::vector<int>& cpus);
+  bool claim_hash_seed(const std::string& wanted);
+  std::string execute(const Utf8& path, const std::vector<Utf8>& words);
+  std::tuple<Number, Number, Number, Number, Number, Number> cpu_usage();
+  std::string clock_name();
+  std::string compiler_version();
+};
+
+}  // namespace kvasir::js
+#pragma GCC visibility pop

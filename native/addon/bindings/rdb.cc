@@ -1,0 +1,191 @@
+// Implements src/native/rdb.ts.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+
+#include "../interrupt.h"
+#include "generated.h"
+#include "keyspace/memory.h"
+#include "persist/aof_save.h"
+#include "persist/rdb_save.h"
+
+namespace kvasir::js {
+
+namespace {
+
+RdbAccess access_kind(const EvictionRule& rule) {
+  if (rule.order == EvictionOrder::kLru) return RdbAccess::kIdle;
+  return rule.order == EvictionOrder::kLfu ? RdbAccess::kFrequency : RdbAccess::kNone;
+}
+
+// rdb-key-save-delay: µs after every key; negative: one for every so many keys.
+void delay(int64_t us) {
+  if (us > 0) {
+    usleep(static_cast<useconds_t>(us));
+  } else if (us < 0 && std::rand() % -us == 0) {  // NOLINT: any number will do
+    usleep(1);
+  }
+}
+
+FileWriter::Options file_options(const Core& core, const SaveFileOptions& how) {
+  FileWriter::Options options;
+  options.compress = !how.commands && core.settings.rdb_compression;
+  options.checksum = !how.commands && core.settings.rdb_checksum && !how.skip_checksum.value_or(false);
+  options.sync_as_it_goes = how.incremental_fsync;
+  options.memory = &core.keyspace.snapshot_memory();
+  options.keep_cache = how.keep_cache;
+  if (how.install_as) options.install_as = *how.install_as;
+  if (how.cpus) options.cpus = *how.cpus;
+  return options;
+}
+
+ChangingSlots changing_slots(const SaveFileOptions& how) {
+  ChangingSlots slots;
+  slots.open = how.open_slots.value_or("");
+  if (!how.slot_imports) return slots;
+  for (const auto& [name, ends] : *how.slot_imports) {
+    SlotImport one{name, {}};
+    for (size_t i = 0; i + 1 < ends.size(); i += 2) one.ranges.emplace_back(ends[i], ends[i + 1]);
+    slots.imports.push_back(std::move(one));
+  }
+  return slots;
+}
+
+RdbFileTarget::Options target_options(const Core& core, const SaveFileOptions& how) {
+  RdbFileTarget::Options to;
+  to.header.aof_base = how.aof_base;
+  to.header.server_version = core.settings.server_version;
+  to.header.time_s = wall_ms() / 1000;
+  to.header.used_memory = used_memory();
+  to.header.libraries = core.libraries;
+  to.header.slots = changing_slots(how);
+  to.access = access_kind(core.settings.eviction);
+  if (how.version) to.header.version = static_cast<uint16_t>(*how.version);
+  if (how.replication_id) {
+    to.header.replication =
+        RdbReplication{how.stream_db.value_or(0), *how.replication_id, how.replication_offset.value_or(0)};
+  }
+  if (how.without_functions.value_or(false)) to.header.libraries = {};
+  return to;
+}
+
+BackgroundSaves::Options save_options(const Core& core, const SaveFileOptions& how) {
+  BackgroundSaves::Options options;
+  options.file = file_options(core, how);
+  options.rdb = target_options(core, how);
+  options.key_delay_us = core.settings.rdb_key_save_delay_us;
+  options.without_data = how.without_data.value_or(false);
+  if (how.commands) options.form = BackgroundSaves::Form::kCommands;
+  return options;
+}
+
+SaveFailure save_failure(const char* operation, int error) {
+  return {.operation = operation, .error = strerror(error)};
+}
+
+}  // namespace
+
+std::optional<SaveFailure> RdbBinding::save_now(const std::string& path, const SaveFileOptions& how) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
+  if (fd < 0) return save_failure("open", errno);
+  std::optional<ExitOnInterrupt> interrupt;
+  if (how.interrupt) {
+    const SignalLine& line = *how.interrupt;
+    interrupt.emplace(ExitOnInterrupt::Line{line.logfile, line.before, line.after}, path);
+  }
+  FileWriter::Options to_file = file_options(core, how);
+  to_file.path = path;
+  FileWriter writer(fd, to_file);
+  std::unique_ptr<SnapshotTarget> target;
+  RdbFileTarget::Options to = target_options(core, how);
+  if (how.commands) {
+    const int64_t annotation = engine.aof.timestamps ? wall_ms() / 1000 : 0;
+    target =
+        std::make_unique<AofFileTarget>(&writer, core.libraries, to.header.slots.imports, annotation, true);
+  } else {
+    to.wait = true;
+    target = std::make_unique<RdbFileTarget>(&core.keyspace, &writer, to);
+  }
+  const int64_t pause_us = core.settings.rdb_key_save_delay_us;
+  deliver_all(core.keyspace, *target, [&] {
+    if (pause_us != 0) delay(pause_us);
+  });
+  // After a failure as well.
+  writer.finish();
+  writer.wait();
+  const FileWriter::Error error = writer.error();
+  if (error.operation == nullptr) return std::nullopt;
+  return save_failure(error.operation, error.number);
+}
+
+std::variant<int, SaveFailure> RdbBinding::begin_save(const std::string& path, const SaveFileOptions& how) {
+  int id = 0;
+  const int error = engine.saves.begin(path, save_options(core, how), &id);
+  if (error != 0) return save_failure("open", error);
+  reactor.poller().wake();
+  return id;
+}
+
+std::variant<int, SaveFailure> RdbBinding::begin_sync(const std::vector<uint64_t>& replicas,
+                                                      const SaveFileOptions& how) {
+  const int fd = reactor.replica_feed().open_dataset_pipe(replicas);
+  if (fd < 0) return save_failure("pipe", errno);
+  BackgroundSaves::Options options = save_options(core, how);
+  options.file.to_pipe = true;
+  int id = 0;
+  if (const int error = engine.saves.begin(fd, options, &id); error != 0) {
+    reactor.replica_feed().close_dataset_pipe();
+    return save_failure("walk", error);
+  }
+  reactor.poller().wake();
+  return id;
+}
+
+void RdbBinding::cancel_save(int save) { engine.saves.cancel(save); }
+
+SaveProgress RdbBinding::save_progress(int save) {
+  const BackgroundSaves::Progress progress = engine.saves.progress(save);
+  return {.keys = progress.keys, .delivered = progress.delivered};
+}
+
+void RdbBinding::mark_saved(uint64_t changes) {
+  core.keyspace.dirty -= std::min<uint64_t>(core.keyspace.dirty, changes);
+}
+
+std::optional<std::variant<RdbLoadResult, OpenFailure>> RdbBinding::load(const std::string& path,
+                                                                         const LoadOptions& how) {
+  RdbLoadOptions options;
+  options.empty_first = how.empty;
+  options.empty_lazily = how.empty_lazily;
+  options.replace_duplicates = how.merge;
+  options.drop_expired = !core.keyspace.is_replica && !how.aof_base;
+  options.propagate_expired = how.propagate;
+  options.from_primary = how.from_primary;
+  const int error = engine.loading.begin(path, options);
+  if (error != 0) return OpenFailure{.error = error == ENOENT ? "" : strerror(error)};
+  if (how.now) engine.loading.run_to_end();
+  if (how.now || engine.loading.run_first()) return engine.loading.result();
+  reactor.poller().wake();
+  return std::nullopt;
+}
+
+LoadFigures RdbBinding::loading() {
+  const LoadProgress& p = engine.loading.progress();
+  const RdbReplication& r = engine.loading.replication();
+  return {.active = core.loading,
+          .start_time = engine.loading.began_s(),
+          .total_bytes = p.total_bytes,
+          .loaded_bytes = p.loaded_bytes,
+          .used_memory = p.used_memory,
+          .keys_loaded = p.keys_loaded,
+          .keys_expired = p.keys_expired,
+          .aside = core.loading_aside,
+          .replication_id = r.id,
+          .replication_offset = r.offset,
+          .stream_db = r.stream_db};
+}
+
+}  // namespace kvasir::js

@@ -1,0 +1,214 @@
+// Implements src/native/replication.ts.
+#include <fcntl.h>
+
+#include <cerrno>
+#include <cstring>
+#include <limits>
+
+#include "base/file_size.h"
+#include "generated.h"
+
+namespace kvasir::js {
+
+namespace {
+
+ReplicaFigures describe_replica(const Client& c) {
+  const ReplicaLink none;
+  const ReplicaLink& link = c.replica == nullptr ? none : *c.replica;
+  return {.id = c.id,
+          .stage = link.stage,
+          .port = link.listening_port,
+          .address = link.address.empty() ? c.peer_ip() : link.address,
+          .node_id = link.node_id,
+          .version = link.version,
+          .rdb_client_id = link.rdb_client_id,
+          .ack_offset = link.ack_offset,
+          .ack_age = seconds_since(link.ack_s),
+          .stuck_for = link.stuck_since_s == 0 ? 0 : seconds_since(link.stuck_since_s),
+          .behind = link.behind(),
+          .initial_offset = link.initial_offset,
+          .eof = link.capa_eof,
+          .psync2 = link.capa_psync2,
+          .dual_channel = link.capa_dual_channel,
+          .skip_checksum = link.skip_checksum,
+          .rdb_only = link.rdb_only,
+          .rdb_channel = link.rdb_channel,
+          .without_data = link.without_data,
+          .without_functions = link.without_functions,
+          .old_protocol = link.old_protocol,
+          .pending_output = !c.out.empty()};
+}
+
+}  // namespace
+
+HistoryFigures ReplicationBinding::state() {
+  const Replication& r = core.replication;
+  // A replica forwards its primary's bytes, so its log is in the database that the primary selected.
+  const int db = r.primary != nullptr ? r.primary->db : engine.stream.database();
+  return {.recording = r.recording(),
+          .offset = r.offset(),
+          .first_offset = r.recording() ? r.first_offset() : 0,
+          .length = r.length(),
+          .held = engine.stream.held_bytes(),
+          .stream_db = db};
+}
+
+std::vector<ReplicaFigures> ReplicationBinding::replicas() {
+  std::vector<ReplicaFigures> list;
+  for (const Client* c : core.replication.replicas()) list.push_back(describe_replica(*c));
+  return list;
+}
+
+std::optional<ReplicaFigures> ReplicationBinding::describe(uint64_t client) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr) return std::nullopt;
+  return describe_replica(*c);
+}
+
+void ReplicationBinding::record_from(int64_t offset) { core.replication.record_from(offset); }
+
+void ReplicationBinding::stop_recording() { core.replication.stop_recording(); }
+
+void ReplicationBinding::set_offset(int64_t offset) { core.replication.set_offset(offset); }
+
+void ReplicationBinding::shift(int64_t bytes) { core.replication.shift(bytes); }
+
+void ReplicationBinding::attach(uint64_t client, bool old_protocol) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr) return;
+  if (c->replica == nullptr) c->replica = std::make_unique<ReplicaLink>();
+  c->flags.replica = true;
+  c->reply.muted = false;
+  c->replica->old_protocol = old_protocol;
+  c->replica->stage = ReplicaStage::kWaitSave;
+  c->replica->ack_s = core.mono_s;
+  core.replication.add(c);
+}
+
+void ReplicationBinding::set_stage(uint64_t client, const ReplicaStage& stage, bool held) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr || c->replica == nullptr) return;
+  ReplicaLink& link = *c->replica;
+  link.stage = stage;
+  link.held = held;
+  link.stuck_since_s = 0;
+  if (link.stage == ReplicaStage::kOnline) link.ack_s = core.mono_s;
+  if (link.streams()) reactor.writer().queue_flush(*c);
+}
+
+Number ReplicationBinding::feed_from(uint64_t client, int64_t offset) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr) return -1;
+  if (c->replica == nullptr) c->replica = std::make_unique<ReplicaLink>();
+  auto reader = core.replication.reader_from(offset);
+  // In a dual-channel sync, the RDB connection has retained the log.
+  const Connection* other = reactor.connections().find(c->replica->rdb_client_id);
+  const auto place = core.replication.places.find(c->replica->rdb_client_id);
+  const ReplicationLog::Reader* kept = nullptr;
+  if (other != nullptr && other->replica->initial_offset == offset) kept = other->replica->reader.get();
+  if (place != core.replication.places.end() && place->second.offset == offset)
+    kept = place->second.reader.get();
+  if (reader == nullptr && kept != nullptr) {
+    reader = std::make_unique<ReplicationLog::Reader>(*kept, kept->offset());
+  }
+  if (reader == nullptr) return -1;
+  c->replica->reader = std::move(reader);
+  c->replica->initial_offset = offset;
+  return c->replica->behind();
+}
+
+void ReplicationBinding::feed_like(uint64_t client, uint64_t other_client) {
+  Connection* c = reactor.connections().find(client);
+  const Connection* other = reactor.connections().find(other_client);
+  if (c == nullptr || other == nullptr || other->replica->reader == nullptr) return;
+  const ReplicationLog::Reader& reader = *other->replica->reader;
+  c->replica->reader = std::make_unique<ReplicationLog::Reader>(reader, reader.offset());
+  c->replica->initial_offset = other->replica->initial_offset;
+}
+
+Number ReplicationBinding::retained_bytes(uint64_t client) {
+  const auto it = core.replication.places.find(client);
+  if (it == core.replication.places.end()) return -1;
+  return it->second.reader->pending();
+}
+
+void ReplicationBinding::release(uint64_t client) {
+  Connection* c = reactor.connections().find(client);
+  if (c != nullptr && c->replica != nullptr && c->replica->rdb_channel) c->replica->reader.reset();
+  core.replication.places.erase(client);
+}
+
+void ReplicationBinding::send(uint64_t client, const std::string& bytes) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr) return;
+  c->out.add_copy(bytes);
+  reactor.writer().queue_flush(*c);
+}
+
+std::optional<std::string> ReplicationBinding::send_file(uint64_t client, const std::string& path) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr || c->replica == nullptr) return std::nullopt;
+  ReplicaLink& link = *c->replica;
+  link.file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const std::optional<uint64_t> size = link.file < 0 ? std::nullopt : regular_file_size(link.file);
+  if (!size) return strerror(errno);
+  link.file_at = 0;
+  link.file_size = *size;
+  link.stage = ReplicaStage::kSending;
+  c->out.add_copy("$" + std::to_string(link.file_size) + "\r\n");
+  reactor.writer().queue_flush(*c);
+  return std::nullopt;
+}
+
+void ReplicationBinding::close(uint64_t client) {
+  if (Connection* c = reactor.connections().find(client)) reactor.connections().close(*c);
+}
+
+void ReplicationBinding::close_after_reply(uint64_t client) {
+  Connection* c = reactor.connections().find(client);
+  if (c == nullptr) return;
+  c->flags.close_after_reply = true;
+  reactor.writer().queue_flush(*c);
+}
+
+void ReplicationBinding::close_dataset_pipe() { reactor.replica_feed().close_dataset_pipe(); }
+
+void ReplicationBinding::ping() { engine.ping_replicas(); }
+
+void ReplicationBinding::force_select() { engine.stream.forget_db(); }
+
+void ReplicationBinding::set_role(bool replica, const std::string& primary_address) {
+  core.replica = core.keyspace.is_replica = replica;
+  core.primary_address = primary_address;
+  if (core.replica) {
+    engine.sweeper.forget();
+  } else {
+    core.primary_alive = false;
+  }
+}
+
+void ReplicationBinding::pause(const PauseReason& reason) {
+  core.pauses.pause(reason, std::numeric_limits<int64_t>::max(),
+                    reason == PauseReason::kClient ? PauseScope::kAll : PauseScope::kWrites);
+  core.update_pauses();
+}
+
+void ReplicationBinding::unpause(const PauseReason& reason) {
+  core.pauses.end(reason);
+  core.update_pauses();
+  reactor.poller().wake();
+}
+
+void ReplicationBinding::reject_blocked_clients() { engine.turn_away_blocked(); }
+
+void ReplicationBinding::append(const std::vector<std::string>& argv) {
+  engine.tell_replicas(std::vector<Slice>(argv.begin(), argv.end()));
+  reactor.poller().wake();
+}
+
+void ReplicationBinding::request_acks() {
+  core.replication.wants_acks = true;
+  reactor.poller().wake();
+}
+
+}  // namespace kvasir::js

@@ -1,0 +1,81 @@
+// Implements src/native/settings.ts.
+#include "generated.h"
+
+namespace kvasir::js {
+
+namespace {
+
+Access to_access(CommandAccess access) {
+  if (access == CommandAccess::kYes) return Access::kAnybody;
+  return access == CommandAccess::kLocal ? Access::kLocal : Access::kNobody;
+}
+
+}  // namespace
+
+void SettingsBinding::set_spill_directory(const std::string& path) {
+  core.keyspace.snapshot_memory().set_directory(path);
+}
+
+void SettingsBinding::set_output_limits(const std::vector<std::tuple<uint64_t, uint64_t, int64_t>>& limits) {
+  for (size_t i = 0; i < std::size(core.settings.output_limits) && i < limits.size(); i++) {
+    const auto& [hard, soft, seconds] = limits[i];
+    core.settings.output_limits[i] = {hard, soft, seconds};
+  }
+}
+
+bool SettingsBinding::set_collation(const std::string& locale) { return core.collation.select(locale); }
+
+void ParametersBinding::snapshot_memory_limit(uint64_t bytes) {
+  core.keyspace.snapshot_memory().set_limit(bytes);
+}
+
+void ParametersBinding::rdb_version_check(const VersionCheck& check) {
+  core.settings.rdb_version_check_strict = check == VersionCheck::kStrict;
+}
+
+void ParametersBinding::appendfsync(const FsyncPolicy& policy) { engine.aof.set_policy(policy); }
+
+void ParametersBinding::latency_monitor_threshold(int64_t ms) {
+  core.settings.latency_monitor_threshold_ms = ms;
+  core.keyspace.time_expiry = ms > 0;
+}
+
+void ParametersBinding::enable_debug_command(const CommandAccess& access) {
+  core.settings.debug_command = to_access(access);
+}
+
+void ParametersBinding::enable_module_command(const CommandAccess& access) {
+  core.settings.module_command = to_access(access);
+}
+
+void ParametersBinding::maxmemory(int64_t bytes) {
+  core.settings.maxmemory = bytes;
+  engine.eviction.begin();
+}
+
+void ParametersBinding::maxmemory_policy(const std::string& policy) {
+  core.settings.eviction = EvictionRule::parse(policy);
+  core.keyspace.lfu = core.settings.eviction.order == EvictionOrder::kLfu;
+}
+
+void ParametersBinding::cluster_slot_stats_enabled(bool enabled) {
+  core.slot_stats.enable(core.keyspace.clustered() && enabled);
+}
+
+void ParametersBinding::propagation_error_behavior(const PropagationErrorBehavior& behavior) {
+  core.settings.panic_on_replication_error = behavior != PropagationErrorBehavior::kIgnore;
+  core.settings.panic_on_aof_error = behavior == PropagationErrorBehavior::kPanic;
+}
+
+void ParametersBinding::loglevel(const LogThreshold& level) {
+  core.settings.loglevel = level == LogThreshold::kDebug     ? LogLevel::kDebug
+                           : level == LogThreshold::kVerbose ? LogLevel::kVerbose
+                           : level == LogThreshold::kNotice  ? LogLevel::kNotice
+                                                             : LogLevel::kWarning;
+}
+
+void ParametersBinding::import_mode(bool enabled) {
+  core.settings.import_mode = core.keyspace.import_mode = enabled;
+}
+
+}  // namespace kvasir::js

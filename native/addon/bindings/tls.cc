@@ -1,0 +1,33 @@
+// Implements src/native/tls.ts.
+#include "generated.h"
+
+namespace kvasir::js {
+
+std::string TlsBinding::configure(const TlsOptions& options) {
+  return kept.tls.configure({
+      .server = {options.server.certificate, options.server.key, options.server.password},
+      .client = {options.client.certificate, options.client.key, options.client.password},
+      .ca_file = options.ca_file,
+      .ca_directory = options.ca_directory,
+      .dh_parameters = options.dh_parameters,
+      .protocols = options.protocols,
+      .ciphers = options.ciphers,
+      .ciphersuites = options.ciphersuites,
+      .prefer_server_ciphers = options.prefer_server_ciphers,
+      .session_caching = options.session_caching,
+      .session_cache_size = options.session_cache_size,
+      .session_cache_timeout_s = options.session_cache_timeout,
+  });
+}
+
+void TlsBinding::set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user) {
+  using Certificate = TlsContexts::ClientCertificate;
+  kept.tls.expect(certificate == TlsAuthClients::kNo         ? Certificate::kNone
+                  : certificate == TlsAuthClients::kOptional ? Certificate::kOptional
+                                                             : Certificate::kRequired,
+                  user == TlsAuthClientsUser::kCn    ? CertificateNames::kCommonName
+                  : user == TlsAuthClientsUser::kUri ? CertificateNames::kUri
+                                                     : CertificateNames::kNone);
+}
+
+}  // namespace kvasir::js

@@ -1,0 +1,143 @@
+// Generated from src/native by `npm run bindings`. Do not edit.
+// clang-format off
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <variant>
+
+#include "base/slice.h"
+#include "persist/load_types.h"
+
+namespace kvasir {
+
+struct LoadedEvent {
+  RdbLoadResult result;
+};
+
+struct SavedEvent {
+  int save;
+};
+
+struct SaveFailedEvent {
+  int save;
+  Slice operation;
+  Slice error;
+};
+
+struct FlushallEvent {
+};
+
+struct AclDeniedEvent {
+  Slice reason;
+  Slice context;
+  Slice username;
+  Slice object;
+  Slice client_info;
+};
+
+struct AofFailedEvent {
+};
+
+struct PanicEvent {
+};
+
+enum class LinkStatus : uint8_t { kConnected, kLine, kReceived, kUnwritable, kFull, kFailed };
+
+struct LinkEvent {
+  int link;
+  LinkStatus status;
+  Slice text;
+};
+
+struct ReplicaSyncAckEvent {
+  uint64_t client;
+};
+
+struct ReplicaAckEvent {
+};
+
+struct ReplicaFileSentEvent {
+  uint64_t client;
+};
+
+struct ReplicaGoneEvent {
+  uint64_t client;
+};
+
+struct DatasetReadEvent {
+  uint64_t replicas;
+};
+
+struct PrimaryGoneEvent {
+  int db;
+  bool broken;
+};
+
+struct PublishEvent {
+  Slice channel;
+  Slice message;
+  bool sharded;
+};
+
+struct ExportSnapshotDoneEvent {
+  uint64_t client;
+};
+
+struct ExportDrainedEvent {
+  uint64_t client;
+  uint64_t remaining;
+};
+
+struct ImportRefusedEvent {
+  uint64_t client;
+  Slice command;
+  Slice error;
+};
+
+struct SlotClientClosingEvent {
+  uint64_t client;
+  Slice reason;
+};
+
+struct SlotClientGoneEvent {
+  uint64_t client;
+};
+
+struct SlotsSweptEvent {
+};
+
+struct FlushedEvent {
+  std::optional<int> slot;
+};
+
+using EventVariant = std::variant<
+  LoadedEvent,
+  SavedEvent,
+  SaveFailedEvent,
+  FlushallEvent,
+  AclDeniedEvent,
+  AofFailedEvent,
+  PanicEvent,
+  LinkEvent,
+  ReplicaSyncAckEvent,
+  ReplicaAckEvent,
+  ReplicaFileSentEvent,
+  ReplicaGoneEvent,
+  DatasetReadEvent,
+  PrimaryGoneEvent,
+  PublishEvent,
+  ExportSnapshotDoneEvent,
+  ExportDrainedEvent,
+  ImportRefusedEvent,
+  SlotClientClosingEvent,
+  SlotClientGoneEvent,
+  SlotsSweptEvent,
+  FlushedEvent>;
+
+// A class, so that Hooks can declare it without this header.
+struct Event : EventVariant {
+  using EventVariant::EventVariant;
+};
+
+}  // namespace kvasir

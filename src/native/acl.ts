@@ -1,0 +1,42 @@
+/** Compiled ACL users: native/core/state/acl.h. */
+import type { Int } from './types.js';
+
+/** Patterns are bytes. `access`: 1 read, 2 write, 3 both. */
+export interface CompiledKeyPattern {
+  pattern: string;
+  access: number;
+}
+
+/** native/core/state/acl.h; names of users and patterns are latin1 bytes. */
+export interface CompiledSelector {
+  allCommands: boolean;
+  allKeys: boolean;
+  allChannels: boolean;
+  allDatabases: boolean;
+  /** By Command.id: 1 if it is allowed. */
+  commands: Uint8Array;
+  /** Command.id with the first arguments that it is allowed with. */
+  firstArguments: readonly [Int, readonly string[]][];
+  /** access: 1 read, 2 write, 3 both. */
+  keys: readonly CompiledKeyPattern[];
+  channels: readonly string[];
+  databases: readonly Int[];
+}
+
+export interface CompiledUser {
+  name: string;
+  enabled: boolean;
+  /** Any password is right. */
+  nopass: boolean;
+  /** SHA-256 in hexadecimal. */
+  passwords: readonly string[];
+  /** The root selector first. */
+  selectors: readonly CompiledSelector[];
+}
+
+export interface AclBinding {
+  /** Also closes subscribers that have lost access to their channels. */
+  setUser(compiled: CompiledUser): void;
+  /** Also closes the user's clients. */
+  removeUser(name: string): void;
+}

@@ -1,0 +1,56 @@
+/** The slot map and the keys of slots. */
+import type { SlotImportRecord } from './rdb.js';
+import type { ClientId, Int, Utf8 } from './types.js';
+
+/** native/core/state/cluster_map.h. Nodes are numbers; four endpoints each, plain and TLS, over IPv4 and IPv6. */
+export interface ClusterMapState {
+  myself: number;
+  /** Our primary, or `myself` on a primary; -1 if unknown. */
+  primary: number;
+  up: boolean;
+  /** By slot; -1: nobody. */
+  owners: Int16Array;
+  /** Slot and node, in turns. */
+  migrating: readonly Int[];
+  importing: readonly Int[];
+  endpoints: readonly Utf8[];
+}
+
+export interface ClientTransport {
+  tls: boolean;
+  ipv6: boolean;
+}
+
+export interface LoadedSlots {
+  imports: SlotImportRecord[];
+  open: string;
+}
+
+/** @wakesLoop */
+export interface ClusterBinding {
+  setMap(map: ClusterMapState): void;
+  /** Counts over all databases. */
+  countKeys(slot: Int): number;
+  /** `ranges` holds the first and the last slot of each range. */
+  slotsWithKeys(ranges: readonly Int[]): Int[];
+  hasKeys(): boolean;
+  /** For a script's client, returns the transport of its caller. */
+  transportOf(client: ClientId): ClientTransport;
+  /** Deletes the keys of these slots between turns, and propagates the deletions. */
+  sweep(slots: readonly Int[]): void;
+  finishSweeps(): void;
+  /** Keys of hidden slots are visible only to commands that name them. */
+  setHidden(slots: readonly Int[], hidden: boolean): void;
+  /** The migrations recorded in the file that was loaded last. */
+  loadedSlots(): LoadedSlots;
+  /** Delivers to this server's subscribers only. */
+  publish(channel: Buffer, message: Buffer, sharded: boolean): void;
+  /** Sends the running command to replicas unchanged. */
+  replicateCommand(): void;
+  /** Sends the running command to replicas and the AOF unchanged. */
+  propagateCommand(): void;
+  /** Sends a command to replicas and the AOF, as part of the running command if there is one. */
+  propagate(argv: readonly string[]): void;
+  /** Locks a file until the server stops. Returns '', 'busy' or the text of errno. */
+  lockFile(path: string): string;
+}

@@ -1,0 +1,59 @@
+/** Events that the core emits. They are delivered synchronously, often in the middle of a turn. */
+import type { LoadResult } from './rdb.js';
+import type { ClientId, Int, Uint64 } from './types.js';
+
+/** `received`: the payload is complete. `unwritable`: it cannot be stored. `full`: the limit of `links.buffer` is reached. */
+export type LinkStatus = 'connected' | 'line' | 'received' | 'unwritable' | 'full' | 'failed';
+
+export type NativeEvent =
+  // An RDB load that continued between turns has ended.
+  | { type: 'loaded'; result: LoadResult }
+  // A background save has ended. A failure has the fields of SaveFailure.
+  | { type: 'saved'; save: Int }
+  | { type: 'save-failed'; save: Int; operation: string; error: string }
+  // FLUSHALL is running, and the RDB file must follow.
+  | { type: 'flushall' }
+  // An entry for ACL LOG.
+  | {
+      type: 'acl-denied';
+      reason: string;
+      context: string;
+      username: string;
+      object: string;
+      clientInfo: string;
+    }
+  // Fatal: the AOF cannot be written, or a propagated command cannot be applied.
+  | { type: 'aof-failed' }
+  | { type: 'panic' }
+  // Progress of an outbound link. `text` is the line or the error.
+  | { type: 'link'; link: Int; status: LinkStatus; text: string }
+  // REPLCONF ACK from a replica that is finishing a full sync.
+  | { type: 'replica-sync-ack'; client: ClientId }
+  // Any REPLCONF ACK, while `replication.reportAcks` is on.
+  | { type: 'replica-ack' }
+  | { type: 'replica-file-sent'; client: ClientId }
+  | { type: 'replica-gone'; client: ClientId }
+  // The snapshot of a diskless sync has been read to its end; `replicas` are still connected.
+  | { type: 'dataset-read'; replicas: Uint64 }
+  // `broken`: a protocol error rules out a partial resync.
+  | { type: 'primary-gone'; db: Int; broken: boolean }
+  // A message for the cluster bus.
+  | { type: 'publish'; channel: string; message: string; sharded: boolean }
+  | { type: 'export-snapshot-done'; client: ClientId }
+  // The threshold of `migration.awaitDrain` is reached.
+  | { type: 'export-drained'; client: ClientId; remaining: Uint64 }
+  | { type: 'import-refused'; client: ClientId; command: string; error: string }
+  | { type: 'slot-client-closing'; client: ClientId; reason: string }
+  | { type: 'slot-client-gone'; client: ClientId }
+  | { type: 'slots-swept' }
+  // A slot or, without `slot`, a database has been flushed.
+  | { type: 'flushed'; slot?: Int };
+
+export type EventOf<Type extends NativeEvent['type']> = Extract<NativeEvent, { type: Type }>;
+
+/** One handler for every event, so that an event without a handler fails the build. */
+export type EventHandlers = { readonly [Type in NativeEvent['type']]: (event: EventOf<Type>) => void };
+
+export function dispatchEvent(handlers: EventHandlers, event: NativeEvent): void {
+  (handlers[event.type] as (event: NativeEvent) => void)(event);
+}

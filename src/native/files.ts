@@ -1,0 +1,47 @@
+/** File operations that need no server. */
+import type { Int } from './types.js';
+
+/** Figures of the values of one type in one database; sizes in bytes. */
+export interface RdbProfile {
+  readonly keys: number;
+  readonly expires: number;
+  readonly expired: number;
+  readonly keyBytes: number;
+  readonly elements: number;
+  readonly elementBytes: number;
+  readonly mostElements: number;
+  readonly longestElement: number;
+  readonly elementsP99: number;
+  readonly elementsP90: number;
+  readonly elementsP50: number;
+  readonly sizeP99: number;
+  readonly sizeP90: number;
+  readonly sizeP50: number;
+}
+
+/** @cpp RdbCheck::Verdict */
+export type RdbVerdict = 'sound' | 'bad' | 'broken';
+
+/** What the check of an RDB file has found: native/core/persist/rdb_check.h. */
+export interface RdbFindings {
+  readonly verdict: RdbVerdict;
+  /** Lines, one character per byte. */
+  readonly text: string;
+  readonly offset: number;
+  readonly strangeVersion: boolean;
+  readonly keys: number;
+  readonly expires: number;
+  readonly expired: number;
+  readonly functions: number;
+  readonly scripts: number;
+  /** By database, then by type: string, list, set, zset, hash, module, stream. */
+  readonly profiles: readonly (readonly RdbProfile[])[];
+}
+
+export interface FilesBinding {
+  /** See descriptors.ts. Returns a descriptor, or a negated errno. */
+  openDescriptor(path: string, flags: Int): Int;
+  closeDescriptor(fd: Int): void;
+  /** Reads an RDB file to its end; undefined if it cannot be opened. `profiled` adds statistics of the values. */
+  checkRdb(path: string, profiled: boolean): RdbFindings | undefined;
+}

@@ -1,0 +1,36 @@
+/** Operations on the process that Node does not offer. */
+import type { Int, Uint64, Utf8 } from './types.js';
+
+export type ThreadKind = 'main' | 'background';
+
+export interface ProcessBinding {
+  /** For sd_notify and syslog. A leading `@` selects the abstract namespace. False if it was not delivered. */
+  unixDatagramSend(address: Utf8, message: Utf8): boolean;
+  /** Sets both limits of RLIMIT_NOFILE. Returns '' or the text of errno. */
+  setOpenFilesLimit(limit: Uint64): string;
+  /** Sets the command line that ps shows. False if it is too long. */
+  setTitle(title: string): boolean;
+  /** A `logfile` of '' is standard output. `fatal`: also report signals that end the process. */
+  installCrashReport(logfile: string, version: string, fatal: boolean): void;
+  /** Logs the stack after `ms` unless it is called again first; 0 turns it off. */
+  setWatchdog(ms: number): void;
+  disableTransparentHugePages(): boolean;
+  /** Has malloc serve objects up to 32 MB from its heap instead of separate mappings. */
+  keepLargeObjectsInHeap(): void;
+  /**
+   * Lets JavaScript use most of this thread's stack instead of 984 KB, so that Lua recurses as deeply as in
+   * Valkey.
+   */
+  deepenStack(): void;
+  /** Sets a thread's CPU affinity. Returns '' or the text of errno. */
+  setThreadCpus(thread: ThreadKind, cpus: readonly Int[]): string;
+  /** 16 bytes, or '' for any seed. The first call in the process decides. False: a different seed is in use. */
+  claimHashSeed(wanted: string): boolean;
+  /** Replaces this process with another program. Returns the text of errno on failure. */
+  execute(path: Utf8, words: readonly Utf8[]): string;
+  /** System and user time in µs: of the process, of its ended children, of this thread. */
+  cpuUsage(): [number, number, number, number, number, number];
+  /** The clock that measures durations, as Valkey names it. */
+  clockName(): string;
+  compilerVersion(): string;
+}

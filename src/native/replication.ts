@@ -1,0 +1,108 @@
+/** The replication log and the connections of replicas. Calls for a closed client do nothing. */
+import type { ClientId, Setter } from './types.js';
+
+/** native/core/state/replica_link.h describes the stages. @cpp ReplicaStage */
+export type ReplicaStage =
+  | 'none'
+  | 'wait-save'
+  | 'saving'
+  | 'sending'
+  | 'online'
+  | 'transmitted'
+  | 'loads-apart';
+
+/** @cpp PauseReason */
+export type PauseReason = 'failover' | 'shutdown' | 'client';
+
+export interface ReplicaFigures {
+  id: number;
+  stage: ReplicaStage;
+  /** Its listening port; 0 if not announced. */
+  port: number;
+  address: string;
+  /** In the cluster; '': it did not say. */
+  nodeId: string;
+  /** 0xMMmmpp; 0: it did not say. */
+  version: number;
+  rdbClientId: number;
+  ackOffset: number;
+  /** Seconds since its last ACK. */
+  ackAge: number;
+  /** Seconds for which the transfer of the data set has made no progress. */
+  stuckFor: number;
+  /** Bytes of the stream that wait for it. */
+  behind: number;
+  initialOffset: number;
+  eof: boolean;
+  psync2: boolean;
+  dualChannel: boolean;
+  /** Its connection checks integrity: the data set that is sent there needs no checksum. */
+  skipChecksum: boolean;
+  rdbOnly: boolean;
+  rdbChannel: boolean;
+  withoutData: boolean;
+  withoutFunctions: boolean;
+  oldProtocol: boolean;
+  /** It has replies that are not sent. */
+  pendingOutput: boolean;
+}
+
+/** The replication log: native/core/state/replication.h. */
+export interface HistoryFigures {
+  recording: boolean;
+  offset: number;
+  /** The backlog has the `length` bytes behind this offset. */
+  firstOffset: number;
+  length: number;
+  /** Bytes of the log that a reader still needs. */
+  held: number;
+  /** -1: the stream names it before the next command. */
+  streamDb: number;
+}
+
+export interface ReplicationBinding {
+  state(): HistoryFigures;
+  replicas(): ReplicaFigures[];
+  /** Also works for a client that has only sent REPLCONF so far. */
+  describe(client: ClientId): ReplicaFigures | undefined;
+  recordFrom(offset: number): void;
+  stopRecording(): void;
+  setOffset(offset: number): void;
+  /** Adds `bytes` to the offsets of everything recorded. */
+  shift(bytes: number): void;
+  /** Makes the client a replica. `oldProtocol`: it sent SYNC. */
+  attach(client: ClientId, oldProtocol: boolean): void;
+  /** `held`: the log is not sent before the replica's first ACK. */
+  setStage(client: ClientId, stage: ReplicaStage, held: boolean): void;
+  /** Positions the replica in the log. Returns the bytes that follow, or -1 if they are no longer held. */
+  feedFrom(client: ClientId, offset: number): number;
+  /** Copies the position of another replica that waits for the same save. */
+  feedLike(client: ClientId, otherClient: ClientId): void;
+  /** The bytes of the log retained for a closed RDB connection, or -1. */
+  retainedBytes(client: ClientId): number;
+  /** Stops retaining the log for an RDB connection, open or closed. */
+  release(client: ClientId): void;
+  /** Sends bytes that are not part of the log. */
+  send(client: ClientId, bytes: string): void;
+  /** Sends a file, preceded by its length. Returns the text of errno on failure. */
+  sendFile(client: ClientId, path: string): string | undefined;
+  close(client: ClientId): void;
+  closeAfterReply(client: ClientId): void;
+  closeDatasetPipe(): void;
+  ping(): void;
+  /** The number of replicas that count for min-replicas-to-write. */
+  setGoodReplicas: Setter<number, 'core.good_replicas'>;
+  /** Puts a SELECT before the next command in the log, for a replica that joins. */
+  forceSelect(): void;
+  setRole(replica: boolean, primaryAddress: string): void;
+  /** Pauses writes, or for 'client' all commands, until unpause(). */
+  pause(reason: PauseReason): void;
+  unpause(reason: PauseReason): void;
+  /** Called when the server becomes a replica. */
+  rejectBlockedClients(): void;
+  /** Sends a command to replicas only. */
+  append(argv: readonly string[]): void;
+  requestAcks(): void;
+  /** Whether every acknowledgement emits `replica-ack`. */
+  reportAcks: Setter<boolean, 'core.replication.tells_acks'>;
+}

@@ -1,0 +1,95 @@
+/** Scripts and functions: native/core/engine/scripts.h. */
+import type { Int, Opaque, Setter, Uint64 } from './types.js';
+
+/** The decisions that native/addon/script_watchdog.h leaves to TypeScript. */
+export interface ScriptSupervisor {
+  /** Called every 10 ms at an arbitrary point of a script. Returns true to terminate it. */
+  interrupt(): boolean;
+  /** The script was terminated, and none of its `finally` blocks has run. Returns the reply. */
+  terminated(): ProgramReply;
+  /** Whether the heap can take this many more bytes. */
+  hasRoom(bytes: number): boolean;
+}
+
+/** `written`: the script has made changes that will not be undone. */
+export interface ScriptState {
+  written: boolean;
+  fromPrimary: boolean;
+}
+
+export interface ScriptsBinding {
+  /** Returns the function with which a Lua script runs commands. */
+  bytesCaller(): Opaque<(...argv: string[]) => ReplyValue>;
+  /** The same for JavaScript functions, whose strings are text. */
+  textCaller(): Opaque<(...argv: CommandArgument[]) => ReplyValue>;
+  /** The names that a numeric CommandArgument refers to. */
+  commandNames(): string[];
+  /** Must be called once, before the first command. */
+  supervise(supervisor: Opaque<ScriptSupervisor>): void;
+  /** Calls `work` with the watchdog's interrupts on. Returns undefined if it was terminated. */
+  watch<T extends NonNullable<unknown>>(work: Opaque<() => T>): Opaque<T | undefined>;
+  /** From now on a full heap raises V8's limit instead of aborting the process. */
+  growHeap(): void;
+  /** Sets the bytes of JavaScript heap that count in used_memory. */
+  setRetainedBytes(bytes: Uint64): void;
+  /** Whether the running command comes from our primary or from a file. */
+  isReplaying(): boolean;
+  /** Makes a script callable by its digest, or a function by its name. For flags see src/scripting/flags.ts. */
+  declare(kind: ProgramKind, name: string, id: Int, flags: number): void;
+  forget(kind: ProgramKind, name: string): void;
+  /** Sets the protocol of the replies that the running script gets. */
+  setResp(version: number): void;
+  /** Where the running script's writes go: 1 the AOF, 2 replicas, 3 both. */
+  replicateTo(targets: number): void;
+  /** Checks the caller's ACL permissions; undefined for an unknown command. */
+  mayRun(argv: readonly string[]): boolean | undefined;
+  state(): ScriptState;
+  /** The command that started the running script, if one is running. */
+  calledBy(): string[] | undefined;
+  /** Runs one turn in which other clients get -BUSY. */
+  serveWhileBusy(kind: ProgramKind): void;
+  endBusy(): void;
+  /** The sources of the function libraries, which snapshots store. */
+  libraries(): string[];
+  clearLibraries(): void;
+  addLibrary(source: string): void;
+  removeLibrary(source: string): void;
+  /** The payload of FUNCTION DUMP. */
+  dump(): string;
+  /** Returns the sources in a payload, or an error message. */
+  parseDump(payload: string): string[] | string;
+  /** Lets scripts run commands that are flagged noscript. */
+  allowAllCommands: Setter<boolean, 'engine.scripts.allow_all_commands'>;
+}
+
+/**
+ * Text, bytes, or a number, which crosses the border for a fraction of what a string costs. As a command's name it is that word of
+ * JsHost.words; behind it one from 0 up to 2^31 - 1 is its digits, and -1 - n is what the program was called with: the nth of its keys
+ * and arguments, from 0.
+ */
+export type CommandArgument = string | Uint8Array | number;
+
+/** A reply as it is sent: bytes. An error that a command of the program has had already begins with "!", and is counted once. */
+export interface EncodedReply {
+  readonly encoded: string;
+}
+
+/** A bulk string, an integer below 2^53, or any reply. */
+export type ProgramReply = string | Buffer | number | EncodedReply;
+
+export type ProgramKind = 'script' | 'function';
+
+/** Strings are bytes, a character each (latin1), or text: as the program's language has them. Lua gets a Buffer for a huge string. */
+export type ReplyValue =
+  | string // a bulk string
+  | number // an integer
+  | null // nothing, in either protocol
+  | boolean // RESP3
+  | ReplyValue[]
+  | { readonly ok: string } // a status, such as OK
+  | { readonly err: string } // an error, beginning with its code: "WRONGTYPE Operation ..."
+  | { readonly double: number } // these are RESP3's
+  | { readonly map: ReplyValue[] } // keys and values in turns
+  | { readonly set: ReplyValue[] }
+  | { readonly bigNumber: string }
+  | { readonly verbatim: string; readonly format: string };

@@ -1,0 +1,35 @@
+/** TLS configuration. */
+
+/** Files by name, latin1 bytes; '': none. */
+export interface TlsIdentity {
+  certificate: string;
+  key: string;
+  password: string;
+}
+
+/** native/addon/tls_contexts.h */
+export interface TlsOptions {
+  server: TlsIdentity;
+  client: TlsIdentity;
+  caFile: string;
+  caDirectory: string;
+  dhParameters: string;
+  protocols: string;
+  ciphers: string;
+  ciphersuites: string;
+  preferServerCiphers: boolean;
+  sessionCaching: boolean;
+  sessionCacheSize: number;
+  /** Seconds. */
+  sessionCacheTimeout: number;
+}
+
+export type TlsAuthClients = 'yes' | 'no' | 'optional';
+export type TlsAuthClientsUser = 'CN' | 'URI' | 'off';
+
+export interface TlsBinding {
+  /** Reloads the files. Returns '', or an error message if nothing was changed. */
+  configure(options: TlsOptions): string;
+  /** Applies to new connections. */
+  setClientAuth(certificate: TlsAuthClients, user: TlsAuthClientsUser): void;
+}
