@@ -1,4 +1,6 @@
 /** The embedding API: Kvasir servers inside a Node.js program. See docs/embedding.md. */
+
+export { type CommandReply, ReplyError } from './base/reply-reader.js';
 export { type ClusterOptions, createCluster, type EmbeddedCluster } from './embedded/cluster.js';
 export { createServer, EmbeddedServer } from './embedded/server.js';
 export type {
@@ -9,4 +11,3 @@ export type {
   ServerConfig,
   ServerOptions,
 } from './embedded/types.js';
-export { type CommandReply, ReplyError } from './resp/reader.js';

@@ -5,13 +5,13 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { toPath } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { CommandTable } from '../commands/registry.js';
-import { toPath } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
-import { strerror } from '../config/errno.js';
 import type { NativeServer } from '../native/addon.js';
-import type { Log } from '../observability/log.js';
 import type { UserDeclaration } from './declarations.js';
 import { parseAclFile, writeAclFile } from './file.js';
 import { AclLog, type Refusal } from './log.js';

@@ -3,9 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { toPath } from '../config/bytes.js';
-import { strerror } from '../config/errno.js';
-import { syncDirectory } from '../persistence/sync-directory.js';
+import { toPath } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
+import { syncDirectory } from '../base/sync-directory.js';
 import { joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
 import { User } from './user.js';

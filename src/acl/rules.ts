@@ -3,7 +3,7 @@
  * bytes.
  */
 
-import { cString } from '../config/bytes.js';
+import { cString } from '../base/bytes.js';
 
 /** Why a rule cannot be applied, with Valkey's words. */
 export const RULE_ERRORS = {

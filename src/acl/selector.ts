@@ -6,9 +6,9 @@
  * shown; and as what these rules come to, which is what the data plane checks.
  */
 
+import { asciiLower, cString } from '../base/bytes.js';
 import type { Command, CommandTable } from '../commands/registry.js';
 import { ACL_CATEGORY_NAMES } from '../commands/spec.js';
-import { asciiLower, cString } from '../config/bytes.js';
 import type { CompiledSelector } from '../native/acl.js';
 import { hasSpaces, type RuleError } from './rules.js';
 

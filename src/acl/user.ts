@@ -1,7 +1,7 @@
 /** An ACL user: whether it may log in and how, and its selectors. */
 
 import { createHash } from 'node:crypto';
-import { asciiLower, cString } from '../config/bytes.js';
+import { asciiLower, cString } from '../base/bytes.js';
 import { splitWords } from '../config/quoting.js';
 import type { CompiledUser } from '../native/acl.js';
 import type { RuleError } from './rules.js';

@@ -1,8 +1,8 @@
 /** `kvasir check-aof`: what it reads and writes; the rest is src/persistence/check-aof.ts. */
 import { readSync } from 'node:fs';
+import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { checkAof } from '../persistence/check-aof.js';
 import { reportRdb } from '../persistence/check-rdb.js';
-import { KVASIR_VERSION, VALKEY_VERSION } from '../version.js';
 import { checkRdbIo } from './check-rdb.js';
 
 export function runCheckAof(program: string, args: readonly string[]): number {

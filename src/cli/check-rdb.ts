@@ -1,8 +1,8 @@
 /** `kvasir check-rdb`: what it reads and writes; the rest is src/persistence/check-rdb.ts. */
 import { writeSync } from 'node:fs';
+import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { openAddon } from '../native/addon.js';
 import { type CheckRdbIo, checkRdb } from '../persistence/check-rdb.js';
-import { KVASIR_VERSION, VALKEY_VERSION } from '../version.js';
 
 export const checkRdbIo: CheckRdbIo = {
   out: (text) => writeAll(1, text),

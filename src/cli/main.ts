@@ -3,7 +3,7 @@
  * for argument.
  */
 import { Command } from 'commander';
-import { KVASIR_VERSION, VALKEY_VERSION } from '../version.js';
+import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';

@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
+import { VALKEY_VERSION, versionLine } from '../base/version.js';
 import { AddonError } from '../native/load.js';
-import { VALKEY_VERSION, versionLine } from '../version.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { testMemory } from './memory-test.js';

@@ -4,12 +4,12 @@
  * which judges requests by it.
  */
 import { monotonicMs } from '../base/clock.js';
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SlotFields } from '../native/rdb.js';
-import type { Log } from '../observability/log.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { PeerTls } from '../server/tls.js';

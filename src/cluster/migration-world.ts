@@ -1,9 +1,9 @@
 /** Slot migrations among the other parts of a server: what migration/world.ts asks for. */
 import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
+import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import type { Log } from '../observability/log.js';
 import type { ClusterBus } from './bus/core.js';
 import { HANDOVER_PAUSE } from './bus/doubtful.js';
 import type { ClusterNode } from './bus/node.js';

@@ -4,10 +4,10 @@
  * place is locked before it does.
  */
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, unlinkSync, writeSync } from 'node:fs';
-import { toPath } from '../config/bytes.js';
+import { toPath } from '../base/bytes.js';
+import { errorCode, strerror } from '../base/errno.js';
+import { syncDirectory } from '../base/sync-directory.js';
 import { joinPath } from '../config/directory.js';
-import { errorCode, strerror } from '../config/errno.js';
-import { syncDirectory } from '../persistence/sync-directory.js';
 
 /** Why the file cannot be had, in the words of the log. */
 export class NodesFileError extends Error {}

@@ -1,7 +1,7 @@
 /** The cluster. */
 
-import { clusterHandlers } from './cluster-handlers.js';
-import { help } from './help.js';
+import { clusterHandlers } from '../handlers/cluster.js';
+import { help } from '../handlers/help.js';
 import {
   block,
   command,

@@ -1,6 +1,6 @@
 /** CLIENT and its subcommands. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import {
   command,
   group,

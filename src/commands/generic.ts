@@ -1,6 +1,6 @@
 /** Commands on keys of any type. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import {
   block,
   command,

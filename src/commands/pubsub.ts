@@ -1,6 +1,6 @@
 /** Publish and subscribe. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import { command, group, keyAt, keysFrom, multiple, native, optional, pattern, string } from './spec.js';
 
 export const pubsubCommands = group('pubsub', [

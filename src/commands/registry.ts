@@ -8,12 +8,12 @@
  * never its full name, by which ACL rules, COMMAND INFO and statistics know it.
  */
 
+import type { TsHandler } from '../handlers/context.js';
 import type { NativeCommand } from '../native/commands.js';
 import { bitmapCommands } from './bitmap.js';
 import { clusterCommands } from './cluster.js';
 import { connectionCommands } from './connection.js';
 import { connectionClientCommands } from './connection-client.js';
-import type { TsHandler } from './context.js';
 import { genericCommands } from './generic.js';
 import { geoCommands } from './geo.js';
 import { hashCommands } from './hash.js';

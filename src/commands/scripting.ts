@@ -1,6 +1,6 @@
 /** Scripts and functions. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import {
   functionDelete,
   functionDump,
@@ -16,7 +16,7 @@ import {
   scriptKill,
   scriptLoad,
   scriptShow,
-} from './scripting-handlers.js';
+} from '../handlers/scripting.js';
 import {
   command,
   group,

@@ -11,8 +11,8 @@ import {
   aclSave,
   aclSetuser,
   aclUsers,
-} from './acl-handlers.js';
-import { help } from './help.js';
+} from '../handlers/acl.js';
+import { help } from '../handlers/help.js';
 import { command, group, integer, multiple, native, oneof, optional, string, token } from './spec.js';
 
 export const serverAclCommands = group('server', [

@@ -1,6 +1,6 @@
 /** COMMAND and its subcommands. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import {
   commandCount,
   commandDocs,
@@ -9,7 +9,7 @@ import {
   commandInfo,
   commandInfoAll,
   commandList,
-} from './introspection.js';
+} from '../handlers/introspection.js';
 import { command, group, multiple, oneof, optional, pattern, string } from './spec.js';
 
 export const serverCommandCommands = group('server', [

@@ -5,9 +5,9 @@ import {
   configResetStatCommand,
   configRewriteCommand,
   configSetCommand,
-} from './config-handlers.js';
-import { help } from './help.js';
-import { moduleListCommand, moduleLoadCommand, moduleUnloadCommand } from './module-handlers.js';
+} from '../handlers/config.js';
+import { help } from '../handlers/help.js';
+import { moduleListCommand, moduleLoadCommand, moduleUnloadCommand } from '../handlers/module.js';
 import { block, command, group, multiple, multipleWithToken, optional, string } from './spec.js';
 
 export const serverConfigCommands = group('server', [

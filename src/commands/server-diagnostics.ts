@@ -1,6 +1,6 @@
 /** Looking inside a running server: COMMANDLOG, SLOWLOG, LATENCY, MEMORY. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import {
   commandlogGet,
   commandlogLen,
@@ -18,7 +18,7 @@ import {
   slowlogGet,
   slowlogLen,
   slowlogReset,
-} from './observability-handlers.js';
+} from '../handlers/observability.js';
 import {
   command,
   group,

@@ -1,10 +1,11 @@
 /** The server: databases, persistence, replication and the rest that has no file of its own. */
 
-import { debugCommand } from './debug.js';
-import { info, lolwut } from './observability-handlers.js';
-import { bgRewriteAof, bgSave, save } from './persistence-handlers.js';
-import { replicaOf } from './replication-handlers.js';
-import { shutdown } from './shutdown.js';
+import { debugCommand } from '../handlers/debug.js';
+import { info, lolwut } from '../handlers/observability.js';
+import { bgRewriteAof, bgSave, save } from '../handlers/persistence.js';
+import { replicaOf } from '../handlers/replication.js';
+import { shutdown } from '../handlers/shutdown.js';
+import { failover, psync, role, sync } from '../handlers/sync.js';
 import {
   block,
   command,
@@ -19,7 +20,6 @@ import {
   string,
   token,
 } from './spec.js';
-import { failover, psync, role, sync } from './sync-handlers.js';
 
 export const serverCommands = group('server', [
   command('bgrewriteaof', {

@@ -6,7 +6,7 @@
  * Names of flags, categories and types are those that COMMAND INFO, COMMAND DOCS and ACL CAT show to clients.
  */
 
-import type { TsHandler } from './context.js';
+import type { TsHandler } from '../handlers/context.js';
 
 /**
  * The bits of command flags. They are Valkey's, and native/core/state/command.h has the same. The gaps are flags of

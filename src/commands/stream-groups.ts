@@ -1,6 +1,6 @@
 /** Consumer groups of streams. */
 
-import { help } from './help.js';
+import { help } from '../handlers/help.js';
 import {
   block,
   command,

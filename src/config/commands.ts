@@ -1,7 +1,7 @@
 // CONFIG GET, SET and REWRITE. `args` are the arguments behind the subcommand, latin1; the command table has
 // checked their number already. RESETSTAT belongs to the statistics.
 
-import { ErrorReply, OK, type Reply, SYNTAX_ERROR } from '../resp/reply.js';
+import { ErrorReply, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
 import type { Config, SetContext } from './config.js';
 import { type RewriteOptions, rewriteConfig } from './rewrite.js';
 

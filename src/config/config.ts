@@ -4,8 +4,8 @@
 // refused, or a hook that applies one fails, every parameter of the call has its old value again, and the hooks that
 // belong to the call have run once more on the old values. Listeners of onChange hear only of changes that hold.
 
+import { asciiLower, cString } from '../base/bytes.js';
 import { globMatch, hasWildcard } from '../base/glob.js';
-import { asciiLower, cString } from './bytes.js';
 import { ProcessDirectory, type WorkingDirectory } from './directory.js';
 import {
   DENY_LOADING,

@@ -3,8 +3,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, mkdirSync, realpathSync, statSync } from 'node:fs';
-import { fromUtf8, toPath, toUtf8 } from './bytes.js';
-import { strerror } from './errno.js';
+import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
 
 export interface WorkingDirectory {
   /** Absolute, latin1 bytes; empty when the directory no longer exists. */

@@ -5,10 +5,10 @@
 // back, since a server does not start from half a configuration.
 
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { asciiLower, cString, fromUtf8, toPath, toUtf8 } from './bytes.js';
+import { asciiLower, cString, fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { errorCode, strerror } from '../base/errno.js';
 import { type Config, findParameter } from './config.js';
 import { absolutePath, joinPath } from './directory.js';
-import { errorCode, strerror } from './errno.js';
 import { expandWildcard, isWildcard } from './include.js';
 import { isMultiple } from './parameter.js';
 import { quote, splitWords } from './quoting.js';

@@ -2,7 +2,7 @@
 // files only where the pattern names the dot, the result in byte order. A pattern without a match gives nothing.
 
 import { lstatSync, readdirSync } from 'node:fs';
-import { toPath } from './bytes.js';
+import { toPath } from '../base/bytes.js';
 import { joinPath } from './directory.js';
 
 const MAGIC = /[*?[]/;

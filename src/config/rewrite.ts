@@ -7,9 +7,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, unlinkSync, writeSync } from 'node:fs';
-import { asciiLower, toPath } from './bytes.js';
+import { asciiLower, toPath } from '../base/bytes.js';
+import { errorCode, strerror } from '../base/errno.js';
 import { type Config, findParameter } from './config.js';
-import { errorCode, strerror } from './errno.js';
 import { DEBUG, type Parameter, type RewrittenLine } from './parameter.js';
 import { parameters } from './parameters.js';
 import { splitWords } from './quoting.js';

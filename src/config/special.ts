@@ -1,6 +1,6 @@
 // The parameters with a syntax of their own: how their words are read, printed and written to the file.
 
-import { asciiLower, cString } from './bytes.js';
+import { asciiLower, cString } from '../base/bytes.js';
 import { formatDouble, formatMemory, parseDouble, parseLoose, parseMemory } from './numbers.js';
 import type { Codec, Parsed, RewrittenLine } from './parameter.js';
 import { quote } from './quoting.js';

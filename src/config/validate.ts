@@ -1,7 +1,7 @@
 // Validity of single values beyond their type. Null: valid.
 
 import { isIPv4, isIPv6 } from 'node:net';
-import { cString } from './bytes.js';
+import { cString } from '../base/bytes.js';
 import type { Surroundings, Verdict } from './parameter.js';
 
 const MAX_IP_LENGTH = 45;

@@ -3,7 +3,7 @@
 // In memory: bool is a boolean, choice its first spelling, flags the words in table order, text a latin1 string or
 // null, int a signed 64-bit BigInt, special whatever its codec says.
 
-import { asciiLower, cString } from './bytes.js';
+import { asciiLower, cString } from '../base/bytes.js';
 import { formatMemory, parseInteger, parseLoose, parseMemory } from './numbers.js';
 import type {
   ChoiceParameter,

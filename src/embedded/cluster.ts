@@ -1,9 +1,9 @@
 /** createCluster(): a throwaway cluster of embedded servers, for tests. */
 import { monotonicMs } from '../base/clock.js';
+import { type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
 import { SLOTS } from '../cluster/bus/wire.js';
-import { type CommandReply, ReplyError } from '../resp/reader.js';
 import { closedError } from './instance.js';
 import { FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';

@@ -1,8 +1,8 @@
 /** One run of an embedded server, from listen() to its end. */
 import { resolve } from 'node:path';
+import { fromUtf8, toUtf8 } from '../base/bytes.js';
 import { ServerError } from '../base/server-error.js';
 import { parseBindAddress } from '../config/bind-address.js';
-import { fromUtf8, toUtf8 } from '../config/bytes.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { checkDescriptor } from '../native/descriptors.js';
 import { Server, type StartOptions } from '../server/server.js';

@@ -1,9 +1,9 @@
 /** The connection behind call(): pipelined RESP2 over a socket pair. */
 import { Socket } from 'node:net';
 import { isUint8Array } from 'node:util/types';
+import { type CommandReply, ReplyError, ReplyReader } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
-import { type CommandReply, ReplyError, ReplyReader } from '../resp/reader.js';
 import { invalidArgument } from './options.js';
 import type { CommandArgument } from './types.js';
 

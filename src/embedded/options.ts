@@ -1,5 +1,5 @@
 /** Turns the options of createServer() into a configuration, through the loader that reads valkey.conf. */
-import { fromUtf8, toUtf8 } from '../config/bytes.js';
+import { fromUtf8, toUtf8 } from '../base/bytes.js';
 import { type Config, findParameter } from '../config/config.js';
 import type { PrivateDirectory } from '../config/directory.js';
 import { ConfigError, isDirective, loadDirectives } from '../config/file.js';

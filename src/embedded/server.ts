@@ -6,10 +6,10 @@ import { EventEmitter } from 'node:events';
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
+import type { CommandReply } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
-import type { CommandReply } from '../resp/reader.js';
 import { closedError, type Endpoint, type Instance, LocalInstance } from './instance.js';
 import { decodeUtf8, encodeCommand, LocalClient } from './local-client.js';
 import {

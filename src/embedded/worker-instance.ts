@@ -1,8 +1,8 @@
 /** Runs a LocalInstance on a worker thread (worker.ts) and forwards calls to it. */
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { packageRoot } from '../base/package-root.js';
 import { ServerError } from '../base/server-error.js';
-import { packageRoot } from '../package-root.js';
 import { closedError, type Endpoint, type Instance, type InstanceSpec } from './instance.js';
 import {
   claim,

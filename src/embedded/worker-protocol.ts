@@ -1,6 +1,7 @@
 /** The messages between WorkerInstance and worker.ts. */
+
+import { errorCode } from '../base/errno.js';
 import { ServerError } from '../base/server-error.js';
-import { errorCode } from '../config/errno.js';
 
 export type WorkerRequest =
   | { readonly method: 'start' | 'connect' }

@@ -3,8 +3,8 @@
  * (a checkout, or a machine no prebuilt file fits) and then for `prebuilds/<platform>-<arch>`.
  */
 import { createRequire } from 'node:module';
-import { packageRoot } from '../package-root.js';
-import { IS_RELOCATED } from '../version.js';
+import { packageRoot } from '../base/package-root.js';
+import { IS_RELOCATED } from '../base/version.js';
 
 type Loader = ((dir: string) => unknown) & { resolve(dir: string): string };
 

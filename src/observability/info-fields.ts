@@ -4,11 +4,11 @@
  */
 
 import { arch, machine, release, totalmem, type } from 'node:os';
+import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
 import type { LoadFigures } from '../native/rdb.js';
 import type { CounterName, PausedClients } from '../native/stats.js';
-import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../version.js';
 import { humanBytes, ratio, safeName, seconds } from './format.js';
 import { ALLOCATOR, memoryFigures } from './memory.js';
 import type { ObservedServer } from './source.js';

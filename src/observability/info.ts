@@ -1,5 +1,5 @@
 /** INFO: which sections are asked for, and their text. The fields are in info-fields.ts. */
-import { asciiLower, cString } from '../config/bytes.js';
+import { asciiLower, cString } from '../base/bytes.js';
 import { type InfoField, type InfoSection, infoSections } from './info-fields.js';
 import type { ObservedServer } from './source.js';
 

@@ -16,15 +16,15 @@ import {
   truncateSync,
   writeSync,
 } from 'node:fs';
+import { toPath } from '../base/bytes.js';
+import { errorCode, strerror } from '../base/errno.js';
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import { toPath } from '../config/bytes.js';
+import { syncDirectory } from '../base/sync-directory.js';
 import { joinPath } from '../config/directory.js';
-import { errorCode, strerror } from '../config/errno.js';
 import { openForCore } from '../native/descriptors.js';
-import type { Log } from '../observability/log.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
 import { removeFile } from './replace-file.js';
-import { syncDirectory } from './sync-directory.js';
 
 export interface AofPlace {
   /** The directory that `dir` names, absolute. */

@@ -4,10 +4,10 @@
  * are served what may be served meanwhile.
  */
 import { readSync } from 'node:fs';
+import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AofLoadStep } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
-import type { Log } from '../observability/log.js';
 import type { AofFiles } from './aof-files.js';
 import type { AofFile, Manifest } from './aof-manifest.js';
 

@@ -6,13 +6,14 @@
  * is on disk before the next one relies on it, so that a crash between any two leaves a manifest whose files hold all
  * that was acknowledged.
  */
+
+import type { Log } from '../base/log.js';
 import { sleep } from '../base/timers.js';
-import type { ShutdownFlags } from '../commands/shutdown.js';
 import type { Config } from '../config/config.js';
+import type { ShutdownFlags } from '../handlers/shutdown.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AofWriterState } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
-import type { Log } from '../observability/log.js';
 import { AofFatal, AofFiles } from './aof-files.js';
 import { type AofLoadResult, loadAof, loadAofNow, type RdbPart } from './aof-load.js';
 import { Manifest } from './aof-manifest.js';

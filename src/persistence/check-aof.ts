@@ -4,8 +4,8 @@
  */
 import { closeSync, fstatSync, ftruncateSync, openSync, readFileSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { fromUtf8, toPath, toUtf8 } from '../config/bytes.js';
-import { strerror } from '../config/errno.js';
+import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
 import { manifestErrorLines } from './aof-files.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
 import type { RdbVerdict } from './check-rdb.js';

@@ -3,8 +3,8 @@
  * valkey-check-rdb, since scripts read it; what the lines in the middle say is the core's (native/core/persist/rdb_check.h).
  */
 import { writeFileSync } from 'node:fs';
-import { fromUtf8, toPath } from '../config/bytes.js';
-import { strerror } from '../config/errno.js';
+import { fromUtf8, toPath } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
 import type { RdbFindings, RdbProfile } from '../native/files.js';
 
 export interface CheckRdbIo {

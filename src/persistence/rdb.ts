@@ -6,14 +6,16 @@
  * A file is replaced whole or not at all: it is written under another name, synced, renamed, and the directory synced.
  */
 
+import { toPath } from '../base/bytes.js';
+import { strerror } from '../base/errno.js';
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import type { ShutdownFlags } from '../commands/shutdown.js';
-import { toPath } from '../config/bytes.js';
+import { syncDirectory } from '../base/sync-directory.js';
 import type { Config } from '../config/config.js';
 import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath } from '../config/directory.js';
-import { strerror } from '../config/errno.js';
 import type { SavePoint } from '../config/special.js';
+import type { ShutdownFlags } from '../handlers/shutdown.js';
 import type { NativeServer } from '../native/addon.js';
 import type {
   LoadOptions,
@@ -23,13 +25,11 @@ import type {
   SaveFileOptions,
   SignalLine,
 } from '../native/rdb.js';
-import type { Log } from '../observability/log.js';
 import { NO_SAVE, type SaveEffect, type SaveEvent, saveStep } from './background-save.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { removeFile, replaceFile } from './replace-file.js';
 import type { SlotsInFiles } from './slots-in-files.js';
 import type { RunningWrite, SnapshotFiles } from './snapshot-files.js';
-import { syncDirectory } from './sync-directory.js';
 
 /** `missing`: there is no such file. */
 export type RdbLoaded = LoadResult | 'missing';

@@ -2,7 +2,7 @@
  * DEBUG PAUSE-AFTER-FORK: tests have the process stop (SIGSTOP) in a full sync - a primary when the data set has left, a replica
  * with two channels before it asks for the stream - and let it go on with SIGCONT.
  */
-import type { Log } from '../observability/log.js';
+import type { Log } from '../base/log.js';
 
 export class DebugPause {
   on = false;

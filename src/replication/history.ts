@@ -6,8 +6,8 @@
  * one (native/core/state/replication.h).
  */
 import { randomBytes } from 'node:crypto';
+import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
-import type { Log } from '../observability/log.js';
 
 /** No history. */
 export const NO_ID = '0'.repeat(40);

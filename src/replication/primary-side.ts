@@ -1,11 +1,11 @@
 /** Runs the state machine of a primary's replicas (primary-core.ts) on the core's connections and saves. */
 import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
+import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFileOptions } from '../native/rdb.js';
 import type { ReplicaFigures } from '../native/replication.js';
-import type { Log } from '../observability/log.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { RunningWrite, SnapshotFiles } from '../persistence/snapshot-files.js';
 import { AckWaits } from './ack-waits.js';

@@ -3,17 +3,17 @@
  * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
  */
 import { monotonicMs } from '../base/clock.js';
+import type { Log } from '../base/log.js';
+import { ErrorReply, NO_REPLY, type Reply, Status } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ReplicationFields } from '../native/rdb.js';
 import type { ReplicaFigures } from '../native/replication.js';
 import type { InfoField } from '../observability/info-fields.js';
-import type { Log } from '../observability/log.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import { replyOf } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { SnapshotFiles } from '../persistence/snapshot-files.js';
-import { ErrorReply, NO_REPLY, type Reply, Status } from '../resp/reply.js';
 import type { ReplicaDrain } from '../server/shutdown.js';
 import { DebugPause } from './debug-pause.js';
 import {

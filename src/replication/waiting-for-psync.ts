@@ -3,8 +3,9 @@
  * one. What they are going to ask for is kept: by the connection as long as it is there, then by a place in the
  * stream, for a while. The words of the log are Valkey's.
  */
+
+import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
-import type { Log } from '../observability/log.js';
 
 interface Waiting {
   name: string;

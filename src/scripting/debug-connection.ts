@@ -1,5 +1,5 @@
 /** The connection of a client that debugs a script, in the middle of its EVAL: read and written while everything else stands still. */
-import { oneLine } from '../config/bytes.js';
+import { oneLine } from '../base/bytes.js';
 import type { NativeServer } from '../native/addon.js';
 import type { DebugClient } from './lua/debugger.js';
 

@@ -2,12 +2,12 @@
  * SCRIPT DEBUG: who wants the next script debugged, and the sessions. A session keeps everything else waiting, as every script
  * does; with YES its changes are taken back when it ends, with SYNC they stay.
  */
-import { oneLine } from '../config/bytes.js';
+import { oneLine } from '../base/bytes.js';
+import type { Log } from '../base/log.js';
+import type { RespVersion } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramReply, ReplyValue } from '../native/scripts.js';
-import type { Log } from '../observability/log.js';
-import type { RespVersion } from '../resp/reply.js';
 import { DebugConnection } from './debug-connection.js';
 import type { Execution } from './execution.js';
 import { Debugger } from './lua/debugger.js';

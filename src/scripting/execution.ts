@@ -5,10 +5,11 @@
  * Control comes here in two ways. Scripts count their steps and call tick(). The watchdog calls interrupt() by the clock, which
  * covers steps that take long or allocate much.
  */
+
+import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scripts.js';
-import type { Log } from '../observability/log.js';
 import { HeapLimit } from './heap-limit.js';
 import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';

@@ -1,7 +1,7 @@
 /** Function libraries in JavaScript (`#!js name=...`), beside those in Lua. */
 
+import type { RespVersion } from '../base/reply.js';
 import type { ProgramReply } from '../native/scripts.js';
-import type { RespVersion } from '../resp/reply.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
 import { ScriptStopped } from './lua/value.js';
 import {

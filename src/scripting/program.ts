@@ -1,6 +1,7 @@
 /** Programs inside the server, whatever their language. */
+
+import type { RespVersion } from '../base/reply.js';
 import type { ProgramKind, ProgramReply } from '../native/scripts.js';
-import type { RespVersion } from '../resp/reply.js';
 
 export interface Program {
   /**

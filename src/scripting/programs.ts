@@ -1,11 +1,11 @@
 /** The programs of one server: scripts, functions, and the one that runs. */
-import { oneLine } from '../config/bytes.js';
+import { oneLine } from '../base/bytes.js';
+import type { Log, LogLevel } from '../base/log.js';
+import type { RespVersion } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import { cut, cutDetached } from '../native/joined.js';
 import type { ProgramReply } from '../native/scripts.js';
-import type { Log, LogLevel } from '../observability/log.js';
-import type { RespVersion } from '../resp/reply.js';
 import { Debugging } from './debugging.js';
 import { Execution } from './execution.js';
 import { Functions } from './functions.js';

@@ -1,8 +1,8 @@
 /** A command's reply as programs inside the server get it, before it becomes a value of their language. */
 
-import { oneLine } from '../config/bytes.js';
+import { oneLine } from '../base/bytes.js';
+import { formatDouble, type RespVersion } from '../base/reply.js';
 import type { ReplyValue } from '../native/scripts.js';
-import { formatDouble, type RespVersion } from '../resp/reply.js';
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 

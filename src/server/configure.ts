@@ -1,12 +1,12 @@
 /** The first step of a server's life: read the configuration and set up the log. */
 import { ruleContext } from '../acl/acl.js';
 import { type UserDeclaration, UserDeclarations } from '../acl/declarations.js';
+import { Log } from '../base/log.js';
 import { CommandTable } from '../commands/registry.js';
 import { Config } from '../config/config.js';
 import type { WorkingDirectory } from '../config/directory.js';
 import type { Directives } from '../config/file.js';
 import { openAddon } from '../native/addon.js';
-import { Log } from '../observability/log.js';
 
 /** Everything a Server is built from. It serves one Server only. */
 export interface ServerSetup {

@@ -1,4 +1,4 @@
-import type { ServerContext } from '../commands/context.js';
+import type { ServerContext } from '../handlers/context.js';
 import type { SignalLine } from '../native/rdb.js';
 
 /** What an entry point adds to a Server. Everything optional belongs to a process and is absent when embedded. */

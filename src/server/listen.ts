@@ -4,14 +4,14 @@
  */
 import { relative } from 'node:path';
 import { getSystemErrorName } from 'node:util';
+import { fromUtf8 } from '../base/bytes.js';
+import { errorCode } from '../base/errno.js';
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { parseBindAddress } from '../config/bind-address.js';
-import { fromUtf8 } from '../config/bytes.js';
 import type { Config } from '../config/config.js';
-import { errorCode } from '../config/errno.js';
 import type { NativeServer } from '../native/addon.js';
-import type { Log } from '../observability/log.js';
 import type { Tls } from './tls.js';
 
 /** Of `sun_path`, without its NUL. */

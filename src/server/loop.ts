@@ -8,14 +8,14 @@
  */
 
 import { monotonicMs } from '../base/clock.js';
-import type { ClientContext, CommandCall } from '../commands/context.js';
+import type { Log, LogLevel } from '../base/log.js';
+import { ErrorReply, encodeReply } from '../base/reply.js';
 import type { CommandTable } from '../commands/registry.js';
+import type { ClientContext, CommandCall } from '../handlers/context.js';
 import type { NativeServer } from '../native/addon.js';
 import { openAddon } from '../native/addon.js';
 import type { NativeEvent } from '../native/events.js';
 import { cutDetached } from '../native/joined.js';
-import type { Log, LogLevel } from '../observability/log.js';
-import { ErrorReply, encodeReply } from '../resp/reply.js';
 
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
 /**

@@ -1,6 +1,8 @@
 /** Keeps the core's settings in step with the configuration. */
 
+import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
+import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { type Config, findParameter } from '../config/config.js';
 import type {
   BoolName,
@@ -13,8 +15,6 @@ import type {
 } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ParametersBinding } from '../native/settings.js';
-import type { Log } from '../observability/log.js';
-import { REDIS_VERSION, VALKEY_VERSION } from '../version.js';
 
 type ValueOf<Name extends ParameterName> = Name extends BoolName
   ? boolean

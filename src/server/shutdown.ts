@@ -6,9 +6,10 @@
  *
  * It commits only after every step has agreed or FORCE has overruled it. After a refusal or an abort the server keeps serving.
  */
-import type { ShutdownControl } from '../commands/context.js';
-import type { ShutdownFlags, ShutdownOutcome } from '../commands/shutdown.js';
-import type { Log } from '../observability/log.js';
+
+import type { Log } from '../base/log.js';
+import type { ShutdownControl } from '../handlers/context.js';
+import type { ShutdownFlags, ShutdownOutcome } from '../handlers/shutdown.js';
 
 /** Runs synchronously. Returns null, or the reason why ending now is unsafe. `report` publishes progress. */
 export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => void) => string | null;

@@ -12,13 +12,13 @@ import {
   type SecureContextOptions,
   type SecureVersion,
 } from 'node:tls';
+import { toPath, toUtf8 } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
-import { toPath, toUtf8 } from '../config/bytes.js';
+import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';
 import type { TlsIdentity, TlsOptions } from '../native/tls.js';
-import type { Log } from '../observability/log.js';
 
 /** What INFO says of a certificate. */
 export interface CertificateFacts {

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { packageRoot } from '../../src/base/package-root.js';
 import { Config } from '../../src/config/config.js';
 import { loadConfig, parseArguments } from '../../src/config/file.js';
-import { packageRoot } from '../../src/package-root.js';
 import { WAIT_MS } from '../support/timeouts.js';
 import { codeBlocks, PAGES, readPage } from './pages.js';
 

@@ -6,9 +6,9 @@
  */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { CommandCall } from '../../src/commands/context.js';
+import { encodeReply, type Reply } from '../../src/base/reply.js';
 import { ALL_GROUPS, type Command, CommandTable } from '../../src/commands/registry.js';
-import { encodeReply, type Reply } from '../../src/resp/reply.js';
+import type { CommandCall } from '../../src/handlers/context.js';
 import { parseReply, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 import { withoutProse } from './prose.js';

@@ -7,11 +7,11 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { encodeReply, type Reply } from '../../src/base/reply.js';
 import { Config } from '../../src/config/config.js';
 import { PrivateDirectory } from '../../src/config/directory.js';
 import { type Directives, loadConfig, parseArguments } from '../../src/config/file.js';
 import { parameters } from '../../src/config/parameters.js';
-import { encodeReply, type Reply } from '../../src/resp/reply.js';
 import { parseReply, RespClient } from './resp-client.js';
 import { findValkeyServer } from './valkey.js';
 

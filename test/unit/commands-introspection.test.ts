@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { CommandCall } from '../../src/commands/context.js';
+import { encodeReply, type Reply } from '../../src/base/reply.js';
 import { CommandTable } from '../../src/commands/registry.js';
 import { serverCommandCommands } from '../../src/commands/server-command.js';
 import { command, group, keyAt, native, string } from '../../src/commands/spec.js';
-import { encodeReply, type Reply } from '../../src/resp/reply.js';
+import type { CommandCall } from '../../src/handlers/context.js';
 import { parseReply, RespError } from '../support/resp-client.js';
 
 const tiny = new CommandTable([

@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { Log } from '../../src/base/log.js';
 import { takeSignals } from '../../src/cli/process/signals.js';
 import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
-import type { ShutdownFlags, ShutdownWord } from '../../src/commands/shutdown.js';
 import { Config } from '../../src/config/config.js';
-import { Log } from '../../src/observability/log.js';
+import type { ShutdownFlags, ShutdownWord } from '../../src/handlers/shutdown.js';
 import {
   type ReplicaDrain,
   Shutdown,

@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { Log, type LogFormat, type LogTimestampFormat } from '../../src/observability/log.js';
+import { Log, type LogFormat, type LogTimestampFormat } from '../../src/base/log.js';
 
 const server = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache/valkey-peer'), 'bin/valkey-server');
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Log } from '../../src/base/log.js';
 import { CommandTable } from '../../src/commands/registry.js';
-import { Log } from '../../src/observability/log.js';
 import { Loop } from '../../src/server/loop.js';
 
 vi.mock('../../src/base/clock.js', () => ({ monotonicMs: () => Date.now() }));

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ReplyError, ReplyReader } from '../../src/resp/reader.js';
+import { ReplyError, ReplyReader } from '../../src/base/reply-reader.js';
 
 test('replies are the same however the stream is cut', () => {
   const bytes = Buffer.from(

@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { Log } from '../../src/base/log.js';
 import {
   adjustOpenFilesLimit,
   bannerText,
@@ -21,7 +22,6 @@ import {
   runSystemChecks,
   type SystemFiles,
 } from '../../src/cli/process/system-checks.js';
-import { Log } from '../../src/observability/log.js';
 
 let lines: string[];
 let log: Log;

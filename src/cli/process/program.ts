@@ -1,16 +1,16 @@
 /** The standalone server: a Server plus what belongs to its process (daemonizing, limits, pid file, signals, exit code). */
 import { resolve } from 'node:path';
+import { fromUtf8 } from '../../base/bytes.js';
+import type { Log } from '../../base/log.js';
 import { ServerError } from '../../base/server-error.js';
-import { fromUtf8 } from '../../config/bytes.js';
+import { VALKEY_VERSION } from '../../base/version.js';
 import type { Config } from '../../config/config.js';
 import { ProcessDirectory } from '../../config/directory.js';
 import { ConfigError, loadConfig } from '../../config/file.js';
 import { openAddon } from '../../native/addon.js';
-import type { Log } from '../../observability/log.js';
 import { configure, type ServerSetup } from '../../server/configure.js';
 import { ListenError } from '../../server/listen.js';
 import { Server } from '../../server/server.js';
-import { VALKEY_VERSION } from '../../version.js';
 import type { ServerStart } from '../server.js';
 import { applyCpuLists } from './cpu-affinity.js';
 import { DaemonSide, startDaemon } from './daemon.js';

@@ -5,11 +5,11 @@
  * Tools wait for these lines, so their wording is part of the interface.
  */
 import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
-import { toPath } from '../../config/bytes.js';
-import { strerror } from '../../config/errno.js';
+import { toPath } from '../../base/bytes.js';
+import { strerror } from '../../base/errno.js';
+import type { Log } from '../../base/log.js';
+import { BUILD, KVASIR_VERSION, VALKEY_VERSION } from '../../base/version.js';
 import type { ProcessBinding } from '../../native/process.js';
-import type { Log } from '../../observability/log.js';
-import { BUILD, KVASIR_VERSION, VALKEY_VERSION } from '../../version.js';
 
 /** Descriptors kept for files, listening sockets and logs on top of `maxclients`. */
 export const RESERVED_DESCRIPTORS = 32;

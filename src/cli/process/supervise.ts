@@ -5,8 +5,8 @@
  * leading `@`, a name in the abstract namespace. upstart is told by stopping ourselves once.
  */
 
+import type { Log } from '../../base/log.js';
 import type { ProcessBinding } from '../../native/process.js';
-import type { Log } from '../../observability/log.js';
 
 export type SupervisedMode = 'no' | 'upstart' | 'systemd' | 'auto';
 

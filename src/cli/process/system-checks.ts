@@ -4,7 +4,7 @@
  * show any machine.
  */
 import { readFileSync } from 'node:fs';
-import type { Log } from '../../observability/log.js';
+import type { Log } from '../../base/log.js';
 
 /** The first line of a file without its line end, or null when it cannot be read. */
 export type SystemFiles = (path: string) => string | null;

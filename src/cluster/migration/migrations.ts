@@ -1,6 +1,6 @@
 /** All migrations of slots that a node has to do with, the newest first: orders, messages, and what befalls the node. */
 
-import { asciiLower, cString } from '../../config/bytes.js';
+import { asciiLower, cString } from '../../base/bytes.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
 import type { SlotRange } from '../bus/slot-set.js';

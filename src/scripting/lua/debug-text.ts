@@ -1,8 +1,8 @@
 /** Values and replies as the debugger shows them, in Valkey's notation. */
 
+import { formatDouble, type RespVersion } from '../../base/reply.js';
 import { quote } from '../../config/quoting.js';
 import type { ReplyValue } from '../../native/scripts.js';
-import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import { numberText } from './number-text.js';
 import { LuaTable } from './table.js';
 import { LuaObject, type LuaValue } from './value.js';

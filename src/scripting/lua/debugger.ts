@@ -3,8 +3,8 @@
  * which `valkey-cli --ldb` knows.
  */
 
+import type { RespVersion } from '../../base/reply.js';
 import type { ReplyValue } from '../../native/scripts.js';
-import type { RespVersion } from '../../resp/reply.js';
 import { CallFrames } from './call-frames.js';
 import { replyText, valueText } from './debug-text.js';
 import { messageOf, SCRIPT_NAME } from './engine.js';

@@ -1,8 +1,8 @@
 /** Scripts and function libraries in Lua. */
 
-import { oneLine } from '../../config/bytes.js';
+import { oneLine } from '../../base/bytes.js';
+import type { RespVersion } from '../../base/reply.js';
 import type { EncodedReply, ProgramReply } from '../../native/scripts.js';
-import type { RespVersion } from '../../resp/reply.js';
 import { programFlags } from '../flags.js';
 import {
   type CompiledLibrary,

@@ -2,7 +2,7 @@
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
-import { asciiLower, asciiUpper } from '../../config/bytes.js';
+import { asciiLower, asciiUpper } from '../../base/bytes.js';
 import { reserve, reserveString } from './allocation.js';
 import { format } from './format.js';
 import { HugeString } from './huge-string.js';

@@ -1,8 +1,8 @@
 /** What Lua programs get from commands, and what becomes of what they return. The rules are Valkey's. */
 
-import { oneLine } from '../../config/bytes.js';
+import { oneLine } from '../../base/bytes.js';
+import { formatDouble, type RespVersion } from '../../base/reply.js';
 import type { ProgramReply, ReplyValue } from '../../native/scripts.js';
-import { formatDouble, type RespVersion } from '../../resp/reply.js';
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { TableIteration } from './iteration.js';
 import { toInteger } from './library.js';

@@ -3,10 +3,10 @@
  */
 
 import { createHash } from 'node:crypto';
+import { formatDouble, type RespVersion } from '../../base/reply.js';
+import { REDIS_VERSION, VALKEY_VERSION } from '../../base/version.js';
 import { apply } from '../../native/joined.js';
 import type { ReplyValue } from '../../native/scripts.js';
-import { formatDouble, type RespVersion } from '../../resp/reply.js';
-import { REDIS_VERSION, VALKEY_VERSION } from '../../version.js';
 import { reserve } from './allocation.js';
 import { HugeString } from './huge-string.js';
 import { raised } from './positions.js';

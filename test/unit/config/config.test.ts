@@ -2,12 +2,12 @@ import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { ErrorReply, OK } from '../../../src/base/reply.js';
 import { configGet, configRewrite, configSet } from '../../../src/config/commands.js';
 import { Config, findParameter, isSensitive } from '../../../src/config/config.js';
 import { PrivateDirectory } from '../../../src/config/directory.js';
 import { HIDDEN, type Parameter } from '../../../src/config/parameter.js';
 import { parameters } from '../../../src/config/parameters.js';
-import { ErrorReply, OK } from '../../../src/resp/reply.js';
 
 const context = { loading: false, local: false };
 let root: string;

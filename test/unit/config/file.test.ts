@@ -13,12 +13,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { ErrorReply, OK } from '../../../src/base/reply.js';
 import { configRewrite, configSet } from '../../../src/config/commands.js';
 import { Config } from '../../../src/config/config.js';
 import { PrivateDirectory, ProcessDirectory } from '../../../src/config/directory.js';
 import { ConfigError, loadConfig, parseArguments } from '../../../src/config/file.js';
 import { debugText, rewrittenText } from '../../../src/config/rewrite.js';
-import { ErrorReply, OK } from '../../../src/resp/reply.js';
 
 let root: string;
 let directives: string[][];

@@ -2,7 +2,7 @@
  * MODULE. C modules are not part of Kvasir: none is ever loaded, and the commands say so as a Valkey does that has none
  * and finds nothing to load.
  */
-import { ErrorReply, type Reply } from '../resp/reply.js';
+import { ErrorReply, type Reply } from '../base/reply.js';
 import type { CommandCall } from './context.js';
 
 /** MODULE LIST */

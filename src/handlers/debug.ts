@@ -3,9 +3,6 @@
  * a subsystem (persistence, replication, cluster, lists) come with it.
  */
 
-import { parseMemory } from '../config/numbers.js';
-import { rewriteConfig } from '../config/rewrite.js';
-import type { CrashKind, DebugBinding } from '../native/debug.js';
 import {
   Double,
   ErrorReply,
@@ -19,10 +16,13 @@ import {
   SetReply,
   Status,
   Verbatim,
-} from '../resp/reply.js';
+} from '../base/reply.js';
+import { parseMemory } from '../config/numbers.js';
+import { rewriteConfig } from '../config/rewrite.js';
+import type { CrashKind, DebugBinding } from '../native/debug.js';
 import type { CommandCall, TsHandler } from './context.js';
 import { helpReply } from './help.js';
-import { debugLoadAof, debugReload } from './persistence-handlers.js';
+import { debugLoadAof, debugReload } from './persistence.js';
 
 interface Subcommand {
   /** Numbers of arguments, with `debug` and the subcommand's name. */

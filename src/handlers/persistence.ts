@@ -1,7 +1,7 @@
 /** SAVE and what DEBUG has to do with files of data. */
 
+import { ErrorReply, OK, type Reply, Status } from '../base/reply.js';
 import type { ReplyEffect } from '../persistence/effects.js';
-import { ErrorReply, OK, type Reply, Status } from '../resp/reply.js';
 import type { CommandCall } from './context.js';
 
 /** No reason given: the log has it. */

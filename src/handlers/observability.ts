@@ -1,12 +1,12 @@
 /** INFO, COMMANDLOG, SLOWLOG, LATENCY, MEMORY and LOLWUT, as handlers of the command table. */
-import { asciiLower } from '../config/bytes.js';
+import { asciiLower } from '../base/bytes.js';
+import { Double, ErrorReply, MapReply, OK, type Reply, Verbatim } from '../base/reply.js';
+import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { parseDouble, parseInteger } from '../config/numbers.js';
 import { pour } from '../observability/art.js';
 import { infoText } from '../observability/info.js';
 import { latencyGraph, latencyReport } from '../observability/latency.js';
 import { memoryFigures, memoryReport } from '../observability/memory.js';
-import { Double, ErrorReply, MapReply, OK, type Reply, Verbatim } from '../resp/reply.js';
-import { REDIS_VERSION, VALKEY_VERSION } from '../version.js';
 import type { CommandCall } from './context.js';
 import { MAX_NAMES, TOO_MANY_NAMES } from './introspection.js';
 

@@ -1,9 +1,9 @@
 /** PSYNC, SYNC, FAILOVER and ROLE. REPLCONF, WAIT and WAITAOF are the core's. */
 
-import { asciiLower } from '../config/bytes.js';
+import { asciiLower } from '../base/bytes.js';
+import { ErrorReply, type Reply, SYNTAX_ERROR } from '../base/reply.js';
 import { parseInteger } from '../config/numbers.js';
 import type { FailoverTarget } from '../replication/replication.js';
-import { ErrorReply, type Reply, SYNTAX_ERROR } from '../resp/reply.js';
 import type { CommandCall } from './context.js';
 
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');

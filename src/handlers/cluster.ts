@@ -1,12 +1,6 @@
 /** CLUSTER: what is not about keys (native/core/commands/cluster/cluster.cc). The work is done by src/cluster/bus. */
-import type { Refusal, SetSlot } from '../cluster/bus/commands.js';
-import type { Asker, SlotsNode } from '../cluster/bus/views.js';
-import { SLOTS } from '../cluster/bus/wire.js';
-import type { Cluster } from '../cluster/cluster.js';
-import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
-import { rangesText } from '../cluster/migration/ranges.js';
-import { asciiLower } from '../config/bytes.js';
-import { parseInteger } from '../config/numbers.js';
+
+import { asciiLower } from '../base/bytes.js';
 import {
   ErrorReply,
   MapReply,
@@ -16,7 +10,14 @@ import {
   Status,
   SYNTAX_ERROR,
   Verbatim,
-} from '../resp/reply.js';
+} from '../base/reply.js';
+import type { Refusal, SetSlot } from '../cluster/bus/commands.js';
+import type { Asker, SlotsNode } from '../cluster/bus/views.js';
+import { SLOTS } from '../cluster/bus/wire.js';
+import type { Cluster } from '../cluster/cluster.js';
+import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
+import { rangesText } from '../cluster/migration/ranges.js';
+import { parseInteger } from '../config/numbers.js';
 import type { CommandCall, TsHandler } from './context.js';
 
 const DISABLED = new ErrorReply('ERR This instance has cluster support disabled');

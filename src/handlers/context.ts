@@ -1,15 +1,15 @@
 /** What a command handler written in TypeScript is given: the server it runs in and the client that sent the command. */
 
 import type { Acl } from '../acl/acl.js';
+import type { Log } from '../base/log.js';
+import type { Reply, RespVersion } from '../base/reply.js';
 import type { Cluster } from '../cluster/cluster.js';
-import type { Log } from '../observability/log.js';
+import type { CommandTable } from '../commands/registry.js';
 import type { ObservedServer } from '../observability/source.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
-import type { Reply, RespVersion } from '../resp/reply.js';
 import type { Programs } from '../scripting/programs.js';
-import type { CommandTable } from './registry.js';
 import type { ShutdownFlags, ShutdownOutcome } from './shutdown.js';
 
 /** What introspection needs. */

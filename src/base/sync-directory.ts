@@ -1,6 +1,6 @@
 /** What a rename has to be followed by, or a crash of the machine may undo it. */
 import { closeSync, fsyncSync, openSync } from 'node:fs';
-import { errorCode } from '../config/errno.js';
+import { errorCode } from './errno.js';
 
 export function syncDirectory(path: Buffer): void {
   const fd = openSync(path, 'r');

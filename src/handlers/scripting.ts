@@ -1,8 +1,8 @@
 /** SCRIPT and FUNCTION. */
 
 import { globMatch } from '../base/glob.js';
+import { ErrorReply, MapReply, OK, type Reply, SetReply, Status } from '../base/reply.js';
 import type { ProgramKind } from '../native/scripts.js';
-import { ErrorReply, MapReply, OK, type Reply, SetReply, Status } from '../resp/reply.js';
 import type { RestorePolicy } from '../scripting/functions.js';
 import { LibraryError } from '../scripting/program.js';
 import type { CommandCall, TsHandler } from './context.js';

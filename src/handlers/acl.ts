@@ -2,11 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import type { Selector } from '../acl/selector.js';
 import { DEFAULT_USER } from '../acl/user.js';
-import { asciiLower } from '../config/bytes.js';
+import { asciiLower } from '../base/bytes.js';
+import { Double, ErrorReply, MapReply, OK, type Reply, SetReply } from '../base/reply.js';
+import { ACL_CATEGORY_NAMES } from '../commands/spec.js';
 import { parseInteger } from '../config/numbers.js';
-import { Double, ErrorReply, MapReply, OK, type Reply, SetReply } from '../resp/reply.js';
 import type { CommandCall } from './context.js';
-import { ACL_CATEGORY_NAMES } from './spec.js';
 
 const DEFAULT_LOG_COUNT = 10;
 const PASSWORD_BITS = 256;

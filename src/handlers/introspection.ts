@@ -11,10 +11,9 @@ import {
   SetReply,
   Status,
   SYNTAX_ERROR,
-} from '../resp/reply.js';
-import type { CommandCall, CommandTableContext } from './context.js';
-import { getKeys, hasKeys } from './keys.js';
-import type { Command, CommandTable } from './registry.js';
+} from '../base/reply.js';
+import { getKeys, hasKeys } from '../commands/keys.js';
+import type { Command, CommandTable } from '../commands/registry.js';
 import {
   ACL_CATEGORY_NAMES,
   type Argument,
@@ -22,7 +21,8 @@ import {
   HIDDEN_COMMAND_FLAGS,
   KEY_FLAG_NAMES,
   type KeySpec,
-} from './spec.js';
+} from '../commands/spec.js';
+import type { CommandCall, CommandTableContext } from './context.js';
 
 /** These handlers read only the table: they work without a server. */
 type TableCall = CommandCall<CommandTableContext>;

@@ -1,7 +1,8 @@
 /** CONFIG, as handlers of the command table. */
+
+import { OK, type Reply } from '../base/reply.js';
 import { configGet, configRewrite, configSet } from '../config/commands.js';
 import { isSensitive } from '../config/config.js';
-import { OK, type Reply } from '../resp/reply.js';
 import type { CommandCall } from './context.js';
 
 export function configGetCommand({ server }: CommandCall, args: string[]): Reply {

@@ -10,7 +10,7 @@
  * it to RESP2 clients (a map as a flat array, a boolean as 0 or 1, a double as a bulk string).
  */
 
-import { oneLine } from '../config/bytes.js';
+import { oneLine } from './bytes.js';
 
 export type RespVersion = 2 | 3;
 

@@ -1,8 +1,8 @@
 /** HELP replies, derived from the command table. */
 
-import { type Reply, Status } from '../resp/reply.js';
+import { type Reply, Status } from '../base/reply.js';
+import { formatSyntax } from '../commands/syntax.js';
 import type { CommandCall } from './context.js';
-import { formatSyntax } from './syntax.js';
 
 const COLUMNS = 100;
 

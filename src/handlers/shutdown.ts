@@ -1,6 +1,6 @@
 /** SHUTDOWN: its words, which the configuration uses as well, and its handler. */
-import { asciiLower } from '../config/bytes.js';
-import { ErrorReply, NO_REPLY, OK, type Reply, SYNTAX_ERROR } from '../resp/reply.js';
+import { asciiLower } from '../base/bytes.js';
+import { ErrorReply, NO_REPLY, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
 import type { CommandCall } from './context.js';
 
 /** The words of SHUTDOWN, shutdown-on-sigint and shutdown-on-sigterm (where `default` is none of them). */

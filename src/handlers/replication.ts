@@ -1,7 +1,7 @@
 /** REPLICAOF, and SLAVEOF, which is its old name. */
-import { asciiLower } from '../config/bytes.js';
+import { asciiLower } from '../base/bytes.js';
+import { ErrorReply, OK, type Reply, Status } from '../base/reply.js';
 import { parseInteger } from '../config/numbers.js';
-import { ErrorReply, OK, type Reply, Status } from '../resp/reply.js';
 import type { CommandCall } from './context.js';
 
 const HIGHEST_PORT = 65535n;
