@@ -13,7 +13,6 @@
  * UTF-8; a message ends at its first NUL and at 1023 bytes (LOG_MAX_LEN) unless it is raw.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import type { SignalLine } from '../native/rdb.js';
 
 export type LogLevel = 'debug' | 'verbose' | 'notice' | 'warning' | 'nothing';
 export type LogFormat = 'legacy' | 'logfmt' | 'json';
@@ -232,7 +231,10 @@ export class Log {
   }
 
   /** What fromSignal() would write, for native code to do so; undefined: nothing. */
-  signalLine(level: LogLevel, message: string): SignalLine | undefined {
+  signalLine(
+    level: LogLevel,
+    message: string,
+  ): { logfile: string; before: string; after: string } | undefined {
     if (LEVELS[level] < this.#threshold) return undefined;
     const { logfile } = this.#settings;
     return { logfile, before: `${this.pid}:signal-handler (`, after: `) ${toBytes(message)}\n` };

@@ -3,8 +3,13 @@
  * turn is kept until `flush`: a vote must be on disk before anybody hears of it.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer, type Server as TlsServer, connect as tlsConnect } from 'node:tls';
-import type { PeerTls } from '../server/tls.js';
+import {
+  type ConnectionOptions,
+  createServer as createTlsServer,
+  type SecureContextOptions,
+  type Server as TlsServer,
+  connect as tlsConnect,
+} from 'node:tls';
 import { Framer } from './bus/framer.js';
 import type { Link } from './bus/node.js';
 import { Handshakes } from './handshakes.js';
@@ -177,4 +182,11 @@ export class BusSockets {
     this.#outgoing = [];
     this.#early.clear();
   }
+}
+
+/** For sockets of Node: how we accept other servers, and how we come to them. A new object whenever something changes. */
+export interface PeerTls {
+  server: SecureContextOptions;
+  /** One context for all connections: reading the certificates takes milliseconds. */
+  client: Pick<ConnectionOptions, 'secureContext' | 'checkServerIdentity'>;
 }

@@ -1,7 +1,5 @@
 /** The cluster. */
 
-import { clusterHandlers } from '../handlers/cluster.js';
-import { help } from '../handlers/help.js';
 import {
   block,
   command,
@@ -41,7 +39,7 @@ export const clusterCommands = group('cluster', [
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(integer('slot'))],
-        handler: clusterHandlers.addslots,
+        handler: 'typescript',
       }),
 
       command('addslotsrange', {
@@ -51,7 +49,7 @@ export const clusterCommands = group('cluster', [
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(block('range', [integer('start-slot'), integer('end-slot')]))],
-        handler: clusterHandlers.addslotsrange,
+        handler: 'typescript',
       }),
 
       command('bumpepoch', {
@@ -61,7 +59,7 @@ export const clusterCommands = group('cluster', [
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
         tips: ['nondeterministic_output'],
-        handler: clusterHandlers.bumpepoch,
+        handler: 'typescript',
       }),
 
       command('cancelslotmigrations', {
@@ -70,7 +68,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N migrations',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading', 'all_dbs'],
-        handler: clusterHandlers.cancelslotmigrations,
+        handler: 'typescript',
       }),
 
       command('count-failure-reports', {
@@ -82,7 +80,7 @@ export const clusterCommands = group('cluster', [
         tips: ['nondeterministic_output'],
         history: [['9.0.0', 'The count stops growing once the node is in FAIL state.']],
         arguments: [string('node-id')],
-        handler: clusterHandlers['count-failure-reports'],
+        handler: 'typescript',
       }),
 
       command('countkeysinslot', {
@@ -102,7 +100,7 @@ export const clusterCommands = group('cluster', [
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(integer('slot'))],
-        handler: clusterHandlers.delslots,
+        handler: 'typescript',
       }),
 
       command('delslotsrange', {
@@ -112,7 +110,7 @@ export const clusterCommands = group('cluster', [
         arity: -4,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [multiple(block('range', [integer('start-slot'), integer('end-slot')]))],
-        handler: clusterHandlers.delslotsrange,
+        handler: 'typescript',
       }),
 
       command('failover', {
@@ -123,7 +121,7 @@ export const clusterCommands = group('cluster', [
         arity: -2,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [optional(oneof('options', [token('FORCE'), token('TAKEOVER')]))],
-        handler: clusterHandlers.failover,
+        handler: 'typescript',
       }),
 
       command('flushslot', {
@@ -143,7 +141,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N slots',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
-        handler: clusterHandlers.flushslots,
+        handler: 'typescript',
       }),
 
       command('forget', {
@@ -153,7 +151,7 @@ export const clusterCommands = group('cluster', [
         arity: 3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [string('node-id')],
-        handler: clusterHandlers.forget,
+        handler: 'typescript',
       }),
 
       command('getkeysinslot', {
@@ -173,7 +171,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N) for N migrations',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
-        handler: clusterHandlers.getslotmigrations,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -182,7 +180,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('info', {
@@ -192,7 +190,7 @@ export const clusterCommands = group('cluster', [
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
-        handler: clusterHandlers.info,
+        handler: 'typescript',
       }),
 
       command('keyslot', {
@@ -212,7 +210,7 @@ export const clusterCommands = group('cluster', [
         arity: 2,
         flags: ['stale'],
         tips: ['nondeterministic_output'],
-        handler: clusterHandlers.links,
+        handler: 'typescript',
       }),
 
       command('meet', {
@@ -223,7 +221,7 @@ export const clusterCommands = group('cluster', [
         flags: ['admin', 'stale', 'no_async_loading'],
         history: [['4.0.0', 'The bus port can be given.']],
         arguments: [string('ip'), integer('port'), optional(integer('cluster-bus-port', { since: '4.0.0' }))],
-        handler: clusterHandlers.meet,
+        handler: 'typescript',
       }),
 
       command('migrateslots', {
@@ -243,7 +241,7 @@ export const clusterCommands = group('cluster', [
             ]),
           ),
         ],
-        handler: clusterHandlers.migrateslots,
+        handler: 'typescript',
       }),
 
       command('myid', {
@@ -252,7 +250,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: clusterHandlers.myid,
+        handler: 'typescript',
       }),
 
       command('myshardid', {
@@ -262,7 +260,7 @@ export const clusterCommands = group('cluster', [
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
-        handler: clusterHandlers.myshardid,
+        handler: 'typescript',
       }),
 
       command('nodes', {
@@ -273,7 +271,7 @@ export const clusterCommands = group('cluster', [
         arity: 2,
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
-        handler: clusterHandlers.nodes,
+        handler: 'typescript',
       }),
 
       command('replicas', {
@@ -284,7 +282,7 @@ export const clusterCommands = group('cluster', [
         flags: ['admin', 'stale'],
         tips: ['nondeterministic_output'],
         arguments: [string('node-id')],
-        handler: clusterHandlers.replicas,
+        handler: 'typescript',
       }),
 
       command('replicate', {
@@ -300,7 +298,7 @@ export const clusterCommands = group('cluster', [
             block('no-one', [token('NO'), token('ONE')], { since: '9.0.0' }),
           ]),
         ],
-        handler: clusterHandlers.replicate,
+        handler: 'typescript',
       }),
 
       command('reset', {
@@ -311,7 +309,7 @@ export const clusterCommands = group('cluster', [
         arity: -2,
         flags: ['admin', 'noscript', 'stale'],
         arguments: [optional(oneof('reset-type', [token('HARD'), token('SOFT')]))],
-        handler: clusterHandlers.reset,
+        handler: 'typescript',
       }),
 
       command('saveconfig', {
@@ -320,7 +318,7 @@ export const clusterCommands = group('cluster', [
         complexity: 'O(N + S) for N nodes and S slots',
         arity: 2,
         flags: ['admin', 'stale', 'no_async_loading'],
-        handler: clusterHandlers.saveconfig,
+        handler: 'typescript',
       }),
 
       command('set-config-epoch', {
@@ -330,7 +328,7 @@ export const clusterCommands = group('cluster', [
         arity: 3,
         flags: ['admin', 'stale', 'no_async_loading'],
         arguments: [integer('config-epoch')],
-        handler: clusterHandlers['set-config-epoch'],
+        handler: 'typescript',
       }),
 
       command('setslot', {
@@ -350,7 +348,7 @@ export const clusterCommands = group('cluster', [
           ]),
           optional(integer('timeout', { token: 'TIMEOUT', display: 'timeout', since: '8.0.0' })),
         ],
-        handler: clusterHandlers.setslot,
+        handler: 'typescript',
       }),
 
       command('shards', {
@@ -361,7 +359,7 @@ export const clusterCommands = group('cluster', [
         flags: ['loading', 'stale'],
         tips: ['nondeterministic_output'],
         history: [['9.1.0', 'Shards report `id`, and nodes `availability-zone`.']],
-        handler: clusterHandlers.shards,
+        handler: 'typescript',
       }),
 
       command('slaves', {
@@ -375,7 +373,7 @@ export const clusterCommands = group('cluster', [
         deprecatedSince: '5.0.0',
         replacedBy: '`CLUSTER REPLICAS`',
         arguments: [string('node-id')],
-        handler: clusterHandlers.replicas,
+        handler: 'typescript',
       }),
 
       command('slot-stats', {
@@ -414,7 +412,7 @@ export const clusterCommands = group('cluster', [
           ['7.0.0', 'Each node comes with a map of further addresses.'],
           ['9.1.0', 'That map can hold `availability-zone`.'],
         ],
-        handler: clusterHandlers.slots,
+        handler: 'typescript',
       }),
 
       command('syncslots', {
@@ -424,7 +422,7 @@ export const clusterCommands = group('cluster', [
         arity: -3,
         flags: ['admin', 'stale', 'no_async_loading', 'may_replicate'],
         docFlags: ['syscmd'],
-        handler: clusterHandlers.syncslots,
+        handler: 'typescript',
       }),
     ],
   }),

@@ -1,6 +1,5 @@
 /** CLIENT and its subcommands. */
 
-import { help } from '../handlers/help.js';
 import {
   command,
   group,
@@ -72,7 +71,7 @@ export const connectionClientCommands = group('connection', [
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('id', {

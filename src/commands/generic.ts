@@ -1,6 +1,5 @@
 /** Commands on keys of any type. */
 
-import { help } from '../handlers/help.js';
 import {
   block,
   command,
@@ -230,7 +229,7 @@ export const genericCommands = group('generic', [
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['keyspace'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('idletime', {

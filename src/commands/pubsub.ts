@@ -1,6 +1,5 @@
 /** Publish and subscribe. */
 
-import { help } from '../handlers/help.js';
 import { command, group, keyAt, keysFrom, multiple, native, optional, pattern, string } from './spec.js';
 
 export const pubsubCommands = group('pubsub', [
@@ -46,7 +45,7 @@ export const pubsubCommands = group('pubsub', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('numpat', {

@@ -8,7 +8,6 @@
  * never its full name, by which ACL rules, COMMAND INFO and statistics know it.
  */
 
-import type { TsHandler } from '../handlers/context.js';
 import type { NativeCommand } from '../native/commands.js';
 import { bitmapCommands } from './bitmap.js';
 import { clusterCommands } from './cluster.js';
@@ -173,12 +172,6 @@ export class CommandTable {
     this.byName.delete(oldName);
     if (newName !== '') this.byName.set(newName, command);
     return true;
-  }
-
-  /** The TypeScript handler of the command with this id; undefined if it is native or a container. */
-  handler(id: number): TsHandler | undefined {
-    const handler = this.all[id]?.spec.handler;
-    return typeof handler === 'function' ? handler : undefined;
   }
 
   /** The table as the native dispatcher loads it, in the order of ids, under the names commands have now. */

@@ -1,18 +1,5 @@
 /** ACL and its subcommands. */
 
-import {
-  aclCat,
-  aclDeluser,
-  aclGenpass,
-  aclGetuser,
-  aclList,
-  aclLoad,
-  aclLog,
-  aclSave,
-  aclSetuser,
-  aclUsers,
-} from '../handlers/acl.js';
-import { help } from '../handlers/help.js';
 import { command, group, integer, multiple, native, oneof, optional, string, token } from './spec.js';
 
 export const serverAclCommands = group('server', [
@@ -29,7 +16,7 @@ export const serverAclCommands = group('server', [
         arity: -2,
         flags: ['noscript', 'loading', 'stale'],
         arguments: [optional(string('category'))],
-        handler: aclCat,
+        handler: 'typescript',
       }),
 
       command('deluser', {
@@ -40,7 +27,7 @@ export const serverAclCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         arguments: [multiple(string('username'))],
-        handler: aclDeluser,
+        handler: 'typescript',
       }),
 
       command('dryrun', {
@@ -60,7 +47,7 @@ export const serverAclCommands = group('server', [
         arity: -2,
         flags: ['noscript', 'loading', 'stale'],
         arguments: [optional(integer('bits'))],
-        handler: aclGenpass,
+        handler: 'typescript',
       }),
 
       command('getuser', {
@@ -75,7 +62,7 @@ export const serverAclCommands = group('server', [
           ['9.1.0', 'Reports the permitted databases.'],
         ],
         arguments: [string('username')],
-        handler: aclGetuser,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -84,7 +71,7 @@ export const serverAclCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('list', {
@@ -93,7 +80,7 @@ export const serverAclCommands = group('server', [
         complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        handler: aclList,
+        handler: 'typescript',
       }),
 
       command('load', {
@@ -102,7 +89,7 @@ export const serverAclCommands = group('server', [
         complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        handler: aclLoad,
+        handler: 'typescript',
       }),
 
       command('log', {
@@ -113,7 +100,7 @@ export const serverAclCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         history: [['7.2.0', 'Reports `entry-id`, `timestamp-created` and `timestamp-last-updated`.']],
         arguments: [optional(oneof('operation', [integer('count'), token('RESET')]))],
-        handler: aclLog,
+        handler: 'typescript',
       }),
 
       command('save', {
@@ -123,7 +110,7 @@ export const serverAclCommands = group('server', [
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: aclSave,
+        handler: 'typescript',
       }),
 
       command('setuser', {
@@ -139,7 +126,7 @@ export const serverAclCommands = group('server', [
           ['9.1.0', 'Rules can restrict databases.'],
         ],
         arguments: [string('username'), optional(multiple(string('rule')))],
-        handler: aclSetuser,
+        handler: 'typescript',
       }),
 
       command('users', {
@@ -148,7 +135,7 @@ export const serverAclCommands = group('server', [
         complexity: 'O(N) for N users',
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
-        handler: aclUsers,
+        handler: 'typescript',
       }),
 
       command('whoami', {

@@ -1,15 +1,5 @@
 /** COMMAND and its subcommands. */
 
-import { help } from '../handlers/help.js';
-import {
-  commandCount,
-  commandDocs,
-  commandGetKeys,
-  commandGetKeysAndFlags,
-  commandInfo,
-  commandInfoAll,
-  commandList,
-} from '../handlers/introspection.js';
 import { command, group, multiple, oneof, optional, pattern, string } from './spec.js';
 
 export const serverCommandCommands = group('server', [
@@ -21,7 +11,7 @@ export const serverCommandCommands = group('server', [
     flags: ['loading', 'stale'],
     categories: ['connection'],
     tips: ['nondeterministic_output_order'],
-    handler: commandInfoAll,
+    handler: 'typescript',
     subcommands: [
       command('count', {
         summary: 'Counts the top-level commands.',
@@ -30,7 +20,7 @@ export const serverCommandCommands = group('server', [
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
-        handler: commandCount,
+        handler: 'typescript',
       }),
 
       command('docs', {
@@ -42,7 +32,7 @@ export const serverCommandCommands = group('server', [
         categories: ['connection'],
         tips: ['nondeterministic_output_order'],
         arguments: [optional(multiple(string('command-name')))],
-        handler: commandDocs,
+        handler: 'typescript',
       }),
 
       command('getkeys', {
@@ -53,7 +43,7 @@ export const serverCommandCommands = group('server', [
         flags: ['loading', 'stale'],
         categories: ['connection'],
         arguments: [string('command'), optional(multiple(string('arg')))],
-        handler: commandGetKeys,
+        handler: 'typescript',
       }),
 
       command('getkeysandflags', {
@@ -64,7 +54,7 @@ export const serverCommandCommands = group('server', [
         flags: ['loading', 'stale'],
         categories: ['connection'],
         arguments: [string('command'), optional(multiple(string('arg')))],
-        handler: commandGetKeysAndFlags,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -74,7 +64,7 @@ export const serverCommandCommands = group('server', [
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['connection'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('info', {
@@ -87,7 +77,7 @@ export const serverCommandCommands = group('server', [
         tips: ['nondeterministic_output_order'],
         history: [['7.0.0', 'The names are optional.']],
         arguments: [optional(multiple(string('command-name')))],
-        handler: commandInfo,
+        handler: 'typescript',
       }),
 
       command('list', {
@@ -111,7 +101,7 @@ export const serverCommandCommands = group('server', [
             ),
           ),
         ],
-        handler: commandList,
+        handler: 'typescript',
       }),
     ],
   }),

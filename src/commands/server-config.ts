@@ -1,13 +1,5 @@
 /** CONFIG and MODULE. */
 
-import {
-  configGetCommand,
-  configResetStatCommand,
-  configRewriteCommand,
-  configSetCommand,
-} from '../handlers/config.js';
-import { help } from '../handlers/help.js';
-import { moduleListCommand, moduleLoadCommand, moduleUnloadCommand } from '../handlers/module.js';
 import { block, command, group, multiple, multipleWithToken, optional, string } from './spec.js';
 
 export const serverConfigCommands = group('server', [
@@ -25,7 +17,7 @@ export const serverConfigCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         history: [['7.0.0', 'Takes several names or globs.']],
         arguments: [multiple(string('parameter'))],
-        handler: configGetCommand,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -34,7 +26,7 @@ export const serverConfigCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('resetstat', {
@@ -44,7 +36,7 @@ export const serverConfigCommands = group('server', [
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: configResetStatCommand,
+        handler: 'typescript',
       }),
 
       command('rewrite', {
@@ -54,7 +46,7 @@ export const serverConfigCommands = group('server', [
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: configRewriteCommand,
+        handler: 'typescript',
       }),
 
       command('set', {
@@ -66,7 +58,7 @@ export const serverConfigCommands = group('server', [
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         history: [['7.0.0', 'Takes several parameters.']],
         arguments: [multiple(block('data', [string('parameter'), string('value')]))],
-        handler: configSetCommand,
+        handler: 'typescript',
       }),
     ],
   }),
@@ -83,7 +75,7 @@ export const serverConfigCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('list', {
@@ -93,7 +85,7 @@ export const serverConfigCommands = group('server', [
         arity: 2,
         flags: ['admin', 'noscript'],
         tips: ['nondeterministic_output_order'],
-        handler: moduleListCommand,
+        handler: 'typescript',
       }),
 
       command('load', {
@@ -103,7 +95,7 @@ export const serverConfigCommands = group('server', [
         arity: -3,
         flags: ['admin', 'noscript', 'no_async_loading', 'protected'],
         arguments: [string('path'), optional(multiple(string('arg')))],
-        handler: moduleLoadCommand,
+        handler: 'typescript',
       }),
 
       command('loadex', {
@@ -119,7 +111,7 @@ export const serverConfigCommands = group('server', [
           ),
           optional(multiple(string('args', { token: 'ARGS' }))),
         ],
-        handler: moduleLoadCommand,
+        handler: 'typescript',
       }),
 
       command('unload', {
@@ -129,7 +121,7 @@ export const serverConfigCommands = group('server', [
         arity: 3,
         flags: ['admin', 'noscript', 'no_async_loading', 'protected'],
         arguments: [string('name')],
-        handler: moduleUnloadCommand,
+        handler: 'typescript',
       }),
     ],
   }),

@@ -1,24 +1,5 @@
 /** Looking inside a running server: COMMANDLOG, SLOWLOG, LATENCY, MEMORY. */
 
-import { help } from '../handlers/help.js';
-import {
-  commandlogGet,
-  commandlogLen,
-  commandlogReset,
-  latencyDoctor,
-  latencyGraphCommand,
-  latencyHistogram,
-  latencyHistory,
-  latencyLatest,
-  latencyReset,
-  memoryDoctor,
-  memoryMallocStats,
-  memoryPurge,
-  memoryStats,
-  slowlogGet,
-  slowlogLen,
-  slowlogReset,
-} from '../handlers/observability.js';
 import {
   command,
   group,
@@ -52,7 +33,7 @@ export const serverDiagnosticsCommands = group('server', [
           integer('count'),
           oneof('type', [token('SLOW'), token('LARGE-REQUEST'), token('LARGE-REPLY')]),
         ],
-        handler: commandlogGet,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -61,7 +42,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('len', {
@@ -72,7 +53,7 @@ export const serverDiagnosticsCommands = group('server', [
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:agg_sum', 'nondeterministic_output'],
         arguments: [oneof('type', [token('SLOW'), token('LARGE-REQUEST'), token('LARGE-REPLY')])],
-        handler: commandlogLen,
+        handler: 'typescript',
       }),
 
       command('reset', {
@@ -83,7 +64,7 @@ export const serverDiagnosticsCommands = group('server', [
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
         arguments: [oneof('type', [token('SLOW'), token('LARGE-REQUEST'), token('LARGE-REPLY')])],
-        handler: commandlogReset,
+        handler: 'typescript',
       }),
     ],
   }),
@@ -101,7 +82,7 @@ export const serverDiagnosticsCommands = group('server', [
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
-        handler: latencyDoctor,
+        handler: 'typescript',
       }),
 
       command('graph', {
@@ -112,7 +93,7 @@ export const serverDiagnosticsCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
         arguments: [string('event')],
-        handler: latencyGraphCommand,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -121,7 +102,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('histogram', {
@@ -133,7 +114,7 @@ export const serverDiagnosticsCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
         arguments: [optional(multiple(string('command')))],
-        handler: latencyHistogram,
+        handler: 'typescript',
       }),
 
       command('history', {
@@ -144,7 +125,7 @@ export const serverDiagnosticsCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
         arguments: [string('event')],
-        handler: latencyHistory,
+        handler: 'typescript',
       }),
 
       command('latest', {
@@ -154,7 +135,7 @@ export const serverDiagnosticsCommands = group('server', [
         arity: 2,
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
-        handler: latencyLatest,
+        handler: 'typescript',
       }),
 
       command('reset', {
@@ -165,7 +146,7 @@ export const serverDiagnosticsCommands = group('server', [
         flags: ['admin', 'noscript', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:agg_sum'],
         arguments: [optional(multiple(string('event')))],
-        handler: latencyReset,
+        handler: 'typescript',
       }),
     ],
   }),
@@ -182,7 +163,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'That of MEMORY STATS',
         arity: 2,
         tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
-        handler: memoryDoctor,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -191,7 +172,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('malloc-stats', {
@@ -201,7 +182,7 @@ export const serverDiagnosticsCommands = group('server', [
         arity: 2,
         flags: ['loading'],
         tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
-        handler: memoryMallocStats,
+        handler: 'typescript',
       }),
 
       command('purge', {
@@ -211,7 +192,7 @@ export const serverDiagnosticsCommands = group('server', [
         arity: 2,
         flags: ['loading'],
         tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
-        handler: memoryPurge,
+        handler: 'typescript',
       }),
 
       command('stats', {
@@ -220,7 +201,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'Grows with clients and databases',
         arity: 2,
         tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
-        handler: memoryStats,
+        handler: 'typescript',
       }),
 
       command('usage', {
@@ -252,7 +233,7 @@ export const serverDiagnosticsCommands = group('server', [
         tips: ['request_policy:all_nodes', 'nondeterministic_output'],
         history: [['4.0.0', 'Entries identify the client.']],
         arguments: [optional(integer('count'))],
-        handler: slowlogGet,
+        handler: 'typescript',
       }),
 
       command('help', {
@@ -261,7 +242,7 @@ export const serverDiagnosticsCommands = group('server', [
         complexity: 'O(1)',
         arity: 2,
         flags: ['loading', 'stale'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('len', {
@@ -271,7 +252,7 @@ export const serverDiagnosticsCommands = group('server', [
         arity: 2,
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:agg_sum', 'nondeterministic_output'],
-        handler: slowlogLen,
+        handler: 'typescript',
       }),
 
       command('reset', {
@@ -281,7 +262,7 @@ export const serverDiagnosticsCommands = group('server', [
         arity: 2,
         flags: ['admin', 'loading', 'stale'],
         tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
-        handler: slowlogReset,
+        handler: 'typescript',
       }),
     ],
   }),

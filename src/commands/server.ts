@@ -1,11 +1,5 @@
 /** The server: databases, persistence, replication and the rest that has no file of its own. */
 
-import { debugCommand } from '../handlers/debug.js';
-import { info, lolwut } from '../handlers/observability.js';
-import { bgRewriteAof, bgSave, save } from '../handlers/persistence.js';
-import { replicaOf } from '../handlers/replication.js';
-import { shutdown } from '../handlers/shutdown.js';
-import { failover, psync, role, sync } from '../handlers/sync.js';
 import {
   block,
   command,
@@ -28,7 +22,7 @@ export const serverCommands = group('server', [
     complexity: 'O(1) to start; the snapshot runs in slices between commands',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading'],
-    handler: bgRewriteAof,
+    handler: 'typescript',
   }),
 
   command('bgsave', {
@@ -46,7 +40,7 @@ export const serverCommands = group('server', [
         oneof('operation', [token('SCHEDULE', { since: '3.2.2' }), token('CANCEL', { since: '8.1.0' })]),
       ),
     ],
-    handler: bgSave,
+    handler: 'typescript',
   }),
 
   command('dbsize', {
@@ -67,7 +61,7 @@ export const serverCommands = group('server', [
     arity: -2,
     flags: ['admin', 'noscript', 'loading', 'stale', 'protected'],
     docFlags: ['syscmd'],
-    handler: debugCommand,
+    handler: 'typescript',
   }),
 
   command('failover', {
@@ -81,7 +75,7 @@ export const serverCommands = group('server', [
       optional(token('ABORT')),
       optional(integer('milliseconds', { token: 'TIMEOUT' })),
     ],
-    handler: failover,
+    handler: 'typescript',
   }),
 
   command('flushall', {
@@ -130,7 +124,7 @@ export const serverCommands = group('server', [
     tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
     history: [['7.0.0', 'Takes several sections.']],
     arguments: [optional(multiple(string('section')))],
-    handler: info,
+    handler: 'typescript',
   }),
 
   command('lastsave', {
@@ -141,7 +135,7 @@ export const serverCommands = group('server', [
     flags: ['loading', 'stale', 'fast'],
     categories: ['admin', 'dangerous'],
     tips: ['nondeterministic_output'],
-    handler: ({ server }) => server.rdb.lastSave,
+    handler: 'typescript',
   }),
 
   command('lolwut', {
@@ -150,7 +144,7 @@ export const serverCommands = group('server', [
     arity: -1,
     flags: ['readonly', 'fast'],
     arguments: [optional(integer('version', { token: 'VERSION' }))],
-    handler: lolwut,
+    handler: 'typescript',
   }),
 
   command('monitor', {
@@ -167,7 +161,7 @@ export const serverCommands = group('server', [
     arity: -3,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
     arguments: [string('replicationid'), integer('offset')],
-    handler: psync,
+    handler: 'typescript',
   }),
 
   command('replconf', {
@@ -193,7 +187,7 @@ export const serverCommands = group('server', [
         block('no-one', [token('NO'), token('ONE')]),
       ]),
     ],
-    handler: replicaOf,
+    handler: 'typescript',
   }),
 
   command('restore-asking', {
@@ -229,7 +223,7 @@ export const serverCommands = group('server', [
     arity: 1,
     flags: ['noscript', 'loading', 'stale', 'fast'],
     categories: ['admin', 'dangerous'],
-    handler: role,
+    handler: 'typescript',
   }),
 
   command('save', {
@@ -238,7 +232,7 @@ export const serverCommands = group('server', [
     complexity: 'O(N) for a data set of size N',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
-    handler: save,
+    handler: 'typescript',
   }),
 
   command('shutdown', {
@@ -265,7 +259,7 @@ export const serverCommands = group('server', [
         ]),
       ),
     ],
-    handler: shutdown,
+    handler: 'typescript',
   }),
 
   command('slaveof', {
@@ -283,7 +277,7 @@ export const serverCommands = group('server', [
         block('no-one', [token('NO'), token('ONE')]),
       ]),
     ],
-    handler: replicaOf,
+    handler: 'typescript',
   }),
 
   command('swapdb', {
@@ -303,7 +297,7 @@ export const serverCommands = group('server', [
     since: '1.0.0',
     arity: 1,
     flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
-    handler: sync,
+    handler: 'typescript',
   }),
 
   command('time', {

@@ -6,8 +6,6 @@
  * Names of flags, categories and types are those that COMMAND INFO, COMMAND DOCS and ACL CAT show to clients.
  */
 
-import type { TsHandler } from '../handlers/context.js';
-
 /**
  * The bits of command flags. They are Valkey's, and native/core/state/command.h has the same. The gaps are flags of
  * modules and of Sentinel.
@@ -232,9 +230,9 @@ export interface CommandSpec {
   readonly subcommands?: readonly CommandSpec[];
   /**
    * Absent in a container, and in a command that is not built yet: that one is unknown to clients. 'program': the core calls
-   * Programs.run (src/scripting/programs.ts) itself.
+   * Programs.run (src/scripting/programs.ts) itself. 'typescript': src/handlers/index.ts binds it by name.
    */
-  readonly handler?: NativeHandler | TsHandler | 'program';
+  readonly handler?: NativeHandler | 'typescript' | 'program';
 }
 
 export interface CommandGroupSpec {

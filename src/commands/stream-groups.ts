@@ -1,6 +1,5 @@
 /** Consumer groups of streams. */
 
-import { help } from '../handlers/help.js';
 import {
   block,
   command,
@@ -146,7 +145,7 @@ export const streamGroupsCommands = group('stream', [
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['stream'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('setid', {
@@ -211,7 +210,7 @@ export const streamGroupsCommands = group('stream', [
         arity: 2,
         flags: ['loading', 'stale'],
         categories: ['stream'],
-        handler: help,
+        handler: 'typescript',
       }),
 
       command('stream', {

@@ -5,12 +5,12 @@ import type { Log } from '../base/log.js';
 import type { Reply, RespVersion } from '../base/reply.js';
 import type { Cluster } from '../cluster/cluster.js';
 import type { CommandTable } from '../commands/registry.js';
+import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { ObservedServer } from '../observability/source.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { Programs } from '../scripting/programs.js';
-import type { ShutdownFlags, ShutdownOutcome } from './shutdown.js';
 
 /** What introspection needs. */
 export interface CommandTableContext {
@@ -65,3 +65,6 @@ export interface CommandCall<S extends CommandTableContext = ServerContext> {
  * `client.mayBlock` must allow; everybody else is served meanwhile.
  */
 export type TsHandler = (call: CommandCall, args: string[]) => Reply | Promise<Reply>;
+
+/** `exited`: the server ends. `draining`: replicas lag, it will end later. `failed`: it serves on. */
+export type ShutdownOutcome = 'exited' | 'draining' | 'failed';

@@ -1,15 +1,9 @@
-/** SHUTDOWN: its words, which the configuration uses as well, and its handler. */
+/** The handler of SHUTDOWN. */
+
 import { asciiLower } from '../base/bytes.js';
 import { ErrorReply, NO_REPLY, OK, type Reply, SYNTAX_ERROR } from '../base/reply.js';
+import { SHUTDOWN_WORDS, type ShutdownWord } from '../config/shutdown-flags.js';
 import type { CommandCall } from './context.js';
-
-/** The words of SHUTDOWN, shutdown-on-sigint and shutdown-on-sigterm (where `default` is none of them). */
-export const SHUTDOWN_WORDS = ['save', 'nosave', 'now', 'force', 'safe', 'failover'] as const;
-export type ShutdownWord = (typeof SHUTDOWN_WORDS)[number];
-export type ShutdownFlags = ReadonlySet<ShutdownWord>;
-
-/** `exited`: the server ends. `draining`: replicas lag, it will end later. `failed`: it serves on. */
-export type ShutdownOutcome = 'exited' | 'draining' | 'failed';
 
 const FAILED = new ErrorReply('ERR Errors trying to SHUTDOWN. Check logs.');
 

@@ -4,6 +4,7 @@
  */
 
 import { arch, machine, release, totalmem, type } from 'node:os';
+import type { InfoField } from '../base/info-field.js';
 import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
@@ -12,8 +13,6 @@ import type { CounterName, PausedClients } from '../native/stats.js';
 import { humanBytes, ratio, safeName, seconds } from './format.js';
 import { ALLOCATOR, memoryFigures } from './memory.js';
 import type { ObservedServer } from './source.js';
-
-export type InfoField = readonly [name: string, value: string | number];
 
 export interface InfoSection {
   /** What it is asked for by, in lower case. */

@@ -1,6 +1,7 @@
 /** INFO: which sections are asked for, and their text. The fields are in info-fields.ts. */
 import { asciiLower, cString } from '../base/bytes.js';
-import { type InfoField, type InfoSection, infoSections } from './info-fields.js';
+import type { InfoField } from '../base/info-field.js';
+import { type InfoSection, infoSections } from './info-fields.js';
 import type { ObservedServer } from './source.js';
 
 const DEFAULT_SECTIONS: ReadonlySet<string> = new Set([

@@ -6,7 +6,6 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { Programs } from '../scripting/programs.js';
-import type { Tls } from '../server/tls.js';
 
 export interface ObservedServer {
   readonly config: Config;
@@ -21,11 +20,25 @@ export interface ObservedServer {
   readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */
   readonly port: number;
-  readonly tls: Pick<Tls, 'certificates'>;
+  readonly tls: { readonly certificates: TlsCertificates };
   /** Absolute path of the program, latin1 bytes; empty for a server inside of another program. */
   readonly executable: string;
   /** Who watches over the process. */
   readonly supervised: 'no' | 'upstart' | 'systemd';
   /** The shutdown under way waits this many milliseconds more at most; null: none is under way. */
   readonly shutdownRemainingMs: number | null;
+}
+
+/** What INFO says of a certificate. */
+export interface CertificateFacts {
+  serial: string;
+  /** Milliseconds since 1970. */
+  expires: number;
+}
+
+export interface TlsCertificates {
+  server: CertificateFacts | null;
+  client: CertificateFacts | null;
+  /** The one of all authorities that expires first. */
+  ca: CertificateFacts | null;
 }

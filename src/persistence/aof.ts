@@ -10,7 +10,7 @@
 import type { Log } from '../base/log.js';
 import { sleep } from '../base/timers.js';
 import type { Config } from '../config/config.js';
-import type { ShutdownFlags } from '../handlers/shutdown.js';
+import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AofWriterState } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';

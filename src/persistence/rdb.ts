@@ -14,8 +14,8 @@ import { syncDirectory } from '../base/sync-directory.js';
 import type { Config } from '../config/config.js';
 import { parseCpuList } from '../config/cpu-list.js';
 import { joinPath } from '../config/directory.js';
+import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { SavePoint } from '../config/special.js';
-import type { ShutdownFlags } from '../handlers/shutdown.js';
 import type { NativeServer } from '../native/addon.js';
 import type {
   LoadOptions,

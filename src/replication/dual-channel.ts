@@ -4,29 +4,9 @@
  * asked on it, and what the answers mean. The stream begins on the first one where the data set was taken, and is kept
  * until that is loaded.
  */
+
 import { command } from './command.js';
-import type { ReplicaWorld } from './replica-link.js';
-
-export type DataQuestion = 'auth' | 'options' | 'address' | 'snapshot';
-
-/** The data set that the primary is about to send. */
-export interface Snapshot {
-  readonly id: string;
-  readonly offset: number;
-  /** That the stream goes on in. */
-  readonly db: number;
-  /** Of this connection, at the primary. */
-  readonly client: string;
-}
-
-export interface DataChannel {
-  /** Not answered yet. */
-  readonly questions: readonly DataQuestion[];
-  readonly snapshot: Snapshot | null;
-  /** The stream flows on the first connection. */
-  readonly streaming: boolean;
-  readonly loaded: boolean;
-}
+import type { DataChannel, DataQuestion, ReplicaWorld } from './replica-link.js';
 
 export const NEW_CHANNEL: DataChannel = { questions: [], snapshot: null, streaming: false, loaded: false };
 

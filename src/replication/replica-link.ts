@@ -1,7 +1,5 @@
 /** What the state machine of a replica's link (replica-core.ts) knows, is told and asks for. */
 
-import type { DataChannel } from './dual-channel.js';
-
 /** A primary is spoken to on one connection; for a data set there may be a second one. */
 export type Channel = 'main' | 'data';
 
@@ -175,3 +173,24 @@ export type ReplicaEffect =
   | { readonly type: 'role'; readonly primary: Address | null }
   /** reuse: the file that was received can be its base. */
   | { readonly type: 'restart-aof'; readonly reuse: boolean };
+
+export type DataQuestion = 'auth' | 'options' | 'address' | 'snapshot';
+
+/** The data set that the primary is about to send. */
+export interface Snapshot {
+  readonly id: string;
+  readonly offset: number;
+  /** That the stream goes on in. */
+  readonly db: number;
+  /** Of this connection, at the primary. */
+  readonly client: string;
+}
+
+export interface DataChannel {
+  /** Not answered yet. */
+  readonly questions: readonly DataQuestion[];
+  readonly snapshot: Snapshot | null;
+  /** The stream flows on the first connection. */
+  readonly streaming: boolean;
+  readonly loaded: boolean;
+}

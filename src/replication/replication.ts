@@ -3,18 +3,17 @@
  * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
  */
 import { monotonicMs } from '../base/clock.js';
+import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, NO_REPLY, type Reply, Status } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ReplicationFields } from '../native/rdb.js';
 import type { ReplicaFigures } from '../native/replication.js';
-import type { InfoField } from '../observability/info-fields.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import { replyOf } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { SnapshotFiles } from '../persistence/snapshot-files.js';
-import type { ReplicaDrain } from '../server/shutdown.js';
 import { DebugPause } from './debug-pause.js';
 import {
   FAILOVER_PHASES,
@@ -334,4 +333,16 @@ function described(r: ReplicaFigures): string[] {
   if (state === undefined) return [];
   const type = r.rdbChannel ? 'rdb-channel' : r.stage === 'loads-apart' ? 'main-channel' : 'replica';
   return [`ip=${r.address},port=${r.port},state=${state},offset=${r.ackOffset},lag=${lagOf(r)},type=${type}`];
+}
+
+/** Replicas get time to catch up before a shutdown, unless NOW. */
+export interface ReplicaDrain {
+  /** No replica lags. */
+  inSync(): boolean;
+  /** Pause writes and ask replicas for their offsets. */
+  begin(): void;
+  /** Undo `begin`: the shutdown does not happen. */
+  cancel(): void;
+  /** Log who lags and how many are in sync. */
+  report(): void;
 }

@@ -11,7 +11,8 @@ import { monotonicMs } from '../base/clock.js';
 import type { Log, LogLevel } from '../base/log.js';
 import { ErrorReply, encodeReply } from '../base/reply.js';
 import type { CommandTable } from '../commands/registry.js';
-import type { ClientContext, CommandCall } from '../handlers/context.js';
+import type { ClientContext, CommandCall, TsHandler } from '../handlers/context.js';
+import { bindHandlers } from '../handlers/index.js';
 import type { NativeServer } from '../native/addon.js';
 import { openAddon } from '../native/addon.js';
 import type { NativeEvent } from '../native/events.js';
@@ -50,6 +51,7 @@ export interface LoopOptions {
 export class Loop {
   readonly native: NativeServer;
   readonly #options: LoopOptions;
+  readonly #handlers: readonly (TsHandler | undefined)[];
   readonly #offsets = new Int32Array(MOST_ARGUMENTS);
   #timer: NodeJS.Timeout | undefined;
   #hz = 10;
@@ -65,6 +67,7 @@ export class Loop {
   /** @throws Error when the command table and the native handlers do not agree. */
   constructor(options: LoopOptions) {
     this.#options = options;
+    this.#handlers = bindHandlers(options.commands);
     const { NativeServer } = openAddon();
     this.native = new NativeServer(
       { databases: options.databases, clustered: options.clustered, ownsThread: options.ownsThread },
@@ -173,7 +176,7 @@ export class Loop {
 
   #upcall(commandId: number, client: ClientContext, args: string[]): string | undefined {
     this.stir();
-    const handler = this.#options.commands.handler(commandId);
+    const handler = this.#handlers[commandId];
     if (handler === undefined) {
       // Arity keeps containers from being called without a subcommand.
       return encodeReply(new ErrorReply(`ERR command ${commandId} has no handler`), client.resp);

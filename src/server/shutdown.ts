@@ -8,23 +8,12 @@
  */
 
 import type { Log } from '../base/log.js';
-import type { ShutdownControl } from '../handlers/context.js';
-import type { ShutdownFlags, ShutdownOutcome } from '../handlers/shutdown.js';
+import type { ShutdownFlags } from '../config/shutdown-flags.js';
+import type { ShutdownControl, ShutdownOutcome } from '../handlers/context.js';
+import type { ReplicaDrain } from '../replication/replication.js';
 
 /** Runs synchronously. Returns null, or the reason why ending now is unsafe. `report` publishes progress. */
 export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => void) => string | null;
-
-/** Replicas get time to catch up before a shutdown, unless NOW. */
-export interface ReplicaDrain {
-  /** No replica lags. */
-  inSync(): boolean;
-  /** Pause writes and ask replicas for their offsets. */
-  begin(): void;
-  /** Undo `begin`: the shutdown does not happen. */
-  cancel(): void;
-  /** Log who lags and how many are in sync. */
-  report(): void;
-}
 
 export interface ShutdownHooks {
   log: Log;

@@ -2,11 +2,11 @@
  * TLS as the tls-* parameters describe it: hands files and rules to the core, which has OpenSSL do the rest, knows how
  * long the certificates hold, and reads them again when they change (`tls-auto-reload-interval`).
  */
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  type ConnectionOptions,
   createSecureContext,
   DEFAULT_CIPHERS,
   type SecureContextOptions,
@@ -15,31 +15,12 @@ import {
 import { toPath, toUtf8 } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
 import type { Log } from '../base/log.js';
+import type { PeerTls } from '../cluster/bus-sockets.js';
 import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';
 import type { TlsIdentity, TlsOptions } from '../native/tls.js';
-
-/** What INFO says of a certificate. */
-export interface CertificateFacts {
-  serial: string;
-  /** Milliseconds since 1970. */
-  expires: number;
-}
-
-export interface TlsCertificates {
-  server: CertificateFacts | null;
-  client: CertificateFacts | null;
-  /** The one of all authorities that expires first. */
-  ca: CertificateFacts | null;
-}
-
-/** For sockets of Node: how we accept other servers, and how we come to them. A new object whenever something changes. */
-export interface PeerTls {
-  server: SecureContextOptions;
-  /** One context for all connections: reading the certificates takes milliseconds. */
-  client: Pick<ConnectionOptions, 'secureContext' | 'checkServerIdentity'>;
-}
+import type { CertificateFacts, TlsCertificates } from '../observability/source.js';
 
 const NO_CERTIFICATES: TlsCertificates = { server: null, client: null, ca: null };
 

@@ -1,6 +1,8 @@
 /** With a heap of 256 MB, every Lua library function and TypeScript handler survives very large and very many arguments. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandTable } from '../../src/commands/registry.js';
+import { bindHandlers } from '../../src/handlers/index.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { encodeCommand, type RespClient } from '../support/resp-client.js';
 
@@ -83,7 +85,7 @@ describe('TypeScript handlers', () => {
   useServer('--cluster-enabled', 'yes', '--enable-debug-command', 'yes');
 
   const table = new CommandTable();
-  const handlers = table.all.filter(({ id }) => table.handler(id) !== undefined);
+  const handlers = table.all.filter(({ id }) => bindHandlers(table)[id] !== undefined);
   const bulk = (text: string) => Buffer.from(`$${text.length}\r\n${text}\r\n`, 'latin1');
 
   /** Sends the words and then `count` copies of an encoded argument. */

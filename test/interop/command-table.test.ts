@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { encodeReply, type Reply } from '../../src/base/reply.js';
 import { ALL_GROUPS, type Command, CommandTable } from '../../src/commands/registry.js';
 import type { CommandCall } from '../../src/handlers/context.js';
+import { bindHandlers } from '../../src/handlers/index.js';
 import { parseReply, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 import { withoutProse } from './prose.js';
@@ -26,7 +27,7 @@ const table = new CommandTable(ALL_GROUPS, { includeUnbuilt: true });
 function answer(resp: 2 | 3, args: string[]): Buffer {
   const call = { server: { commands: table }, client: { id: 1, resp, db: 0 } } as unknown as CommandCall;
   const command = table.resolve(args)!;
-  return Buffer.from(encodeReply(table.handler(command.id)!(call, args) as Reply, resp), 'latin1');
+  return Buffer.from(encodeReply(bindHandlers(table)[command.id]!(call, args) as Reply, resp), 'latin1');
 }
 
 /** The lines of an encoded reply in a fixed order: equal iff the replies are equal but for the order of elements. */
@@ -157,7 +158,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
 
     test('the heading of every HELP', async () => {
       for (const command of table.all) {
-        if (command.name !== 'help' || table.handler(command.id) === undefined) continue;
+        if (command.name !== 'help' || bindHandlers(table)[command.id] === undefined) continue;
         const name = command.parent!.name;
         if (name === 'cluster') continue; // answers only where the cluster is enabled
         const { ours, theirs } = await both(name, 'help');

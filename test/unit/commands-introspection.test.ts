@@ -4,6 +4,7 @@ import { CommandTable } from '../../src/commands/registry.js';
 import { serverCommandCommands } from '../../src/commands/server-command.js';
 import { command, group, keyAt, native, string } from '../../src/commands/spec.js';
 import type { CommandCall } from '../../src/handlers/context.js';
+import { bindHandlers } from '../../src/handlers/index.js';
 import { parseReply, RespError } from '../support/resp-client.js';
 
 const tiny = new CommandTable([
@@ -27,7 +28,7 @@ const tiny = new CommandTable([
 
 function bytes(resp: 2 | 3, ...args: string[]): string {
   const call = { server: { commands: tiny }, client: { id: 1, resp, db: 0 } } as unknown as CommandCall;
-  return encodeReply(tiny.handler(tiny.resolve(args)!.id)!(call, args) as Reply, resp);
+  return encodeReply(bindHandlers(tiny)[tiny.resolve(args)!.id]!(call, args) as Reply, resp);
 }
 
 const parsed = (...args: string[]) => parseReply(Buffer.from(bytes(3, ...args), 'latin1'));

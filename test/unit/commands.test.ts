@@ -26,6 +26,7 @@ import {
   keysUnknown,
   native,
 } from '../../src/commands/spec.js';
+import { bindHandlers, HANDLERS } from '../../src/handlers/index.js';
 
 const built = new CommandTable();
 const declared = new CommandTable(ALL_GROUPS, { includeUnbuilt: true });
@@ -117,10 +118,11 @@ describe('what is built', () => {
       expect(built.lookup(name)?.spec.handler, name).toEqual({ native: name });
     }
     for (const name of ['command', 'command|docs', 'client|help', 'object|help']) {
-      expect(built.handler(built.lookup(name)!.id), name).toBeTypeOf('function');
+      expect(bindHandlers(built)[built.lookup(name)!.id], name).toBeTypeOf('function');
     }
-    expect(built.handler(built.lookup('get')!.id)).toBeUndefined();
-    expect(built.handler(-1)).toBeUndefined();
+    expect(bindHandlers(built)[built.lookup('get')!.id]).toBeUndefined();
+    for (const name of Object.keys(HANDLERS))
+      expect(built.lookup(name)?.spec.handler, name).toBe('typescript');
   });
 });
 

@@ -4,13 +4,9 @@ import { Log } from '../../src/base/log.js';
 import { takeSignals } from '../../src/cli/process/signals.js';
 import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
 import { Config } from '../../src/config/config.js';
-import type { ShutdownFlags, ShutdownWord } from '../../src/handlers/shutdown.js';
-import {
-  type ReplicaDrain,
-  Shutdown,
-  type ShutdownHooks,
-  type ShutdownStep,
-} from '../../src/server/shutdown.js';
+import type { ShutdownFlags, ShutdownWord } from '../../src/config/shutdown-flags.js';
+import type { ReplicaDrain } from '../../src/replication/replication.js';
+import { Shutdown, type ShutdownHooks, type ShutdownStep } from '../../src/server/shutdown.js';
 
 let events: string[];
 let log: Log;

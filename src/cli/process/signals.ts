@@ -1,5 +1,5 @@
 /** Signal handling of the standalone server. An embedded server leaves signals to its host. */
-import type { ShutdownWord } from '../../handlers/shutdown.js';
+import type { ShutdownWord } from '../../config/shutdown-flags.js';
 import type { Server } from '../../server/server.js';
 
 /** Logged for a second SIGINT. */

@@ -1,4 +1,6 @@
-import type { ClusterNode } from './node.js';
+interface Reporter {
+  readonly index: number;
+}
 
 /**
  * Which nodes say that one cannot be reached, and when each said it last. When half of a cluster of thousands fails, each
@@ -21,7 +23,7 @@ export class FailureReports {
   }
 
   /** True: this reporter had not said so. */
-  add(reporter: ClusterNode, now: number): boolean {
+  add(reporter: Reporter, now: number): boolean {
     const { index } = reporter;
     if (index >= this.#times.length) {
       const longer = new Uint32Array(2 * index);
@@ -36,7 +38,7 @@ export class FailureReports {
   }
 
   /** True: it had said so. */
-  delete(reporter: ClusterNode): boolean {
+  delete(reporter: Reporter): boolean {
     if (!this.#times[reporter.index]) return false;
     this.#times[reporter.index] = 0;
     this.#count--;

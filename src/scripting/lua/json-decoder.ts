@@ -1,6 +1,6 @@
 /** A recursive descent parser from JSON to Lua values. Error messages name tokens as lua-cjson's do. */
 
-import type { JsonSettings } from './lib-cjson.js';
+import type { JsonSettings } from './json-settings.js';
 import { Mistake, NULL_POINTER } from './library.js';
 import { LongText } from './long-text.js';
 import { parseNumber } from './number-text.js';

@@ -1,7 +1,7 @@
 /** Lua's values as JSON. */
 
 import { TableIteration } from './iteration.js';
-import type { JsonSettings } from './lib-cjson.js';
+import type { JsonSettings } from './json-settings.js';
 import { Mistake, NULL_POINTER, typeName } from './library.js';
 import { LongText, replaceCharacters } from './long-text.js';
 import { general, numberText, specialText } from './number-text.js';

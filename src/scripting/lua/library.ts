@@ -7,17 +7,10 @@
 
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { numberText, parseNumber } from './number-text.js';
+import type { CallSite } from './positions.js';
 import { operationsFromHere } from './positions.js';
 import { LuaTable } from './table.js';
-import {
-  first,
-  LuaError,
-  type LuaFunction,
-  LuaObject,
-  type LuaResult,
-  type LuaValue,
-  type Position,
-} from './value.js';
+import { first, LuaError, type LuaFunction, LuaObject, type LuaResult, type LuaValue } from './value.js';
 
 const endOfOperations = operationsFromHere();
 
@@ -26,17 +19,6 @@ export const NULL_POINTER = Object.freeze(new LuaObject('userdata'));
 
 /** Values that Lua's stack has room for in a call: arguments and results. */
 export const MAX_STACK = 8000;
-
-/** How a library's function was called, as messages tell it. */
-export interface CallSite {
-  /** Where the call stands, such as "user_script:1: "; empty if no Lua function made it. */
-  readonly position: string;
-  readonly place?: Position | undefined;
-  /** What the caller calls the function; undefined if it has no name there. */
-  readonly name: string | undefined;
-  /** Called with a colon: the object before it does not count as an argument. */
-  readonly method: boolean;
-}
 
 let callSite: () => CallSite | undefined = () => undefined;
 

@@ -6,7 +6,6 @@
 import { checked } from './allocation.js';
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { power } from './lib-math.js';
-import { stringLibrary } from './lib-string.js';
 import { toNumber, typeName } from './library.js';
 import { numberText } from './number-text.js';
 import { operationError, operationsFromHere, raised } from './positions.js';
@@ -22,10 +21,8 @@ import {
 
 const endOfOperations = operationsFromHere();
 
-/** Of all strings, in all states: programs cannot change it. Its __index is the library `string`. */
+/** Of all strings, in all states: programs cannot change it. state.ts sets its __index to the library `string`. */
 export const stringMetatable = new LuaTable();
-stringMetatable.set('__index', stringLibrary());
-stringMetatable.isReadonly = true;
 
 export function metatableOf(value: LuaValue): LuaTable | undefined {
   if (value instanceof LuaTable) return value.metatable;

@@ -5,7 +5,6 @@
 
 import { isNativeError } from 'node:util/types';
 import { displayName } from './lexer.js';
-import type { CallSite } from './library.js';
 import { numberText } from './number-text.js';
 import { LuaError, type LuaValue, type Position } from './value.js';
 
@@ -210,3 +209,14 @@ export function caught(thrown: unknown): LuaError {
 }
 
 endOfOperations();
+
+/** How a library's function was called, as messages tell it. */
+export interface CallSite {
+  /** Where the call stands, such as "user_script:1: "; empty if no Lua function made it. */
+  readonly position: string;
+  readonly place?: Position | undefined;
+  /** What the caller calls the function; undefined if it has no name there. */
+  readonly name: string | undefined;
+  /** Called with a colon: the object before it does not count as an argument. */
+  readonly method: boolean;
+}

@@ -13,6 +13,7 @@ import { cjsonLibrary } from './lib-cjson.js';
 import { cmsgpackLibrary } from './lib-cmsgpack.js';
 import { mathLibrary, power } from './lib-math.js';
 import { osLibrary } from './lib-os.js';
+import { stringLibrary } from './lib-string.js';
 import { structLibrary } from './lib-struct.js';
 import { tableLibrary } from './lib-table.js';
 import { checkFunction, checkString, raise, toText, useCallSites } from './library.js';
@@ -22,6 +23,9 @@ import { callSite, caught, restoreStackTraces, scriptName } from './positions.js
 import { LuaTable } from './table.js';
 import * as tailCalls from './tail-calls.js';
 import { all, first, LuaError, type LuaFunction, type LuaResult, type LuaValue, NOTHING } from './value.js';
+
+operations.stringMetatable.set('__index', stringLibrary());
+operations.stringMetatable.isReadonly = true;
 
 useCallSites(callSite);
 

@@ -1,0 +1,161 @@
+/** Binds the handlers written in TypeScript to the commands that src/commands declares. */
+import type { CommandTable } from '../commands/registry.js';
+import {
+  aclCat,
+  aclDeluser,
+  aclGenpass,
+  aclGetuser,
+  aclList,
+  aclLoad,
+  aclLog,
+  aclSave,
+  aclSetuser,
+  aclUsers,
+} from './acl.js';
+import { clusterHandlers } from './cluster.js';
+import {
+  configGetCommand,
+  configResetStatCommand,
+  configRewriteCommand,
+  configSetCommand,
+} from './config.js';
+import type { TsHandler } from './context.js';
+import { debugCommand } from './debug.js';
+import { help } from './help.js';
+import {
+  commandCount,
+  commandDocs,
+  commandGetKeys,
+  commandGetKeysAndFlags,
+  commandInfo,
+  commandInfoAll,
+  commandList,
+} from './introspection.js';
+import { moduleListCommand, moduleLoadCommand, moduleUnloadCommand } from './module.js';
+import {
+  commandlogGet,
+  commandlogLen,
+  commandlogReset,
+  info,
+  latencyDoctor,
+  latencyGraphCommand,
+  latencyHistogram,
+  latencyHistory,
+  latencyLatest,
+  latencyReset,
+  lolwut,
+  memoryDoctor,
+  memoryMallocStats,
+  memoryPurge,
+  memoryStats,
+  slowlogGet,
+  slowlogLen,
+  slowlogReset,
+} from './observability.js';
+import { bgRewriteAof, bgSave, save } from './persistence.js';
+import { replicaOf } from './replication.js';
+import {
+  functionDelete,
+  functionDump,
+  functionFlush,
+  functionKill,
+  functionList,
+  functionLoad,
+  functionRestore,
+  functionStats,
+  scriptDebug,
+  scriptExists,
+  scriptFlush,
+  scriptKill,
+  scriptLoad,
+  scriptShow,
+} from './scripting.js';
+import { shutdown } from './shutdown.js';
+import { failover, psync, role, sync } from './sync.js';
+
+/** By full command name, which rename-command does not change. HELP subcommands need no entry. */
+export const HANDLERS: Readonly<Record<string, TsHandler>> = {
+  ...clusterHandlers,
+  'acl|cat': aclCat,
+  'acl|deluser': aclDeluser,
+  'acl|genpass': aclGenpass,
+  'acl|getuser': aclGetuser,
+  'acl|list': aclList,
+  'acl|load': aclLoad,
+  'acl|log': aclLog,
+  'acl|save': aclSave,
+  'acl|setuser': aclSetuser,
+  'acl|users': aclUsers,
+  bgrewriteaof: bgRewriteAof,
+  bgsave: bgSave,
+  command: commandInfoAll,
+  'commandlog|get': commandlogGet,
+  'commandlog|len': commandlogLen,
+  'commandlog|reset': commandlogReset,
+  'command|count': commandCount,
+  'command|docs': commandDocs,
+  'command|getkeys': commandGetKeys,
+  'command|getkeysandflags': commandGetKeysAndFlags,
+  'command|info': commandInfo,
+  'command|list': commandList,
+  'config|get': configGetCommand,
+  'config|resetstat': configResetStatCommand,
+  'config|rewrite': configRewriteCommand,
+  'config|set': configSetCommand,
+  debug: debugCommand,
+  failover,
+  'function|delete': functionDelete,
+  'function|dump': functionDump,
+  'function|flush': functionFlush,
+  'function|kill': functionKill,
+  'function|list': functionList,
+  'function|load': functionLoad,
+  'function|restore': functionRestore,
+  'function|stats': functionStats,
+  info,
+  lastsave: ({ server }) => server.rdb.lastSave,
+  'latency|doctor': latencyDoctor,
+  'latency|graph': latencyGraphCommand,
+  'latency|histogram': latencyHistogram,
+  'latency|history': latencyHistory,
+  'latency|latest': latencyLatest,
+  'latency|reset': latencyReset,
+  lolwut,
+  'memory|doctor': memoryDoctor,
+  'memory|malloc-stats': memoryMallocStats,
+  'memory|purge': memoryPurge,
+  'memory|stats': memoryStats,
+  'module|list': moduleListCommand,
+  'module|load': moduleLoadCommand,
+  'module|loadex': moduleLoadCommand,
+  'module|unload': moduleUnloadCommand,
+  psync,
+  replicaof: replicaOf,
+  role,
+  save,
+  'script|debug': scriptDebug,
+  'script|exists': scriptExists,
+  'script|flush': scriptFlush,
+  'script|kill': scriptKill,
+  'script|load': scriptLoad,
+  'script|show': scriptShow,
+  shutdown,
+  slaveof: replicaOf,
+  'slowlog|get': slowlogGet,
+  'slowlog|len': slowlogLen,
+  'slowlog|reset': slowlogReset,
+  sync,
+};
+
+/**
+ * Returns the handlers by Command.id; undefined for native commands and containers.
+ * @throws Error if a declared handler does not exist.
+ */
+export function bindHandlers(table: CommandTable): (TsHandler | undefined)[] {
+  return table.all.map(({ spec, fullName }) => {
+    if (spec.handler !== 'typescript') return undefined;
+    const handler = spec.name === 'help' ? help : HANDLERS[fullName];
+    if (handler === undefined) throw new Error(`The command '${fullName}' has no handler in src/handlers.`);
+    return handler;
+  });
+}

@@ -1,0 +1,65 @@
+/** The import rules of src/ (ARCHITECTURE.md). Type imports and dynamic imports count. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { packageRoot } from '../../src/base/package-root.js';
+
+/** From the bottom up. Folders of one layer do not import each other. */
+const LAYERS = [
+  ['base'],
+  ['native'],
+  ['commands', 'config'],
+  ['scripting', 'acl'],
+  ['persistence'],
+  ['replication'],
+  ['cluster'],
+  ['observability'],
+  ['handlers'],
+  ['server'],
+  ['embedded'],
+  ['index.ts', 'cli'],
+];
+
+const src = join(packageRoot, 'src');
+
+function importsOf(file: string): string[] {
+  let text = readFileSync(join(src, file), 'utf8');
+  // The one recursive type: a Lua value may be a table, and a table holds values.
+  if (file === 'scripting/lua/value.ts')
+    text = text.replace("import type { LuaTable } from './table.js';", '');
+  return [...text.matchAll(/\b(?:from |import |import\(\s*)'(\.[^']*)\.js'/g)].map(([, path]) =>
+    join(dirname(file), `${path}.ts`),
+  );
+}
+
+const files = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
+const imports = new Map(files.map((file) => [file, importsOf(file)]));
+const folderOf = (file: string) => file.split('/')[0]!;
+const layerOf = (file: string) => LAYERS.findIndex((layer) => layer.includes(folderOf(file)));
+
+test('every folder has a layer', () => {
+  expect(files.filter((file) => layerOf(file) < 0)).toEqual([]);
+});
+
+test('a folder imports only from lower layers', () => {
+  expect(imports.get('server/server.ts')).toContain('native/addon.ts');
+  const upward = [...imports].flatMap(([file, targets]) =>
+    targets
+      .filter((target) => folderOf(target) !== folderOf(file) && layerOf(target) >= layerOf(file))
+      .map((target) => `${file} -> ${target}`),
+  );
+  expect(upward).toEqual([]);
+});
+
+test('no files import each other in a cycle', () => {
+  const cycles: string[] = [];
+  const visited = new Set<string>();
+  const visit = (file: string, path: string[]) => {
+    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(' -> '));
+    if (visited.has(file)) return;
+    visited.add(file);
+    for (const target of imports.get(file)!) visit(target, [...path, file]);
+  };
+  for (const file of files) visit(file, []);
+  expect(cycles).toEqual([]);
+});
