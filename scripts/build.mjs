@@ -140,7 +140,9 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     const ts = args.delete('--ts');
     const install = args.delete('--install');
     if (args.size > 0)
-      throw new Error(`unknown option ${[...args][0]}; known: --native --ts --force --install --prepare --bindings`);
+      throw new Error(
+        `unknown option ${[...args][0]}; known: --native --ts --force --install --prepare --bindings`,
+      );
     if (install) {
       checkNodeVersion();
       await installDependencies();

@@ -25,7 +25,7 @@ beforeEach(() => {
     context: () => {
       throw new Error('no command runs here');
     },
-    onControl: () => {},
+    onEvent: () => {},
     onCron: () => {
       rounds++;
       return busy;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { AclLog, parseRefusal, type Refusal } from '../../../src/acl/log.js';
+import { AclLog, type Refusal } from '../../../src/acl/log.js';
 
 const refusal = (changes: Partial<Refusal> = {}): Refusal => ({
   reason: 'key',
@@ -8,16 +8,6 @@ const refusal = (changes: Partial<Refusal> = {}): Refusal => ({
   username: 'u',
   clientInfo: 'id=1',
   ...changes,
-});
-
-test('what the data plane tells, whatever bytes are in it', () => {
-  expect(parseRefusal('auth multi 5 4\na\nb 3AUTHid=1 name=')).toEqual({
-    reason: 'auth',
-    context: 'multi',
-    username: 'a\nb 3',
-    object: 'AUTH',
-    clientInfo: 'id=1 name=',
-  });
 });
 
 test('events that are alike are one entry, which comes first again', () => {

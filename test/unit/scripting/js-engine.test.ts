@@ -1,8 +1,8 @@
 /** Libraries in JavaScript: what they register, what their functions get and give, and how they are stopped. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openAddon } from '../../../src/native/addon.js';
-import type { JsFunction } from '../../../src/scripting/js/engine.js';
 import type { ReplyValue } from '../../../src/native/scripts.js';
+import type { JsFunction } from '../../../src/scripting/js/engine.js';
 import { FakeHost } from './script-host.js';
 
 const { bytesOf, textOf } = openAddon();

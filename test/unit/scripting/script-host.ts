@@ -1,9 +1,8 @@
 /** A server for functions that has strings, and a reply of every kind. */
 import { createHash } from 'node:crypto';
 import { openAddon } from '../../../src/native/addon.js';
+import type { CommandArgument, ReplyValue } from '../../../src/native/scripts.js';
 import { JsEngine, type JsFunction, type JsHost } from '../../../src/scripting/js/engine.js';
-import type { CommandArgument } from '../../../src/native/scripts.js';
-import type { ReplyValue } from '../../../src/native/scripts.js';
 
 const { bytesOf, textOf } = openAddon();
 
