@@ -6,7 +6,7 @@ import { errorCode, type Operation, send } from './operation.js';
 import { waitForReplica } from './replica.js';
 import type { Round } from './round.js';
 import { parseInfo, type Server, TIMEOUT_MS, waitFor } from './server.js';
-import type { Outcome } from './shadow.js';
+import { type Outcome, withoutRefused } from './shadow.js';
 
 /** The node timeout is long, so that neither a stall nor a loaded machine causes a failover. */
 async function nodeOptions(): Promise<string[]> {
@@ -29,6 +29,9 @@ const DELETE_MATCHING = `for _, db in ipairs({${DATABASES}}) do
   server.call('SELECT', db)
   for _, key in ipairs(server.call('KEYS', ARGV[1])) do server.call('DEL', key) end
 end`;
+
+/** While a slot moves key by key, a node refuses commands and scripts whose keys may be on the other node. */
+const SPLIT_SLOT_REFUSAL = /^TRYAGAIN |access a non local key/;
 
 type SlotRange = [first: number, last: number, primary: [host: string, port: number]];
 
@@ -129,10 +132,9 @@ export class Cluster {
     await Promise.all(
       TAGS.map(async (tag) => {
         for (const operation of operations.filter((candidate) => candidate.tag === tag)) {
-          const replies = await this.#route(operation);
-          // While a slot moves key by key, a command on several keys may be refused.
-          if (this.round.usesMigrate && errorCode(replies[0]) === 'TRYAGAIN') continue;
-          outcomes.push({ operation, replies });
+          const outcome = { operation, replies: await this.#route(operation) };
+          const accepted = this.round.usesMigrate ? withoutRefused(outcome, SPLIT_SLOT_REFUSAL) : outcome;
+          if (accepted.replies.length > 0) outcomes.push(accepted);
         }
       }),
     );

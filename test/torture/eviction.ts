@@ -5,9 +5,9 @@
  */
 import type { RespClient } from '../support/resp-client.js';
 import { megabytes } from './memory.js';
-import { errorCode, keyless, type Operation, send } from './operation.js';
+import { keyless, type Operation, send } from './operation.js';
 import { MB, parseInfo, type Server } from './server.js';
-import type { Outcome, Shadow } from './shadow.js';
+import { type Outcome, type Shadow, withoutRefused } from './shadow.js';
 
 export const POLICIES = [
   ...['allkeys-lru', 'allkeys-lfu', 'allkeys-random'],
@@ -72,13 +72,9 @@ export class MemoryLimit {
     const checks: Promise<void>[] = [];
     for (const [i, operation] of operations.entries()) {
       checks.push(...this.#repeatEvictions(evictedBefore.get(i) ?? []));
-      const all = results[i]!.slice(1);
-      const accepted = (_: unknown, call: number): boolean => errorCode(all[call]) !== 'OOM';
-      const outcome = {
-        operation: { ...operation, calls: operation.calls.filter(accepted) },
-        replies: all.filter(accepted),
-      };
-      if (!all.every(accepted)) checks.push(this.#assertFull('refused a write with OOM'));
+      const outcome = withoutRefused({ operation, replies: results[i]!.slice(1) }, /^OOM /);
+      if (outcome.replies.length < operation.calls.length)
+        checks.push(this.#assertFull('refused a write with OOM'));
       if (outcome.replies.length === 0) continue;
       checks.push(this.shadow.repeat(outcome));
       outcomes.push(outcome);

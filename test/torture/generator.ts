@@ -96,8 +96,6 @@ export class Generator {
     const keys = [...positions].map((position) => args[position]!);
     const calls = withMirror(name, { args, keys, unstableReply });
     if (calls.length !== 1 || calls[0]!.mirror || keys.length === 0 || !random.chance(0.05)) return calls;
-    // A migrating slot refuses MOVE and COPY to another database, and a script does not report that as TRYAGAIN.
-    if (this.profile.cluster && command.spec.dbArgs !== undefined) return calls;
     const script = ['EVAL', 'return server.pcall(unpack(ARGV))', String(keys.length), ...keys, ...args];
     return [{ args: script, keys, unstableReply }];
   }

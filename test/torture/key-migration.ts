@@ -1,28 +1,35 @@
 /** Moves slots key by key, as `valkey-cli --cluster reshard` does, while the workload writes to them. */
 import { Random } from '../interop/differential/random.js';
-import { RespError } from '../support/resp-client.js';
 import { type Cluster, nodeId, slotOf } from './cluster.js';
-import { DATABASES, NAMESPACES } from './dataset.js';
+import { NAMESPACES } from './dataset.js';
+import type { Namespace } from './operation.js';
 import type { Round } from './round.js';
 import { type Server, TIMEOUT_MS } from './server.js';
 
-async function moveKeys(
-  random: Random,
-  source: Server,
-  target: Server,
-  slot: number,
-  db: number,
-): Promise<void> {
-  const mover = await source.connect();
-  await mover.send('SELECT', db);
+async function moveKeys(round: Round, source: Server, target: Server, namespace: Namespace): Promise<void> {
+  const random = new Random(round.random.word());
+  const slot = await slotOf(source, namespace.tag);
+  const options = { namespaces: [namespace] };
+  await source.call('SELECT', namespace.db);
   for (;;) {
-    const keys = (await mover.send('CLUSTER', 'GETKEYSINSLOT', slot, random.pick([1, 2, 5, 20]))) as string[];
-    if (keys.length === 0) break;
-    if (random.chance(0.3)) target.stall(random.int(5, 30));
-    const reply = await mover.send('MIGRATE', '127.0.0.1', target.port, '', db, TIMEOUT_MS, 'KEYS', ...keys);
-    if (reply instanceof RespError) throw new Error(`MIGRATE failed: ${reply.message}`);
+    const keys = (await source.call(
+      'CLUSTER',
+      'GETKEYSINSLOT',
+      slot,
+      random.pick([1, 5, 10, 100]),
+    )) as string[];
+    if (keys.length === 0) return;
+    // Operations on the keys in flight go first, because a redirected one waits until the stall is over.
+    const contending = round
+      .draw(150, options)
+      .filter(({ calls }) => calls.every((call) => call.keys.every((key) => keys.includes(key))));
+    const operations = [...contending.slice(0, random.int(5, 40)), ...round.draw(10, options)];
+    if (random.chance(0.7)) target.stall(random.int(5, 30));
+    await Promise.all([
+      source.call('MIGRATE', '127.0.0.1', target.port, '', namespace.db, TIMEOUT_MS, 'KEYS', ...keys),
+      round.execute(operations),
+    ]);
   }
-  mover.close();
 }
 
 export async function migrateKeyByKey(round: Round, cluster: Cluster): Promise<void> {
@@ -35,17 +42,10 @@ export async function migrateKeyByKey(round: Round, cluster: Cluster): Promise<v
     const slot = await slotOf(source, tag);
     await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', await nodeId(source));
     await source.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', await nodeId(target));
-    for (const db of DATABASES) {
-      let moved = false;
-      const moving = moveKeys(new Random(round.random.word()), source, target, slot, db).finally(() => {
-        moved = true;
-      });
-      const namespaces = NAMESPACES.filter((namespace) => namespace.tag === tag && namespace.db === db);
-      await Promise.all([
-        moving,
-        round.writeUntil('the keys to move', async () => moved, { namespaces, batchSize: 30 }),
-      ]);
+    for (const namespace of NAMESPACES) {
+      if (namespace.tag === tag) await moveKeys(round, source, target, namespace);
     }
+    await round.memory.sample(cluster.nodes);
     for (const node of [target, source])
       await node.call('CLUSTER', 'SETSLOT', slot, 'NODE', await nodeId(target));
     await cluster.waitForAgreement();

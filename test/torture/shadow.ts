@@ -13,6 +13,15 @@ export interface Outcome {
 /** Runs operations on the subject and, through `Shadow.repeat`, on the shadow. Leaves out those that were refused. */
 export type Executor = (operations: readonly Operation[]) => Promise<Outcome[]>;
 
+/** Leaves out the calls that the subject refused without effect. */
+export function withoutRefused({ operation, replies }: Outcome, refusal: RegExp): Outcome {
+  const accepted = replies.map((reply) => !(reply instanceof RespError && refusal.test(reply.message)));
+  return {
+    operation: { ...operation, calls: operation.calls.filter((_, i) => accepted[i]) },
+    replies: replies.filter((_, i) => accepted[i]),
+  };
+}
+
 function serialize(reply: RespValue | undefined): string {
   if (Array.isArray(reply)) return `[${reply.map(serialize).join(', ')}]`;
   return reply instanceof RespError ? `-${reply.message}` : withoutNegativeZero(String(reply));
