@@ -10,6 +10,9 @@ import { Round, type Settings } from './round.js';
 import { COVERAGE, SCENARIOS, type Scenario } from './scenarios.js';
 import { Difference } from './state.js';
 
+/** Each failed round leaves its files on disk. */
+const MAX_FAILURES = 10;
+
 function wholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number of up to 9 digits.');
   return Number(text);
@@ -96,6 +99,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 const totals = { passed: 0, failed: 0 };
 for (const index of options.round === undefined ? roundIndexes() : [options.round]) {
   totals[(await runRound(settings, index, scenarioOf(index))) ? 'passed' : 'failed']++;
+  if (totals.failed === MAX_FAILURES) break;
 }
 console.log(`${totals.passed} passed, ${totals.failed} failed`);
 process.exitCode = totals.failed === 0 ? 0 : 1;
