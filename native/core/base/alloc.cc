@@ -68,8 +68,12 @@ class LargeCache {
 
   // An object for that size, or nullptr; *usable is what it has.
   void* take(size_t size, size_t* usable) {
+#if defined(__GLIBC__)
     // What glibc has for a size: a multiple of 16 less the 8 bytes of its header.
     const size_t want = ((size + 23) & ~size_t{15}) - 8;
+#else
+    const size_t want = size;  // musl reports the requested size as usable
+#endif
     for (unsigned i = count_; i-- > 0;) {
       if (usable_[i] - want > 16) continue;  // also when it is smaller
       void* const p = objects_[i];

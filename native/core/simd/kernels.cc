@@ -4,9 +4,38 @@
 
 #include "simd/sets.h"
 
+#ifdef KVASIR_X86
+#include <cpuid.h>
+#endif
+
 namespace kvasir::simd {
 
 namespace {
+
+#ifdef KVASIR_X86
+struct X86Features {
+  bool sse42 = false, avx2 = false, avx512 = false;
+};
+
+// Uses CPUID because the musl toolchain lacks the run-time support for __builtin_cpu_supports().
+X86Features detect_x86_features() {
+  const auto has = [](unsigned value, unsigned bits) { return (value & bits) == bits; };
+  X86Features cpu;
+  unsigned a = 0, b = 0, c = 0, d = 0;
+  __get_cpuid(1, &a, &b, &c, &d);
+  cpu.sse42 = has(c, bit_SSE4_2 | bit_POPCNT);
+  if (!cpu.sse42 || !has(c, bit_OSXSAVE | bit_AVX) || __get_cpuid_count(7, 0, &a, &b, &c, &d) == 0)
+    return cpu;
+  // XCR0 lists the registers that the kernel saves.
+  constexpr unsigned kYmmState = 0x06, kZmmState = 0xe6;
+  unsigned xcr0 = 0;
+  asm volatile("xgetbv" : "=a"(xcr0), "=d"(d) : "c"(0));
+  cpu.avx2 = has(xcr0, kYmmState) && has(b, bit_AVX2);
+  cpu.avx512 = has(xcr0, kZmmState) && has(b, bit_AVX512F | bit_AVX512BW | bit_AVX512VL) &&
+               has(c, bit_AVX512VBMI | bit_AVX512VPOPCNTDQ | bit_GFNI);
+  return cpu;
+}
+#endif
 
 struct Sets {
   std::array<const Kernels*, 4> set{};
@@ -15,16 +44,10 @@ struct Sets {
   Sets() {
     add(&kPortable);
 #ifdef KVASIR_X86
-    // The compiler's run-time answers "yes" to the AVX families only if XCR0 says that their registers are
-    // saved.
-    __builtin_cpu_init();
-    if (__builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("popcnt")) add(&kSse42);
-    if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("popcnt")) add(&kAvx2);
-    if (__builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw") &&
-        __builtin_cpu_supports("avx512vl") && __builtin_cpu_supports("avx512vbmi") &&
-        __builtin_cpu_supports("avx512vpopcntdq") && __builtin_cpu_supports("gfni")) {
-      add(&kAvx512);
-    }
+    const X86Features cpu = detect_x86_features();
+    if (cpu.sse42) add(&kSse42);
+    if (cpu.avx2) add(&kAvx2);
+    if (cpu.avx512) add(&kAvx512);
 #endif
 #ifdef KVASIR_ARM64
     add(&kNeon);  // part of the architecture's base
