@@ -1,17 +1,17 @@
 /**
- * Makes the binaries that the package ships: prebuilds/linux-<arch>/kvasir.glibc.node.
+ * Makes the binaries that the package ships: prebuilds/linux-<arch>/kvasir.<libc>.node.
  *
- *   node scripts/prebuild.mjs [x64] [arm64] [--if-stale] [--available]        (no target: all)
+ *   node scripts/prebuild.mjs [x64] [arm64] [x64-musl] [--if-stale] [--available]        (no target: all)
  *
  * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they are errors.
  *
- * They run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8). No static
+ * The glibc ones run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8). No static
  * libstdc++: it would ask for a newer glibc than the shared one does. x64 is built on an x64 machine;
- * arm64 natively or with a cross-compiler.
+ * arm64 natively or with a cross-compiler. The musl one, for Alpine, is built by zig and contains its C++ library.
  */
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isAbove, lowerVersions, neededVersions, parseVersion } from './elf-versions.mjs';
 import { findProgram, isFresh, NATIVE_INPUTS, root, run, withProgress } from './native.mjs';
 import { main } from './setup.mjs';
@@ -21,13 +21,26 @@ const FLOORS = { GLIBC: '2.28', GLIBCXX: '3.4.25', CXXABI: '1.3.11' };
 /** This machine cannot build a target, through no fault of the sources. */
 class ToolchainError extends Error {}
 
+const OLD_LIBSTDCXX = `-DCMAKE_CXX_FLAGS=-include ${join(root, 'cmake/old-libstdcxx.h')}`;
+
 const TARGETS = {
-  x64: { programs: ['cmake', 'g++', 'strip'], packages: 'cmake g++ binutils', strip: 'strip', options: [] },
+  x64: {
+    programs: ['cmake', 'g++', 'strip'],
+    remedy: 'apt-get install cmake g++ binutils',
+    strip: 'strip',
+    options: [OLD_LIBSTDCXX],
+  },
   arm64: {
     programs: ['cmake', 'aarch64-linux-gnu-g++', 'aarch64-linux-gnu-strip'],
-    packages: 'cmake g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static',
+    remedy: 'apt-get install cmake g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static',
     strip: 'aarch64-linux-gnu-strip',
-    options: [`-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/aarch64-linux-gnu.cmake')}`],
+    options: [OLD_LIBSTDCXX, `-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/aarch64-linux-gnu.cmake')}`],
+  },
+  'x64-musl': {
+    programs: ['cmake', 'zig', 'strip'],
+    remedy: 'Install cmake, binutils and zig 0.15 (from ziglang.org or conda-forge).',
+    strip: 'strip',
+    options: [`-DCMAKE_TOOLCHAIN_FILE=${join(root, 'cmake/x86_64-linux-musl.cmake')}`],
   },
 };
 
@@ -49,26 +62,23 @@ function summary(file) {
     .join(', ');
 }
 
-function folderOf(arch) {
-  return join(root, 'prebuilds', `linux-${arch}`);
+function productOf(target) {
+  const [arch, libc = 'glibc'] = target.split('-');
+  return join(root, 'prebuilds', `linux-${arch}`, `kvasir.${libc}.node`);
 }
 
-function productOf(arch) {
-  return join(folderOf(arch), 'kvasir.glibc.node');
-}
-
-async function prebuild(arch) {
-  const { programs, packages, strip, options } = TARGETS[arch];
-  if (process.platform !== 'linux' || (arch === 'x64' && process.arch !== 'x64')) {
-    throw new ToolchainError(`linux-${arch}: cannot be built on ${process.platform}-${process.arch}`);
+async function prebuild(target) {
+  const { programs, remedy, strip, options } = TARGETS[target];
+  if (process.platform !== 'linux' || (target.startsWith('x64') && process.arch !== 'x64')) {
+    throw new ToolchainError(`linux-${target}: cannot be built on ${process.platform}-${process.arch}`);
   }
   const missing = programs.filter((name) => findProgram(name) === null);
   if (missing.length > 0) {
-    throw new ToolchainError(`linux-${arch}: ${missing.join(', ')} not found. apt-get install ${packages}`);
+    throw new ToolchainError(`linux-${target}: ${missing.join(', ')} not found. ${remedy}`);
   }
   const ccache = findProgram('ccache');
-  const build = join(root, `build-prebuild-${arch}`);
-  await withProgress(`linux-${arch}`, async (update) => {
+  const build = join(root, `build-prebuild-${target}`);
+  await withProgress(`linux-${target}`, async (update) => {
     update('configuring');
     rmSync(build, { recursive: true, force: true });
     await must([
@@ -81,7 +91,6 @@ async function prebuild(arch) {
         '-DCMAKE_BUILD_TYPE=Release',
         `-DKVASIR_NODE=${process.execPath}`,
       ],
-      `-DCMAKE_CXX_FLAGS=-include ${join(root, 'cmake/old-libstdcxx.h')}`,
       `-DCMAKE_LIBRARY_OUTPUT_DIRECTORY=${join(build, 'Release')}`,
       ...(ccache === null ? [] : [`-DCMAKE_CXX_COMPILER_LAUNCHER=${ccache}`]),
       ...options,
@@ -104,13 +113,15 @@ async function prebuild(arch) {
     if (left.length > 0) {
       const names = left.map(({ symbol, version }) => `  ${version} ${symbol}`).join('\n');
       throw new ToolchainError(
-        `linux-${arch}: needs newer system libraries than Node 20 does (${JSON.stringify(FLOORS)}):\n${names}`,
+        `linux-${target}: needs newer system libraries than Node 20 does (${JSON.stringify(FLOORS)}):\n${names}`,
       );
     }
-    mkdirSync(folderOf(arch), { recursive: true });
-    writeFileSync(productOf(arch), file);
-    chmodSync(productOf(arch), 0o755);
-    console.log(`\nlinux-${arch}: ${file.length} bytes, needs ${summary(file)} (as linked: ${before})`);
+    mkdirSync(dirname(productOf(target)), { recursive: true });
+    writeFileSync(productOf(target), file);
+    chmodSync(productOf(target), 0o755);
+    // musl has no symbol versions.
+    const needs = before === '' ? '' : `, needs ${summary(file)} (as linked: ${before})`;
+    console.log(`\nlinux-${target}: ${file.length} bytes${needs}`);
   });
 }
 
@@ -118,15 +129,15 @@ await main(async () => {
   const ifStale = process.argv.includes('--if-stale');
   const available = process.argv.includes('--available');
   const wanted = process.argv.slice(2).filter((arg) => !['--if-stale', '--available'].includes(arg));
-  const unknown = wanted.find((arch) => !(arch in TARGETS));
+  const unknown = wanted.find((target) => !(target in TARGETS));
   if (unknown !== undefined)
     throw new Error(`unknown target ${unknown}; known: ${Object.keys(TARGETS).join(' ')}`);
-  for (const arch of wanted.length > 0 ? wanted : Object.keys(TARGETS)) {
-    if (ifStale && isFresh(productOf(arch), NATIVE_INPUTS)) continue;
+  for (const target of wanted.length > 0 ? wanted : Object.keys(TARGETS)) {
+    if (ifStale && isFresh(productOf(target), NATIVE_INPUTS)) continue;
     // An addon built from older sources must not be packed.
-    rmSync(productOf(arch), { force: true });
+    rmSync(productOf(target), { force: true });
     try {
-      await prebuild(arch);
+      await prebuild(target);
     } catch (error) {
       if (!available || !(error instanceof ToolchainError)) throw error;
       console.error(

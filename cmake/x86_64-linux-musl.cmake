@@ -1,0 +1,11 @@
+# Cross-compiles for musl (Alpine) with zig 0.15, which brings musl and a static libc++. Test programs are static, so they run on any Linux.
+set(CMAKE_SYSTEM_NAME Linux)
+set(CMAKE_SYSTEM_PROCESSOR x86_64)
+set(CMAKE_CXX_COMPILER zig c++ -target x86_64-linux-musl)
+# Without -O, zig would build a debug libc++ for CMake's compiler checks. -g0 overrides its default of debug information.
+set(CMAKE_CXX_FLAGS_INIT "-O1 -g0 -fPIC")
+set(CMAKE_SHARED_LINKER_FLAGS_INIT "-Wl,--version-script=${CMAKE_CURRENT_LIST_DIR}/addon-exports.map")
+# evex512 enables no instruction by itself; it allows 512-bit vectors in functions that target AVX-512.
+set(KVASIR_X64_BASELINE -mcpu=x86_64_v2+evex512 CACHE STRING "")
+# CMake's LTO support needs llvm-ar.
+set(KVASIR_LTO OFF CACHE BOOL "")
