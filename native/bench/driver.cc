@@ -8,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -296,7 +297,8 @@ bool Driver::poll_ns(int64_t timeout_ns, bool sending) {
   if (!ask_probe()) return false;
   epoll_event events[kEvents];
   const timespec timeout{timeout_ns / kSecond, timeout_ns % kSecond};
-  const int n = epoll_pwait2(epoll_, events, kEvents, &timeout, nullptr);
+  // musl has no wrapper for this call.
+  const auto n = static_cast<int>(syscall(SYS_epoll_pwait2, epoll_, events, kEvents, &timeout, nullptr, 0));
   if (n < 0) return errno == EINTR || fail(errno_text("epoll_pwait2"));
   for (int i = 0; i < n; i++) {
     if (!handle(*static_cast<Connection*>(events[i].data.ptr), events[i].events, sending)) return false;
