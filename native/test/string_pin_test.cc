@@ -1,6 +1,8 @@
 // Pinned strings, spill files, and the encoding of long strings in blocks.
 #include "base/string_pin.h"
 
+#include <sys/statvfs.h>
+
 #include <cerrno>
 #include <memory>
 #include <string>
@@ -87,6 +89,16 @@ TEST(data_stays_in_memory_if_it_cannot_be_spilled) {
   CHECK_EQ(memory->take_spill_error(), ENOTDIR);
   CHECK(memory->used() > text.size());
   CHECK(reads_as(pin, text));
+}
+
+TEST(spill_files_leave_most_of_the_disk_free) {
+  const auto memory = budget(1);
+  struct statvfs disk {};
+  CHECK_EQ(statvfs("/tmp", &disk), 0);
+  const SnapshotCharge earlier(memory.get(), Account::kSpilled, disk.f_bavail * disk.f_frsize / 2);
+  CHECK(!memory->spill(Slice("more")));
+  CHECK_EQ(memory->take_spill_error(), ENOSPC);
+  background_drain();
 }
 
 TEST(pins_of_different_ages_are_read_while_the_string_changes) {

@@ -1,6 +1,7 @@
 #include "base/snapshot_memory.h"
 
 #include <fcntl.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/alloc.h"
 #include "base/background.h"
 #include "base/clock.h"
 
@@ -56,7 +58,14 @@ class SpillFile {
   SpillFile& operator=(const SpillFile&) = delete;
 
   [[nodiscard]] size_t size() const { return size_.bytes(); }
-  bool append(Slice data) {
+  // Fails with ENOSPC unless the file system keeps `reserve` bytes free.
+  bool append(Slice data, size_t reserve) {
+    struct statvfs disk {};
+    if (fstatvfs(fd_, &disk) != 0) return false;
+    if (disk.f_bavail * disk.f_frsize < reserve + data.size) {
+      errno = ENOSPC;
+      return false;
+    }
     if (!transfer_all(::pwrite, fd_, data.data, data.size, size())) return false;
     size_.add(data.size);
     return true;
@@ -94,7 +103,10 @@ SpillExtent SnapshotMemory::spill(Slice data) {
       file_ = file = std::make_shared<SpillFile>(fd, this);
     }
   }
-  if (file != nullptr && file->append(data)) return {file, file->size() - data.size, data.size};
+  // Saves and the AOF need the disk more. Leave room for the data set, and take a quarter of the rest at
+  // most.
+  const size_t reserve = mem_used() + 3 * (bytes(Account::kSpilled) + data.size);
+  if (file != nullptr && file->append(data, reserve)) return {file, file->size() - data.size, data.size};
   spill_error_ = errno;
   spill_from_us_ = mono_us() + kSpillRetryUs;
   return {};
