@@ -101,9 +101,8 @@ describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
   });
 
   // On a shared thread the script would block this test as well.
-  test.skipIf(entryPoint === 'embedded')(
-    'SHUTDOWN NOSAVE during a script persists none of its writes',
-    async () => {
+  if (entryPoint !== 'embedded')
+    test('SHUTDOWN NOSAVE during a script persists none of its writes', async () => {
       const server = await start({ ...AOF, 'busy-reply-threshold': '10' });
       await server.send('SET k before');
       const other = await RespClient.connect({ port: server.port });
@@ -114,8 +113,7 @@ describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
       await expect(server.send('SHUTDOWN NOSAVE')).rejects.toThrow();
       await Promise.all([script, server.ended]);
       expect(await (await start(AOF)).send('GET k')).toBe('before');
-    },
-  );
+    });
 
   test('a stopping primary waits for its replica, and both resume with a partial sync', async () => {
     const primary = await start(RDB);
