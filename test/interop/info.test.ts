@@ -102,6 +102,13 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
     expect(names(a)).toEqual(names(b));
   });
 
+  // The wording of these reports is our own.
+  test.each(['LATENCY', 'MEMORY'])('%s DOCTOR replies with a non-empty bulk string', async (command) => {
+    for (const client of [us, them]) {
+      expect((await client.raw(command, 'DOCTOR')).toString('latin1')).toMatch(/^\$[1-9]\d*\r\n/);
+    }
+  });
+
   // Replies that must be the same to the byte.
   test.each([
     [['COMMANDLOG', 'GET', '-2', 'slow']],
@@ -119,10 +126,8 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
     [['LATENCY', 'LATEST']],
     [['LATENCY', 'HISTORY', 'command']],
     [['LATENCY', 'GRAPH', 'command']],
-    [['LATENCY', 'DOCTOR']],
     [['LATENCY', 'RESET', 'command', 'nothing']],
     [['LATENCY', 'HISTOGRAM', 'nosuchcommand', 'get']],
-    [['MEMORY', 'DOCTOR']],
     [['MEMORY', 'PURGE']],
     [['LOLWUT', 'VERSION', 'x']],
     [['LOLWUT', 'VERSION']],
