@@ -107,9 +107,9 @@ TEST(deliveries_are_propagated_as_claims) {
   CHECK_EQ(b.signals.events, "xgroup-createconsumer:s ");
   CHECK_EQ(b.signals.modified, "");
   CHECK_EQ(b.changes, uint64_t{2});
-  CHECK_EQ(b.stream, "XGROUP CREATECONSUMER s g c|XCLAIM s g c 0 1-0 TIME " + kTime +
-                         " RETRYCOUNT 1 FORCE JUSTID LASTID 1-0|" + "XCLAIM s g c 0 2-0 TIME " + kTime +
-                         " RETRYCOUNT 1 FORCE JUSTID LASTID 2-0|" + "XGROUP SETID s g 2-0 ENTRIESREAD 2");
+  CHECK_EQ(b.stream, "XCLAIM s g c 0 1-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 1-0|" +
+                         "XCLAIM s g c 0 2-0 TIME " + kTime + " RETRYCOUNT 1 FORCE JUSTID LASTID 2-0|" +
+                         "XGROUP SETID s g 2-0 ENTRIESREAD 2");
   // Reading the history counts as another delivery.
   b.run("XREADGROUP GROUP g c COUNT 1 STREAMS s 0");
   CHECK_EQ(b.stream, "XCLAIM s g c 0 1-0 TIME " + kTime + " RETRYCOUNT 2 FORCE JUSTID LASTID 2-0");

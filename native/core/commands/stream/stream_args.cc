@@ -162,12 +162,14 @@ void subcommand_syntax_error(const Call& call, const char* container) {
 
 // ------------------------------------------------------------------ consumers
 
-Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name) {
+Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool claim_follows) {
   Consumer* c = g->consumer(name);
   if (c == nullptr) {
     c = g->add_consumer(name);
     call.ks().dirty++;
-    if (call.propagating()) call.propagation().also({"XGROUP", "CREATECONSUMER", key, g->name(), name});
+    if (call.propagating() && !claim_follows) {
+      call.propagation().also({"XGROUP", "CREATECONSUMER", key, g->name(), name});
+    }
     call.ks().notify(kNotifyStream, "xgroup-createconsumer", key, call.db());
   }
   c->seen_ms = call.ks().now_ms;

@@ -75,7 +75,8 @@ void subcommand_syntax_error(const Call& call, const char* container);
 
 // --- consumers ---
 // Creates the consumer if it is not there, with event and propagation, and notes that it was seen.
-Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name);
+// `claim_follows`: the caller will propagate an XCLAIM for it, which creates it on replicas.
+Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool claim_follows = false);
 // The pending entry as replicas shall have it: XCLAIM with all that it says.
 void propagate_claim(const Call& call, Slice key, const StreamGroup& g, Slice id, const PendingEntry& p);
 // How far the group has read: XGROUP SETID.

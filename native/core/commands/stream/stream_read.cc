@@ -227,7 +227,8 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     call.ks().stats.hits++;
     const bool something = has_something(&from);
     Consumer* c = nullptr;
-    if (from.group != nullptr) c = seen_consumer(call, key, from.group, call.arg(a.group_arg + 1));
+    const bool claims = something && from.undelivered && !a.acknowledged;
+    if (from.group != nullptr) c = seen_consumer(call, key, from.group, call.arg(a.group_arg + 1), claims);
     if (!something) continue;
     if (served++ == 0) *head = call.reply().begin_aggregate();
     if (call.reply().resp == 2) call.reply().array(2);
