@@ -61,7 +61,8 @@ export async function serve(start: ServerStart): Promise<void> {
     if (!(await server.start())) return;
   } catch (error) {
     if (!(error instanceof ServerError)) throw error;
-    log.warning(error.message);
+    // A loader has logged its own reason, which tools expect as the last line.
+    if (error.code !== 'ERR_KVASIR_LOAD') log.warning(error.message);
     if (error instanceof ListenError) process.stderr.write(`${error.message}\n`);
     process.exit(1);
   }
