@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns';
-import { constants, unlink } from 'node:fs';
+import { constants } from 'node:fs';
 import { isIP } from 'node:net';
 import { toPath } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
@@ -19,6 +19,7 @@ import type { LinkStatus } from '../native/events.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import { unixTime } from '../persistence/effects.js';
 import type { Rdb, RdbLoaded } from '../persistence/rdb.js';
+import { removeFile } from '../persistence/replace-file.js';
 import type { DebugPause } from './debug-pause.js';
 import type { History } from './history.js';
 import { NOT_A_REPLICA, replicaStep, tickIsDue } from './replica-core.js';
@@ -542,7 +543,12 @@ export class ReplicaSide implements ReplicaWorld {
 
   /** Off the loop: freeing the blocks of a large file takes its time. */
   #removeFile(name: string): void {
-    unlink(this.#path(name), () => {});
+    try {
+      removeFile(this.#path(name));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
+      this.#around.log.warning(`Cannot remove ${name}: ${strerror(error)}`);
+    }
   }
 
   /** The database that the primary's stream was in when it stopped. */
