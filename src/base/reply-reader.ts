@@ -1,4 +1,4 @@
-/** Parses RESP2 replies from a byte stream, in linear time however the stream is cut. */
+/** Parses RESP2 and RESP3 replies from a byte stream, in linear time however the stream is cut. */
 
 /** An error reply. `code` is its first word, such as WRONGTYPE or MOVED. */
 export class ReplyError extends Error {
@@ -21,59 +21,100 @@ export type CommandReply<Bulk = string> =
   | ReplyError
   | CommandReply<Bulk>[];
 
-export class ReplyReader {
+/** Builds the values that a reader emits. `type` is the RESP type character. */
+export interface ReplyDecoder<T> {
+  /** Whether the types that RESP3 adds are accepted. */
+  readonly resp3?: boolean;
+  /** `bytes` is null for every kind of null reply. */
+  scalar(type: string, bytes: Buffer | null): T;
+  /** The items of a map are its keys and values in turn. */
+  aggregate(type: string, items: T[]): T;
+}
+
+/** Decodes RESP2, with bulk strings as buffers. */
+export const BUFFER_REPLIES: ReplyDecoder<CommandReply<Buffer>> = {
+  scalar(type, bytes) {
+    if (bytes === null || type === '$') return bytes;
+    const text = bytes.toString();
+    if (type === '-') return new ReplyError(text);
+    if (type !== ':') return text;
+    return Number.isSafeInteger(Number(text)) ? Number(text) : BigInt(text);
+  },
+  aggregate: (_type, items) => items,
+};
+
+const LINE_TYPES = '+-:,#(_';
+const BULK_TYPES = '$=!';
+const PAIR_TYPES = '%|';
+const RESP2_TYPES = '+-:$*';
+const RESP3_TYPES = `${LINE_TYPES}${BULK_TYPES}${PAIR_TYPES}*~>`;
+const LF = 10;
+
+/** RESP3 attributes are skipped. */
+export class ReplyReader<T = CommandReply<Buffer>> {
+  /** The start of an incomplete line or bulk string. The chunks are joined only when it is complete. */
   #chunks: Buffer[] = [];
-  /** Bytes still missing from a bulk string; its chunks are joined only when it is complete. */
+  /** Bytes still missing from a bulk string. */
   #missing = 0;
-  /** Arrays that are not complete yet, outermost first. */
-  readonly #open: { items: CommandReply<Buffer>[]; length: number }[] = [];
+  /** Aggregates that are not complete yet, outermost first. */
+  readonly #open: { type: string; items: T[]; length: number }[] = [];
 
-  constructor(private readonly onReply: (reply: CommandReply<Buffer>) => void) {}
+  constructor(
+    private readonly onReply: (reply: T) => void,
+    private readonly decoder = BUFFER_REPLIES as ReplyDecoder<unknown> as ReplyDecoder<T>,
+  ) {}
 
-  /** @throws Error if the bytes are not RESP2. */
+  /** @throws Error if the bytes are not RESP. */
   push(chunk: Buffer): void {
     this.#chunks.push(chunk);
     this.#missing -= chunk.length;
-    if (this.#missing > 0) return;
+    if (this.#missing > 0 || (this.#chunks.length > 1 && !chunk.includes(LF))) return;
     const bytes = Buffer.concat(this.#chunks);
     let at = 0;
     for (let next = this.#parse(bytes, at); next !== null; next = this.#parse(bytes, at)) at = next;
     this.#chunks = at === bytes.length ? [] : [bytes.subarray(at)];
   }
 
-  /** Consumes one element or array header. Returns where it ends, or null if it is incomplete. */
+  /** Consumes one scalar or aggregate header. Returns where it ends, or null if it is incomplete. */
   #parse(bytes: Buffer, at: number): number | null {
+    if (at === bytes.length) return null;
+    const type = String.fromCharCode(bytes[at]!);
+    const types = this.decoder.resp3 ? RESP3_TYPES : RESP2_TYPES;
+    if (!types.includes(type)) throw new Error('the reply is not valid RESP');
     const lineEnd = bytes.indexOf('\r\n', at);
     if (lineEnd < 0) return null;
-    const type = String.fromCharCode(bytes[at]!);
-    const line = bytes.toString('utf8', at + 1, lineEnd);
-    const number = Number(line);
     const next = lineEnd + 2;
-    if (type === '+') this.#emit(line);
-    else if (type === '-') this.#emit(new ReplyError(line));
-    else if (type === ':') this.#emit(Number.isSafeInteger(number) ? number : BigInt(line));
-    else if (!'$*'.includes(type) || !Number.isInteger(number)) throw new Error('The reply is not RESP2.');
-    else if (number < 0) this.#emit(null);
-    else if (type === '$') return this.#parseBulk(bytes, next, next + number);
-    else if (number === 0) this.#emit([]);
-    else this.#open.push({ items: [], length: number });
+    if (LINE_TYPES.includes(type)) {
+      this.#emit(this.decoder.scalar(type, type === '_' ? null : bytes.subarray(at + 1, lineEnd)));
+      return next;
+    }
+    const length = Number(bytes.toString('latin1', at + 1, lineEnd));
+    if (!Number.isInteger(length)) throw new Error('the reply is not valid RESP');
+    if (length < 0) this.#emit(this.decoder.scalar(type, null));
+    else if (BULK_TYPES.includes(type)) return this.#parseBulk(type, bytes, next, next + length);
+    else if (length === 0) this.#emitAggregate(type, []);
+    else this.#open.push({ type, items: [], length: PAIR_TYPES.includes(type) ? 2 * length : length });
     return next;
   }
 
-  #parseBulk(bytes: Buffer, start: number, end: number): number | null {
+  #parseBulk(type: string, bytes: Buffer, start: number, end: number): number | null {
     this.#missing = end + 2 - bytes.length;
     if (this.#missing > 0) return null;
-    this.#emit(bytes.subarray(start, end));
+    this.#emit(this.decoder.scalar(type, bytes.subarray(start, end)));
     return end + 2;
   }
 
-  #emit(value: CommandReply<Buffer>): void {
+  #emitAggregate(type: string, items: T[]): void {
+    if (type !== '|') this.#emit(this.decoder.aggregate(type, items));
+  }
+
+  #emit(value: T): void {
     const parent = this.#open.at(-1);
     if (parent === undefined) {
       this.onReply(value);
     } else if (parent.items.push(value) === parent.length) {
       this.#open.pop();
-      this.#emit(parent.items);
+      this.#emitAggregate(parent.type, parent.items);
     }
   }
 }

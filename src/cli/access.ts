@@ -1,8 +1,8 @@
 /** Who the operator is to the servers that a command talks to, and how it connects to them. */
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
-import type { Access } from './cluster/connection.js';
-import { ToolError } from './cluster/errors.js';
+import type { Access } from '../client/connection.js';
+import { ToolError } from '../client/errors.js';
 
 export const PASSWORD_VARIABLES = ['KVASIR_PASSWORD', 'VALKEYCLI_AUTH', 'REDISCLI_AUTH'];
 

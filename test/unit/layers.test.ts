@@ -13,7 +13,7 @@ const LAYERS = [
   ['persistence'],
   ['replication'],
   ['cluster'],
-  ['observability'],
+  ['observability', 'client'],
   ['handlers'],
   ['server'],
   ['embedded'],

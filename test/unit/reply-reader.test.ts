@@ -21,5 +21,5 @@ test('replies are the same however the stream is cut', () => {
 });
 
 test.each(['%1\r\n', '$x\r\n'])('%j is refused', (text) => {
-  expect(() => new ReplyReader(() => {}).push(Buffer.from(text))).toThrow('not RESP2');
+  expect(() => new ReplyReader(() => {}).push(Buffer.from(text))).toThrow('not valid RESP');
 });

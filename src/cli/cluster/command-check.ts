@@ -1,12 +1,13 @@
 /** `kvasir cluster check` and `kvasir cluster info`: the nodes, and what is wrong with them. */
+
+import type { Address } from '../../client/address.js';
+import { type Findings, findings } from '../../client/check.js';
+import { ToolError } from '../../client/errors.js';
+import { totalKeys } from '../../client/keys.js';
+import { counted, formatSlots, shortId } from '../../client/node-state.js';
+import { ClusterView, type Member } from '../../client/view.js';
 import { SLOTS } from '../../cluster/bus/wire.js';
-import type { Address } from './address.js';
-import { type Findings, findings } from './check.js';
 import type { Context } from './context.js';
-import { ToolError } from './errors.js';
-import { totalKeys } from './keys.js';
-import { counted, formatSlots, shortId } from './node-state.js';
-import { ClusterView, type Member } from './view.js';
 
 /** False: something is wrong. */
 export function runCheck(context: Context, seed: Address): Promise<boolean> {

@@ -1,12 +1,12 @@
 /** `kvasir cluster create`: empty nodes become a cluster. */
-import type { Address } from './address.js';
+import type { Address } from '../../client/address.js';
+import { ToolError } from '../../client/errors.js';
+import { totalKeys } from '../../client/keys.js';
+import { counted } from '../../client/node-state.js';
+import { ClusterView, type Member, openMember } from '../../client/view.js';
 import { showFindings } from './command-check.js';
 import type { Context } from './context.js';
-import { ToolError } from './errors.js';
-import { totalKeys } from './keys.js';
-import { counted } from './node-state.js';
 import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
-import { ClusterView, type Member, openMember } from './view.js';
 import { waitForJoin, waitForReplicas, waitForService } from './waiting.js';
 
 /** Fewer cannot elect a replica in the place of one that has failed. */

@@ -1,15 +1,15 @@
 /** `kvasir cluster fix`: slots that are open, that nobody has or that several have get one owner. */
-import type { Address } from './address.js';
-import type { Findings } from './check.js';
+import type { Address } from '../../client/address.js';
+import type { Findings } from '../../client/check.js';
+import { ToolError } from '../../client/errors.js';
+import { countKeys } from '../../client/keys.js';
+import { counted } from '../../client/node-state.js';
+import { ClusterView } from '../../client/view.js';
 import { showFindings } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
-import { ToolError } from './errors.js';
 import { describeStep, runStep } from './fix-steps.js';
 import { KeyMover } from './key-mover.js';
-import { countKeys } from './keys.js';
-import { counted } from './node-state.js';
 import { type FixStep, slotPlan, spreadPlan } from './plan-fix.js';
-import { ClusterView } from './view.js';
 import { waitForAgreement } from './waiting.js';
 
 export interface FixOptions extends MoveOptions {

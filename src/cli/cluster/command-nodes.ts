@@ -1,12 +1,13 @@
 /** `kvasir cluster add-node` and `kvasir cluster del-node`. */
-import { type Address, formatAddress } from './address.js';
+
+import { ReplyError } from '../../base/reply-reader.js';
+import { type Address, formatAddress } from '../../client/address.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { counted } from '../../client/node-state.js';
+import { ClusterView, type Member } from '../../client/view.js';
 import { requireSound } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
-import { NodeError, ToolError } from './errors.js';
-import { counted } from './node-state.js';
-import { ReplyError } from './resp-reader.js';
-import { ClusterView, type Member } from './view.js';
 import { waitForReplicas, waitForService } from './waiting.js';
 
 export interface AddOptions {

@@ -1,12 +1,12 @@
 /** `kvasir cluster reshard` and `kvasir cluster rebalance`. */
-import type { Address } from './address.js';
+import type { Address } from '../../client/address.js';
+import { ToolError } from '../../client/errors.js';
+import { counted, type Move } from '../../client/node-state.js';
+import { rebalancePlan, reshardPlan } from '../../client/plan-moves.js';
+import { ClusterView, type Member } from '../../client/view.js';
 import { requireSound } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
-import { ToolError } from './errors.js';
 import { describeMove, runMoves, totalSlots } from './moves.js';
-import { counted, type Move } from './node-state.js';
-import { rebalancePlan, reshardPlan } from './plan-moves.js';
-import { ClusterView, type Member } from './view.js';
 
 export interface ReshardOptions extends MoveOptions {
   /** Nodes as find() of the view takes them, or `all`. */

@@ -1,14 +1,14 @@
 /** `kvasir cluster …`: the commands and their options. What they do is in the other files of this folder. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Address, parseAddress } from '../../client/address.js';
+import { ToolError } from '../../client/errors.js';
 import { type AccessOptions, accessOf, PASSWORD_VARIABLES } from '../access.js';
-import { type Address, parseAddress } from './address.js';
 import { runCheck, runInfo } from './command-check.js';
 import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
 import { runAddNode, runDelNode } from './command-nodes.js';
 import { runRebalance, runReshard } from './command-slots.js';
 import type { Context, MoveOptions } from './context.js';
-import { ToolError } from './errors.js';
 import { processScreen, Report, type Screen } from './screen.js';
 
 const SLOTS = 16_384;

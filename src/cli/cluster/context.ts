@@ -1,5 +1,5 @@
 /** What each command of the tool is given besides its own arguments. */
-import type { Access } from './connection.js';
+import type { Access } from '../../client/connection.js';
 import type { Report } from './screen.js';
 
 export interface Context {

@@ -1,13 +1,13 @@
 /** Carries out the steps of plan-fix.ts, and says them. */
 
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Argument } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import { counted, formatSlots, slotSet } from '../../client/node-state.js';
+import type { ClusterView, Member } from '../../client/view.js';
 import { ranges } from '../../cluster/bus/slot-set.js';
-import type { Argument } from './connection.js';
-import { NodeError } from './errors.js';
 import type { KeyMover } from './key-mover.js';
-import { counted, formatSlots, slotSet } from './node-state.js';
 import type { FixStep } from './plan-fix.js';
-import { ReplyError } from './resp-reader.js';
-import type { ClusterView, Member } from './view.js';
 
 export function describeStep(step: FixStep): string {
   switch (step.do) {

@@ -2,12 +2,13 @@
  * Slots moved key by key, as all versions can: the slot is opened on both sides, MIGRATE takes its keys over in small
  * groups, and then everybody is told who the owner is. What is interrupted leaves an open slot behind.
  */
-import type { Access, Argument, Connection } from './connection.js';
+
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Access, Argument, Connection, Value } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import { inEachDatabase } from '../../client/keys.js';
+import type { ClusterView, Member } from '../../client/view.js';
 import type { MoveOptions } from './context.js';
-import { NodeError } from './errors.js';
-import { inEachDatabase } from './keys.js';
-import { ReplyError, type Value } from './resp-reader.js';
-import type { ClusterView, Member } from './view.js';
 
 /**
  * What the source may say to having lost the slot: it has become a replica because that was its last one, or its

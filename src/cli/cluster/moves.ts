@@ -1,11 +1,11 @@
 /** Carries out moves of slots, in the best way that the two nodes of each know. */
-import { migratesAtomically, mixesUpDatabases, moveAtomically } from './atomic.js';
+import { migratesAtomically, mixesUpDatabases, moveAtomically } from '../../client/atomic.js';
+import { ToolError } from '../../client/errors.js';
+import { counted, formatSlots, type Move } from '../../client/node-state.js';
+import type { ClusterView, Member } from '../../client/view.js';
 import type { Context, MoveOptions } from './context.js';
-import { ToolError } from './errors.js';
 import { KeyMover } from './key-mover.js';
-import { counted, formatSlots, type Move } from './node-state.js';
 import type { Progress } from './screen.js';
-import type { ClusterView, Member } from './view.js';
 import { waitForAgreement } from './waiting.js';
 
 export function describeMove({ from, to, slots }: Move): string {

@@ -5,7 +5,7 @@
  * there is none, or more than one, the node with most keys gets it. Whoever else has keys of it hands them over, and
  * every note about a move is removed.
  */
-import type { NodeState } from './node-state.js';
+import type { NodeState } from '../../client/node-state.js';
 
 export type FixStep =
   /** Takes slots that nobody is to have besides it, with a new epoch that wins over what others believe. */

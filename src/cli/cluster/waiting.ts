@@ -1,14 +1,11 @@
 /** The bus takes its time: what was ordered is looked for until it is there. */
 import { monotonicMs } from '../../base/clock.js';
-import { agreed, joined } from './check.js';
+import { sleep } from '../../base/timers.js';
+import { agreed, joined } from '../../client/check.js';
+import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
-import type { ClusterView } from './view.js';
 
 const PERIOD_MS = 100;
-
-export function pause(ms = PERIOD_MS): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
 
 /** False: it was not so within the time that there is for waiting. */
 async function until({ waitMs }: Context, view: ClusterView, good: (view: ClusterView) => boolean) {
@@ -17,7 +14,7 @@ async function until({ waitMs }: Context, view: ClusterView, good: (view: Cluste
     const now = await view.refresh();
     if (good(now)) return true;
     if (monotonicMs() > deadline) return false;
-    await pause();
+    await sleep(PERIOD_MS);
   }
 }
 
@@ -51,6 +48,6 @@ export async function waitForService({ waitMs }: Context, { members }: ClusterVi
     const infos = await Promise.all(members.map(({ connection }) => connection.ask(['CLUSTER', 'INFO'])));
     if (infos.every((info) => /^cluster_state:ok\r?$/m.test(String(info)))) return true;
     if (monotonicMs() > deadline) return false;
-    await pause();
+    await sleep(PERIOD_MS);
   }
 }

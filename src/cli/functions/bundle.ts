@@ -10,7 +10,7 @@ import { basename, dirname, extname, join, parse, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { BuildFailure } from 'esbuild';
 import { packageRoot } from '../../base/package-root.js';
-import { ToolError } from '../cluster/errors.js';
+import { ToolError } from '../../client/errors.js';
 
 /** What functions have around them: a package that goes by more finds nothing. */
 const LANGUAGE = 'es2023';

@@ -1,10 +1,10 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
 import { type Command, InvalidArgumentError } from 'commander';
+import { Connection } from '../../client/connection.js';
+import { ToolError } from '../../client/errors.js';
+import { ClusterView } from '../../client/view.js';
 import { type AccessOptions, accessOf, PASSWORD_VARIABLES } from '../access.js';
-import { Connection } from '../cluster/connection.js';
-import { ToolError } from '../cluster/errors.js';
 import { processScreen, type Screen } from '../cluster/screen.js';
-import { ClusterView } from '../cluster/view.js';
 import { bundle } from './bundle.js';
 import { describeLibrary, type Library, librariesOf } from './libraries.js';
 

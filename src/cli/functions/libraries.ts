@@ -1,6 +1,5 @@
 /** What FUNCTION LIST says. */
-import type { Connection } from '../cluster/connection.js';
-import type { Value } from '../cluster/resp-reader.js';
+import type { Connection, Value } from '../../client/connection.js';
 
 interface FunctionEntry {
   readonly name: string;

@@ -1,11 +1,11 @@
 /** An atomic migration followed to its end, with a source that says what a test has it say. */
 import { describe, expect, test } from 'vitest';
-import { migratesAtomically, moveAtomically } from '../../../src/cli/cluster/atomic.js';
-import type { Argument, Connection } from '../../../src/cli/cluster/connection.js';
-import { NodeError } from '../../../src/cli/cluster/errors.js';
-import { slotSet } from '../../../src/cli/cluster/node-state.js';
-import { ReplyError, type Value } from '../../../src/cli/cluster/resp-reader.js';
-import type { Member } from '../../../src/cli/cluster/view.js';
+import { ReplyError } from '../../../src/base/reply-reader.js';
+import { migratesAtomically, moveAtomically } from '../../../src/client/atomic.js';
+import type { Argument, Connection, Value } from '../../../src/client/connection.js';
+import { NodeError } from '../../../src/client/errors.js';
+import { slotSet } from '../../../src/client/node-state.js';
+import type { Member } from '../../../src/client/view.js';
 import { node } from './plans.js';
 
 const RANGES = '5-7 9-9';

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { type Access, Connection } from '../../../src/cli/cluster/connection.js';
-import { NodeError } from '../../../src/cli/cluster/errors.js';
-import { ReplyError } from '../../../src/cli/cluster/resp-reader.js';
+import { ReplyError } from '../../../src/base/reply-reader.js';
+import { type Access, Connection } from '../../../src/client/connection.js';
+import { NodeError } from '../../../src/client/errors.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 const ACCESS: Access = { user: null, password: null, timeoutMs: WAIT_MS };

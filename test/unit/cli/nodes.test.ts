@@ -1,9 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { formatAddress, parseAddress } from '../../../src/cli/cluster/address.js';
-import { findings, joined, type Witness } from '../../../src/cli/cluster/check.js';
-import { formatSlots, stateOf } from '../../../src/cli/cluster/node-state.js';
-import { parseNodes } from '../../../src/cli/cluster/nodes-text.js';
-import { ReplyError, RespReader, type Value } from '../../../src/cli/cluster/resp-reader.js';
+import { formatAddress, parseAddress } from '../../../src/client/address.js';
+import { findings, joined, type Witness } from '../../../src/client/check.js';
+import { formatSlots, stateOf } from '../../../src/client/node-state.js';
+import { parseNodes } from '../../../src/client/nodes-text.js';
 import { node } from './plans.js';
 
 describe('addresses', () => {
@@ -133,26 +132,5 @@ describe('check', () => {
     expect(joined(witnesses(`${lineA}\n${lineB}\n${stranger}`, `${lineB}\n${lineA}`))).toBe(true);
     const late = lineB.replace('8001-16383', '8002-16383');
     expect(joined(witnesses(`${lineA}\n${late}`, `${lineB}\n${lineA}`))).toBe(false);
-  });
-});
-
-describe('replies', () => {
-  const bytes = '*3\r\n$5\r\na\r\nbc\r\n:-7\r\n*2\r\n$-1\r\n-ERR no\r\n+OK\r\n$0\r\n\r\n*-1\r\n';
-  const values: Value[] = [['a\r\nbc', -7, [null, new ReplyError('ERR no')]], 'OK', '', null];
-
-  test.each([1, 2, 3, 7, 1000])('in pieces of %i bytes', (size) => {
-    const reader = new RespReader();
-    const read: Value[] = [];
-    for (let at = 0; at < bytes.length; at += size) {
-      reader.append(Buffer.from(bytes.slice(at, at + size), 'latin1'));
-      for (let value = reader.next(); value !== undefined; value = reader.next()) read.push(value);
-    }
-    expect(read).toEqual(values);
-  });
-
-  test('what is none is refused', () => {
-    const reader = new RespReader();
-    reader.append(Buffer.from('HTTP/1.1 400\r\n'));
-    expect(() => reader.next()).toThrow('not valid RESP');
   });
 });

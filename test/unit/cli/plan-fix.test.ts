@@ -1,8 +1,8 @@
 /** Plans that repair a slot, carried out by nodes that refuse what real ones refuse. */
 import { describe, expect, test } from 'vitest';
 import { describeStep } from '../../../src/cli/cluster/fix-steps.js';
-import type { NodeState } from '../../../src/cli/cluster/node-state.js';
 import { type FixStep, type Holder, slotPlan, spreadPlan } from '../../../src/cli/cluster/plan-fix.js';
+import type { NodeState } from '../../../src/client/node-state.js';
 import { Random } from '../../simulation/random.js';
 import { type Given, node } from './plans.js';
 

@@ -1,5 +1,5 @@
 /** Nodes for tests of plans, and what becomes of them when a plan is carried out. */
-import { type NodeState, slotSet } from '../../../src/cli/cluster/node-state.js';
+import { type NodeState, slotSet } from '../../../src/client/node-state.js';
 
 export interface Given {
   readonly slots?: readonly (readonly [first: number, last: number])[];

@@ -1,5 +1,5 @@
 /** A node as plans are made of it: nothing here is connected to anything. */
-import { ranges, SlotSet } from '../../cluster/bus/slot-set.js';
+import { ranges, SlotSet } from '../cluster/bus/slot-set.js';
 import { formatAddress } from './address.js';
 import { isReplica, type NodeLine } from './nodes-text.js';
 

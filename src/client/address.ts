@@ -4,6 +4,8 @@ import { isIP } from 'node:net';
 export interface Address {
   readonly host: string;
   readonly port: number;
+  /** A Unix socket, used instead of the host and port. */
+  readonly path?: string;
 }
 
 const HIGHEST_PORT = 65_535;
@@ -22,6 +24,7 @@ export function parseAddress(text: string): Address | null {
   return { host, port: Number(port) };
 }
 
-export function formatAddress({ host, port }: Address): string {
+export function formatAddress({ host, port, path }: Address): string {
+  if (path !== undefined) return path;
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

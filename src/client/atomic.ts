@@ -1,12 +1,16 @@
 /** Atomic slot migration: the source is told once, and asked until it has come to an end. */
-import { ranges, type SlotSet } from '../../cluster/bus/slot-set.js';
+
+import { ReplyError } from '../base/reply-reader.js';
+import { sleep } from '../base/timers.js';
+import { ranges, type SlotSet } from '../cluster/bus/slot-set.js';
+import type { Value } from './connection.js';
 import { NodeError } from './errors.js';
 import { databases } from './keys.js';
-import { ReplyError, type Value } from './resp-reader.js';
 import { type Member, readMember } from './view.js';
-import { pause } from './waiting.js';
 
-interface Migration {
+const POLL_MS = 100;
+
+export interface Migration {
   readonly name: string;
   readonly operation: string;
   readonly slotRanges: string;
@@ -77,11 +81,11 @@ export async function moveAtomically(
       throw new NodeError(from.name, `the migration of slots ${wanted} to ${to.name} ${end}${why}`);
     }
     onState(remaining > 0 ? `${state}, ${(remaining / 2 ** 20).toFixed(1)} MB to send` : state);
-    await pause();
+    await sleep(POLL_MS);
   }
 }
 
-async function migrations({ connection }: Member): Promise<Migration[]> {
+export async function migrations({ connection }: Member): Promise<Migration[]> {
   const reply = await connection.ask(['CLUSTER', 'GETSLOTMIGRATIONS']);
   return (Array.isArray(reply) ? reply : []).map(parseMigration);
 }

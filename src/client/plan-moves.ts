@@ -1,5 +1,5 @@
 /** Which slots move from whom to whom: resharding by order, and rebalancing by weights. */
-import { SLOTS } from '../../cluster/bus/wire.js';
+import { SLOTS } from '../cluster/bus/wire.js';
 import { type Move, type NodeState, slotSet } from './node-state.js';
 import { shares } from './plan-shares.js';
 

@@ -1,6 +1,6 @@
 /** What is wrong with a cluster, judged by what its nodes say. */
-import { SlotSet } from '../../cluster/bus/slot-set.js';
-import { SLOTS } from '../../cluster/bus/wire.js';
+import { SlotSet } from '../cluster/bus/slot-set.js';
+import { SLOTS } from '../cluster/bus/wire.js';
 import { counted, formatSlots, type NodeState, shortId } from './node-state.js';
 import type { NodeLine } from './nodes-text.js';
 

@@ -1,5 +1,5 @@
 /** The answer to CLUSTER NODES as data. */
-import { SlotSet } from '../../cluster/bus/slot-set.js';
+import { SlotSet } from '../cluster/bus/slot-set.js';
 import { type Address, parseAddress } from './address.js';
 
 /** One node as the node that was asked sees it. */

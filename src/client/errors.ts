@@ -1,4 +1,4 @@
-/** What ends a command of `kvasir cluster` with exit code 1 and one line for the operator. */
+/** An expected failure of a tool. The programs print its message and exit with code 1. */
 export class ToolError extends Error {}
 
 /** What a node has said, or why nothing was heard of it. */

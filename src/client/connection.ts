@@ -1,0 +1,190 @@
+/** A pipelined client connection to one server. Strings are byte strings in latin1, in requests and in replies. */
+import { connect, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
+import { type ReplyDecoder, ReplyError, ReplyReader } from '../base/reply-reader.js';
+import { type Address, formatAddress } from './address.js';
+import { NodeError } from './errors.js';
+
+/** Credentials and transport settings. */
+export interface Access {
+  readonly user: string | null;
+  readonly password: string | null;
+  /** For connecting and for each reply. 0 means no limit. */
+  readonly timeoutMs: number;
+  /** null: connections are plain. */
+  readonly tls?: ConnectionOptions | null;
+}
+
+export type Argument = string | number | Buffer;
+
+export type Value = string | number | null | ReplyError | Value[];
+
+/** Decodes RESP2, with strings in latin1. */
+export const TEXT_REPLIES: ReplyDecoder<Value> = {
+  scalar(type, bytes) {
+    if (bytes === null) return null;
+    const text = bytes.toString('latin1');
+    if (type === '-') return new ReplyError(text);
+    return type === ':' ? Number(text) : text;
+  },
+  aggregate: (_type, items) => items,
+};
+
+interface PendingRequest<T> {
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: NodeError) => void;
+  readonly timer: NodeJS.Timeout | undefined;
+}
+
+/** `T` is the type of a decoded reply. */
+export class Connection<T = Value> {
+  readonly name: string;
+  /** The resolved address of the server. CLUSTER MEET takes no host names. */
+  readonly ip: string;
+  /** Sees each reply first. Returning true consumes it: it is a push message, not the answer to a request. */
+  onPush: (reply: T) => boolean = () => false;
+  /** Called once, when the connection has failed or was closed. */
+  onClose: (error: NodeError) => void = () => {};
+  /** By sequence number. */
+  readonly #pending = new Map<number, PendingRequest<T>>();
+  #answered = 0;
+  #failure: NodeError | null = null;
+
+  /** Takes over a connected socket, without authenticating. */
+  constructor(
+    readonly socket: Socket,
+    readonly address: Address,
+    readonly access: Access,
+    decoder: ReplyDecoder<T>,
+  ) {
+    this.name = formatAddress(address);
+    this.ip = (socket.remoteAddress ?? address.host).replace(/^::ffff:/i, '');
+    const reader = new ReplyReader((reply: T) => this.#onReply(reply), decoder);
+    socket.on('data', (chunk: Buffer) => {
+      try {
+        reader.push(chunk);
+      } catch (error) {
+        this.#fail((error as Error).message);
+      }
+    });
+    socket.on('error', (error) => this.#fail(error.message));
+    for (const event of ['end', 'close'])
+      socket.on(event, () => this.#fail('the node closed the connection'));
+  }
+
+  /** Connects and authenticates. @throws NodeError */
+  static open(address: Address, access: Access): Promise<Connection> {
+    return Connection.openWith(address, access, TEXT_REPLIES);
+  }
+
+  /** As open(), with another decoder, which must decode errors as ReplyError. */
+  static async openWith<T>(
+    address: Address,
+    access: Access,
+    decoder: ReplyDecoder<T>,
+  ): Promise<Connection<T>> {
+    const connection = new Connection(await dial(address, access), address, access, decoder);
+    const { user, password } = access;
+    if (password === null) return connection;
+    try {
+      await connection.ask(['AUTH', ...(user === null ? [] : [user]), password]);
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+    return connection;
+  }
+
+  get closed(): boolean {
+    return this.socket.destroyed;
+  }
+
+  close(): void {
+    this.socket.destroy();
+  }
+
+  /** Resolves with error replies too. A timeout closes the connection; 0 means no limit. @throws NodeError */
+  request(args: readonly Argument[], timeoutMs = this.access.timeoutMs): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure !== null) return reject(this.#failure);
+      this.socket.write(encodeRequest(args));
+      const late = () => this.#fail(`no answer to ${nameOf(args)} in ${timeoutMs} ms`);
+      const timer = timeoutMs === 0 ? undefined : setTimeout(late, timeoutMs);
+      this.#pending.set(this.#answered + this.#pending.size, { resolve, reject, timer });
+    });
+  }
+
+  /** @throws NodeError, also for an error reply */
+  async ask(args: readonly Argument[], timeoutMs?: number): Promise<T> {
+    const value = await this.request(args, timeoutMs);
+    if (value instanceof ReplyError) throw new NodeError(this.name, value.message);
+    return value;
+  }
+
+  /** Pipelines the requests. @throws NodeError for the first error reply */
+  askAll(requests: readonly (readonly Argument[])[]): Promise<T[]> {
+    return Promise.all(requests.map((args) => this.ask(args)));
+  }
+
+  #onReply(reply: T): void {
+    if (this.onPush(reply)) return;
+    const request = this.#pending.get(this.#answered);
+    if (request === undefined) {
+      // A server that refuses a client (maxclients, protected mode) sends the reason unasked.
+      if (reply instanceof ReplyError) this.#fail(reply.message);
+      return;
+    }
+    this.#pending.delete(this.#answered++);
+    clearTimeout(request.timer);
+    request.resolve(reply);
+  }
+
+  #fail(reason: string): void {
+    if (this.#failure !== null) return;
+    this.#failure = new NodeError(this.name, reason);
+    for (const { reject, timer } of this.#pending.values()) {
+      clearTimeout(timer);
+      reject(this.#failure);
+    }
+    this.#pending.clear();
+    this.socket.destroy();
+    this.onClose(this.#failure);
+  }
+}
+
+/** @throws NodeError */
+export function dial(address: Address, { timeoutMs, tls = null }: Access): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const to = { ...address, noDelay: true, keepAlive: true };
+    const socket = tls === null ? connect(to) : tlsConnect({ ...to, ...tls });
+    const fail = (said: string) => {
+      socket.destroy();
+      reject(new NodeError(formatAddress(address), said));
+    };
+    const onError = (error: NodeJS.ErrnoException) => fail(`could not connect (${error.code})`);
+    const onTimeout = () => fail(`could not connect within ${timeoutMs} ms`);
+    socket.setTimeout(timeoutMs).once('timeout', onTimeout).once('error', onError);
+    socket.once(tls === null ? 'connect' : 'secureConnect', () =>
+      resolve(socket.setTimeout(0).off('timeout', onTimeout).off('error', onError)),
+    );
+  });
+}
+
+export function encodeRequest(args: readonly Argument[]): Buffer {
+  const parts: Buffer[] = [];
+  let text = `*${args.length}\r\n`;
+  for (const arg of args) {
+    if (typeof arg === 'object') {
+      parts.push(Buffer.from(`${text}$${arg.length}\r\n`, 'latin1'), arg);
+      text = '\r\n';
+    } else {
+      text += `$${`${arg}`.length}\r\n${arg}\r\n`;
+    }
+  }
+  return Buffer.concat([...parts, Buffer.from(text, 'latin1')]);
+}
+
+/** Without arguments, which may be secrets. */
+function nameOf([command, subcommand]: readonly Argument[]): string {
+  return command === 'CLUSTER' ? `${command} ${subcommand}` : `${command}`;
+}
