@@ -50,7 +50,9 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   void join(EpollPoller* p) {
     // A waiter knows of its own poller only.
     for (EpollPoller* other : pollers_) {
-      if (other != nullptr && other->waiter_ != nullptr) std::exchange(other->waiter_, nullptr)->give_up();
+      if (other == nullptr || other->waiter_ == nullptr) continue;
+      const AccountScope scope(other->account_);
+      std::exchange(other->waiter_, nullptr)->give_up();
     }
     pollers_.push_back(p);
   }
@@ -202,6 +204,7 @@ int EpollHub::wait(int ms) {
     nanosleep(&time, nullptr);
   }
   if (waiter != nullptr && waiter->takes_over()) {
+    const AccountScope scope(only->account_);
     if (!waiter->wait(epoll_, ms)) return 0;
     ms = 0;
   }
@@ -221,6 +224,7 @@ bool EpollHub::dispatch(int n) {
     if (w->target == nullptr) continue;
     const uint32_t ready = events_[i].events;
     w->poller->waking_ = true;
+    const AccountScope scope(w->poller->account_);
     // An error or the end shows itself in a read, perhaps a later one: what came before it is read first.
     w->target->on_ready((ready & ~static_cast<uint32_t>(EPOLLOUT)) != 0, (ready & EPOLLOUT) != 0,
                         (ready & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0);
@@ -240,6 +244,7 @@ void EpollHub::run_turns(bool all) {
     }
     if (!all && !p->waking_) continue;
     p->waking_ = false;
+    const AccountScope scope(p->account_);
     const std::function<void()> turn = p->turn_;
     turn();
   }
@@ -272,6 +277,9 @@ void EpollHub::run_shared() {
 
 void EpollHub::run_owned() {
   uv_idle_stop(&handles_->idle);
+  // Spares a server that has the thread to itself a change of accounts for every event.
+  const AccountScope scope(alone() && pollers_[0] != nullptr ? pollers_[0]->account_
+                                                             : MemoryAccount::current());
   // JavaScript has run since the last turn, and it need not have called wake().
   bool all = true;
   while (!pollers_.empty()) {

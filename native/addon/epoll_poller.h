@@ -19,6 +19,7 @@
 #include <functional>
 #include <memory>
 
+#include "base/memory_account.h"
 #include "net/poller.h"
 
 namespace kvasir {
@@ -51,6 +52,7 @@ class EpollPoller final : public Poller {
   friend class EpollHub;
   std::shared_ptr<EpollHub> hub_;
   std::function<void()> turn_;
+  MemoryAccount& account_ = MemoryAccount::current();  // of the server that owns this poller
   Waiter* waiter_ = nullptr;
   bool waking_ = true;  // wants a turn without waiting
   uint32_t sleep_us_ = 0;

@@ -34,6 +34,7 @@ Napi::Function ServerObject::define(Napi::Env env) {
 
 ServerObject::ServerObject(const Napi::CallbackInfo& info)
     : Napi::ObjectWrap<ServerObject>(info), async_(info.Env(), "kvasir") {
+  const AccountScope account(*account_);
   const Napi::Env env = info.Env();
   const Napi::Object options = info[0].As<Napi::Object>();
   const Napi::Object callbacks = info[1].As<Napi::Object>();
@@ -60,10 +61,15 @@ ServerObject::ServerObject(const Napi::CallbackInfo& info)
 }
 
 ServerObject::~ServerObject() {
+  if (!account_) return;
+  const AccountScope account(*account_);
   if (engine_ && crash_subject() == &engine_->core) set_crash_subject(nullptr);
   kept_.aof_loader.reset();
   reactor_.reset();
   poller_.reset();
+  watchdog_.reset();
+  kept_.rehearsal.reset();
+  engine_.reset();
 }
 
 // ------------------------------------------------------------------ entering JavaScript
@@ -241,6 +247,7 @@ void ServerObject::attach_bindings(Napi::Object self) {
 Napi::Value ServerObject::call_binding(const js::Method<js::BindingContext>& method, bool wakes_loop,
                                        const Napi::CallbackInfo& info) {
   if (!reactor_) throw Napi::Error::New(Env(), "the server is closed");
+  const AccountScope account(*account_);
   const Napi::Value result = method.invoke({Env(), *this, *engine_, engine_->core, *reactor_, kept_}, info);
   if (wakes_loop) poller_->wake();
   return result;
@@ -249,6 +256,7 @@ Napi::Value ServerObject::call_binding(const js::Method<js::BindingContext>& met
 // Ends serving for good: closes listeners and connections and lets go of the loop.
 Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
   if (reactor_) {
+    const AccountScope account(*account_);
     kept_.aof_loader.reset();
     reactor_->shutdown();
     reactor_.reset();
@@ -257,15 +265,16 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     on_upcall_.Reset();
     on_program_.Reset();
     watchdog_.reset();
-    control_plane_memory_.set(0);
     on_task_.Reset();
     on_log_.Reset();
     on_event_.Reset();
     offsets_.Reset();
     ok_.Reset();
     if (crash_subject() == &engine_->core) set_crash_subject(nullptr);
+    kept_.rehearsal.reset();
     engine_.reset();
     kept_.cluster_lock.release();
+    account_.reset();
   }
   return info.Env().Undefined();
 }

@@ -7,8 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "base/alloc.h"
-#include "base/control_plane_memory.h"
+#include "base/memory_account.h"
 #include "bindings/generated.h"
 #include "engine/engine.h"
 #include "epoll_poller.h"
@@ -69,7 +68,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   // Handles an exception out of a command's handler or script.
   void command_threw(Call& call, const Napi::Error& error);
 
-  HeapScope heap_;
+  std::shared_ptr<MemoryAccount> account_ = MemoryAccount::create();  // empty after stop()
   std::unique_ptr<Engine> engine_;
   std::unique_ptr<EpollPoller> poller_;
   js::BindingState kept_;
@@ -82,7 +81,6 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   ProgramStrings program_strings_;          // arguments of the command that a program runs, or its result
   Napi::ObjectReference ok_;                // { ok: 'OK' }
   std::unique_ptr<ScriptWatchdog> watchdog_;
-  ControlPlaneMemory control_plane_memory_;
   Napi::AsyncContext async_;
   bool in_turn_ = false;
   std::optional<Napi::HandleScope> handles_;

@@ -35,7 +35,7 @@ Napi::Value ScriptsBinding::watch(const Napi::Value& work) {
 
 void ScriptsBinding::grow_heap() { V8Isolate().begin_heap_growth(); }
 
-void ScriptsBinding::set_retained_bytes(uint64_t bytes) { server.control_plane_memory_.set(bytes); }
+void ScriptsBinding::set_retained_bytes(uint64_t bytes) { server.account_->control_plane_bytes = bytes; }
 
 bool ScriptsBinding::is_replaying() {
   const Client* client = core.pushes.current();

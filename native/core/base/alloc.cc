@@ -12,9 +12,9 @@
 
 #include "base/background.h"
 #include "base/clock.h"
-#include "base/control_plane_memory.h"
 #include "base/huge_page.h"
 #include "base/malloc_heap.h"
+#include "base/memory_account.h"
 #include "base/prefetch.h"
 #include "base/slab_arena.h"
 
@@ -112,8 +112,10 @@ class LargeCache {
 struct Heap : HeapFront {
   uint32_t partial[kClasses];
   LargeCache kept;
-  void* pending = nullptr;             // taken from `remote`, not yet returned to the slabs
-  std::atomic<int64_t> large{0};       // bytes of malloc; negative if others' objects were freed here
+  void* pending = nullptr;        // taken from `remote`, not yet returned to the slabs
+  std::atomic<int64_t> large{0};  // bytes of malloc; negative if others' objects were freed here
+  std::atomic<int64_t> slabs{0};
+  std::atomic<bool> of_server{false};  // else it counts for the default account
   std::atomic<int64_t> active{0};      // slabs with live > 0
   std::atomic<void*> remote{nullptr};  // freed by other threads, linked through their first word
 };
@@ -135,9 +137,6 @@ bool nobody_waits(uint64_t now_us) {
 }
 
 std::atomic<void (*)(size_t)> oom_handler{nullptr};
-// Of threads without a heap.
-std::atomic<int64_t> homeless_used{0};
-std::atomic<int64_t> homeless_large{0};
 
 // Lives until the process ends: objects may be freed after the last destructor.
 Arena& arena() {
@@ -182,6 +181,7 @@ uint32_t slab_new(Arena& a, Heap* h, unsigned cls) {
   if (i == kNone) return kNone;
   a.slabs[i] = {nullptr, kNone, kNone, 0, 0, static_cast<uint16_t>(kSlabSize / kClassSize[cls]), false};
   range.tag[i] = static_cast<uint16_t>(h->tag | cls);
+  bump(h->slabs, 1);
   link_slab(a, h, cls, i);
   return i;
 }
@@ -189,6 +189,7 @@ uint32_t slab_new(Arena& a, Heap* h, unsigned cls) {
 void slab_retire(Arena& a, Heap* h, unsigned cls, uint32_t i) {
   unlink_slab(a, h, cls, i);
   range.tag[i] = 0;
+  bump(h->slabs, -1);
   a.chunks.give(i);
 }
 
@@ -249,11 +250,66 @@ Heap* heap_create(Arena& a) {
   return h;
 }
 
+// Returns nullptr if there are no slabs or too many heaps.
+Heap* heap_adopt() {
+  Arena& a = arena();
+  if (range.size == 0) return nullptr;
+  const std::lock_guard lock(a.heaps_mutex);
+  if (a.orphans.empty()) return heap_create(a);
+  Heap* const h = a.orphans.back();
+  a.orphans.pop_back();
+  return h;
+}
+
+void heap_orphan(Heap* h) {
+  Arena& a = arena();
+  const std::lock_guard lock(a.heaps_mutex);
+  a.orphans.push_back(h);
+}
+
+// Empties the heap's caches and gives its empty slabs to the arena.
+void heap_purge(Heap* h) {
+  Arena& a = arena();
+  h->kept.clear();
+  collect(h, SIZE_MAX);
+  for (unsigned cls = 0; cls < kClasses; cls++) {
+    flush_oldest(h, cls, h->cache[cls].count);
+    for (uint32_t i = h->partial[cls]; i != kNone;) {
+      const uint32_t next = a.slabs[i].next;
+      if (a.slabs[i].live == 0) slab_retire(a, h, cls, i);
+      i = next;
+    }
+  }
+}
+
+struct Totals {
+  int64_t small, large, active_slabs, slabs;
+};
+
+Totals totals_of(const MemoryAccount& account) {
+  Totals sum{account.small_bytes, account.large_bytes, 0, 0};
+  const auto add = [&sum](const Heap* h) {
+    sum.small += h->used.load(std::memory_order_relaxed);
+    sum.large += h->large.load(std::memory_order_relaxed);
+    sum.active_slabs += h->active.load(std::memory_order_relaxed);
+    sum.slabs += h->slabs.load(std::memory_order_relaxed);
+  };
+  if (account.heap != nullptr) {
+    add(static_cast<const Heap*>(account.heap));
+  } else if (&account == &MemoryAccount::process_default()) {
+    const Arena& a = arena();
+    for (unsigned i = a.heap_count.load(std::memory_order_acquire); i > 0; i--) {
+      if (const Heap* h = a.heaps[i].load(std::memory_order_relaxed); !h->of_server) add(h);
+    }
+  }
+  return sum;
+}
+
 void count_large(int64_t n) {
   if (Heap* h = own_heap()) {
     bump(h->large, n);
   } else {
-    homeless_large.fetch_add(n, std::memory_order_relaxed);
+    MemoryAccount::current().large_bytes.fetch_add(n, std::memory_order_relaxed);
   }
 }
 
@@ -271,6 +327,30 @@ void* alloc_malloc(size_t size, bool zero) {
 size_t non_negative(int64_t n) { return n < 0 ? 0 : static_cast<size_t>(n); }
 
 }  // namespace
+
+HeapFront* acquire_heap() {
+  Heap* const h = heap_adopt();
+  if (h == nullptr) return nullptr;
+  h->of_server = true;
+  MemoryAccount::process_default().small_bytes += h->used.exchange(0);
+  MemoryAccount::process_default().large_bytes += h->large.exchange(0);
+  return h;
+}
+
+void release_heap(HeapFront* heap) {
+  if (heap == nullptr) return;
+  auto* const h = static_cast<Heap*>(heap);
+  heap_purge(h);
+  h->used = h->large = 0;
+  h->of_server = false;
+  heap_orphan(h);
+}
+
+HeapFront* exchange_heap(HeapFront* heap) {
+  HeapFront* const previous = tl_heap;
+  tl_heap = heap;
+  return previous;
+}
 
 void* refill(HeapFront* front, unsigned cls) {
   auto* const h = static_cast<Heap*>(front);
@@ -344,7 +424,7 @@ void free_other(void* p) {
   if (Heap* h = own_heap()) {
     bump(h->used, -size);
   } else {
-    homeless_used.fetch_sub(size, std::memory_order_relaxed);
+    MemoryAccount::current().small_bytes.fetch_sub(size, std::memory_order_relaxed);
   }
   void* head = owner->remote.load(std::memory_order_relaxed);
   do {
@@ -412,36 +492,20 @@ size_t mem_usable(const void* p) {
 }
 
 size_t mem_used() {
-  const Arena& a = arena();
-  int64_t sum =
-      homeless_used.load(std::memory_order_relaxed) + homeless_large.load(std::memory_order_relaxed);
-  const unsigned n = a.heap_count.load(std::memory_order_acquire);
-  for (unsigned i = 1; i <= n; i++) {
-    const Heap* h = a.heaps[i].load(std::memory_order_relaxed);
-    sum += h->used.load(std::memory_order_relaxed) + h->large.load(std::memory_order_relaxed);
-  }
-  return non_negative(sum) + ControlPlaneMemory::total();
+  const MemoryAccount& account = MemoryAccount::current();
+  const Totals sum = totals_of(account);
+  return non_negative(sum.small + sum.large) + account.control_plane_bytes;
 }
 
 MemStats mem_stats() {
-  Arena& a = arena();
-  int64_t slab = homeless_used.load(std::memory_order_relaxed);
-  int64_t large = homeless_large.load(std::memory_order_relaxed);
-  int64_t active = 0;
-  const unsigned n = a.heap_count.load(std::memory_order_acquire);
-  for (unsigned i = 1; i <= n; i++) {
-    const Heap* h = a.heaps[i].load(std::memory_order_relaxed);
-    slab += h->used.load(std::memory_order_relaxed);
-    large += h->large.load(std::memory_order_relaxed);
-    active += h->active.load(std::memory_order_relaxed);
-  }
+  const Totals sum = totals_of(MemoryAccount::current());
   MemStats s;
-  s.used = non_negative(slab + large);
-  s.slab_live = non_negative(slab);
-  s.large = non_negative(large);
-  s.active = non_negative(active) * kSlabSize + s.large;
-  s.mapped = a.chunks.mapped();
-  s.held = a.chunks.held();
+  s.used = non_negative(sum.small + sum.large);
+  s.slab_live = non_negative(sum.small);
+  s.large = non_negative(sum.large);
+  s.active = non_negative(sum.active_slabs) * kSlabSize + s.large;
+  s.mapped = arena().chunks.mapped();
+  s.held = non_negative(sum.slabs) * kSlabSize + arena().chunks.dirty_bytes();
   return s;
 }
 
@@ -498,18 +562,7 @@ void mem_upkeep(uint64_t now_us) {
 
 size_t mem_purge() {
   Arena& a = arena();
-  if (Heap* h = own_heap()) {
-    h->kept.clear();
-    collect(h, SIZE_MAX);
-    for (unsigned cls = 0; cls < kClasses; cls++) {
-      flush_oldest(h, cls, h->cache[cls].count);
-      for (uint32_t i = h->partial[cls]; i != kNone;) {
-        const uint32_t next = a.slabs[i].next;
-        if (a.slabs[i].live == 0) slab_retire(a, h, cls, i);
-        i = next;
-      }
-    }
-  }
+  if (Heap* h = own_heap()) heap_purge(h);
   size_t released = 0;
   if (range.size != 0) {
     for (size_t n = 1; n != 0; released += n) n = a.chunks.release_one();
@@ -523,23 +576,12 @@ thread_local unsigned scope_depth = 0;
 }
 
 HeapScope::HeapScope() {
-  if (scope_depth++ > 0) return;
-  Arena& a = arena();
-  if (range.size == 0) return;
-  const std::lock_guard lock(a.heaps_mutex);
-  if (a.orphans.empty()) {
-    tl_heap = heap_create(a);
-  } else {
-    tl_heap = a.orphans.back();
-    a.orphans.pop_back();
-  }
+  if (scope_depth++ == 0) tl_heap = heap_adopt();
 }
 
 HeapScope::~HeapScope() {
   if (--scope_depth > 0 || tl_heap == nullptr) return;
-  Arena& a = arena();
-  const std::lock_guard lock(a.heaps_mutex);
-  a.orphans.push_back(own_heap());
+  heap_orphan(own_heap());
   tl_heap = nullptr;
 }
 

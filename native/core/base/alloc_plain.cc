@@ -1,7 +1,7 @@
 // The allocator as plain malloc with the same counters: AddressSanitizer then sees every object and its exact
 // size.
 #include "base/alloc.h"
-#include "base/control_plane_memory.h"
+#include "base/memory_account.h"
 
 #ifndef KVASIR_SLABS
 
@@ -16,8 +16,6 @@
 namespace kvasir {
 namespace {
 
-std::atomic<size_t> used{0};
-std::atomic<size_t> large{0};
 std::atomic<void (*)(size_t)> oom_handler{nullptr};
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -35,18 +33,19 @@ constexpr bool kExactSizes = false;
 
 bool wants_64(size_t size) { return size != 0 && size % 64 == 0 && size <= kMaxSlabObject; }
 
+std::atomic<int64_t>& counter_for(size_t size) {
+  MemoryAccount& account = MemoryAccount::current();
+  return size > kMaxSlabObject ? account.large_bytes : account.small_bytes;
+}
+
 void* counted(void* p) {
   if (p == nullptr) return nullptr;
   const size_t n = malloc_usable_size(p);
-  used.fetch_add(n, std::memory_order_relaxed);
-  if (n > kMaxSlabObject) large.fetch_add(n, std::memory_order_relaxed);
+  counter_for(n) += static_cast<int64_t>(n);
   return p;
 }
 
-void discount(size_t n) {
-  used.fetch_sub(n, std::memory_order_relaxed);
-  if (n > kMaxSlabObject) large.fetch_sub(n, std::memory_order_relaxed);
-}
+void discount(size_t n) { counter_for(n) -= static_cast<int64_t>(n); }
 
 [[noreturn]] void out_of_memory(size_t size) {
   if (auto* handler = oom_handler.load(std::memory_order_relaxed)) {
@@ -117,12 +116,13 @@ size_t mem_good_size(size_t size) {
   return std::max<size_t>(24, ((size + 8 + 15) & ~static_cast<size_t>(15)) - 8);
 }
 
-size_t mem_used() { return used.load(std::memory_order_relaxed) + ControlPlaneMemory::total(); }
+size_t mem_used() { return mem_stats().used + MemoryAccount::current().control_plane_bytes; }
 
 MemStats mem_stats() {
-  const size_t all = used.load(std::memory_order_relaxed);
-  const size_t big = large.load(std::memory_order_relaxed);
-  return {all, all - std::min(all, big), all, all, all, big};
+  const auto small = static_cast<size_t>(MemoryAccount::current().small_bytes);
+  const auto large = static_cast<size_t>(MemoryAccount::current().large_bytes);
+  const size_t all = small + large;
+  return {all, small, all, all, all, large};
 }
 
 void mem_set_oom_handler(void (*handler)(size_t)) { oom_handler.store(handler, std::memory_order_relaxed); }
@@ -141,6 +141,12 @@ void mem_return_large() {
 size_t mem_purge() { return 0; }
 HeapScope::HeapScope() = default;
 HeapScope::~HeapScope() = default;
+
+namespace alloc_detail {
+HeapFront* acquire_heap() { return nullptr; }
+void release_heap(HeapFront*) {}
+HeapFront* exchange_heap(HeapFront*) { return nullptr; }
+}  // namespace alloc_detail
 
 }  // namespace kvasir
 

@@ -6,6 +6,9 @@
 #include <deque>
 #include <mutex>
 #include <thread>
+#include <utility>
+
+#include "base/memory_account.h"
 
 namespace kvasir {
 
@@ -47,7 +50,7 @@ class Worker {
       busy_ = true;
       lock.unlock();
       job();
-      job = nullptr;  // outside the lock: destroying what it captured may block or queue another job
+      job = nullptr;  // outside the lock: destroying what it captured may block
       lock.lock();
       busy_ = false;
       idle_.notify_all();
@@ -68,7 +71,14 @@ Worker& worker() {
 
 }  // namespace
 
-void run_in_background(std::function<void()> job) { worker().push(std::move(job)); }
+void run_in_background(std::function<void()> job) {
+  worker().push([job = std::move(job), account = MemoryAccount::current().shared_from_this()]() mutable {
+    const AccountScope scope(*account, AccountScope::Thread::kOther);
+    // Destroys the job within the scope, since its captures may free memory.
+    std::exchange(job, nullptr)();
+  });
+}
+
 void background_drain() { worker().drain(); }
 
 }  // namespace kvasir

@@ -200,9 +200,9 @@ bool SlabArena::collapse_next() {
   return false;
 }
 
-size_t SlabArena::held() const {
+size_t SlabArena::dirty_bytes() const {
   const std::lock_guard lock(mutex_);
-  return (taken_ + dirty_) * kSlabSize;
+  return dirty_ * kSlabSize;
 }
 
 void SlabArena::give(uint32_t slab) {

@@ -59,8 +59,7 @@ class SlabArena {
   bool collapse_next();
 
   [[nodiscard]] size_t mapped() const { return count_.load(std::memory_order_relaxed) * kChunkSize; }
-  // Bytes of slabs that are taken or dirty.
-  [[nodiscard]] size_t held() const;
+  [[nodiscard]] size_t dirty_bytes() const;
 
  private:
   // With the mutex held:

@@ -11,12 +11,10 @@
 #include "base/alloc.h"
 #include "base/background.h"
 #include "base/huge_page.h"
+#include "base/memory_account.h"
 
 namespace kvasir::dict {
 namespace {
-
-std::atomic<size_t> mapped_bytes{0};
-std::atomic<ResizePolicy> policy_now{ResizePolicy::kAllow};
 
 constexpr size_t kLine = sizeof(Bucket);
 static_assert(kDiscardBytes == alloc_detail::kHugePage, "an array is collapsed a huge page at a time");
@@ -41,7 +39,7 @@ Bucket* map_table(size_t bytes) {
     if (tail != 0) munmap(reinterpret_cast<void*>(start + bytes), tail);
     at = start;
   }
-  mapped_bytes.fetch_add(bytes, std::memory_order_relaxed);
+  MemoryAccount::current().mapped_tables.fetch_add(bytes, std::memory_order_relaxed);
   return reinterpret_cast<Bucket*>(at);
 }
 
@@ -66,7 +64,7 @@ void table_free(Bucket* table, size_t buckets) {
   const size_t bytes = buckets * sizeof(Bucket);
   if (bytes >= kMapThreshold) {
     munmap(table, bytes);
-    mapped_bytes.fetch_sub(bytes, std::memory_order_relaxed);
+    MemoryAccount::current().mapped_tables.fetch_sub(bytes, std::memory_order_relaxed);
     mem_return_lines(second_lines(static_cast<unsigned>(std::countr_zero(buckets))));
   } else {
     mem_free(aligned_by_hand(bytes) ? reinterpret_cast<void**>(table)[-1] : table);
@@ -97,7 +95,7 @@ size_t table_bytes(size_t buckets) {
   return aligned_by_hand(bytes) ? bytes + kLine : bytes;
 }
 
-size_t table_mapped_bytes() { return mapped_bytes.load(std::memory_order_relaxed); }
+size_t table_mapped_bytes() { return MemoryAccount::current().mapped_tables.load(std::memory_order_relaxed); }
 
 Bucket* child_alloc(unsigned exp) {
   auto* b = static_cast<Bucket*>(mem_alloc_line(second_lines(exp)));
@@ -112,8 +110,8 @@ void fatal(const char* what) {
   abort();
 }
 
-void set_resize_policy(ResizePolicy policy) { policy_now.store(policy, std::memory_order_relaxed); }
-ResizePolicy resize_policy() { return policy_now.load(std::memory_order_relaxed); }
+void set_resize_policy(ResizePolicy policy) { MemoryAccount::current().resize_policy = policy; }
+ResizePolicy resize_policy() { return MemoryAccount::current().resize_policy; }
 
 void TableStats::add(const TableStats& other) {
   top_level += other.top_level;

@@ -1,17 +1,25 @@
 #include "keyspace/lazyfree.h"
 
-#include <atomic>
 #include <memory>
 
 #include "base/background.h"
+#include "base/memory_account.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
 
 namespace {
 
-std::atomic<uint64_t> g_pending{0};
-std::atomic<uint64_t> g_freed{0};
+// Runs `release` in the background, and counts `objects` as pending until then.
+template <class Release>
+void free_in_background(size_t objects, Release release) {
+  MemoryAccount::current().lazyfree_pending += objects;
+  run_in_background([objects, release = std::move(release)] {
+    release();
+    MemoryAccount::current().lazyfree_pending -= objects;
+    MemoryAccount::current().lazyfree_done += objects;
+  });
+}
 
 void free_slot(SlotDicts* d) {
   if (d == nullptr) return;
@@ -32,12 +40,7 @@ void lazyfree_entry(Entry* e) {
     value_destroy(e);
     return;
   }
-  g_pending++;
-  run_in_background([e] {
-    value_destroy(e);
-    g_pending--;
-    g_freed++;
-  });
+  free_in_background(1, [e] { value_destroy(e); });
 }
 
 void lazyfree_contents(Database::Contents&& c) {
@@ -46,31 +49,25 @@ void lazyfree_contents(Database::Contents&& c) {
     return;
   }
   const size_t n = c.keys;
-  g_pending += n;
   // A job must be copyable, contents are not: they travel in a shared pointer.
   auto shared = std::make_shared<Database::Contents>(std::move(c));
-  run_in_background([shared, n] {
+  free_in_background(n, [shared] {
     free_contents(std::move(*shared));
     // What a flush freed would otherwise stay with malloc: the heap's top is seldom what became free.
     mem_return_large();
-    g_pending -= n;
-    g_freed += n;
   });
 }
 
 void lazyfree_pieces(std::deque<std::string>&& pieces) {
   const size_t n = pieces.size();
   if (n == 0) return;
-  g_pending += n;
   auto shared = std::make_shared<std::deque<std::string>>(std::move(pieces));
-  run_in_background([shared, n] {
-    shared->clear();
-    g_pending -= n;
-    g_freed += n;
-  });
+  free_in_background(n, [shared] { shared->clear(); });
 }
 
-LazyfreeStats lazyfree_stats() { return {g_pending.load(), g_freed.load()}; }
-void lazyfree_reset_stats() { g_freed = 0; }
+LazyfreeStats lazyfree_stats() {
+  return {MemoryAccount::current().lazyfree_pending.load(), MemoryAccount::current().lazyfree_done.load()};
+}
+void lazyfree_reset_stats() { MemoryAccount::current().lazyfree_done = 0; }
 
 }  // namespace kvasir

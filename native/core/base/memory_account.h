@@ -1,0 +1,65 @@
+// The heap and the memory figures of one server. The allocator charges each allocation and each free to the
+// calling thread's current account. So every entry into a server opens an AccountScope, and a background job
+// inherits the account of the code that queued it. I/O threads need none: they only make system calls.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+namespace kvasir {
+
+namespace alloc_detail {
+struct HeapFront;
+// Implemented by the allocator. nullptr stands for malloc.
+HeapFront* acquire_heap();
+void release_heap(HeapFront* heap);
+// Sets the calling thread's heap, and returns the previous one.
+HeapFront* exchange_heap(HeapFront* heap);
+}  // namespace alloc_detail
+
+namespace dict {
+enum class ResizePolicy : uint8_t;
+}
+
+class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
+ public:
+  static std::shared_ptr<MemoryAccount> create();
+  // The account of code outside every AccountScope. Its heaps are those of HeapScope.
+  static MemoryAccount& process_default();
+  static MemoryAccount& current();
+  ~MemoryAccount() { alloc_detail::release_heap(heap); }
+
+  alloc_detail::HeapFront* const heap;
+  // Net bytes allocated by threads without a heap. A heap has counters of its own, which need no atomic
+  // instructions.
+  std::atomic<int64_t> small_bytes{0}, large_bytes{0};
+  // Held for clients in the JavaScript heap, such as cached scripts. Counts against maxmemory.
+  std::atomic<size_t> control_plane_bytes{0};
+  std::atomic<size_t> mapped_tables{0};
+  std::atomic<uint64_t> lazyfree_pending{0}, lazyfree_done{0};
+  std::atomic<dict::ResizePolicy> resize_policy{};
+
+ private:
+  explicit MemoryAccount(alloc_detail::HeapFront* own) : heap(own) {}
+};
+
+// Makes an account the current one, and keeps it alive meanwhile. Scopes nest.
+class AccountScope {
+ public:
+  // Only the server's event loop may allocate from its heap. Other threads use malloc.
+  enum class Thread : uint8_t { kEventLoop, kOther };
+
+  explicit AccountScope(MemoryAccount& account, Thread thread = Thread::kEventLoop);
+  ~AccountScope();
+  AccountScope(const AccountScope&) = delete;
+  AccountScope& operator=(const AccountScope&) = delete;
+
+ private:
+  MemoryAccount* const outer_;
+  alloc_detail::HeapFront* outer_heap_ = nullptr;
+  std::shared_ptr<MemoryAccount> selected_;  // empty if the account was current already
+};
+
+}  // namespace kvasir
