@@ -107,6 +107,13 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
       settle();
     },
     bytesReceived: (client) => native.migration.receivedBytes(client),
+    trackReplicas: () => {
+      const { replication } = native;
+      const { offset } = replication.state();
+      const online = () => replication.replicas().filter((replica) => replica.stage === 'online');
+      if (online().length > 0) replication.requestAcks();
+      return () => online().reduce((sum, replica) => sum + Math.max(0, offset - replica.ackOffset), 0);
+    },
     selectDatabaseZero: (client) => native.migration.selectFirstDatabase(client),
     markImport: (client) => native.migration.beginImport(client),
     hide: (slots, hidden) => native.cluster.setHidden(slots, hidden),

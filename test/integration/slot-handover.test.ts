@@ -34,6 +34,21 @@ const blocked = ({ client }: Member, count: number) =>
     (now) => now === `${count}`,
   );
 
+test("the target's replica has the imported keys before the source gives them up", async () => {
+  const [source, target] = await start(2, 1);
+  const replica = members[3]!;
+  await linked(replica.client);
+  await target.client.send('SET', 'a', 1);
+  expect(await target.client.send('WAIT', 1, 0)).toBe(1);
+  await source.client.send('SETRANGE', 'b', 40_000_000, 'x');
+  const sleep = replica.client.send('DEBUG', 'SLEEP', 0.7);
+  await startMigration(source, target);
+  await jobReaches(source, /^success/);
+  const acknowledged = /offset=(\d+)/.exec(`${await figure(target.client, 'slave0')}`)![1];
+  expect(Number(acknowledged)).toBeGreaterThan(40_000_000);
+  await sleep;
+});
+
 describe('after the grant', () => {
   test.each(['FORCE', 'TAKEOVER'])(
     'a replica promoted by %s serves the slot only once that is safe',

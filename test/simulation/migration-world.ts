@@ -196,6 +196,16 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     },
 
     bytesReceived: (client) => clients.get(client)?.received ?? 0,
+    trackReplicas: () => {
+      const { offset } = keyspace;
+      return () =>
+        bus.myself.replicas
+          .map(({ id }) => data.stream.acknowledgedBy(id))
+          .reduce(
+            (sum, acknowledged) => sum + (acknowledged < 0 ? 0 : Math.max(0, offset - acknowledged)),
+            0,
+          );
+    },
     selectDatabaseZero: () => {},
     markImport: () => {},
     hide: (slots, hidden) => data.hide(slots, hidden),

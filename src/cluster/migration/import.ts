@@ -13,6 +13,8 @@ import type { MigrationWorld } from './world.js';
 
 /** That the news of a new owner may take to the source: ms. */
 const NEWS = 500;
+/** Replicas that acknowledge nothing new for this long no longer delay an import, in ms. */
+const REPLICA_STALL = 3000;
 
 export class ImportJob extends Job {
   /** DEBUG SLOTMIGRATION PREVENT-FAILOVER */
@@ -25,6 +27,8 @@ export class ImportJob extends Job {
   /** See LEASE; null: the source has not sent one. */
   #lease: number | null = null;
   #bytesReceived = 0;
+  /** Set while replicas lack a part of the snapshot. */
+  #replicas: { lag: () => number; lastLag: number; progressAt: number } | null = null;
   readonly #rivalEpochAtStart: number;
 
   /** client 0: it follows a job of our primary, or of a file. */
@@ -68,7 +72,27 @@ export class ImportJob extends Job {
     // Valkey 9.1 assumes database 0 from here on, wherever its snapshot ended. Kvasir always sends a SELECT.
     this.world.selectDatabaseZero(this.client);
     this.become('waiting-for-paused');
-    this.#pauseAsked = this.world.now();
+    this.#replicas = { lag: this.world.trackReplicas(), lastLag: Number.POSITIVE_INFINITY, progressAt: 0 };
+    this.proceed();
+  }
+
+  /** The source deletes its copy at the handover, so our replicas need theirs first. Writers are not paused meanwhile. */
+  #requestPauseOnceReplicated(): void {
+    const { world } = this;
+    const replicas = this.#replicas;
+    if (replicas === null) return;
+    const lag = replicas.lag();
+    if (lag < replicas.lastLag) replicas.progressAt = world.now();
+    replicas.lastLag = lag;
+    if (lag > 0) {
+      if (world.now() - replicas.progressAt < REPLICA_STALL) return;
+      world.log(
+        'warning',
+        `Slot migration ${this.description} continues without a stalled replica, which lacks ${lag} bytes.`,
+      );
+    }
+    this.#replicas = null;
+    this.#pauseAsked = world.now();
     this.say('REQUEST-PAUSE');
   }
 
@@ -106,6 +130,7 @@ export class ImportJob extends Job {
 
   protected proceed(): void {
     const { world } = this;
+    if (this.state === 'waiting-for-paused') this.#requestPauseOnceReplicated();
     if (this.state !== 'failover-granted' || this.preventFailover()) return;
     // A promoted replica does not claim offered slots, so their owner looks unchanged.
     if (world.rivalEpoch(this.source) > this.#rivalEpochAtStart) {

@@ -89,6 +89,8 @@ export interface MigrationWorld extends MigrationBus {
 
   // ---- as the target
   bytesReceived(client: number): number;
+  /** Asks the online replicas to acknowledge all writes so far. The result tells how many bytes of them they still lack. */
+  trackReplicas(): () => number;
   selectDatabaseZero(client: number): void;
   markImport(client: number): void;
   hide(slots: readonly number[], hidden: boolean): void;

@@ -59,6 +59,7 @@ class Node {
   /** Client 1 on either side is the connection. */
   peer: Node | null = null;
   rest = 0;
+  replicaLag = 0;
   heard = 0;
   mayTake = true;
   rivalEpoch = -1;
@@ -171,6 +172,7 @@ class Node {
       grant: (slots, target) => done.push(`grant ${slots.join()} ${target[0]}`),
       revoke: () => done.push('revoke'),
       bytesReceived: () => this.heard,
+      trackReplicas: () => () => this.replicaLag,
       markImport: () => {},
       hide: (slots, hidden) => done.push(`${hidden ? 'hide' : 'show'} ${slots.join()}`),
       deleteKeys: (slots) => done.push(`delete ${slots.join()}`),
@@ -227,6 +229,24 @@ describe('atomic slot migration', () => {
     expect(target.propagated).toEqual([
       ['CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'SUCCESS', 'NAME', 'f'.repeat(40)],
     ]);
+  });
+
+  test.each([
+    ['have the snapshot', 0, 100],
+    ['have stalled', 1, 3000],
+  ])("writers are not paused until the target's replicas %s", (_, lastLag, wait) => {
+    begin('3', '3');
+    target.replicaLag = 6;
+    source.snapshotSent();
+    while (target.replicaLag > 1) {
+      target.replicaLag--;
+      town.pass(1000);
+    }
+    expect(source.newest.state).toBe('replicating');
+    target.replicaLag = lastLag;
+    town.pass(wait);
+    source.drained();
+    expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
   });
 
   test('a password is sent first', () => {
