@@ -108,6 +108,19 @@ describe('memory', () => {
       await untilInfo('snapshot_spilled_bytes', (bytes) => bytes > 8 * MB);
     });
   });
+
+  const overwrite = "for i = 0, 399 do server.call('SET', i, ARGV[1]) end";
+  test.each<[string, number, (i: number) => RespArgument[], RespArgument[]]>([
+    ['LTRIM', 10_000, (i) => ['RPUSH', 'k', element(i)], ['k', 0, 0]],
+    ['XTRIM', 10_000, (i) => ['XADD', 'k', '*', 'f', element(i)], ['k', 'MAXLEN', 1]],
+    ['EVAL', 400, (i) => ['SET', i, noise(100_000)], [overwrite, 0, noise(99_000)]],
+  ])('one %s that replaces 40 MB stays near the budget', async (command, count, add, args) => {
+    await times(count, add);
+    await duringStalledSync(async () => {
+      await times(1, () => [command, ...args]);
+      expect(await info('current_cow_peak')).toBeLessThan(1.5 * LIMIT);
+    });
+  });
 });
 
 describe('maxmemory', () => {
@@ -160,6 +173,29 @@ describe('maxmemory', () => {
       await expect(times(100, write('more'))).rejects.toThrow();
       expect(await figure(client, 'errorstat_OOM', 'errorstats')).toMatch(/^count=[1-9]/);
     });
+  });
+
+  const megabytes = (count: number) =>
+    Array.from({ length: count }, (_, i) => ['SETRANGE', i, MB - 100, 'x']);
+
+  test.each([[['DEL', 'uneven']], [['FLUSHDB']]])(
+    '%s frees all of a collection with uneven elements',
+    async (remove) => {
+      await client.send('EVAL', "for i = 1, 200000 do server.call('HSET', 'uneven', i, i) end", 0);
+      await times(3, (i) => ['HSET', 'uneven', -i, Buffer.alloc(10 * MB)]);
+      await fillUp('noeviction');
+      const replies = await client.pipeline([['BGSAVE'], remove, ...megabytes(25)]);
+      expect(replies.filter((reply) => reply instanceof RespError)).toEqual([]);
+    },
+  );
+
+  test('flushing a small database makes room for no more than its size', async () => {
+    await times(400, string('old'));
+    await client.send('SELECT', 1);
+    await times(20, string('old'));
+    await fillUp('noeviction');
+    const replies = await client.pipeline([['BGSAVE'], ['FLUSHDB'], ...megabytes(25)]);
+    expect(replies.filter((reply) => reply instanceof RespError).length).toBeGreaterThan(19);
   });
 });
 

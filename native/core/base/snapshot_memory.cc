@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "base/alloc.h"
@@ -128,6 +129,18 @@ SnapshotCharge& SnapshotCharge::operator=(SnapshotCharge&& other) noexcept {
   bytes_ = std::exchange(other.bytes_, 0);
   account_ = other.account_;
   return *this;
+}
+
+SnapshotCopy::SnapshotCopy(Slice contents, SnapshotMemory* memory) {
+  if (memory != nullptr && !memory->buffer_fits(contents.size)) spilled_ = memory->spill(contents);
+  if (!spilled_) bytes_ = contents.str();
+  charge_ = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers, sizeof(SnapshotCopy) + bytes_.size());
+}
+
+bool SnapshotCopy::read(size_t offset, size_t size, char* out) const {
+  if (spilled_) return spilled_.read(offset, size, out);
+  memcpy(out, bytes_.data() + offset, size);
+  return true;
 }
 
 }  // namespace kvasir

@@ -40,7 +40,7 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   enum class Account : uint8_t {
     kBuffers,   // copies and deleted strings; not part of used_memory
     kRetained,  // deleted collections and side tables; part of used_memory
-    kFlushed,   // an upper bound for flushed databases; part of used_memory
+    kFlushed,   // flushed databases; part of used_memory
     kSpilled,   // on disk
   };
 
@@ -106,6 +106,23 @@ class SnapshotCharge {
   std::shared_ptr<SnapshotMemory> memory_;
   size_t bytes_ = 0;
   Account account_ = Account::kBuffers;
+};
+
+// A copy of bytes that are about to change: in memory while the budget allows, else in a spill file.
+class SnapshotCopy {
+ public:
+  SnapshotCopy() = default;
+  // `memory` may be nullptr.
+  SnapshotCopy(Slice contents, SnapshotMemory* memory);
+
+  [[nodiscard]] size_t size() const { return spilled_ ? spilled_.size() : bytes_.size(); }
+  // Returns false, with errno set, if the spill file cannot be read.
+  [[nodiscard]] bool read(size_t offset, size_t size, char* out) const;
+
+ private:
+  std::string bytes_;
+  SpillExtent spilled_;
+  SnapshotCharge charge_;
 };
 
 }  // namespace kvasir

@@ -4,30 +4,18 @@
 #include <cstdlib>
 #include <map>
 #include <mutex>
-#include <string>
 #include <utility>
 
 namespace kvasir {
 
 static_assert(StringPin::kMinSize > kMaxSlabObject, "an orphan is passed to mem_disown");
 
-// The old contents of one page, in memory or in a spill file.
-struct StringPin::Page {
-  Page(Slice contents, SnapshotMemory* memory) {
-    if (memory != nullptr && !memory->buffer_fits(contents.size)) spilled = memory->spill(contents);
-    if (!spilled) bytes = contents.str();
-    charge = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers, sizeof(Page) + bytes.size());
-  }
-  bool read(size_t offset, size_t size, char* out) const {
-    if (spilled) return spilled.read(offset, size, out);
-    memcpy(out, bytes.data() + offset, size);
-    return true;
-  }
+namespace {
 
-  std::string bytes;
-  SpillExtent spilled;
-  SnapshotCharge charge;
-};
+constexpr size_t kSpillStep = 4 * StringPin::kPageSize;
+constexpr size_t kMaxSpillShare = size_t{1} << 20;
+
+}  // namespace
 
 // A pinned buffer.
 struct StringPin::Source {
@@ -148,13 +136,12 @@ StrBuf* StringPin::ensure_capacity(StrBuf* buffer, size_t size) {
 }
 
 bool StringPin::spill_orphan(SnapshotMemory* memory) {
-  constexpr size_t kStep = 4 * kPageSize;
   std::unique_lock lock(registry().mutex);
   const auto oldest = registry().orphans.lower_bound({memory, 0});
   if (oldest == registry().orphans.end() || oldest->first.first != memory) return false;
   Source* const source = oldest->second;
-  source->preserve(source->spilled, kStep);
-  source->spilled += kStep;
+  source->preserve(source->spilled, kSpillStep);
+  source->spilled += kSpillStep;
   if (source->spilled < source->buffer->size()) return true;
   StrBuf* const orphan = registry().remove(source);
   lock.unlock();
@@ -164,7 +151,7 @@ bool StringPin::spill_orphan(SnapshotMemory* memory) {
 
 void StrBuf::release_to_pins() {
   StringPin::Registry& registry = StringPin::registry();
-  const std::lock_guard lock(registry.mutex);
+  std::unique_lock lock(registry.mutex);
   const auto found = registry.sources.find(this);
   if (found == registry.sources.end()) return mem_free(this);  // the last pin has just gone
   StringPin::Source& source = found->second;
@@ -172,6 +159,14 @@ void StrBuf::release_to_pins() {
   source.orphan_number = ++registry.orphans_seen;
   registry.orphans[{source.orphan.memory(), source.orphan_number}] = &source;
   mem_disown(this);
+  if (source.orphan.memory() == nullptr) return;
+  const std::shared_ptr<SnapshotMemory> memory = source.orphan.memory()->shared_from_this();
+  const size_t due = std::min(source.orphan.bytes(), kMaxSpillShare);
+  lock.unlock();
+  // One loop iteration can replace any number of strings, so the writer spills twice its own share.
+  for (size_t done = 0; done < 2 * due && memory->needs_relief(); done += kSpillStep) {
+    if (!StringPin::spill_orphan(memory.get())) break;
+  }
 }
 
 }  // namespace kvasir

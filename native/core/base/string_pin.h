@@ -40,7 +40,7 @@ class StringPin {
 
  private:
   friend class StrBuf;
-  struct Page;
+  using Page = SnapshotCopy;
   struct Source;
   struct Registry;
   static Registry& registry();

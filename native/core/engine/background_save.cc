@@ -108,6 +108,7 @@ bool BackgroundSaves::run() {
 bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
   job.due_us = now_us + kPauseUs;
   if (job.walk == nullptr) return false;
+  if (job.walk->error() != 0) job.writer->fail("rdbSaveRio", job.walk->error());
   // Nobody reads a file that cannot be completed.
   const bool failed = job.writer->error().operation != nullptr || job.walk->refused();
   if (failed || job.exhausted) {

@@ -217,9 +217,8 @@ class Engine final : public Signals, public Executor, private AofListener {
   void key_ready(Database& db, Slice key, Type type) override;
   void key_gone(Database& db, Slice key) override;
 
-  // Before a command is passed on to who does not have all keys yet: walks hand over those that it names.
-  // False: it may read others as well.
-  bool hand_over_keys(int db, std::span<const Slice> argv);
+  // Makes the walks deliver the keys of a command, which an export's target needs before the command.
+  void hand_over_keys(int db, std::span<const Slice> argv);
 
  private:
   friend class Scripts;

@@ -77,7 +77,8 @@ EvictResult Eviction::run() {
     running_ = false;
     return EvictResult::kOk;
   }
-  const size_t over = excess();
+  size_t over = excess();
+  while (over > 0 && engine_.core.keyspace.snapshots().measure_retained()) over = excess();
   if (over == 0) {
     running_ = false;
     return note(EvictResult::kOk);

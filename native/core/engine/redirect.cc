@@ -103,14 +103,13 @@ int Engine::slot_of_command(std::span<const Slice> argv) const {
   return command == nullptr ? kNoSlot : std::max(slot_of(*command, argv), kNoSlot);
 }
 
-bool Engine::hand_over_keys(int db, std::span<const Slice> argv) {
+void Engine::hand_over_keys(int db, std::span<const Slice> argv) {
   const Command* command = core.table.find(argv[0]);
-  if (command == nullptr || command->single_key()) return true;
+  if (command == nullptr || command->single_key()) return;
   std::vector<KeyAccess> keys;
   find_keys(*command, argv, &keys);
   for (const KeyAccess& key : keys)
     core.keyspace.changing(core.keyspace.db(db), argv[static_cast<size_t>(key.at)]);
-  return command->fullname != "sort";
 }
 
 int Engine::slot_of_request(const Client& c, const Pending& p) {

@@ -42,7 +42,6 @@ struct SlotExports::Job {
   uint64_t chunks_needed = 0;
   // Bytes of changes that were given, less those of the walk, while there was some of both.
   int64_t lead = 0;
-  bool in_order = false;   // the changes have to wait for the end of the walk
   bool exhausted = false;  // the walk has nothing more
   uint64_t began_us = 0;
   uint64_t keys = 0;         // that the walk has to deliver, about
@@ -122,7 +121,7 @@ struct SlotExports::Job {
   }
   // Whether a change goes next, not the walk: half of the way is for either.
   [[nodiscard]] bool change_is_next(bool walk_waits) const {
-    return !queue.empty() && !in_order && (lead <= 0 || walk_waits);
+    return !queue.empty() && (lead <= 0 || walk_waits);
   }
   void ask() {
     asked = given;
@@ -259,7 +258,7 @@ void SlotExports::changed(int db, int slot, std::span<const Slice> argv) {
     if (job->client == nullptr || !job->slots.test(static_cast<size_t>(slot))) continue;
     // What the command has changed the walk has handed over before; what it has only read may be missing
     // there.
-    if (job->walk != nullptr && !engine_.hand_over_keys(db, argv)) job->in_order = true;
+    if (job->walk != nullptr) engine_.hand_over_keys(db, argv);
     std::string& bytes = job->piece();
     const size_t before = bytes.size();
     AofCommands out(&bytes);
@@ -309,13 +308,15 @@ void SlotExports::set_gate(Job& job, bool closed) {
   if (!closed) opened_ = true;
 }
 
+bool SlotExports::abort_unreadable(Job& job, int error) {
+  engine_.core.log(LogLevel::kWarning, "Slot export cannot read its spill file: %s", strerror(error));
+  engine_.core.hooks->close(*job.client);
+  return false;
+}
+
 bool SlotExports::send_snapshot_block(Job& job) {
   Slice block;
-  if (!job.snapshot->read(&block)) {
-    engine_.core.log(LogLevel::kWarning, "Slot export cannot read its spill file: %s", strerror(errno));
-    engine_.core.hooks->close(*job.client);
-    return false;
-  }
+  if (!job.snapshot->read(&block)) return abort_unreadable(job, errno);
   if (block.empty()) return true;
   job.snapshot_end = job.given + block.size;
   job.give(block);
@@ -324,6 +325,7 @@ bool SlotExports::send_snapshot_block(Job& job) {
 }
 
 bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
+  if (job.walk->error() != 0) return abort_unreadable(job, job.walk->error());
   ExportSnapshot& snapshot = *job.snapshot;
   const bool delayed = mono_us() < job.walk_due_us;
   const bool change_is_next = !snapshot.inside_chunk() && job.change_is_next(delayed);

@@ -4,9 +4,8 @@
 //
 // Changes do not wait for the end of the walk. It hands a key over before a command changes it, and so the
 // target has the key as that command found it; keys that a command only reads are handed over for its sake.
-// But a key that is delivered in pieces has to be whole first, and a command that reads keys which nobody can
-// tell (SORT ... BY) has all that follow wait for the walk. Where there is more than the target takes, half
-// of it are changes.
+// But a key that is delivered in pieces has to be whole first. While the target is the bottleneck,
+// changes get half of the connection.
 //
 // What the socket has taken may still be far from obeyed: the kernels at both ends hold megabytes. So
 // messages go along with the rest that name a place in it, and a target of our kind sends them back when it
@@ -114,6 +113,7 @@ class SlotExports {
   // Takes one step while the snapshot lasts. Returns false if there is none to take now.
   bool step_snapshot(Job& job, uint64_t until_us);
   bool send_snapshot_block(Job& job);
+  bool abort_unreadable(Job& job, int error);
   void look_at_rest(Job& job, uint64_t now_us);
   void hold(Job& job, uint64_t now_us, uint64_t us = kLongestHoldUs);
   [[nodiscard]] uint64_t ceiling() const;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/background.h"
 #include "base/clock.h"
 #include "base/string_pin.h"
 #include "dict/scan_ahead.h"
@@ -15,13 +14,6 @@ namespace kvasir {
 namespace {
 
 constexpr unsigned kChainsPerClockCheck = 16;
-// A retained collection with more elements is measured by a sample of this size.
-constexpr size_t kRetainedSamples = 8192;
-
-// The background thread runs jobs in order, so the charge ends after the frees queued before it.
-void release_after_lazyfree(SnapshotCharge charge) {
-  run_in_background([held = std::make_shared<SnapshotCharge>(std::move(charge))] { held->set(0); });
-}
 
 // Flips the entry's bit if the scan has yet to deliver it.
 bool claim_entry(const DictScan& scan, Entry* e) {
@@ -58,26 +50,6 @@ bool starts_with_flushed(const List& refs) {
 
 }  // namespace
 
-// The contents of a flushed database, alive while walks refer to them.
-class FlushedDatabase {
- public:
-  // Measuring the contents would stop the event loop. The whole of used_memory is an upper bound,
-  // and applies only for as long as it takes to serialize and free them.
-  FlushedDatabase(Database::Contents&& taken, SnapshotMemory* memory)
-      : contents(std::move(taken)), charge_(memory, SnapshotCharge::Account::kFlushed, used_memory()) {}
-  ~FlushedDatabase() {
-    lazyfree_contents(std::move(contents));
-    release_after_lazyfree(std::move(charge_));
-  }
-  FlushedDatabase(const FlushedDatabase&) = delete;
-  FlushedDatabase& operator=(const FlushedDatabase&) = delete;
-
-  Database::Contents contents;
-
- private:
-  SnapshotCharge charge_;
-};
-
 // ------------------------------------------------------------------ one walk
 
 SnapshotWalk::~SnapshotWalk() {
@@ -95,7 +67,7 @@ bool SnapshotWalk::step(uint64_t until_us) {
     advance(until_us);
     if (target_.full() || mono_us() >= until_us) break;
   }
-  return !done() && !refused_;
+  return !done() && !refused_ && error_ == 0;
 }
 
 uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
@@ -106,6 +78,8 @@ uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
 bool SnapshotWalk::holds_flushed() const { return starts_with_flushed(open_) || starts_with_flushed(scans_); }
 
 void SnapshotWalk::advance(uint64_t until_us) {
+  // A flushed database stays exempt from maxmemory while it is freed, when it can no longer be measured.
+  if (holds_flushed() && owner_.measure_flushed()) return;
   if (open_.empty() || (starts_with_flushed(scans_) && !starts_with_flushed(open_))) {
     step_scan(until_us);
   } else {
@@ -144,7 +118,11 @@ bool SnapshotWalk::try_open(const DictScan& scan, Entry* e) {
 
 void SnapshotWalk::step_collection(OpenList::iterator open, uint64_t until_us) {
   if (open->walk->step(until_us)) return;
-  open->sink->end();
+  if (open->walk->error() != 0) {
+    error_ = open->walk->error();
+  } else {
+    open->sink->end();
+  }
   close(open);
 }
 
@@ -211,10 +189,9 @@ void Snapshots::added(SlotDicts* dicts, int slot, const Entry& e) {
 
 bool Snapshots::retain(Entry* e) {
   if (!value_walked(*e)) return false;
-  const size_t bytes = value_bytes(*e, kRetainedSamples);
-  total_retained_bytes_ += bytes;
-  retained_.emplace(e->collection().data,
-                    Retained{e, SnapshotCharge(&memory(), SnapshotCharge::Account::kRetained, bytes)});
+  RetainedSize& size = retained_.try_emplace(e->collection().data, e, &memory()).first->second.size;
+  size.add(*e);
+  total_retained_bytes_ += size.bytes();
   return true;
 }
 
@@ -222,7 +199,6 @@ void Snapshots::release_if_unused(const void* value) {
   const auto found = retained_.find(value);
   if (found == retained_.end() || value_walked(*found->second.entry)) return;
   lazyfree_entry(found->second.entry);
-  release_after_lazyfree(std::move(found->second.charge));
   retained_.erase(found);
 }
 
@@ -237,6 +213,7 @@ bool Snapshots::retain(Database::Contents* contents) {
       if (flushed == nullptr) {
         flushed = std::make_shared<FlushedDatabase>(std::move(*contents), &memory());
         contents = &flushed->contents;
+        flushed_.push_back(flushed);
       }
       ref->flushed = flushed;
       refs.splice(refs.begin(), refs, ref);
@@ -247,6 +224,17 @@ bool Snapshots::retain(Database::Contents* contents) {
     move_to_front(walk->open_);
   }
   return flushed != nullptr;
+}
+
+bool Snapshots::measure_flushed() {
+  std::erase_if(flushed_, [](const auto& db) { return db.expired(); });
+  return std::ranges::any_of(flushed_, [](const auto& db) { return db.lock()->measure(); });
+}
+
+bool Snapshots::measure_retained() {
+  return measure_flushed() ||
+         std::ranges::any_of(flushed_, [](const auto& db) { return db.lock()->size.refine(); }) ||
+         std::ranges::any_of(retained_, [](auto& item) { return item.second.size.refine(); });
 }
 
 void Snapshots::sweep(uint64_t until_us) {

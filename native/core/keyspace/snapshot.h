@@ -27,11 +27,11 @@
 
 #include "base/snapshot_memory.h"
 #include "keyspace/database.h"
+#include "keyspace/retained_data.h"
 #include "keyspace/snapshot_target.h"
 
 namespace kvasir {
 
-class FlushedDatabase;
 class Snapshots;
 class SnapshotWalk;
 
@@ -58,13 +58,15 @@ class SnapshotWalk {
   SnapshotWalk& operator=(const SnapshotWalk&) = delete;
 
   // Makes some progress, then goes on until mono_us() reaches `until_us` or the target is full. Returns false
-  // when everything has been delivered or the target has refused an entry.
+  // when everything has been delivered, the target has refused an entry, or there is an error().
   bool step(uint64_t until_us);
   // Whether the target has only a part of some key.
   [[nodiscard]] bool has_open_collections() const { return !open_.empty(); }
   // Continues the oldest open collection, and nothing else.
   void step_open_collection(uint64_t until_us) { step_collection(open_.begin(), until_us); }
   [[nodiscard]] bool refused() const { return refused_; }
+  // The errno of a failed read from a spill file, or 0. After an error the snapshot is incomplete.
+  [[nodiscard]] int error() const { return error_; }
   // Keys at the start, and keys delivered or opened so far.
   [[nodiscard]] size_t keys() const { return keys_; }
   [[nodiscard]] size_t delivered() const { return delivered_; }
@@ -97,6 +99,7 @@ class SnapshotWalk {
   std::list<DictScan> scans_;
   OpenList open_;
   bool refused_ = false;
+  int error_ = 0;
   size_t keys_ = 0, delivered_ = 0, scanned_ = 0;
 };
 
@@ -130,6 +133,9 @@ class Snapshots {
   // Does the work that must not wait for a slow consumer, until `until_us`: serializes flushed databases,
   // brings memory back within the budget and cleans up after abandoned walks. Returns true if there is more.
   bool maintain(uint64_t until_us);
+  // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
+  // reading one whole collection, so this is for when the alternative is eviction.
+  bool measure_retained();
 
   [[nodiscard]] SnapshotMemory& memory() const { return *memory_; }
   // Bytes of all the entries that retain() has ever taken.
@@ -141,8 +147,9 @@ class Snapshots {
  private:
   friend class SnapshotWalk;
   struct Retained {
+    Retained(Entry* e, SnapshotMemory* memory) : entry(e), size(memory, SnapshotCharge::Account::kRetained) {}
     Entry* entry;
-    SnapshotCharge charge;
+    RetainedSize size;
   };
 
   static void deliver_to_all(const SlotDicts& dicts, Entry* e);
@@ -151,6 +158,7 @@ class Snapshots {
   // Continues the oldest abandoned scan.
   void sweep(uint64_t until_us);
   bool maintain_once(uint64_t until_us);
+  bool measure_flushed();
   void release_if_unused(const void* value);
   void update_active() { active_ = !walks_.empty() || !abandoned_.empty(); }
 
@@ -158,6 +166,7 @@ class Snapshots {
   std::vector<SnapshotWalk*> walks_;
   std::list<DictScan> abandoned_;
   std::unordered_map<const void*, Retained> retained_;  // by the value's address
+  std::vector<std::weak_ptr<FlushedDatabase>> flushed_;
   uint64_t total_retained_bytes_ = 0;
   std::shared_ptr<SnapshotMemory> memory_ = std::make_shared<SnapshotMemory>();
 };

@@ -113,7 +113,7 @@ void FileWriter::run() {
   if (!options_.cpus.empty()) run_thread_on(options_.cpus);
   while (std::unique_ptr<Chunk> chunk = next()) {
     const size_t size = chunk->size();
-    const bool written = error_.operation == nullptr && write_chunk(*chunk);
+    const bool written = error().operation == nullptr && write_chunk(*chunk);
     chunk->clear();
     const bool reusable = chunk->bytes.capacity() <= 4 * ChunkSink::kChunkBytes;
     bool room;
@@ -142,8 +142,7 @@ void FileWriter::run() {
   if (options_.notify) options_.notify();
 }
 
-bool FileWriter::fail(const char* operation) {
-  const int number = errno;
+bool FileWriter::fail(const char* operation, int number) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (error_.operation == nullptr) error_ = {operation, number};
   return false;

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <atomic>
+#include <cerrno>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -65,6 +66,8 @@ class FileWriter {
   void wait_for_room();
   // Nothing more is coming: the file is synced and closed. done() follows. May be called again.
   void finish();
+  // Records the first error, after which nothing is written or renamed. Returns false.
+  bool fail(const char* operation, int number = errno);
   [[nodiscard]] bool compresses() const { return options_.compress; }
   [[nodiscard]] bool done() const { return done_.load(std::memory_order_acquire); }
   // Blocks until done().
@@ -88,7 +91,6 @@ class FileWriter {
   void close_file();
   void install();
   bool take_place();
-  bool fail(const char* operation);
 
   const Options options_;
   const size_t read_ahead_;

@@ -25,8 +25,10 @@
 #pragma once
 
 #include <cassert>
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "base/slice.h"
@@ -79,8 +81,11 @@ class CollectionWalk {
     copies_ = SnapshotCharge(memory, SnapshotCharge::Account::kBuffers, copies_.bytes());
     retained_ = SnapshotCharge(memory, SnapshotCharge::Account::kRetained, retained_.bytes());
   }
-  // Goes on until mono_us() reaches `until_us`; at least some elements are done. False: all are.
+  // Goes on until mono_us() reaches `until_us`; at least some elements are done. Returns false at the end or
+  // after an error().
   virtual bool step(uint64_t until_us) = 0;
+  // The errno of a failed read from a spill file, or 0.
+  [[nodiscard]] int error() const { return error_; }
 
  protected:
   explicit CollectionWalk(size_t left) : left_(left) {}
@@ -94,13 +99,21 @@ class CollectionWalk {
   void expect_done() const {
     if (left_ != 0) dict::fatal("a walk has lost elements");
   }
+  [[nodiscard]] SnapshotCopy copy_node(Slice node) const { return {node, copies_.memory()}; }
+  // Returns false and sets error() if the copy cannot be read.
+  bool load_node(const SnapshotCopy& copy, std::string* out) {
+    out->resize(copy.size());
+    if (!copy.read(0, copy.size(), out->data())) error_ = errno;
+    return error_ == 0;
+  }
 
-  SnapshotCharge copies_;    // images of changed nodes
+  SnapshotCharge copies_;    // copies of changed elements
   SnapshotCharge retained_;  // side sets and referenced buffers, which are part of used_memory
 
  private:
   CollectionSink* sink_ = nullptr;
   size_t left_;
+  int error_ = 0;
 };
 
 template <class W>

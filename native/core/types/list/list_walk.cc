@@ -33,8 +33,7 @@ void ListWalk::leaving(const Quicklist::Node* n) {
     image.buffer = StrRef(view.buffer->retain());
     retained_.add(view.buffer->footprint());
   } else {
-    image.bytes = view.bytes.str();
-    copies_.add(image.bytes.size());
+    image.bytes = copy_node(view.bytes);
   }
   nodes_[place] = nullptr;
 }
@@ -44,19 +43,20 @@ void ListWalk::deliver(size_t place) {
   const auto found = images_.find(place);
   const Image& image = found->second;
   StrBuf* const buffer = image.buffer.get();
+  std::string bytes;
+  if (!load_node(image.bytes, &bytes)) return;
   deliver_one().list_node(
-      {image.plain, buffer != nullptr ? buffer->slice() : Slice(image.bytes), image.size, buffer});
+      {image.plain, buffer != nullptr ? buffer->slice() : Slice(bytes), image.size, buffer});
   if (buffer != nullptr) retained_.subtract(buffer->footprint());
-  copies_.subtract(image.bytes.size());
   images_.erase(found);
 }
 
 bool ListWalk::step(uint64_t until_us) {
-  for (unsigned n = 1; left() > 0; n++) {
+  for (unsigned n = 1; left() > 0 && error() == 0; n++) {
     deliver(at_++);
     if (n % kNodesPerLook == 0 && mono_us() >= until_us) break;
   }
-  return left() > 0;
+  return left() > 0 && error() == 0;
 }
 
 }  // namespace kvasir

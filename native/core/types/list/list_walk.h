@@ -6,7 +6,6 @@
 // uncompressing a node changes nothing that matters here.
 #pragma once
 
-#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -29,7 +28,7 @@ class ListWalk final : public OpenWalk<ListWalk> {
     bool plain;
     size_t size;
     StrRef buffer;  // holds the bytes, or there is none
-    std::string bytes;
+    SnapshotCopy bytes;
   };
   void deliver(size_t place);
 

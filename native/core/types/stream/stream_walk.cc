@@ -25,8 +25,7 @@ void StreamWalk::charge_to(SnapshotMemory* memory) {
 
 void StreamWalk::leaving(const StreamId& id, const ListpackView& lp) {
   if (!ahead(id) || side_.contains(id)) return;
-  side_.emplace(id, lp.image().str());
-  copies_.add(lp.image().size);
+  side_.emplace(id, copy_node(lp.image()));
 }
 
 void StreamWalk::arrived(const StreamId& id) {
@@ -34,6 +33,7 @@ void StreamWalk::arrived(const StreamId& id) {
 }
 
 bool StreamWalk::step(uint64_t until_us) {
+  if (error() != 0) return false;
   if (sink().wants_groups_first()) return !step_groups(until_us) || !step_nodes(until_us);
   return !step_nodes(until_us) || !step_groups(until_us);
 }
@@ -50,8 +50,9 @@ bool StreamWalk::step_nodes(uint64_t until_us) {
     if (!from_side) {
       deliver_one().stream_node(cursor_, place.listpack());
     } else if (kept->second) {
-      deliver_one().stream_node(cursor_, Listpack(kept->second->data()));
-      copies_.subtract(kept->second->size());
+      std::string bytes;
+      if (!load_node(*kept->second, &bytes)) return false;
+      deliver_one().stream_node(cursor_, Listpack(bytes.data()));
     }
     if (place && place.id() == cursor_) place.next();
     if (from_side) side_.erase(kept);

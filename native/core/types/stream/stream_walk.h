@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "types/collection_walk.h"
@@ -32,7 +31,7 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   [[nodiscard]] bool ahead(const StreamId& id) const {
     return left() > 0 && id <= last_ && (!begun_ || id > cursor_);
   }
-  // They go on until the time is over: false.
+  // Return true when their part is complete.
   bool step_nodes(uint64_t until_us);
   bool step_groups(uint64_t until_us);
 
@@ -41,7 +40,7 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   bool begun_ = false;  // the cursor is somewhere
   StreamId cursor_;     // of the node that was passed last
   // Nodes ahead that are not to be delivered as they are: their images, or nothing for those that are new.
-  std::map<StreamId, std::optional<std::string>> side_;
+  std::map<StreamId, std::optional<SnapshotCopy>> side_;
   std::vector<std::unique_ptr<GroupWalk>> groups_;
   bool counted_ = false;  // the sink knows how many groups there are
   size_t group_ = 0;      // the one that it is at

@@ -1,0 +1,63 @@
+#include "keyspace/retained_data.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/background.h"
+#include "dict/scan_ahead.h"
+#include "keyspace/lazyfree.h"
+#include "keyspace/value.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr size_t kSamples = 8192;
+constexpr unsigned kChainsPerStep = 32;
+
+}  // namespace
+
+RetainedSize::~RetainedSize() {
+  run_in_background([held = std::make_shared<SnapshotCharge>(std::move(charge_))] { held->set(0); });
+}
+
+void RetainedSize::add(const Entry& e) {
+  const size_t bytes = value_bytes(e, kSamples);
+  charge_.add(bytes);
+  if (value_free_effort(e) > kSamples) estimates_.push_back({&e, bytes});
+}
+
+bool RetainedSize::refine() {
+  if (estimates_.empty()) return false;
+  const Estimate estimate = estimates_.back();
+  estimates_.pop_back();
+  charge_.set(charge_.bytes() - estimate.bytes + value_bytes(*estimate.entry, SIZE_MAX));
+  return true;
+}
+
+FlushedDatabase::FlushedDatabase(Database::Contents&& taken, SnapshotMemory* memory)
+    : contents(std::move(taken)), size(memory, SnapshotCharge::Account::kFlushed) {
+  size.add(contents.hash_deadlines.bytes());
+  if (contents.single != nullptr) unmeasured_.push_back(contents.single.get());
+  for (const auto& dicts : contents.slots) {
+    if (dicts != nullptr) unmeasured_.push_back(dicts.get());
+  }
+}
+
+FlushedDatabase::~FlushedDatabase() { lazyfree_contents(std::move(contents)); }
+
+bool FlushedDatabase::measure() {
+  if (unmeasured_.empty()) return false;
+  const SlotDicts& dicts = *unmeasured_.back();
+  ScanAhead<const EntryDict> ahead(&dicts.keys, cursor_);
+  for (unsigned n = 0; n < kChainsPerStep; n++) {
+    cursor_ = ahead.step([&](const Entry* e) { size.add(*e); });
+    if (cursor_ != 0) continue;
+    size.add(dicts.keys.mem_bytes() + dicts.expires.mem_bytes());
+    unmeasured_.pop_back();
+    break;
+  }
+  return true;
+}
+
+}  // namespace kvasir
