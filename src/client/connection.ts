@@ -33,7 +33,6 @@ export const TEXT_REPLIES: ReplyDecoder<Value> = {
 interface PendingRequest<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (error: NodeError) => void;
-  readonly timer: NodeJS.Timeout | undefined;
 }
 
 /** `T` is the type of a decoded reply. */
@@ -105,12 +104,18 @@ export class Connection<T = Value> {
 
   /** Resolves with error replies too. A timeout closes the connection; 0 means no limit. @throws NodeError */
   request(args: readonly Argument[], timeoutMs = this.access.timeoutMs): Promise<T> {
+    const reply = this.send(encodeRequest(args));
+    if (timeoutMs === 0) return reply;
+    const timer = setTimeout(() => this.#fail(`no answer to ${nameOf(args)} in ${timeoutMs} ms`), timeoutMs);
+    return reply.finally(() => clearTimeout(timer));
+  }
+
+  /** Sends one encoded request, without a timeout. @throws NodeError */
+  send(request: Buffer): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) return reject(this.#failure);
-      this.socket.write(encodeRequest(args));
-      const late = () => this.#fail(`no answer to ${nameOf(args)} in ${timeoutMs} ms`);
-      const timer = timeoutMs === 0 ? undefined : setTimeout(late, timeoutMs);
-      this.#pending.set(this.#answered + this.#pending.size, { resolve, reject, timer });
+      this.#pending.set(this.#answered + this.#pending.size, { resolve, reject });
+      this.socket.write(request);
     });
   }
 
@@ -135,17 +140,13 @@ export class Connection<T = Value> {
       return;
     }
     this.#pending.delete(this.#answered++);
-    clearTimeout(request.timer);
     request.resolve(reply);
   }
 
   #fail(reason: string): void {
     if (this.#failure !== null) return;
     this.#failure = new NodeError(this.name, reason);
-    for (const { reject, timer } of this.#pending.values()) {
-      clearTimeout(timer);
-      reject(this.#failure);
-    }
+    for (const { reject } of this.#pending.values()) reject(this.#failure);
     this.#pending.clear();
     this.socket.destroy();
     this.onClose(this.#failure);

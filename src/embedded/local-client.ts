@@ -1,15 +1,19 @@
-/** The connection behind call(): pipelined RESP2 over a socket pair. */
+/** Adapts a Connection over a socket pair to call(): its arguments, its errors, and draining before close(). */
 import { Socket } from 'node:net';
 import { isUint8Array } from 'node:util/types';
-import { type CommandReply, ReplyError, ReplyReader } from '../base/reply-reader.js';
+import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
+import { Connection, encodeRequest } from '../client/connection.js';
+import { NodeError } from '../client/errors.js';
 import { invalidArgument } from './options.js';
 import type { CommandArgument } from './types.js';
 
 const DRAIN_POLL_MS = 5;
 const DRAIN_IDLE_POLLS = 50;
-const CRLF = Buffer.from('\r\n');
+/** A socket pair has no address and needs no login. */
+const ADDRESS = { host: 'embedded', port: 0 };
+const ACCESS = { user: null, password: null, timeoutMs: 0 };
 
 /** Commands after which requests and RESP2 replies no longer pair up. Matched against the first two words. */
 const UNSUPPORTED =
@@ -35,10 +39,7 @@ export function encodeCommand(args: readonly CommandArgument[]): Buffer {
       `call() cannot run ${unsupported[0].toUpperCase()}. Connect a client library to server.url.`,
     );
   }
-  return Buffer.concat([
-    Buffer.from(`*${words.length}\r\n`),
-    ...words.flatMap((word) => [Buffer.from(`$${word.length}\r\n`), word, CRLF]),
-  ]);
+  return encodeRequest(words);
 }
 
 export function decodeUtf8(reply: CommandReply<Buffer>): CommandReply {
@@ -47,19 +48,14 @@ export function decodeUtf8(reply: CommandReply<Buffer>): CommandReply {
 }
 
 export class LocalClient {
-  readonly #socket: Promise<Socket>;
-  /** By sequence number. */
-  readonly #pending = new Map<
-    number,
-    { resolve: (reply: CommandReply<Buffer>) => void; reject: (error: Error) => void }
-  >();
+  readonly #connection: Promise<Connection<CommandReply<Buffer>>>;
   #sent = 0;
   #received = 0;
   #closed = false;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(descriptor: Promise<number>) {
-    this.#socket = descriptor.then((fd) => this.#open(fd));
+    this.#connection = descriptor.then((fd) => this.#open(fd));
   }
 
   /** Every pending request has been rejected, and the client must not be used again. */
@@ -68,13 +64,7 @@ export class LocalClient {
   }
 
   send(request: Buffer): Promise<CommandReply<Buffer>> {
-    const reply = new Promise<CommandReply<Buffer>>((resolve, reject) => {
-      this.#pending.set(this.#sent++, { resolve, reject });
-      this.#socket.then(
-        (socket) => socket.write(request),
-        (error: Error) => this.#fail(error),
-      );
-    });
+    const reply = this.#exchange(request);
     this.#last = reply;
     return reply;
   }
@@ -94,31 +84,26 @@ export class LocalClient {
     }
   }
 
-  #open(fd: number): Socket {
-    const socket = new Socket({ fd }).unref();
-    const reader = new ReplyReader((reply) => {
-      const pending = this.#pending.get(this.#received);
-      this.#pending.delete(this.#received++);
-      if (reply instanceof ReplyError) pending?.reject(reply);
-      else pending?.resolve(reply);
-    });
-    const onClosed = (cause?: Error): void =>
-      this.#fail(
-        new ServerError('ECONNRESET', 'The server closed the connection before it replied.', { cause }),
-      );
-    socket.on('data', (chunk: Buffer) => {
-      try {
-        reader.push(chunk);
-      } catch (error) {
-        socket.destroy(error as Error);
-      }
-    });
-    return socket.on('error', onClosed).on('end', onClosed);
+  #open(fd: number): Connection<CommandReply<Buffer>> {
+    const connection = new Connection(new Socket({ fd }).unref(), ADDRESS, ACCESS, BUFFER_REPLIES);
+    connection.onClose = () => {
+      this.#closed = true;
+    };
+    return connection;
   }
 
-  #fail(error: Error): void {
-    this.#closed = true;
-    for (const { reject } of this.#pending.values()) reject(error);
-    this.#pending.clear();
+  async #exchange(request: Buffer): Promise<CommandReply<Buffer>> {
+    this.#sent++;
+    let reply: CommandReply<Buffer>;
+    try {
+      reply = await (await this.#connection).send(request);
+    } catch (cause) {
+      this.#closed = true;
+      if (!(cause instanceof NodeError)) throw cause;
+      throw new ServerError('ECONNRESET', 'The server closed the connection before it replied.', { cause });
+    }
+    this.#received++;
+    if (reply instanceof ReplyError) throw reply;
+    return reply;
   }
 }
