@@ -57,6 +57,7 @@ const ENTRIES = [
   'embedded/worker.js',
   'cli/heap.js',
   'cli/main.js',
+  'cli/cluster/local/node-main.js',
   'cli/server.js',
   'cli/process/program.js',
 ];

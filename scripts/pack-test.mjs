@@ -21,6 +21,7 @@ import {
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { buildNative, buildTypeScript } from './build.mjs';
 import { findProgram, root } from './native.mjs';
 import { main } from './setup.mjs';
@@ -118,6 +119,37 @@ async function serves({ dir, env }) {
   server.kill('SIGTERM');
   const code = await exit;
   if (code !== 0) throw new Error(`SIGTERM ended the server with ${code}:\n${output}`);
+}
+
+/** Starts a cluster with the installed `kvasir`, uses it through the shell, and checks the deployment files. */
+async function checkTools({ dir, env, kvasir }) {
+  const tool = join(dir, 'node_modules/.bin/kvasir');
+  const [port, bus] = (await Promise.all([freePort(), freePort()])).map(String);
+  const options = { cwd: dir, env, timeout: CHECK_TIMEOUT_MS };
+  const cluster = spawn(
+    tool,
+    ['cluster', 'start', '--shards', '1', '--port', port, '--', '--cluster-port', bus],
+    { ...options, stdio: ['ignore', 'pipe', 'inherit'] },
+  );
+  const exit = new Promise((done) => cluster.once('exit', done));
+  try {
+    for await (const line of createInterface(cluster.stdout)) if (line.includes('Cluster ready')) break;
+    const output = execute(tool, ['cli', '-p', port, '--json'], {
+      ...options,
+      input: 'hset h f v\nhgetall h\n',
+    });
+    expect(output === '1\n{"f":"v"}\n', `kvasir cli printed ${output}`);
+  } finally {
+    cluster.kill('SIGTERM');
+    await exit;
+  }
+  expect(cluster.exitCode === 0, 'kvasir cluster start did not stop cleanly');
+  for (const file of ['deploy/kvasir.conf', 'deploy/kvasir.service'])
+    expect(existsSync(join(kvasir, file)), `${file} is missing`);
+  console.log('kvasir cluster start, kvasir cli: work');
+  const analyzer = findProgram('systemd-analyze');
+  if (analyzer) execute(analyzer, ['verify', join(kvasir, 'deploy/kvasir.service')]);
+  console.log(`systemd unit: ${analyzer ? 'verified' : 'not verified, systemd-analyze is missing'}`);
 }
 
 function expect(condition, message) {
@@ -226,6 +258,7 @@ await main(async () => {
 
     const bare = install(join(work, 'bare'), [tarball], { PATH });
     await checkServes(bare, join(bare.kvasir, PREBUILD), 'tarball, no compiler');
+    await checkTools(bare);
     checkOtherSystems(bare);
 
     const consumer = install(join(work, 'consumer'), ['--ignore-scripts', tarball, ...CHECKERS]);

@@ -19,8 +19,8 @@ export function connectHint(args) {
   const port = args[args.indexOf('--port') + 1];
   const number = args.includes('--port') ? port : '6379';
   return (
-    `\nKvasir serves on port ${number}. Connect with any Valkey or Redis client:\n` +
-    `  valkey-cli -p ${number}\n` +
+    `\nKvasir serves on port ${number}. Connect with its shell, or any Valkey or Redis client:\n` +
+    `  bin/kvasir cli -p ${number}\n` +
     `  redis://localhost:${number}\n` +
     'Ctrl+C stops it.\n\n'
   );

@@ -1,21 +1,49 @@
 /** Who the operator is to the servers that a command talks to, and how it connects to them. */
 import { readFileSync } from 'node:fs';
-import type { ConnectionOptions } from 'node:tls';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import type { Command } from 'commander';
 import type { Access } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
+import { addAlias } from './arguments.js';
+import { askPassword } from './prompt.js';
 
 export const PASSWORD_VARIABLES = ['KVASIR_PASSWORD', 'VALKEYCLI_AUTH', 'REDISCLI_AUTH'];
 
 export interface AccessOptions {
   readonly user?: string;
   readonly password?: string;
+  readonly askpass?: boolean;
   readonly tls?: boolean;
+  readonly sni?: string;
   readonly cacert?: string;
   readonly cert?: string;
   readonly key?: string;
   readonly insecure?: boolean;
   /** ms */
   readonly timeout: number;
+}
+
+/** Declares the options of AccessOptions, except the timeout. */
+export function addAccessOptions(command: Command): Command {
+  command
+    .option('--user <name>', 'ACL user')
+    .option(
+      '-a, --password <password>',
+      `password (default: the first that is set of ${PASSWORD_VARIABLES.join(', ')})`,
+    )
+    .option('--askpass', 'read the password from the terminal or standard input')
+    .option('--tls', 'connect with TLS')
+    .option('--cacert <file>', 'with --tls: CA certificate to verify servers with')
+    .option('--cert <file>', 'with --tls: client certificate')
+    .option('--key <file>', 'with --tls: private key of the client certificate')
+    .option('--sni <host>', 'with --tls: server name to send')
+    .option('--insecure', 'with --tls: do not verify certificates');
+  return addAlias(command, 'password', 'pass');
+}
+
+/** Applies --askpass. @throws ToolError */
+export async function withAskedPassword<T extends AccessOptions>(options: T): Promise<T> {
+  return options.askpass ? { ...options, password: await askPassword() } : options;
 }
 
 /** @throws ToolError */
@@ -32,6 +60,7 @@ function tlsOf({
   cacert,
   cert,
   key,
+  sni,
   insecure = false,
 }: AccessOptions): ConnectionOptions | null {
   if (!tls) return null;
@@ -43,10 +72,15 @@ function tlsOf({
       throw new ToolError((error as Error).message);
     }
   };
+  const files = { ca: read(cacert), cert: read(cert), key: read(key) };
+  try {
+    createSecureContext(files);
+  } catch (error) {
+    throw new ToolError(`Invalid --cert or --key: ${(error as Error).message}`);
+  }
   return {
-    ca: read(cacert),
-    cert: read(cert),
-    key: read(key),
+    ...files,
+    servername: sni,
     rejectUnauthorized: !insecure,
     // They say who may be a node, not where one is.
     checkServerIdentity: () => undefined,

@@ -9,6 +9,7 @@ import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
+import { addShellCommand } from './shell/command.js';
 
 /** @param program the program's path, which a restart of `kvasir server` runs again. */
 export function createProgram(program: string, serve: Serve, terminal: Terminal = processTerminal): Command {
@@ -58,6 +59,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
       process.exitCode = runCheckRdb('kvasir check-rdb', args);
     });
 
+  addShellCommand(kvasir);
   addClusterCommand(kvasir);
   addFunctionsCommand(kvasir);
 

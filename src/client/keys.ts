@@ -5,8 +5,7 @@ import type { Connection } from './connection.js';
 export async function databases(connection: Connection): Promise<number> {
   const reply = await connection.request(['CONFIG', 'GET', 'cluster-databases']);
   if (Array.isArray(reply)) return Math.max(1, Number(reply[1] ?? 1));
-  const info = String(await connection.ask(['INFO', 'keyspace']));
-  return 1 + Math.max(0, ...[...info.matchAll(/^db(\d+):/gm)].map(([, db]) => Number(db)));
+  return 1 + Math.max(0, ...(await keysByDatabase(connection)).keys());
 }
 
 /** Runs something with each database selected. */
@@ -34,7 +33,14 @@ export async function countKeys(connection: Connection, slots: readonly number[]
   return counts;
 }
 
-export async function totalKeys(connection: Connection): Promise<number> {
+/** The number of keys in each database that has any. */
+export async function keysByDatabase(connection: Connection): Promise<Map<number, number>> {
   const info = String(await connection.ask(['INFO', 'keyspace']));
-  return [...info.matchAll(/^db\d+:keys=(\d+)/gm)].reduce((sum, [, keys]) => sum + Number(keys), 0);
+  return new Map(
+    [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, db, keys]) => [Number(db), Number(keys)]),
+  );
+}
+
+export async function totalKeys(connection: Connection): Promise<number> {
+  return [...(await keysByDatabase(connection)).values()].reduce((sum, keys) => sum + keys, 0);
 }

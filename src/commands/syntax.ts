@@ -7,7 +7,7 @@ export function formatSyntax(spec: CommandSpec): string {
   return [spec.name.toUpperCase(), ...(spec.arguments ?? []).map(formatArgument)].join(' ');
 }
 
-function formatArgument(argument: Argument): string {
+export function formatArgument(argument: Argument): string {
   const { token, optional, multiple, multipleToken } = argument;
   const value = formatValue(argument);
   const once = [token === '' ? '""' : token, value].filter(Boolean).join(' ');

@@ -124,7 +124,7 @@ describe('npm start', () => {
   });
 
   test('says how to connect', () => {
-    expect(connectHint([])).toContain('valkey-cli -p 6379');
+    expect(connectHint([])).toContain('bin/kvasir cli -p 6379');
     expect(connectHint(['--port', '7000'])).toContain('redis://localhost:7000');
   });
 });

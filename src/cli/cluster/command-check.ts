@@ -3,17 +3,19 @@
 import type { Address } from '../../client/address.js';
 import { type Findings, findings } from '../../client/check.js';
 import { ToolError } from '../../client/errors.js';
-import { totalKeys } from '../../client/keys.js';
+import { countKeys, totalKeys } from '../../client/keys.js';
 import { counted, formatSlots, shortId } from '../../client/node-state.js';
 import { ClusterView, type Member } from '../../client/view.js';
 import { SLOTS } from '../../cluster/bus/wire.js';
 import type { Context } from './context.js';
 
 /** False: something is wrong. */
-export function runCheck(context: Context, seed: Address): Promise<boolean> {
+export function runCheck(context: Context, seed: Address, searchMultipleOwners: boolean): Promise<boolean> {
   return ClusterView.use(seed, context.access, async (view) => {
     await showNodes(context, view);
-    return showFindings(context, view).errors.length === 0;
+    const { errors } = showFindings(context, view);
+    const strays = searchMultipleOwners ? await showStraySlots(context, view) : [];
+    return errors.length === 0 && strays.length === 0;
   });
 }
 
@@ -25,7 +27,7 @@ export function runInfo(context: Context, seed: Address): Promise<boolean> {
   });
 }
 
-async function showNodes({ report }: Context, view: ClusterView): Promise<void> {
+export async function showNodes({ report }: Context, view: ClusterView): Promise<void> {
   const first = ({ slots }: Member) => slots[Symbol.iterator]().next().value ?? SLOTS;
   const primaries = view.primaries.sort((a, b) => first(a) - first(b));
   const keys = await Promise.all(primaries.map(({ connection }) => totalKeys(connection)));
@@ -55,6 +57,21 @@ export function showFindings({ report }: Context, view: ClusterView): Findings {
   if (found.agreed) report.ok('All nodes agree on slot ownership.');
   if (found.open.count === 0) report.ok('No slot is open.');
   if (found.uncovered.count === 0) report.ok(`All ${SLOTS} slots are covered.`);
+  return found;
+}
+
+/** Reports and returns the slots that have keys on a primary that does not own them. */
+export async function showStraySlots({ report }: Context, view: ClusterView): Promise<number[]> {
+  const found: number[] = [];
+  for (const { name, slots, connection } of view.primaries) {
+    const foreign = [...Array(SLOTS).keys()].filter((slot) => !slots.has(slot));
+    const counts = await countKeys(connection, foreign);
+    const strays = foreign.filter((_, i) => counts[i]! > 0);
+    if (strays.length > 0)
+      report.error(`${name} has keys in slots that it does not own: ${formatSlots(strays)}`);
+    found.push(...strays);
+  }
+  if (found.length === 0) report.ok('No slot has keys on several primaries.');
   return found;
 }
 

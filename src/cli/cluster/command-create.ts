@@ -10,7 +10,7 @@ import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
 import { waitForJoin, waitForReplicas, waitForService } from './waiting.js';
 
 /** Fewer cannot elect a replica in the place of one that has failed. */
-const FEWEST_FOR_FAILOVER = 3;
+export const FEWEST_FOR_FAILOVER = 3;
 
 /** False: it was not to be done. */
 export async function runCreate(
@@ -38,7 +38,17 @@ async function create(context: Context, nodes: readonly Member[], replicas: numb
   showPlan(context, plan);
   if (context.dryRun) return true;
   if (!context.yes && !(await report.confirm('Create this cluster?'))) return false;
+  await applyPlan(context, nodes, plan);
+  return showFindings(context, await ClusterView.of(nodes).refresh()).errors.length === 0;
+}
 
+/** Resolves when the empty nodes serve as a cluster. @throws ToolError */
+export async function applyPlan(
+  context: Context,
+  nodes: readonly Member[],
+  plan: CreatePlan<Member>,
+): Promise<void> {
+  const { report } = context;
   report.step('Assigning slots');
   // Each with an epoch of its own, so that nothing has to be sorted out when they meet; some have one already.
   await Promise.all(
@@ -68,7 +78,6 @@ async function create(context: Context, nodes: readonly Member[], replicas: numb
   }
   if (!(await waitForService(context, view)))
     throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
-  return showFindings(context, await view.refresh()).errors.length === 0;
 }
 
 function showPlan({ report }: Context, plan: CreatePlan<Member>): void {

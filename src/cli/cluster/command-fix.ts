@@ -5,7 +5,7 @@ import { ToolError } from '../../client/errors.js';
 import { countKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ClusterView } from '../../client/view.js';
-import { showFindings } from './command-check.js';
+import { showFindings, showStraySlots } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { describeStep, runStep } from './fix-steps.js';
 import { KeyMover } from './key-mover.js';
@@ -15,6 +15,8 @@ import { waitForAgreement } from './waiting.js';
 export interface FixOptions extends MoveOptions {
   /** Slots of primaries that do not answer are given to those that do; their keys are lost. */
   readonly withUnreachable: boolean;
+  /** Also move keys that are on a primary that does not own their slot. */
+  readonly searchMultipleOwners: boolean;
 }
 
 /** False: something is still wrong, or was left as it is. */
@@ -22,7 +24,8 @@ export function runFix(context: Context, seed: Address, options: FixOptions): Pr
   const { report } = context;
   return ClusterView.use(seed, context.access, async (view) => {
     const found = showFindings(context, view);
-    const slots = [...new Set([...found.open, ...found.disputed, ...found.uncovered])];
+    const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
+    const slots = [...new Set([...found.open, ...found.disputed, ...found.uncovered, ...strays])];
     if (slots.length === 0) {
       if (!found.agreed) return agree(context, view);
       report.ok('There is nothing to fix.');

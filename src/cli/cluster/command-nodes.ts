@@ -56,7 +56,7 @@ async function follow(context: Context, view: ClusterView, member: Member, prima
 }
 
 /** Where the others reach it; what the operator has called it may be a name, or localhost. */
-function meetingPoint(view: ClusterView, member: Member): Address {
+export function meetingPoint(view: ClusterView, member: Member): Address {
   for (const { id, lines } of view.members) {
     if (id === member.id) continue;
     const address = lines.find((line) => line.id === member.id)?.address;

@@ -4,30 +4,56 @@ import { ToolError } from '../../client/errors.js';
 import { counted, type Move } from '../../client/node-state.js';
 import { rebalancePlan, reshardPlan } from '../../client/plan-moves.js';
 import { ClusterView, type Member } from '../../client/view.js';
-import { requireSound } from './command-check.js';
+import { SLOTS } from '../../cluster/bus/wire.js';
+import { integer } from '../arguments.js';
+import { requireSound, showNodes } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { describeMove, runMoves, totalSlots } from './moves.js';
 
+/** The user is asked for what is undefined. */
 export interface ReshardOptions extends MoveOptions {
   /** Nodes as find() of the view takes them, or `all`. */
-  readonly from: readonly string[];
-  readonly to: string;
-  readonly slots: number;
+  readonly from: readonly string[] | undefined;
+  readonly to: string | undefined;
+  readonly slots: number | undefined;
 }
 
 export function runReshard(context: Context, seed: Address, options: ReshardOptions): Promise<boolean> {
   return ClusterView.use(seed, context.access, async (view) => {
     requireSound(context, view);
-    const to = view.findPrimary(options.to);
-    const sources = sourcesOf(view, options.from, to);
-    const moves = reshardPlan(sources, to, options.slots);
+    if ([options.slots, options.to, options.from].includes(undefined)) await showNodes(context, view);
+    const slots =
+      options.slots ?? integer(await askFor(context, '--slots', 'Number of slots to move'), 1, SLOTS);
+    const to = view.findPrimary(options.to ?? (await askFor(context, '--to', 'Target (id or host:port)')));
+    const sources = sourcesOf(view, options.from ?? (await askForSources(context)), to);
+    const moves = reshardPlan(sources, to, slots);
     const total = totalSlots(moves);
     if (total === 0) throw new ToolError('The source nodes have no slots.');
-    if (total < options.slots) {
+    if (total < slots) {
       context.report.warning(`The source nodes have only ${counted(total, 'slot')}.`);
     }
     return apply(context, view, moves, options, true);
   });
+}
+
+async function askFor({ report }: Context, option: string, question: string): Promise<string> {
+  const answer = await report.screen.ask(`${question}: `);
+  if (answer === null) throw new ToolError(`${option} is required`);
+  return answer.trim();
+}
+
+async function askForSources(context: Context): Promise<string[]> {
+  const sources: string[] = [];
+  while (!sources.includes('all')) {
+    const answer = await askFor(
+      context,
+      '--from',
+      `Source ${sources.length + 1} (id, host:port, 'all' or 'done')`,
+    );
+    if (answer === 'done') break;
+    sources.push(answer);
+  }
+  return sources;
 }
 
 function sourcesOf(view: ClusterView, from: readonly string[], to: Member): Member[] {

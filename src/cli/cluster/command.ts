@@ -1,20 +1,29 @@
 /** `kvasir cluster …`: the commands and their options. What they do is in the other files of this folder. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { type Address, parseAddress } from '../../client/address.js';
-import { ToolError } from '../../client/errors.js';
-import { type AccessOptions, accessOf, PASSWORD_VARIABLES } from '../access.js';
+import type { Address } from '../../client/address.js';
+import { type AccessOptions, accessOf, addAccessOptions, withAskedPassword } from '../access.js';
+import { address, count, integer, port, positive } from '../arguments.js';
+import { runTool } from '../exit-code.js';
+import { runBackup } from './command-backup.js';
+import { type CallOptions, runCall, runSetTimeout } from './command-call.js';
 import { runCheck, runInfo } from './command-check.js';
 import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
+import { runImport } from './command-import.js';
 import { runAddNode, runDelNode } from './command-nodes.js';
 import { runRebalance, runReshard } from './command-slots.js';
 import type { Context, MoveOptions } from './context.js';
+import type { StartOptions } from './local/layout.js';
 import { processScreen, Report, type Screen } from './screen.js';
+import { addValkeySpellings } from './valkey-spellings.js';
 
 const SLOTS = 16_384;
 
 const EXAMPLES = `
+The option names of valkey-cli --cluster work too, such as --cluster-replicas.
+
 Examples:
+  kvasir cluster start --shards 3 --replicas 1 --dir data
   kvasir cluster create 10.0.0.1:6379 10.0.0.2:6379 10.0.0.3:6379 --dry-run
   kvasir cluster check 10.0.0.1:6379
   kvasir cluster add-node 10.0.0.4:6379 10.0.0.1:6379
@@ -33,31 +42,21 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
   const report = new Report(screen);
   const cluster = program
     .command('cluster')
-    .description('create, inspect, reshard and repair clusters')
+    .description('run, create, inspect, reshard and repair clusters')
     .addHelpText('after', EXAMPLES);
 
   /** @param changes whether the command changes something, and so can be tried out first */
   const add = (usage: string, description: string, changes: boolean): Command => {
-    const command = cluster
-      .command(usage)
-      .description(description)
-      .option('--user <name>', 'ACL user')
-      .option(
-        '--password <password>',
-        `password (default: the first that is set of ${PASSWORD_VARIABLES.join(', ')})`,
-      )
-      .option('--tls', 'connect with TLS')
-      .option('--cacert <file>', 'with --tls: CA certificate to verify the nodes with')
-      .option('--cert <file>', 'with --tls: client certificate')
-      .option('--key <file>', 'with --tls: private key of the client certificate')
-      .option('--insecure', 'with --tls: do not verify certificates')
+    const command = addAccessOptions(cluster.command(usage).description(description))
       .option('--timeout <ms>', 'timeout for connecting to a node and for each reply', positive, 10_000)
       .option('--wait <seconds>', 'how long to wait for a change to reach every node', positive, 60);
     return changes ? command.option('--dry-run', 'print the plan without changing anything') : command;
   };
 
   const run = (work: (context: Context) => Promise<boolean>, options: CommonOptions) =>
-    finish(report, () => work(contextOf(report, options)));
+    runTool(screen.err, async () => work(contextOf(report, await withAskedPassword(options))));
+
+  addStartCommand(cluster, report);
 
   add('create', 'create a cluster from empty nodes', true)
     .argument('<host:port...>', 'addresses of the nodes', addressList)
@@ -67,25 +66,42 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       run((context) => runCreate(context, addresses, options.replicas), options),
     );
 
-  add('check', 'check slot coverage and agreement between nodes; exit code 1 on errors', false)
-    .argument('<host:port>', 'any node of the cluster', address)
-    .action((seed: Address, options: CommonOptions) => run((context) => runCheck(context, seed), options));
+  /** The action of a command that was declared with withSeed(). */
+  const onSeed =
+    <T>(work: (context: Context, seed: Address, options: T) => Promise<boolean>) =>
+    (host: string, port: string | undefined, options: CommonOptions & T) =>
+      run(
+        (context) => work(context, address(port === undefined ? host : `${host}:${port}`), options),
+        options,
+      );
 
-  add('info', 'list the primaries with their slots, keys and replicas', false)
-    .argument('<host:port>', 'any node of the cluster', address)
-    .action((seed: Address, options: CommonOptions) => run((context) => runInfo(context, seed), options));
+  withSeed(add('check', 'check slot coverage and agreement between nodes; exit code 1 on errors', false))
+    .option('--search-multiple-owners', 'also look for keys on primaries that do not own their slot')
+    .action(
+      onSeed((context, seed, options: RepairFlags) =>
+        runCheck(context, seed, options.searchMultipleOwners ?? false),
+      ),
+    );
 
-  keyOptions(add('fix', 'repair slots that are half-migrated, claimed by several nodes or unassigned', true))
-    .argument('<host:port>', 'any node of the cluster', address)
+  withSeed(add('info', 'list the primaries with their slots, keys and replicas', false)).action(
+    onSeed(runInfo),
+  );
+
+  keyOptions(
+    withSeed(add('fix', 'repair slots that are half-migrated, claimed by several nodes or unassigned', true)),
+  )
+    .option('--search-multiple-owners', 'also move keys to the primary that owns their slot')
     .option(
       '--with-unreachable-primaries',
       'reassign the slots of unreachable primaries (their keys are lost)',
     )
     .option('-y, --yes', 'do not ask for confirmation')
-    .action((seed: Address, options: CommonOptions & KeyOptions & { withUnreachablePrimaries?: boolean }) => {
-      const withUnreachable = options.withUnreachablePrimaries ?? false;
-      return run((context) => runFix(context, seed, { ...moveOptions(options), withUnreachable }), options);
-    });
+    .action(
+      onSeed((context, seed, options: KeyOptions & RepairFlags) => {
+        const { withUnreachablePrimaries: withUnreachable = false, searchMultipleOwners = false } = options;
+        return runFix(context, seed, { ...moveOptions(options), withUnreachable, searchMultipleOwners });
+      }),
+    );
 
   add('add-node', 'add an empty node to the cluster', true)
     .argument('<new-host:port>', 'the new node', address)
@@ -106,25 +122,28 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       run((context) => runDelNode(context, seed, node), options),
     );
 
-  moving(add('reshard', 'move slots to a node', true))
-    .argument('<host:port>', 'any node of the cluster', address)
-    .requiredOption('--from <nodes>', 'source primaries (comma-separated ids or host:port), or "all"')
-    .requiredOption('--to <node>', 'target primary (id or host:port)')
-    .requiredOption('--slots <n>', 'number of slots to move', slotCount)
+  moving(
+    withSeed(
+      add('reshard', 'move slots to a node; asks for --slots, --to and --from if they are missing', true),
+    ),
+  )
+    .option('--from <nodes>', 'source primaries (comma-separated ids or host:port), or "all"')
+    .option('--to <node>', 'target primary (id or host:port)')
+    .option('--slots <n>', 'number of slots to move', slotCount)
     .option('-y, --yes', 'do not ask for confirmation')
     .action(
-      (seed: Address, options: CommonOptions & KeyOptions & { from: string; to: string; slots: number }) => {
-        const from = options.from.split(',').filter((text) => text !== '');
-        const { to, slots } = options;
-        return run(
-          (context) => runReshard(context, seed, { ...moveOptions(options), from, to, slots }),
-          options,
-        );
-      },
+      onSeed((context, seed, options: KeyOptions & { from?: string; to?: string; slots?: number }) => {
+        const from = options.from?.split(',').filter((text) => text !== '');
+        return runReshard(context, seed, {
+          ...moveOptions(options),
+          from,
+          to: options.to,
+          slots: options.slots,
+        });
+      }),
     );
 
-  moving(add('rebalance', 'distribute the slots over the primaries, evenly or by weight', true))
-    .argument('<host:port>', 'any node of the cluster', address)
+  moving(withSeed(add('rebalance', 'distribute the slots over the primaries, evenly or by weight', true)))
     .option(
       '--weight <node=weight...>',
       'weight of a primary (id or host:port); unlisted primaries have 1, and 0 removes all slots',
@@ -134,11 +153,71 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .option('--use-empty', 'include primaries that have no slots')
     .option('--threshold <percent>', 'minimum imbalance that triggers a rebalance', percent, 2)
     .addOption(new Option('--simulate', 'alias for --dry-run').implies({ dryRun: true }))
-    .action((seed: Address, options: CommonOptions & KeyOptions & RebalanceFlags) => {
-      const { weight: weights, useEmpty = false, threshold } = options;
-      const wishes = { ...moveOptions(options), weights, useEmpty, threshold };
-      return run((context) => runRebalance(context, seed, wishes), options);
-    });
+    .action(
+      onSeed((context, seed, options: KeyOptions & RebalanceFlags) => {
+        const { weight: weights, useEmpty = false, threshold } = options;
+        return runRebalance(context, seed, { ...moveOptions(options), weights, useEmpty, threshold });
+      }),
+    );
+
+  add('call', 'run a command on every node', true)
+    .argument('<host:port>', 'any node of the cluster', address)
+    .argument('<command...>', 'the command; put -- before it if an argument starts with a dash')
+    .addOption(new Option('--only-primaries', 'skip the replicas').conflicts('onlyReplicas'))
+    .option('--only-replicas', 'skip the primaries')
+    .action((seed: Address, words: string[], options: CommonOptions & CallOptions) =>
+      run((context) => runCall(context, seed, words, options), options),
+    );
+
+  add('set-timeout', 'set and save cluster-node-timeout on every node', true)
+    .argument('<host:port>', 'any node of the cluster', address)
+    .argument('<milliseconds>', 'at least 100', (text) => integer(text, 100))
+    .action((seed: Address, milliseconds: number, options: CommonOptions) =>
+      run((context) => runSetTimeout(context, seed, milliseconds), options),
+    );
+
+  withSeed(add('import', 'move the keys of a standalone server into the cluster', true))
+    .requiredOption('--from <host:port>', 'the source server', address)
+    .option('--from-user <name>', 'ACL user on the source')
+    .option('--from-pass <password>', 'password on the source')
+    .option('--from-askpass', 'read that password from the terminal or standard input')
+    .option('--copy', 'keep the keys on the source')
+    .option('--replace', 'overwrite keys that exist in the cluster')
+    .option('--migrate-timeout <ms>', 'idle timeout of MIGRATE', positive, 60_000)
+    .action(onSeed(runImport));
+
+  add('backup', 'save an RDB file of each primary, and the slot map', false)
+    .argument('<host:port>', 'any node of the cluster', address)
+    .argument('<directory>', 'where to write the files')
+    .action((seed: Address, directory: string, options: CommonOptions) =>
+      run((context) => runBackup(context, seed, directory), options),
+    );
+
+  for (const command of cluster.commands) addValkeySpellings(command);
+}
+
+function addStartCommand(cluster: Command, report: Report): void {
+  cluster
+    .command('start')
+    .description('run a cluster of local processes, creating it on the first run')
+    .usage('[options] [-- --<parameter> <value>...]')
+    .argument('[parameters...]', 'server parameters for every node; remembered for later runs')
+    .option('--dir <directory>', 'directory for data, configuration and logs', 'kvasir-cluster')
+    .option('--shards <n>', 'number of primaries (default: 3)', positive)
+    .option('--replicas <n>', 'number of replicas per primary (default: 0)', count)
+    .option('--host <ip>', 'address to listen on (default: 127.0.0.1)')
+    .option('-p, --port <port>', 'port of the first node; the others count up (default: 7000)', port)
+    .addOption(new Option('-a, --password <password>', 'password to require').env('KVASIR_PASSWORD'))
+    .action((parameters: string[], options: StartOptions) =>
+      runTool(report.screen.err, async () =>
+        (await import('./local/start.js')).runStart(report, options, parameters),
+      ),
+    );
+}
+
+interface RepairFlags {
+  readonly searchMultipleOwners?: boolean;
+  readonly withUnreachablePrimaries?: boolean;
 }
 
 interface RebalanceFlags {
@@ -179,38 +258,20 @@ function contextOf(report: Report, options: CommonOptions): Context {
   return { report, access: accessOf(options), dryRun, yes, waitMs: wait * 1000 };
 }
 
-/** The exit code is 1 where something is wrong or was not done. */
-async function finish(report: Report, work: () => Promise<boolean>): Promise<void> {
-  let good = false;
-  try {
-    good = await work();
-  } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
-    report.screen.err(`${error.message}\n`);
-  }
-  if (!good) process.exitCode = 1;
-}
-
 // ---------------------------------------------------------------------- arguments
 
-function address(text: string): Address {
-  const parsed = parseAddress(text);
-  if (parsed === null) throw new InvalidArgumentError('Expected host:port ([address]:port for IPv6).');
-  return parsed;
+/** Declares a node as the only argument. Like valkey-cli, it takes `host port` too. */
+function withSeed(command: Command): Command {
+  return command
+    .argument('<host:port>', 'any node of the cluster')
+    .argument('[port]', 'its port, if the first argument is only a host')
+    .usage('[options] <host:port>');
 }
 
 function addressList(text: string, before: Address[] | undefined): Address[] {
   return [...(before ?? []), address(text)];
 }
 
-function integer(text: string, lowest: number, highest = 2 ** 31 - 1): number {
-  const number = Number(text);
-  if (/^\d+$/.test(text) && number >= lowest && number <= highest) return number;
-  throw new InvalidArgumentError(`Expected a number from ${lowest} to ${highest}.`);
-}
-
-const count = (text: string) => integer(text, 0);
-const positive = (text: string) => integer(text, 1);
 const slotCount = (text: string) => integer(text, 1, SLOTS);
 
 function percent(text: string): number {

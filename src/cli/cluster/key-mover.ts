@@ -78,7 +78,8 @@ export class KeyMover {
   }
 }
 
-function credentials({ user, password }: Access): string[] {
+/** The AUTH arguments of MIGRATE. */
+export function credentials({ user, password }: Access): string[] {
   if (password === null) return [];
   return user === null ? ['AUTH', password] : ['AUTH2', user, password];
 }

@@ -1,5 +1,5 @@
 /** Where the tool writes and what it asks: a terminal with bars and colours, or a file that gets plain lines. */
-import { createInterface } from 'node:readline';
+import { readLine } from '../prompt.js';
 
 export interface Screen {
   out(text: string): void;
@@ -14,22 +14,13 @@ export const processScreen: Screen = {
   out: (text) => process.stdout.write(text),
   err: (text) => process.stderr.write(text),
   columns: () => (process.stdout.isTTY ? process.stdout.columns || 80 : null),
-  ask: (question) =>
-    new Promise((resolve) => {
-      process.stdout.write(question);
-      const lines = createInterface({ input: process.stdin });
-      let answer: string | null = null;
-      lines.once('line', (line) => {
-        answer = line;
-        lines.close();
-      });
-      lines.once('close', () => {
-        // What was typed at a terminal has ended the line already.
-        if (!process.stdin.isTTY) process.stdout.write('\n');
-        process.stdin.pause();
-        resolve(answer);
-      });
-    }),
+  ask: async (question) => {
+    process.stdout.write(question);
+    const answer = await readLine();
+    // What was typed at a terminal has ended the line already.
+    if (!process.stdin.isTTY) process.stdout.write('\n');
+    return answer;
+  },
 };
 
 const GREEN = '32';
@@ -90,12 +81,14 @@ export class Progress {
 
   constructor(
     private readonly screen: Screen,
-    private readonly total: number,
+    private total: number,
     private readonly unit: string,
   ) {}
 
   advance(count: number): void {
     this.#done += count;
+    // The total of an import is an estimate.
+    this.total = Math.max(this.total, this.#done);
     if (this.screen.columns() === null) this.#print();
     else this.#draw();
   }
@@ -122,7 +115,8 @@ export class Progress {
     const tenth = Math.floor((10 * this.#done) / this.total);
     if (tenth === this.#tenth) return;
     this.#tenth = tenth;
-    this.screen.out(`${10 * tenth}% (${this.#done} of ${this.total} ${this.unit})\n`);
+    const percent = Math.floor((100 * this.#done) / this.total);
+    this.screen.out(`${percent}% (${this.#done} of ${this.total} ${this.unit})\n`);
   }
 
   #erase(): void {

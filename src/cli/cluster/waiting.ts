@@ -42,11 +42,25 @@ export function waitForReplicas(
 }
 
 /** Everybody serves requests. */
-export async function waitForService({ waitMs }: Context, { members }: ClusterView): Promise<boolean> {
+export function waitForService(context: Context, view: ClusterView): Promise<boolean> {
+  return untilAllReply(context, view, ['CLUSTER', 'INFO'], /^cluster_state:ok\r?$/m);
+}
+
+/** Every replica has finished its initial sync. */
+export function waitForSync(context: Context, view: ClusterView): Promise<boolean> {
+  return untilAllReply(context, view, ['INFO', 'replication'], /^(role:master|master_link_status:up)/m);
+}
+
+async function untilAllReply(
+  { waitMs }: Context,
+  { members }: ClusterView,
+  request: readonly string[],
+  expected: RegExp,
+): Promise<boolean> {
   const deadline = monotonicMs() + waitMs;
   for (;;) {
-    const infos = await Promise.all(members.map(({ connection }) => connection.ask(['CLUSTER', 'INFO'])));
-    if (infos.every((info) => /^cluster_state:ok\r?$/m.test(String(info)))) return true;
+    const replies = await Promise.all(members.map(({ connection }) => connection.ask(request)));
+    if (replies.every((reply) => expected.test(String(reply)))) return true;
     if (monotonicMs() > deadline) return false;
     await sleep(PERIOD_MS);
   }

@@ -1,14 +1,14 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { ClusterView } from '../../client/view.js';
 import { type AccessOptions, accessOf, PASSWORD_VARIABLES } from '../access.js';
+import { port, positive } from '../arguments.js';
 import { processScreen, type Screen } from '../cluster/screen.js';
+import { runTool } from '../exit-code.js';
 import { bundle } from './bundle.js';
 import { describeLibrary, type Library, librariesOf } from './libraries.js';
-
-const HIGHEST_PORT = 65_535;
 
 const EXAMPLES = `
 Examples:
@@ -42,7 +42,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
       .option('-p, --port <port>', 'server port', port, 6379)
       .option('--user <name>', 'ACL user')
       .option('--password <password>', `password (or set one of ${PASSWORD_VARIABLES.join(', ')})`)
-      .option('--timeout <ms>', 'timeout for connecting and for each reply', milliseconds, 10_000);
+      .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 10_000);
 
   add('deploy', 'bundle a TypeScript or JavaScript file with its imports and load it as a library')
     .argument('<file>', 'entry file that registers the functions')
@@ -50,7 +50,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     .option('--replace', 'replace an existing library with the same name')
     .option('--no-check', 'skip type checking')
     .action((file: string, options: DeployOptions) =>
-      run(screen, async () => {
+      runTool(screen.err, async () => {
         const { name, source } = await bundle(file, { name: options.name ?? null, check: options.check });
         const load = ['FUNCTION', 'LOAD', ...(options.replace ? ['REPLACE'] : []), source];
         await eachPrimary(options, async (server) => {
@@ -61,7 +61,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     );
 
   add('list', 'list libraries and their functions').action((options: ServerOptions) =>
-    run(screen, () =>
+    runTool(screen.err, () =>
       eachPrimary(options, async (server) => {
         for (const library of await librariesOf(server)) screen.out(told(server, library));
       }),
@@ -71,7 +71,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
   add('delete', 'delete a library and its functions')
     .argument('<library>')
     .action((library: string, options: ServerOptions) =>
-      run(screen, () =>
+      runTool(screen.err, () =>
         eachPrimary(options, async (server) => {
           await server.ask(['FUNCTION', 'DELETE', library]);
           screen.out(`${server.name}: deleted ${library}\n`);
@@ -102,22 +102,3 @@ async function eachPrimary(
     for (const { connection } of primaries) await work(connection);
   });
 }
-
-/** The exit code is 1 where something was not done. */
-async function run(screen: Screen, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
-    screen.err(`${error.message}\n`);
-    process.exitCode = 1;
-  }
-}
-
-function integer(text: string, highest: number): number {
-  if (/^\d+$/.test(text) && Number(text) > 0 && Number(text) <= highest) return Number(text);
-  throw new InvalidArgumentError(`Expected an integer from 1 to ${highest}.`);
-}
-
-const port = (text: string) => integer(text, HIGHEST_PORT);
-const milliseconds = (text: string) => integer(text, 2 ** 31 - 1);

@@ -1,0 +1,117 @@
+/** `kvasir cluster import`: a standalone server sends its keys to their primaries with MIGRATE. */
+import { fromUtf8 } from '../../base/bytes.js';
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Address } from '../../client/address.js';
+import { Connection, type Value } from '../../client/connection.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { databases, keysByDatabase } from '../../client/keys.js';
+import { counted } from '../../client/node-state.js';
+import { ClusterView } from '../../client/view.js';
+import { quote } from '../../config/quoting.js';
+import { askPassword } from '../prompt.js';
+import { requireSound } from './command-check.js';
+import { meetingPoint } from './command-nodes.js';
+import type { Context } from './context.js';
+import { credentials } from './key-mover.js';
+
+export interface ImportOptions {
+  readonly from: Address;
+  readonly fromUser?: string;
+  readonly fromPass?: string;
+  readonly fromAskpass?: boolean;
+  readonly copy?: boolean;
+  readonly replace?: boolean;
+  readonly migrateTimeout: number;
+}
+
+const SCAN_COUNT = 100;
+
+/** Returns false if a key was not imported. Such a key stays on the source. */
+export async function runImport(context: Context, seed: Address, options: ImportOptions): Promise<boolean> {
+  const { fromUser } = options;
+  const password = options.fromAskpass ? await askPassword('Password of the source: ') : options.fromPass;
+  if (fromUser !== undefined && password === undefined) throw new ToolError('--from-user needs --from-pass');
+  const source = await Connection.open(options.from, {
+    ...context.access,
+    user: fromUser === undefined ? null : fromUtf8(fromUser),
+    password: password === undefined ? null : fromUtf8(password),
+  });
+  try {
+    if (String(await source.ask(['INFO', 'cluster'])).includes('cluster_enabled:1')) {
+      throw new NodeError(source.name, 'the source must be a standalone server');
+    }
+    return await ClusterView.use(seed, context.access, (view) => importKeys(context, view, source, options));
+  } finally {
+    source.close();
+  }
+}
+
+async function importKeys(
+  context: Context,
+  view: ClusterView,
+  source: Connection,
+  options: ImportOptions,
+): Promise<boolean> {
+  const { report } = context;
+  requireSound(context, view);
+  const available = await databases(view.members[0]!.connection);
+  let imported = 0;
+  let skipped = 0;
+  for (const [db, total] of await keysByDatabase(source)) {
+    if (db >= available) {
+      report.warning(`Skipping database ${db}: cluster-databases is ${available}.`);
+      skipped += total;
+      continue;
+    }
+    report.step(
+      `${options.copy ? 'Copying' : 'Moving'} ${counted(total, 'key')} of database ${db} from ${source.name}`,
+    );
+    if (context.dryRun) continue;
+    const progress = report.progress(total, 'keys');
+    try {
+      for await (const [key, reply] of migrateDatabase(view, source, db, options)) {
+        if (reply === 'OK') imported++;
+        if (reply instanceof ReplyError) {
+          if (!reply.message.includes('BUSYKEY'))
+            throw new NodeError(source.name, `key ${quote(key)}: ${reply.message}`);
+          progress.line(`${quote(key)} exists in the cluster; --replace overwrites it.`);
+          skipped++;
+        }
+        progress.advance(1);
+      }
+    } finally {
+      progress.end();
+    }
+  }
+  if (context.dryRun) return true;
+  if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
+  else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
+  return skipped === 0;
+}
+
+/** Yields each key with the reply to its MIGRATE. */
+async function* migrateDatabase(
+  view: ClusterView,
+  source: Connection,
+  db: number,
+  { copy, replace, migrateTimeout }: ImportOptions,
+): AsyncGenerator<[string, Value]> {
+  const node = view.members[0]!.connection;
+  const owners = view.primaries.map((primary) => ({ slots: primary.slots, ...meetingPoint(view, primary) }));
+  const flags = [...(copy ? ['COPY'] : []), ...(replace ? ['REPLACE'] : []), ...credentials(node.access)];
+  await source.ask(['SELECT', db]);
+  let cursor = '0';
+  do {
+    const [next, keys] = (await source.ask(['SCAN', cursor, 'COUNT', SCAN_COUNT])) as [string, string[]];
+    const keySlots = await node.askAll(keys.map((key) => ['CLUSTER', 'KEYSLOT', key]));
+    // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
+    for (const [i, key] of keys.entries()) {
+      const { host, port } = owners.find(({ slots }) => slots.has(Number(keySlots[i])))!;
+      yield [
+        key,
+        await source.request(['MIGRATE', host, port, '', db, migrateTimeout, ...flags, 'KEYS', key], 0),
+      ];
+    }
+    cursor = next;
+  } while (cursor !== '0');
+}

@@ -1,0 +1,173 @@
+/** The directory of a local cluster: cluster.json, and a subdirectory for each node, named after its port. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join, resolve } from 'node:path';
+import { fromUtf8 } from '../../../base/bytes.js';
+import type { Address } from '../../../client/address.js';
+import { ToolError } from '../../../client/errors.js';
+import { parseArguments } from '../../../config/file.js';
+import { quote, splitWords } from '../../../config/quoting.js';
+import { writeFiles } from '../../write-files.js';
+
+/** Fixed when the cluster is created. */
+interface Shape {
+  readonly shards: number;
+  readonly replicas: number;
+  readonly host: string;
+  /** Of the first node. */
+  readonly port: number;
+}
+
+export interface StartOptions extends Partial<Shape> {
+  readonly dir: string;
+  readonly password?: string;
+}
+
+/** The content of cluster.json. */
+export interface Manifest extends Shape {
+  /** Configuration lines for every node, in latin1. */
+  readonly parameters: readonly string[];
+  /** False until the nodes have joined and have their slots. */
+  readonly created: boolean;
+}
+
+export interface NodeLayout {
+  readonly address: Address;
+  readonly directory: string;
+  readonly configFile: string;
+  /** Configuration text that takes precedence over the file. */
+  readonly overrides: string;
+}
+
+const DEFAULT_SHAPE: Shape = { shards: 3, replicas: 0, host: '127.0.0.1', port: 7000 };
+const MAX_NODES = 256;
+const BUS_PORT_OFFSET = 10_000;
+/** The value is for the first node, and the others count up from it. */
+const PORT_PARAMETERS = ['cluster-port', 'http-port'];
+/** The supervisor sets these, or nodes cannot share one value. */
+const RESERVED_PARAMETERS =
+  'port bind dir daemonize supervised logfile pidfile unixsocket tls-port cluster-enabled cluster-config-file'.split(
+    ' ',
+  );
+
+const NODE_CONFIG = `# This node's own settings. The parameters in ../cluster.json take precedence.
+appendonly yes
+repl-diskless-sync-delay 0
+`;
+
+const manifestFile = (directory: string): string => join(directory, 'cluster.json');
+const nameOf = (line: string): string => line.split(' ', 1)[0]!.toLowerCase();
+
+/** Combines the command line with the saved manifest, if there is one. Writes nothing. @throws ToolError */
+export function resolveManifest(options: StartOptions, serverArguments: readonly string[]): Manifest {
+  const saved = readManifest(options.dir);
+  const pick = <K extends keyof Shape>(name: K): Shape[K] => {
+    const value = (options as Partial<Shape>)[name] ?? (saved ?? DEFAULT_SHAPE)[name];
+    if (saved === null || saved[name] === value) return value;
+    throw new ToolError(
+      `${options.dir} holds a cluster with --${name} ${saved[name]}. Omit the option, or use another --dir.`,
+    );
+  };
+  const given = parseParameters(serverArguments, options.password);
+  const kept = saved?.parameters.filter((line) => !given.map(nameOf).includes(nameOf(line))) ?? [];
+  const manifest: Manifest = {
+    shards: pick('shards'),
+    replicas: pick('replicas'),
+    host: pick('host'),
+    port: pick('port'),
+    parameters: [...kept, ...given],
+    created: saved?.created ?? false,
+  };
+  checkShape(manifest);
+  return manifest;
+}
+
+export function saveManifest(directory: string, manifest: Manifest): Promise<void> {
+  return writeFiles([[manifestFile(directory), `${JSON.stringify(manifest, null, 2)}\n`]]);
+}
+
+export function parameterValue({ parameters }: Manifest, name: string): string | null {
+  return splitWords(parameters.findLast((line) => nameOf(line) === name) ?? '')?.[1] || null;
+}
+
+/** Creates the missing directories and configuration files. */
+export function prepareNodes(root: string, manifest: Manifest): NodeLayout[] {
+  const { host, parameters } = manifest;
+  const password = parameterValue(manifest, 'requirepass');
+  return Array.from({ length: nodeCount(manifest) }, (_, i) => {
+    const port = manifest.port + i;
+    const directory = resolve(root, `${port}`);
+    const configFile = join(directory, 'kvasir.conf');
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    writeNodeConfig(configFile);
+    const ports = PORT_PARAMETERS.flatMap((name) => {
+      const first = Number(parameterValue(manifest, name));
+      return first > 0 ? [`${name} ${first + i}`] : [];
+    });
+    const overrides = [
+      ...(password === null ? [] : [`primaryauth ${quote(password)}`]),
+      `cluster-announce-ip ${host}`,
+      ...parameters,
+      ...ports,
+      `port ${port}`,
+      `bind ${host}`,
+      'cluster-enabled yes',
+      'daemonize no',
+    ];
+    return { address: { host, port }, directory, configFile, overrides: `${overrides.join('\n')}\n` };
+  });
+}
+
+/** CONFIG REWRITE adds an absolute `dir`. It is removed, so that a moved or copied cluster uses its own files. */
+function writeNodeConfig(file: string): void {
+  const before = existsSync(file) ? readFileSync(file, 'latin1') : null;
+  const after = before?.replace(/^dir .*\n?/gm, '') ?? NODE_CONFIG;
+  if (after !== before) writeFileSync(file, after, { encoding: 'latin1', flush: true });
+}
+
+function nodeCount({ shards, replicas }: Shape): number {
+  return shards * (1 + replicas);
+}
+
+function checkShape(manifest: Manifest): void {
+  const nodes = nodeCount(manifest);
+  if (nodes > MAX_NODES) throw new ToolError(`A local cluster can have ${MAX_NODES} nodes, not ${nodes}.`);
+  if (isIP(manifest.host) === 0 || /^[0.:]+$/.test(manifest.host)) {
+    throw new ToolError('--host must be one IP address of this machine: the nodes redirect clients to it.');
+  }
+  const highest = 65_536 - nodes - (parameterValue(manifest, 'cluster-port') === null ? BUS_PORT_OFFSET : 0);
+  if (manifest.port > highest)
+    throw new ToolError(
+      `--port must be at most ${highest}, to leave room for all nodes and their bus ports.`,
+    );
+}
+
+function parseParameters(serverArguments: readonly string[], password: string | undefined): string[] {
+  const { file, stdin, options } = parseArguments(serverArguments);
+  if (file !== null || stdin) throw new ToolError('Expected server parameters, as in: -- --maxmemory 1gb');
+  const lines = options
+    .split('\n')
+    .filter(Boolean)
+    .map((line) => line.trim());
+  const reserved = lines.map(nameOf).find((name) => RESERVED_PARAMETERS.includes(name));
+  if (reserved !== undefined) throw new ToolError(`The parameter ${reserved} cannot be set for all nodes.`);
+  return password ? [`requirepass ${quote(fromUtf8(password))}`, ...lines] : lines;
+}
+
+function readManifest(directory: string): Manifest | null {
+  const file = manifestFile(directory);
+  if (!existsSync(file)) return null;
+  try {
+    const manifest = JSON.parse(readFileSync(file, 'utf8')) as Manifest;
+    const { shards, replicas, port, parameters, created } = manifest;
+    const valid =
+      [shards, replicas + 1, port].every((number) => Number.isInteger(number) && number > 0) &&
+      typeof created === 'boolean' &&
+      Array.isArray(parameters) &&
+      parameters.every((line) => typeof line === 'string');
+    if (!valid) throw new Error('a field is missing or invalid');
+    return manifest;
+  } catch (error) {
+    throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`);
+  }
+}

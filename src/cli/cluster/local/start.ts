@@ -1,0 +1,164 @@
+/** `kvasir cluster start`: runs the nodes of a local cluster until a signal arrives. */
+import { monotonicMs } from '../../../base/clock.js';
+import { NodeError, ToolError } from '../../../client/errors.js';
+import { totalKeys } from '../../../client/keys.js';
+import { counted } from '../../../client/node-state.js';
+import { ClusterView, type Member, openMember } from '../../../client/view.js';
+import { applyPlan, FEWEST_FOR_FAILOVER } from '../command-create.js';
+import type { Context } from '../context.js';
+import { createPlan } from '../plan-create.js';
+import type { Report } from '../screen.js';
+import { waitForService, waitForSync } from '../waiting.js';
+import {
+  type Manifest,
+  parameterValue,
+  prepareNodes,
+  resolveManifest,
+  type StartOptions,
+  saveManifest,
+} from './layout.js';
+import { NodeProcess, STOP_RETRY_MS } from './node-process.js';
+
+const WAIT_MS = 60_000;
+const SLOW_STOP_MS = 5000;
+/** npm forwards a signal that the terminal has already sent to the whole process group. */
+const DUPLICATE_SIGNAL_MS = 1000;
+
+/** Returns false if a node did not shut down cleanly. @throws ToolError if the cluster did not start */
+export async function runStart(
+  report: Report,
+  options: StartOptions,
+  serverArguments: readonly string[],
+): Promise<boolean> {
+  const manifest = resolveManifest(options, serverArguments);
+  const layouts = prepareNodes(options.dir, manifest);
+  const signalled = stopSignal(() => {
+    for (const node of nodes) node.stop('SIGKILL');
+  });
+  // The nodes still need their supervisor when the terminal or the log reader is gone.
+  process.stdout.on('error', () => {});
+  report.step(`Starting ${counted(layouts.length, 'node')} in ${options.dir}`);
+  const nodes = layouts.map((layout) => new NodeProcess(layout, report));
+  const ended = Promise.all(nodes.map((node) => node.ended));
+  try {
+    await Promise.race([signalled, ended, bringUp(report, options.dir, manifest, nodes).then(() => ended)]);
+  } finally {
+    await stopNodes(report, nodes);
+  }
+  const clean = await ended;
+  const failed = nodes.filter((_, i) => !clean[i]);
+  for (const { name, logFile } of failed) report.error(`${name} did not shut down cleanly. See ${logFile}`);
+  if (failed.length === 0) report.ok('Cluster stopped.');
+  return failed.length === 0;
+}
+
+async function bringUp(
+  report: Report,
+  directory: string,
+  manifest: Manifest,
+  nodes: readonly NodeProcess[],
+): Promise<void> {
+  await Promise.all(nodes.map(({ ready }) => ready));
+  // Only now, so that a taken port or an invalid parameter is not remembered.
+  await saveManifest(directory, manifest);
+  const access = { user: null, password: parameterValue(manifest, 'requirepass'), timeoutMs: WAIT_MS };
+  const context: Context = { report, access, dryRun: false, yes: true, waitMs: WAIT_MS };
+  if (!manifest.created) {
+    await withMembers(context, nodes, resetUnfinished);
+    await withMembers(context, nodes, (view) =>
+      applyPlan(
+        context,
+        view.members,
+        createPlan(view.members, manifest.replicas, () => manifest.host),
+      ),
+    );
+    await saveManifest(directory, { ...manifest, created: true });
+  }
+  try {
+    await withMembers(context, nodes, (view) => announce(context, manifest, view, nodes));
+  } catch (error) {
+    // For example, the password was changed at run time.
+    if (!(error instanceof NodeError)) throw error;
+    report.warning(`Could not check the state of the cluster: ${error.message}`);
+  }
+}
+
+async function withMembers(
+  { access }: Context,
+  nodes: readonly NodeProcess[],
+  run: (view: ClusterView) => Promise<void>,
+): Promise<void> {
+  const members: Member[] = [];
+  try {
+    for (const { layout } of nodes) members.push(await openMember(layout.address, access));
+    await run(ClusterView.of(members));
+  } finally {
+    ClusterView.of(members).close();
+  }
+}
+
+/** Undoes a creation that was interrupted. */
+async function resetUnfinished({ members }: ClusterView): Promise<void> {
+  for (const { name, connection } of members) {
+    if ((await totalKeys(connection)) > 0) {
+      throw new ToolError(
+        `${name} has keys, so no new cluster is created. To run the nodes as they are, set "created" to true in cluster.json.`,
+      );
+    }
+  }
+  if (members.every(({ lines, slots }) => lines.length === 1 && slots.count === 0)) return;
+  await Promise.all(members.map(({ connection }) => connection.ask(['CLUSTER', 'RESET', 'HARD'])));
+}
+
+async function announce(
+  context: Context,
+  manifest: Manifest,
+  view: ClusterView,
+  nodes: readonly NodeProcess[],
+): Promise<void> {
+  const { report } = context;
+  const { host, port, shards, replicas } = manifest;
+  const ready = (await waitForService(context, view)) && (await waitForSync(context, view));
+  const { members } = await view.refresh();
+  for (const [i, { name, replica, primaryId, slots }] of members.entries()) {
+    const primary = members.find(({ id }) => id === primaryId)?.name ?? primaryId;
+    const role = replica ? `replica of ${primary}` : `primary of ${counted(slots.count, 'slot')}`;
+    report.line(`${name}: ${role}, pid ${nodes[i]!.pid}`);
+  }
+  if (replicas > 0 && shards < FEWEST_FOR_FAILOVER)
+    report.warning(`Automatic failover needs at least ${FEWEST_FOR_FAILOVER} shards.`);
+  if (ready) report.ok(`Cluster ready. Connect with "kvasir cli -c -h ${host} -p ${port}". Ctrl+C stops it.`);
+  else report.warning(`Some nodes are still down or syncing. Run "kvasir cluster check ${nodes[0]!.name}".`);
+}
+
+/** Resolves at the first signal. A later SIGINT calls `force`. */
+function stopSignal(force: () => void): Promise<void> {
+  return new Promise((resolve) => {
+    let first: number | undefined;
+    const onSignal = (signal: NodeJS.Signals): void => {
+      // Under nohup.
+      if (signal === 'SIGHUP' && !process.stdout.isTTY) return;
+      first ??= monotonicMs();
+      if (signal === 'SIGINT' && monotonicMs() - first > DUPLICATE_SIGNAL_MS) force();
+      resolve();
+    };
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
+  });
+}
+
+async function stopNodes(report: Report, nodes: readonly NodeProcess[]): Promise<void> {
+  const terminate = (): void => {
+    for (const node of nodes) node.stop('SIGTERM');
+  };
+  report.step('Stopping the nodes');
+  terminate();
+  const retry = setInterval(terminate, STOP_RETRY_MS);
+  const notice = setTimeout(() => {
+    for (const { name, logFile } of nodes.filter(({ pid }) => pid !== undefined)) {
+      report.warning(`Waiting for ${name}; see ${logFile}. Ctrl+C kills it without saving.`);
+    }
+  }, SLOW_STOP_MS);
+  await Promise.allSettled(nodes.map(({ ended }) => ended));
+  clearInterval(retry);
+  clearTimeout(notice);
+}

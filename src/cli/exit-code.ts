@@ -1,0 +1,17 @@
+import { InvalidArgumentError } from 'commander';
+import { ToolError } from '../client/errors.js';
+
+/** Runs a command. The exit code is 1 if it returns false or fails; an expected failure is printed without a stack. */
+export async function runTool(
+  printError: (text: string) => void,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  try {
+    if ((await work()) === false) process.exitCode = 1;
+  } catch (error) {
+    const isSystemError = error instanceof Error && 'syscall' in error;
+    if (!(isSystemError || error instanceof ToolError || error instanceof InvalidArgumentError)) throw error;
+    printError(`${error.message}\n`);
+    process.exitCode = 1;
+  }
+}

@@ -1,0 +1,101 @@
+/** The options of `kvasir cli`. The short ones are valkey-cli's. */
+import { type Command, Option } from 'commander';
+import { ToolError } from '../../client/errors.js';
+import { addAccessOptions } from '../access.js';
+import { count, integer, port, positive, seconds } from '../arguments.js';
+import { runTool } from '../exit-code.js';
+import { expandUrl, type ShellOptions } from './options.js';
+
+const EXAMPLES = `
+Examples:
+  kvasir cli -p 7000 -c
+  kvasir cli --json hgetall user:1
+  kvasir cli -x set logo < logo.png
+  kvasir cli --scan --pattern 'session:*'
+`;
+
+export function addShellCommand(program: Command): void {
+  const cli = program
+    .command('cli')
+    .description('send commands to a server: one, from standard input, or interactively')
+    .argument('[command...]', 'a command and its arguments')
+    .helpOption('--help', 'print help')
+    .addHelpText('after', EXAMPLES)
+    .showHelpAfterError('See kvasir cli --help.')
+    .passThroughOptions()
+    // For the options that follow --cluster.
+    .allowUnknownOption()
+    .optionsGroup('Connection:')
+    .option('-h, --host <host>', 'server host (default: 127.0.0.1)')
+    .option('-p, --port <port>', 'server port (default: 6379)', port)
+    .option('-s, --socket <path>', 'Unix socket, instead of host and port')
+    .option('-u, --url <url>', 'valkey://user:password@host:port/db; valkeys:// for TLS')
+    .option('-n, --db <number>', 'database', count)
+    .option('-c, --follow-redirects', 'follow MOVED and ASK in a cluster')
+    .option('-t, --timeout <seconds>', 'timeout for connecting; 0 for none', seconds, 0)
+    .addOption(new Option('-2, --resp2', 'use RESP2 (default, except for JSON)').conflicts('resp3'))
+    .option('-3, --resp3', 'use RESP3');
+  addAccessOptions(cli)
+    .option('--no-auth-warning', 'do not warn about a password on the command line')
+    .optionsGroup('Output:')
+    .option('--raw', 'print values unchanged (default in a pipe)')
+    .option('--no-raw', 'print types and quoted strings (default on a terminal)')
+    .addOption(new Option('--json', 'print one line of JSON per reply').conflicts(['raw', 'csv']))
+    .addOption(
+      new Option('--quoted-json', 'as --json, with every string escaped to ASCII').conflicts(['raw', 'csv']),
+    )
+    .addOption(new Option('--csv', 'print one line of CSV per reply').conflicts('raw'))
+    .option('-d, --separator <text>', 'raw output: between elements', '\n')
+    .option('-D, --terminator <text>', 'raw output: after each reply', '\n')
+    .addOption(
+      new Option('--show-pushes <yn>', 'print RESP3 invalidations (default on a terminal)').choices([
+        'yes',
+        'no',
+        'y',
+        'n',
+      ]),
+    )
+    .option('-e, --exit-on-error', 'stop at an error reply, with exit code 1')
+    .optionsGroup('With a command:')
+    .option('-r, --repeat <n>', 'run it n times; -1 for ever', (text) => integer(text, -1))
+    .option('-i, --interval <seconds>', 'pause between repeats, or between SCAN calls', seconds)
+    .addOption(new Option('-x, --stdin', 'read its last argument from standard input').conflicts('stdinTag'))
+    .option('-X, --stdin-tag <tag>', 'replace the argument <tag> with standard input')
+    .option('--quoted-input', 'interpret quotes and escapes in its arguments')
+    .optionsGroup('Other modes:')
+    .option('--eval <file>', 'run a Lua script: --eval file key ... , arg ...')
+    .addOption(new Option('--scan', 'list the keys of one server').conflicts(['pipe', 'rdb']))
+    .option('--pattern <glob>', 'with --scan: only matching keys')
+    .option('--count <n>', 'with --scan: COUNT of each call (default: 1000)', positive)
+    .addOption(
+      new Option('--pipe', 'send RESP from standard input without waiting for replies').conflicts('rdb'),
+    )
+    .option('--pipe-timeout <seconds>', 'with --pipe: timeout after the input ends (default: 30)', seconds)
+    .option('--rdb <file>', 'download a snapshot; - for standard output')
+    .option('--cluster <command>', 'same as kvasir cluster <command>')
+    .action((words: string[], given: ShellOptions) =>
+      runTool(
+        (text) => process.stderr.write(text),
+        async () => {
+          const options = expandUrl(given);
+          if (options.cluster !== undefined) {
+            const cluster = program.commands.find((command) => command.name() === 'cluster')!;
+            return cluster.parseAsync([options.cluster, ...accessFlags(options), ...words], { from: 'user' });
+          }
+          if (words[0]?.startsWith('-') && options.eval === undefined) {
+            throw new ToolError(`Unknown option '${words[0]}'. See kvasir cli --help.`);
+          }
+          return (await import('./run.js')).runShell(words, options);
+        },
+      ),
+    );
+}
+
+/** The connection options that came before --cluster, as `kvasir cluster` takes them. */
+function accessFlags(options: ShellOptions): string[] {
+  const { user, password, askpass, tls, cacert, cert, key, sni, insecure } = options;
+  const timeout = Math.ceil(options.timeout * 1000);
+  return Object.entries({ user, password, askpass, tls, cacert, cert, key, sni, insecure, timeout })
+    .filter(([, value]) => value)
+    .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
+}

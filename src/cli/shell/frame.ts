@@ -1,0 +1,39 @@
+/** Replies that keep their RESP type, which the output formats show. */
+import { type ReplyDecoder, ReplyError } from '../../base/reply-reader.js';
+
+export interface Scalar {
+  readonly type: string;
+  readonly bytes: Buffer;
+}
+
+export interface Aggregate {
+  readonly type: string;
+  readonly items: readonly Frame[];
+}
+
+export type Frame = Scalar | Aggregate | ReplyError | null;
+
+export const FRAMES: ReplyDecoder<Frame> = {
+  resp3: true,
+  scalar(type, bytes) {
+    if (bytes === null) return null;
+    if (type === '-' || type === '!') return new ReplyError(bytes.toString('latin1'));
+    return { type, bytes: type === '=' ? bytes.subarray('txt:'.length) : bytes };
+  },
+  aggregate: (type, items) => ({ type, items }),
+};
+
+export function typeOf(frame: Frame): string {
+  if (frame === null) return '_';
+  return frame instanceof ReplyError ? '-' : frame.type;
+}
+
+/** Empty unless the frame is an aggregate. */
+export function itemsOf(frame: Frame | undefined): readonly Frame[] {
+  return frame && 'items' in frame ? frame.items : [];
+}
+
+/** In latin1. Empty unless the frame is a scalar. */
+export function textOf(frame: Frame | undefined): string {
+  return frame && 'bytes' in frame ? frame.bytes.toString('latin1') : '';
+}

@@ -1,0 +1,80 @@
+/** `kvasir cluster start`. */
+import { once } from 'node:events';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { resolveManifest } from '../../src/cli/cluster/local/layout.js';
+import { freePort } from '../support/kvasir.js';
+import { KVASIR, ToolProcess, temporaryDirectory } from '../support/tool-process.js';
+
+const start = (dir: string, ...args: (string | number)[]) =>
+  new ToolProcess([...KVASIR, 'cluster', 'start', '--dir', dir, ...args]);
+const pidsOf = ({ stdout }: ToolProcess) => [...stdout.matchAll(/pid (\d+)/g)].map(([, pid]) => Number(pid));
+/** A zombie has no working directory. */
+const isRunning = (pid: number) => existsSync(`/proc/${pid}/cwd`);
+
+/** The first of `count` consecutive free ports. */
+async function freePorts(count: number): Promise<number> {
+  const first = await freePort();
+  for (let i = 1; i < count; i++) if ((await freePort()) !== first + i) return freePorts(count);
+  return first;
+}
+
+test('a cluster keeps its data and settings through a crash, a stop and a move', async () => {
+  const root = temporaryDirectory();
+  const port = await freePorts(8);
+  const send = async (lines: string) =>
+    (await new ToolProcess([...KVASIR, 'cli', '-c', '-p', port, '-n', 1, '-a', 'p w']).finish(lines)).stdout;
+  const parameters = ['--', '--cluster-port', port + 4, '--cluster-databases', 2];
+  const first = start(
+    join(root, 'a'),
+    '--shards',
+    2,
+    '--replicas',
+    1,
+    '--port',
+    port,
+    '-a',
+    'p w',
+    ...parameters,
+  );
+  await first.printed('Cluster ready');
+  expect(await send('set a 1\nset b 2\nwait 1 0\nconfig rewrite\n')).toBe('OK\nOK\n1\nOK\n');
+  process.kill(pidsOf(first)[0]!, 'SIGKILL');
+  await first.printed(`${port} restarted`);
+  expect(await first.kill('SIGINT')).toMatchObject({ code: 0, stderr: '' });
+  expect(pidsOf(first).map(isRunning)).toEqual(Array(5).fill(false));
+
+  const dir = join(root, 'b');
+  renameSync(join(root, 'a'), dir);
+  expect(() => resolveManifest({ dir, shards: 3 }, [])).toThrow('holds a cluster with --shards 2');
+  const second = start(dir, '--', '--hz', 20);
+  await second.printed('Cluster ready');
+  expect(await send('get a\nget b\nconfig get hz\n')).toBe('1\n2\nhz\n20\n');
+  await second.kill('SIGKILL');
+  await expect.poll(() => pidsOf(second).filter(isRunning)).toEqual([]);
+});
+
+test('a taken port stops the other nodes, and its owner is not contacted', async () => {
+  const dir = temporaryDirectory();
+  const port = await freePorts(4);
+  let connections = 0;
+  const other = createServer(() => connections++).listen(port, '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  const { code, stderr } = await start(dir, '--shards', 2, '--port', port, '--', '--cluster-port', port + 2)
+    .exited;
+  expect(stderr).toMatch(/did not start.*in use/s);
+  expect([code, connections, existsSync(join(dir, 'cluster.json'))]).toEqual([1, 0, false]);
+});
+
+test('invalid settings are refused', () => {
+  const dir = temporaryDirectory();
+  expect(() => resolveManifest({ dir, port: 60_000 }, [])).toThrow('at most 55533');
+  expect(() => resolveManifest({ dir, shards: 1000 }, [])).toThrow('256 nodes');
+  expect(() => resolveManifest({ dir, host: '0.0.0.0' }, [])).toThrow('--host');
+  expect(() => resolveManifest({ dir }, ['--dir', 'x'])).toThrow('cannot be set for all nodes');
+  writeFileSync(join(dir, 'cluster.json'), '{}');
+  expect(() => resolveManifest({ dir }, [])).toThrow('Cannot read');
+});
