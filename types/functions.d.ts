@@ -1,23 +1,23 @@
 /**
- * What a function library in JavaScript has around it: `server`, and ECMAScript without promises and timers.
+ * The globals of a JavaScript function library: `server`, and ECMAScript without promises and timers.
  *
  *   /// <reference types="kvasir/functions" />
  */
 
-/** Strings go as UTF-8, numbers as JavaScript writes them. */
+/** Strings are sent as UTF-8, and numbers as `String(n)`. */
 export type Argument = string | number | bigint | Uint8Array;
 
 /**
- * What commands answer. Strings are decoded from UTF-8; bytes that are none become lone surrogates, which are the same bytes again
- * wherever the string goes. Maps (HGETALL) are objects without a prototype, sets are arrays, a status is its text.
+ * A command's reply. Strings are decoded from UTF-8; invalid bytes become lone surrogates, which convert back to the
+ * same bytes. Maps (HGETALL) are objects without a prototype, sets are arrays, a status is its text.
  */
 export type Value = string | number | bigint | boolean | null | Value[] | { [key: string]: Value };
 
-/** Thrown by `server.call`; thrown or returned by a function, it is the error that its client gets. */
+/** Thrown by `server.call`. A function that throws or returns one sends it as an error reply. */
 export interface ReplyError extends Error {
   /** `WRONGTYPE`, `ERR`, … */
   readonly code: string;
-  /** With the code in front. */
+  /** Starts with the code. */
   readonly message: string;
 }
 
@@ -27,7 +27,7 @@ export interface Status {
 }
 
 /**
- * What it returns becomes the reply: strings, Uint8Arrays and statuses; whole numbers as integers, others as doubles; booleans;
+ * The return value becomes the reply: strings, Uint8Arrays and statuses; whole numbers as integers, others as doubles; booleans;
  * null and undefined as nil; arrays, Sets, Maps and plain objects; an Error as an error.
  */
 export type Callback = (keys: string[], args: string[]) => unknown;
@@ -49,12 +49,12 @@ export interface Server {
   /** Runs a command; an error is returned. */
   tryCall<Reply = Value>(command: string, ...args: Argument[]): Reply | ReplyError;
   log(level: 'debug' | 'verbose' | 'notice' | 'warning', message: string): void;
-  /** In hexadecimal, as scripts are named. */
+  /** The SHA-1 digest in hexadecimal. */
   sha1hex(value: Argument): string;
   status(text: string): Status;
-  /** @param text with a code in front: `NOUSER there is no such user` */
+  /** @param text Starts with an error code: `NOUSER there is no such user` */
   error(text: string): ReplyError;
-  /** The bytes of a string, also of one that was no text. */
+  /** The bytes of a string, including any that were invalid UTF-8. */
   encode(text: string): Uint8Array;
   decode(bytes: Uint8Array): string;
 }
@@ -62,7 +62,7 @@ export interface Server {
 declare global {
   const server: Server;
 
-  /** Lines in the server's log. */
+  /** Writes to the server's log. */
   interface Console {
     debug(...values: unknown[]): void;
     log(...values: unknown[]): void;
