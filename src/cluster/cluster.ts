@@ -60,7 +60,8 @@ export interface ClusterSurroundings {
 
 export class Cluster {
   readonly #around: ClusterSurroundings;
-  readonly #file: NodesFile;
+  /** Null on a server that keeps no files. */
+  readonly #file: NodesFile | null;
   readonly #sockets: BusSockets;
   readonly #map: ClusterMapWriter;
   readonly bus: ClusterBus;
@@ -80,10 +81,13 @@ export class Cluster {
   constructor(around: ClusterSurroundings) {
     this.#around = around;
     const { config, log, native } = around;
-    this.#file = new NodesFile(config.directory.path, config.str('cluster-config-file'), {
-      lock: (path) => native.cluster.lockFile(path),
-      warn: (text) => log.warning(text),
-    });
+    this.#file =
+      config.directory.scratch !== null
+        ? null
+        : new NodesFile(config.directory.path, config.str('cluster-config-file'), {
+            lock: (path) => native.cluster.lockFile(path),
+            warn: (text) => log.warning(text),
+          });
     const saved = this.#load();
     this.#map = new ClusterMapWriter(native);
     this.#sockets = new BusSockets(
@@ -125,7 +129,7 @@ export class Cluster {
     const { config, log } = this.#around;
     let text: string | null;
     try {
-      text = this.#file.open();
+      text = this.#file?.open() ?? null;
     } catch (error) {
       if (!(error instanceof NodesFileError)) throw error;
       throw new ClusterFatal(error.message);
@@ -214,7 +218,7 @@ export class Cluster {
     const { log } = this.#around;
     if (handOver && this.bus.myself.isPrimary) this.#handOver();
     log.notice('Saving the cluster configuration file before exiting.');
-    this.#file.save(this.bus.nodesConf(), true);
+    this.#file?.save(this.bus.nodesConf(), true);
   }
 
   #handOver(): void {
@@ -327,6 +331,7 @@ export class Cluster {
       nodeTimeout: config.int('cluster-node-timeout'),
       pingInterval: config.int('cluster-ping-interval'),
       gossipPercent: config.int('cluster-message-gossip-perc'),
+      ephemeral: this.#file === null,
       requireFullCoverage: config.bool('cluster-require-full-coverage'),
       allowReplicaMigration: config.bool('cluster-allow-replica-migration'),
       migrationBarrier: config.int('cluster-migration-barrier'),
@@ -428,7 +433,7 @@ export class Cluster {
 
   #save(fsync: boolean): void {
     const { config, log, fatal } = this.#around;
-    this.#saveError = this.#file.save(this.bus.nodesConf(), fsync);
+    this.#saveError = this.#file?.save(this.bus.nodesConf(), fsync) ?? null;
     if (this.#saveError === null) return;
     if (config.choice('cluster-config-save-behavior') === 'best-effort') {
       const now = monotonicMs();

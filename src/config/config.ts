@@ -323,7 +323,7 @@ export class Config implements Surroundings {
   }
 
   #value(name: string): Value {
-    return name === 'dir' ? this.directory.path : this.#values.get(name);
+    return name === 'dir' ? (this.directory.scratch ?? this.directory.path) : this.#values.get(name);
   }
 
   #allowsProtected(context: SetContext): boolean {

@@ -2,15 +2,16 @@
 // that of the process; one embedded in a program must not move its host, and keeps a private one.
 
 import { randomBytes } from 'node:crypto';
-import { accessSync, constants, mkdirSync, realpathSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 
 export interface WorkingDirectory {
   /** Absolute, latin1 bytes; empty when the directory no longer exists. */
   readonly path: string;
-  /** The server keeps no files: reading `path` creates a throwaway directory. */
-  readonly isScratch: boolean;
+  /** For a server that keeps no files, the throwaway directory that reading `path` creates. Otherwise null. */
+  readonly scratch: string | null;
   /** Part of the name of every temporary file, so that servers can share a directory. */
   readonly tempTag: string;
   /** The path under which the process can open a file that the configuration names. '' stays ''. */
@@ -20,7 +21,7 @@ export interface WorkingDirectory {
 }
 
 export class ProcessDirectory implements WorkingDirectory {
-  readonly isScratch = false;
+  readonly scratch = null;
   readonly tempTag: string = String(process.pid);
 
   resolve(path: string): string {
@@ -47,10 +48,13 @@ export class ProcessDirectory implements WorkingDirectory {
 
 export class PrivateDirectory implements WorkingDirectory {
   readonly tempTag: string = `${process.pid}-${randomBytes(4).toString('hex')}`;
+  readonly #origin: string;
   #path: string;
   #scratch: string | null = null;
+  #divertedTo: string | null = null;
 
   constructor(path: string = fromUtf8(process.cwd())) {
+    this.#origin = path;
     this.#path = path;
   }
 
@@ -64,20 +68,30 @@ export class PrivateDirectory implements WorkingDirectory {
     return this.#scratch;
   }
 
+  /** A path whose folder exists only in the initial directory starts there: `{ dir: 'data', logfile: 'data/log' }`. */
   resolve(path: string): string {
-    return path === '' ? '' : joinPath(this.#path, path);
+    if (path === '') return '';
+    const inDir = joinPath(this.#path, path);
+    return [inDir, joinPath(this.#origin, path)].find((each) => existsSync(toPath(dirname(each)))) ?? inDir;
   }
 
-  get isScratch(): boolean {
-    return this.#scratch !== null;
+  get scratch(): string | null {
+    return this.#scratch;
   }
 
   /** Until the next change(), data files go to `scratch`, which is created on first use. resolve() is unaffected. */
   divertTo(scratch: string): void {
     this.#scratch = scratch;
+    this.#divertedTo = scratch;
   }
 
   change(path: string): string | null {
+    // A failed CONFIG SET returns to the scratch directory, which need not exist yet.
+    if (path === this.#divertedTo) {
+      this.#path = this.#origin;
+      this.#scratch = path;
+      return null;
+    }
     const target = toPath(joinPath(this.#path, path));
     try {
       if (!statSync(target).isDirectory()) return strerror({ code: 'ENOTDIR' });

@@ -295,7 +295,7 @@ class Loader {
     const logFile = config.str('logfile');
     if (logFile !== '') {
       try {
-        closeSync(openSync(toPath(joinPath(config.directory.path, logFile)), 'a'));
+        closeSync(openSync(toPath(config.directory.resolve(logFile)), 'a'));
       } catch (error) {
         throw new ConfigError(`Can't open the log file: ${strerror(error)}`);
       }

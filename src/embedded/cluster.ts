@@ -5,7 +5,7 @@ import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
 import { SLOTS } from '../cluster/bus/wire.js';
 import { closedError } from './instance.js';
-import { FILE_OPTIONS, invalidArgument } from './options.js';
+import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';
 import type { CommandArgument, ServerOptions } from './types.js';
 
@@ -89,7 +89,7 @@ export class EmbeddedCluster {
 
 /** Resolves when every slot is served, every replica is in sync and all nodes agree on the topology. */
 export async function createCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
-  const { shards = 3, replicas = 0, ...shared } = options;
+  const { shards = 3, replicas = 0, ...shared } = checkOptions(options);
   if (!Number.isInteger(shards) || shards < 1)
     throw invalidArgument('shards: expected an integer of at least 1');
   if (!Number.isInteger(replicas) || replicas < 0)
@@ -99,7 +99,8 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Embed
     throw invalidArgument(`createCluster() starts at most ${MAX_NODES} nodes, not ${count}.`);
   const servers = Array.from({ length: count }, () => new EmbeddedServer(nodeOptions(shared)));
   try {
-    await Promise.all(servers.map((server) => server.listen()));
+    await Promise.all(servers.map((server, i) => startNode(server, i, shards)));
+    if (replicas > 0) await checkReplicaCredentials(servers[0]!);
     await form(servers, shards);
     return new EmbeddedCluster(servers);
   } catch (error) {
@@ -126,6 +127,25 @@ function nodeOptions(shared: ServerOptions): ServerOptions {
   };
 }
 
+/** Assigns slots at once: a primary that stays without any counts as cut off, and then waits before it serves. */
+async function startNode(server: EmbeddedServer, index: number, shards: number): Promise<void> {
+  const firstSlot = (shard: number): number => Math.round((shard * SLOTS) / shards);
+  await server.listen();
+  await server.call('CLUSTER', 'SET-CONFIG-EPOCH', index + 1);
+  if (index < shards)
+    await server.call('CLUSTER', 'ADDSLOTSRANGE', firstSlot(index), firstSlot(index + 1) - 1);
+}
+
+/** Replicas that cannot log in would retry until the timeout. */
+async function checkReplicaCredentials(server: EmbeddedServer): Promise<void> {
+  const [, password] = (await server.call('CONFIG', 'GET', 'primaryauth')) as string[];
+  const [, flags] = (await server.call('ACL', 'GETUSER', 'default')) as [string, string[]];
+  if (password !== '' || (flags.includes('on') && flags.includes('nopass'))) return;
+  throw invalidArgument(
+    'primaryauth: replicas need a password, and primaryuser unless they log in as the default user.',
+  );
+}
+
 async function form(servers: readonly EmbeddedServer[], shards: number): Promise<void> {
   const primaries = servers.slice(0, shards);
   const callAll = (command: string, ...args: CommandArgument[]): Promise<CommandReply[]> =>
@@ -145,10 +165,7 @@ async function form(servers: readonly EmbeddedServer[], shards: number): Promise
 
   const pingInterval = (await servers[0]!.call('CONFIG', 'GET', 'cluster-ping-interval')) as string[];
   await callAll('CONFIG', 'SET', 'cluster-ping-interval', FORMING_PING_INTERVAL_MS);
-  const firstSlot = (shard: number): number => Math.round((shard * SLOTS) / shards);
   for (const [i, server] of servers.entries()) {
-    await server.call('CLUSTER', 'SET-CONFIG-EPOCH', i + 1);
-    if (i < shards) await server.call('CLUSTER', 'ADDSLOTSRANGE', firstSlot(i), firstSlot(i + 1) - 1);
     for (const { address } of servers.slice(0, i))
       await server.call('CLUSTER', 'MEET', address!.host, address!.port);
   }

@@ -35,6 +35,8 @@ export interface Instance {
   stop(save: boolean): Promise<void>;
   /** Opens a connection for call() and returns its descriptor. */
   connect(): Promise<number>;
+  /** Undefined unless the server is serving. */
+  readonly endpoint: Endpoint | undefined;
   /** As Server.stopped. */
   readonly stopped: Promise<Error | null>;
 }
@@ -49,6 +51,7 @@ export class LocalInstance implements Instance {
   readonly #listen: ListenOptions;
   readonly #startOptions: StartOptions;
   #warnings: string[] = [];
+  #endpoint: Endpoint | undefined;
 
   constructor(spec: InstanceSpec, ownsThread: boolean) {
     const directory = new PrivateDirectory(fromUtf8(spec.cwd));
@@ -63,9 +66,20 @@ export class LocalInstance implements Instance {
     this.stopped = this.#server.stopped.then((error) => error && this.#withWarnings(error));
   }
 
+  get endpoint(): Endpoint | undefined {
+    if (!this.#server.serving) return undefined;
+    this.#endpoint ??= this.#describeEndpoint();
+    return this.#endpoint;
+  }
+
   async start(): Promise<Endpoint> {
-    const serving = await this.#server.start(this.#startOptions).catch(() => false);
-    if (!serving) throw (await this.stopped) ?? closedError();
+    await Promise.allSettled([this.#server.start(this.#startOptions)]);
+    const { endpoint } = this;
+    if (endpoint === undefined) throw (await this.stopped) ?? closedError();
+    return endpoint;
+  }
+
+  #describeEndpoint(): Endpoint {
     const { config, port } = this.#server;
     const { host } = parseBindAddress(config.value('bind')[0] ?? '');
     const path = toUtf8(config.directory.resolve(config.str('unixsocket')));
@@ -77,7 +91,10 @@ export class LocalInstance implements Instance {
 
   async stop(save: boolean): Promise<void> {
     if (!this.#server.ended) this.#warnings = [];
-    if (await this.#server.stop(new Set(save ? [] : ['nosave', 'now', 'force']))) return;
+    const stopping = this.#server.stop(new Set(save ? [] : ['nosave', 'now', 'force']));
+    // An application that exits during the wait for replicas still gets its final snapshot.
+    if (this.#server.shutdown.draining) onExitDuring(stopping, () => this.#server.stop(new Set(['now'])));
+    if (await stopping) return;
     throw this.#withWarnings(
       new ServerError(
         'ERR_KVASIR_SHUTDOWN',
@@ -97,6 +114,13 @@ export class LocalInstance implements Instance {
     if (!(error instanceof ServerError)) return error;
     return new ServerError(error.code, [error.message, ...this.#warnings].join('\n  '));
   }
+}
+
+/** Runs `action` if the process exits before `operation` settles, or is already running its 'exit' listeners. */
+function onExitDuring(operation: Promise<unknown>, action: () => void): void {
+  if ('_exiting' in process && process._exiting) action();
+  else process.once('exit', action);
+  void Promise.allSettled([operation]).then(() => process.off('exit', action));
 }
 
 /** The arguments of listen() override the options. Returns whether the system is to choose the TCP port. */

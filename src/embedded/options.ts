@@ -50,6 +50,11 @@ export function invalidArgument(message: string): TypeError {
   return Object.assign(new TypeError(message), { code: 'ERR_INVALID_ARG_VALUE' });
 }
 
+export function checkOptions<T extends object>(options: T): T {
+  if (typeof options === 'object' && options !== null) return options;
+  throw invalidArgument('The options must be an object.');
+}
+
 /** @throws TypeError for an unknown name or a value of the wrong type. */
 export function toDirectiveLines(options: object): DirectiveLine[] {
   return Object.entries(options).flatMap(([name, value]: [string, unknown]) => {
@@ -105,6 +110,8 @@ export function configureEmbedded(
   if (!anyGiven('port')) config.assign('port', '0');
   if (!anyGiven('loglevel', 'logfile')) config.assign('loglevel', 'warning');
   if (!anyGiven('save', 'dir', 'dbfilename')) config.assign('save', '');
+  // A stalled replica must not hold close() beyond the time limit of a test hook.
+  if (!anyGiven('shutdown-timeout')) config.assign('shutdown-timeout', '1');
   if (!usesFiles && !anyGiven('repl-diskless-load')) config.assign('repl-diskless-load', 'swapdb');
   config.onChange((names) => {
     const warning = describeInapplicable(config, new Set(names));

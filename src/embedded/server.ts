@@ -13,6 +13,7 @@ import { openAddon } from '../native/addon.js';
 import { closedError, type Endpoint, type Instance, LocalInstance } from './instance.js';
 import { decodeUtf8, encodeCommand, LocalClient } from './local-client.js';
 import {
+  checkOptions,
   configureEmbedded,
   type DirectiveLine,
   describeInapplicable,
@@ -39,10 +40,13 @@ interface Run {
   readonly ended: Promise<void>;
   /** The only handle of a run that keeps the process alive. */
   readonly keepAlive: NodeJS.Timeout;
-  endpoint?: Endpoint;
+  /** listen() has succeeded. */
+  listened?: boolean;
   client?: LocalClient;
   /** The latest close(), while it is pending. */
   closing?: Promise<void> | undefined;
+  /** What a listen() is waiting for before it begins the next run. */
+  restart?: Promise<void> | undefined;
 }
 
 /** A server inside a Node.js program. After close() it can listen again. */
@@ -58,9 +62,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   /** @throws TypeError for an unknown option or an invalid value. */
   constructor(options: ServerOptions | ServerConfig = {}) {
     super();
-    if (typeof options !== 'object' || options === null)
-      throw invalidArgument('The options must be an object.');
-    const { worker = false, ...directives } = options;
+    const { worker = false, ...directives } = checkOptions(options ?? {});
     if (typeof worker !== 'boolean') throw invalidArgument('worker: expected true or false');
     // Fails here, with the remedy, on an unsupported system or inside an application's bundle.
     openAddon();
@@ -74,7 +76,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
 
   /** Undefined unless the server is listening. */
   get address(): Address | undefined {
-    return this.#run?.endpoint?.address;
+    return this.#run?.instance.endpoint?.address;
   }
 
   /**
@@ -82,28 +84,35 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
    * @throws unless the server is listening: given `undefined`, a client would connect to whatever runs on port 6379.
    */
   get url(): string {
-    if (this.#run?.endpoint === undefined) throw closedError();
-    return this.#run.endpoint.url;
+    const endpoint = this.#run?.instance.endpoint;
+    if (endpoint === undefined) throw closedError();
+    return endpoint.url;
   }
 
   /** Resolves when the data are loaded and clients are served. */
-  listen(port: number, host?: string): Promise<Address>;
+  listen(where?: number | ListenOptions, host?: string): Promise<Address>;
   listen(options?: ListenOptions): Promise<Address>;
   async listen(where: ListenOptions | number = {}, host?: string): Promise<Address> {
     const listen = toListenOptions(where, host);
-    if (this.#run?.closing !== undefined) await this.#run.closing;
+    const previous = this.#run;
+    if (previous?.closing !== undefined || (previous?.listened && this.address === undefined)) {
+      previous.restart = previous.closing ?? previous.ended;
+      await previous.restart;
+    }
     if (this.#run !== undefined)
       throw new ServerError('ERR_SERVER_ALREADY_LISTEN', 'The server is listening already.');
     const run = this.#begin(listen);
     this.#run = run;
+    let endpoint: Endpoint;
     try {
-      run.endpoint = await this.#track(run.started);
+      endpoint = await this.#track(run.started);
     } catch (error) {
       await this.#track(run.ended);
       throw error;
     }
-    this.emit('listening', run.endpoint.address);
-    return run.endpoint.address;
+    run.listened = true;
+    this.emit('listening', endpoint.address);
+    return endpoint.address;
   }
 
   /** Runs a command with full permissions. Bulk strings are decoded as UTF-8; an error reply rejects with a ReplyError. */
@@ -126,12 +135,18 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   async close({ save = true }: CloseOptions = {}): Promise<void> {
     const run = this.#run;
     if (run === undefined) return;
+    const { restart } = run;
     run.closing = this.#stop(run, save);
     try {
       await this.#track(run.closing);
     } finally {
       run.closing = undefined;
+      run.restart = undefined;
     }
+    if (restart === undefined) return;
+    // A listen() was queued before this call, so its run is closed too.
+    await restart;
+    await this.close({ save });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -172,16 +187,17 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
         clearInterval(run.keepAlive);
         this.#run = undefined;
         // A run that never listened is reported by the rejection of listen().
-        if (run.endpoint !== undefined) this.#emitEnd(error);
+        if (run.listened) this.#emitEnd(error);
       }),
     };
     return run;
   }
 
-  async #stop({ client, instance, started, ended }: Run, save: boolean): Promise<void> {
+  /** Awaits nothing needlessly: programs call close() in an 'exit' listener, or just before process.exit(). */
+  async #stop({ client, instance, started, listened, ended }: Run, save: boolean): Promise<void> {
     // Only a start that may have data to load is worth cutting short.
-    if (!this.#usesFiles) await Promise.allSettled([started]);
-    await client?.drain();
+    if (!listened && !this.#usesFiles) await Promise.allSettled([started]);
+    if (client !== undefined && this.#operations > 0) await client.drain();
     await instance.stop(save);
     await ended;
   }
@@ -213,8 +229,10 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
 }
 
 function toListenOptions(where: ListenOptions | number, secondArgument?: string): ListenOptions {
-  const { port, host, path }: ListenOptions =
-    typeof where === 'object' ? where : { port: where, host: secondArgument };
+  const given: ListenOptions =
+    typeof where === 'object' && where !== null ? where : { port: where, host: secondArgument };
+  // JavaScript callers also write null for "not given".
+  const [port, host, path] = [given.port ?? undefined, given.host ?? undefined, given.path ?? undefined];
   // Digits in a string, as from process.env, are a port too.
   if (port !== undefined && !(/^\d+$/.test(String(port)) && port <= 65535)) {
     throw Object.assign(new RangeError(`port: expected an integer from 0 to 65535, got ${port}`), {

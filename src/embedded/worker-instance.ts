@@ -19,6 +19,7 @@ const GIVE_UP_AFTER_MS = 10_000;
 
 export class WorkerInstance implements Instance {
   readonly stopped: Promise<Error | null>;
+  endpoint: Endpoint | undefined;
   readonly #worker: Worker;
   readonly #usesFiles: boolean;
   readonly #pending = new Map<
@@ -43,6 +44,7 @@ export class WorkerInstance implements Instance {
     this.stopped = new Promise((resolve) => {
       this.#worker.once('exit', () => {
         this.#exited = true;
+        this.endpoint = undefined;
         for (const { reject } of this.#pending.values()) reject(this.#failure ?? closedError());
         resolve(this.#failure);
       });
@@ -50,8 +52,9 @@ export class WorkerInstance implements Instance {
     this.#worker.unref();
   }
 
-  start(): Promise<Endpoint> {
-    return this.#request({ method: 'start' }) as Promise<Endpoint>;
+  async start(): Promise<Endpoint> {
+    this.endpoint = (await this.#request({ method: 'start' })) as Endpoint;
+    return this.endpoint;
   }
 
   connect(): Promise<number> {

@@ -15,7 +15,7 @@ export interface ListenResult {
 }
 
 /** @cpp ListenerKind */
-export type ListenerKind = 'tcp' | 'tls';
+export type ListenerKind = 'tcp' | 'tls' | 'unix';
 
 export interface ReactorBinding {
   listenTcp(host: string, port: Int, backlog: Int, mptcp: boolean, mark: number, tls: boolean): ListenResult;

@@ -117,7 +117,7 @@ function bindUnix({ config, log, native }: ListenDependencies): boolean {
 }
 
 /** The bus port follows from the client port, so an ephemeral client port is chosen again until both are usable. */
-async function openClusterBus(
+export async function openClusterBus(
   deps: ListenDependencies,
   cluster: Cluster,
   ephemeralPort: boolean,
@@ -136,13 +136,10 @@ async function openClusterBus(
 }
 
 /**
- * Opens the listeners for clients and the cluster bus. Returns the kinds of client listeners.
+ * Opens the listeners for clients and returns their kinds.
  * @throws ServerError if a required address cannot be bound, or there is nothing to listen on.
  */
-export async function openListeners(
-  deps: ListenDependencies,
-  ephemeralPort: boolean,
-): Promise<ListenerKind[]> {
+export function openListeners(deps: ListenDependencies, ephemeralPort: boolean): ListenerKind[] {
   if (deps.tls.ensure() !== undefined) {
     throw new ListenError('ERR_KVASIR_CONFIG', 'Failed to configure TLS. Check logs for more info.');
   }
@@ -153,8 +150,11 @@ export async function openListeners(
   if (kinds.length === 0)
     throw new ListenError('ERR_KVASIR_CONFIG', 'Configured to not listen anywhere, exiting.');
   rebindOnChange(deps);
-  if (deps.cluster !== null) await openClusterBus(deps, deps.cluster, ephemeralPort);
   return kinds;
+}
+
+export function closeListeners({ native }: ListenDependencies): void {
+  for (const kind of ['tcp', 'unix', 'tls'] as const) native.reactor.closeListeners(kind);
 }
 
 /** Applies CONFIG SET of `port`, `tls-port` and `bind`. After a failure the same hooks run again with the old values. */

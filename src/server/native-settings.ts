@@ -77,7 +77,7 @@ function pushOutputLimits(native: NativeServer, config: Config): void {
 
 /** A server that keeps no files never spills. */
 function pushSpillDirectory(native: NativeServer, { directory }: Config): void {
-  native.settings.setSpillDirectory(directory.isScratch ? '' : directory.path);
+  native.settings.setSpillDirectory(directory.scratch === null ? directory.path : '');
 }
 
 /** A configured locale must exist; the environment's may be missing. */

@@ -29,7 +29,7 @@ import { Programs } from '../scripting/programs.js';
 import type { ServerSetup } from './configure.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
-import { openListeners } from './listen.js';
+import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig } from './native-settings.js';
 import { Shutdown } from './shutdown.js';
@@ -135,6 +135,10 @@ export class Server implements ServerContext {
     return this.#state !== 'serving' || this.native.rdb.loading().active;
   }
 
+  get serving(): boolean {
+    return this.#state === 'serving';
+  }
+
   get ended(): boolean {
     return this.#state === 'ended';
   }
@@ -143,6 +147,7 @@ export class Server implements ServerContext {
 
   /**
    * Listens, loads the data and begins to serve. Resolves to false if a shutdown came first.
+   * With only client listeners and nothing to load, it is serving when the call returns; embedding programs rely on that.
    * @throws ServerError, after releasing everything.
    */
   async start(options: StartOptions = {}): Promise<boolean> {
@@ -159,7 +164,8 @@ export class Server implements ServerContext {
   async stop(flags: ShutdownFlags): Promise<boolean> {
     // SHUTDOWN refuses in this state and leaves the retry to the operator.
     while (!this.ended && !flags.has('force') && this.aof.awaitingFirstBase) await sleep(STOP_POLL_MS);
-    if (!this.ended) this.shutdown.request(flags, null);
+    // The host may reuse the address without waiting for the release.
+    if (!this.ended && this.shutdown.request(flags, null) === 'exited') closeListeners(this);
     while (!this.ended && this.shutdown.draining) {
       await sleep(STOP_POLL_MS);
       if (!this.ended) this.shutdown.tick();
@@ -172,7 +178,8 @@ export class Server implements ServerContext {
     const { config, log } = this;
     if (this.ended) return;
     this.#loop.start();
-    const kinds = await openListeners(this, ephemeralPort);
+    const kinds = openListeners(this, ephemeralPort);
+    if (this.cluster !== null) await openClusterBus(this, this.cluster, ephemeralPort);
     if (this.ended) return;
     log.notice('Server initialized');
     if (!skipLoad) await this.#load();

@@ -51,6 +51,7 @@ describe('options', () => {
       '60 1 5 9',
     ],
     [{ save: [] }, 'save', ''],
+    [{}, 'shutdown-timeout', '1'],
     [{ requirepass: undefined }, 'requirepass', ''],
     [{ requirepass: 'a "b"\nport 1' }, 'requirepass', 'a "b"\nport 1'],
     [{ 'slave-read-only': false }, 'replica-read-only', 'no'],
@@ -88,6 +89,10 @@ describe('options', () => {
     expect(await create({ port }).listen(other)).toMatchObject({ port: other });
   });
 
+  test('null is "not given"', async () => {
+    expect(await create().listen({ port: null, host: null } as never)).toMatchObject({ host: '127.0.0.1' });
+  });
+
   test('an option that needs a process is reported', async () => {
     const warned = once(process, 'warning');
     create({ pidfile: 'x.pid', daemonize: false });
@@ -105,7 +110,44 @@ describe('options', () => {
   });
 });
 
+describe('without await', () => {
+  test('listen() sets the address, and close() frees it', async () => {
+    const [first, second] = [create(), create()];
+    const listening = first.listen({ port: 0, path: join(dir, 's.sock') });
+    const address = first.address!;
+    expect(await listening).toBe(address);
+    const closing = first.close();
+    expect(first.address).toBeUndefined();
+    expect(await second.listen(address)).toEqual(address);
+    await closing;
+    expect(readdirSync(dir)).toEqual(['s.sock']);
+  });
+
+  test('listen() follows a SHUTDOWN at once', async () => {
+    const server = await start();
+    await expect(server.call('SHUTDOWN')).rejects.toMatchObject({ code: 'ECONNRESET' });
+    await server.listen();
+    expect(await server.call('PING')).toBe('PONG');
+  });
+});
+
 describe('files', () => {
+  test('a cluster creates no file or directory, even for CONFIG GET', async () => {
+    vi.stubEnv('TMPDIR', dir);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const cluster = await createCluster({ shards: 1, replicas: 1 });
+    onTestFinished(() => cluster.close());
+    await cluster.call('CONFIG', 'GET', '*');
+    expect(readdirSync(dir)).toEqual([]);
+  });
+
+  test('a failed CONFIG SET leaves dir as it was', async () => {
+    const server = await start({ 'enable-protected-configs': true });
+    const before = await server.call('CONFIG', 'GET', 'dir');
+    await expect(server.call('CONFIG', 'SET', 'dir', dir, 'hz', 'x')).rejects.toThrow('hz');
+    expect(await server.call('CONFIG', 'GET', 'dir')).toEqual(before);
+  });
+
   test('servers that share a directory save at the same time', async () => {
     const names = ['a.rdb', 'b.rdb'];
     const servers = await Promise.all(
@@ -183,6 +225,12 @@ describe.each([false, true])('worker: %s', (worker) => {
     }
   });
 
+  test('close() also ends a listen() that was queued before it', async () => {
+    const server = create({ worker });
+    await Promise.all([server.listen(), server.close(), server.listen(), server.close()]);
+    expect(server.address).toBeUndefined();
+  });
+
   test('errors have a code and name the cause', async () => {
     const server = await start({ worker, dir });
     await expect(create({ worker }).listen(server.address!.port)).rejects.toMatchObject({
@@ -252,10 +300,14 @@ describe('createCluster', () => {
     expect(await cluster.call('SET', 'k', 'v')).toBe('OK');
   });
 
-  test.each([{ shards: 0 }, { replicas: 0.5 }, { port: 7000 }, { shards: 1000 }])(
-    'refuses %j',
-    async (options) => {
-      await expect(createCluster(options)).rejects.toThrow(TypeError);
-    },
-  );
+  test.each([
+    { shards: 0 },
+    { replicas: 0.5 },
+    { port: 7000 },
+    { shards: 1000 },
+    5 as never,
+    { shards: 1, replicas: 1, user: 'default on >pw +@all' },
+  ])('refuses %j', async (options) => {
+    await expect(createCluster(options)).rejects.toThrow(TypeError);
+  });
 });

@@ -1,6 +1,6 @@
 /** What an embedded server does to the process around it. Each test runs a small application. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -54,6 +54,40 @@ test.each([false, true])('after unref() only pending calls keep the process aliv
     await server.listen();
     console.log(await server.call('BLPOP', 'none', 0.05));`);
   expect(output).toBe('null');
+});
+
+const STALLED_REPLICA = `
+  const replica = createServer({ replicaof: ['127.0.0.1', server.address.port] });
+  await replica.listen();
+  await server.call('WAIT', 1, 0);
+  await replica.call('CLIENT', 'PAUSE', 60000, 'WRITE');`;
+
+test.each([
+  ['server.close()', false],
+  ['server.close()', true],
+  ["process.on('exit', () => server.close())", false],
+  ["process.on('exit', () => server.close())", true],
+])('%s saves although process.exit() follows (stalled replica: %s)', (close, stalled) => {
+  run(`
+    const server = createServer({ dir, 'repl-diskless-sync-delay': 0 });
+    await server.listen();
+    ${stalled ? STALLED_REPLICA : ''}
+    await server.call('SET', 'k', 'last write');
+    ${close};
+    process.exit();`);
+  expect(readFileSync(join(dir, 'dump.rdb'), 'latin1')).toContain('last write');
+});
+
+test('a path whose folder is not in dir starts at the working directory', () => {
+  const files = run(`
+    const fs = require('node:fs');
+    process.chdir(dir);
+    fs.mkdirSync('data');
+    const server = createServer({ dir: 'data', logfile: 'data/log', unixsocket: 'data/socket' });
+    await server.listen();
+    console.log(fs.readdirSync('data').sort().join());
+    await server.close();`);
+  expect(files).toBe('log,socket');
 });
 
 test('an unreferenced cluster lets the process exit', () => {

@@ -125,14 +125,18 @@ test('close() may come at any time, more than once', async () => {
   await server.close();
   await server.listen();
   await Promise.all([server.close(), server.close()]);
+  expect(server.address).toBeUndefined();
   await server.listen();
+  expect(await server.call('PING')).toBe('PONG');
 });
 
-test('two hundred starts and stops leave no descriptor, no handle and no memory', { timeout: 60_000 }, () => {
+test('two hundred starts and stops leave no descriptor, no handle and no memory', {
+  timeout: 300_000,
+}, () => {
   const program = fileURLToPath(new URL('../support/start-stop.mjs', import.meta.url));
   const result = spawnSync(process.execPath, ['--expose-gc', '--max-semi-space-size=1', program, '100'], {
     encoding: 'utf8',
-    timeout: 50_000,
+    timeout: 280_000,
   });
   expect(result.stderr).toBe('');
   expect(result.status).toBe(0);

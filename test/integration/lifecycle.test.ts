@@ -116,7 +116,7 @@ describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
     });
 
   test('a stopping primary waits for its replica, and both resume with a partial sync', async () => {
-    const primary = await start(RDB);
+    const primary = await start({ ...RDB, 'shutdown-timeout': '60' });
     const following = { ...RDB, replicaof: `127.0.0.1 ${primary.port}` };
     const replica = await start(following, 'b');
     await replica.until('INFO replication', 'master_link_status:up');

@@ -1,8 +1,14 @@
 // Type-checked by scripts/pack-test.mjs against the installed package.
-import { createCluster, createServer, type ServerConfig } from 'kvasir';
+import { createCluster, createServer, EmbeddedServer, type ListenOptions, type ServerConfig } from 'kvasir';
 
 const config: ServerConfig = { maxclients: 10, save: ['60', '1'] };
 await createServer(config).listen({ port: 0 });
+
+export class FixedPort extends EmbeddedServer {
+  override listen(options: ListenOptions = {}) {
+    return super.listen({ port: 6380, ...options });
+  }
+}
 
 await using server = createServer({ worker: true, requirepass: process.env.PASSWORD, 'lua-time-limit': 10 });
 server.on('error', (error) => console.log(error.message, new URL(server.url)));

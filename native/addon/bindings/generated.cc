@@ -570,6 +570,7 @@ ListenerKind from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "tcp") return ListenerKind::kTcp;
   if (name == "tls") return ListenerKind::kTls;
+  if (name == "unix") return ListenerKind::kUnix;
   throw Napi::TypeError::New(value.Env(), "invalid ListenerKind: " + name);
 }
 

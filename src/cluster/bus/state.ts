@@ -36,7 +36,8 @@ export class ClusterState {
     }
     // From the first time on, not from the start: loading data takes its time.
     if (this.#firstJudged === 0) this.#firstJudged = now;
-    if (myself.isPrimary && !context.up && now - this.#firstJudged < WRITABLE_AFTER) {
+    const starting = myself.isPrimary && !context.up && now - this.#firstJudged < WRITABLE_AFTER;
+    if (starting && !(context.settings.ephemeral && this.#covered())) {
       context.safeToVote = false;
       return;
     }

@@ -18,6 +18,8 @@ export interface BusSettings {
   pingInterval: number;
   /** cluster-message-gossip-perc */
   gossipPercent: number;
+  /** The node has no nodes.conf, so it never starts with an outdated view. */
+  ephemeral: boolean;
   requireFullCoverage: boolean;
   allowReplicaMigration: boolean;
   migrationBarrier: number;
@@ -47,6 +49,7 @@ export const DEFAULT_SETTINGS: Omit<BusSettings, 'tcpPort' | 'busPort' | 'announ
   nodeTimeout: 15_000,
   pingInterval: 0,
   gossipPercent: 10,
+  ephemeral: false,
   requireFullCoverage: true,
   allowReplicaMigration: true,
   migrationBarrier: 1,
