@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createServer, type EmbeddedServer, type ServerConfig } from '../../src/index.js';
 import { RespClient, RespError } from '../support/resp-client.js';
+import { TEST_MS } from '../support/timeouts.js';
 
 let directory: string;
 const servers: EmbeddedServer[] = [];
@@ -130,13 +131,11 @@ test('close() may come at any time, more than once', async () => {
   expect(await server.call('PING')).toBe('PONG');
 });
 
-test('two hundred starts and stops leave no descriptor, no handle and no memory', {
-  timeout: 300_000,
-}, () => {
+test('two hundred starts and stops leave no descriptor, no handle and no memory', () => {
   const program = fileURLToPath(new URL('../support/start-stop.mjs', import.meta.url));
   const result = spawnSync(process.execPath, ['--expose-gc', '--max-semi-space-size=1', program, '100'], {
     encoding: 'utf8',
-    timeout: 280_000,
+    timeout: TEST_MS,
   });
   expect(result.stderr).toBe('');
   expect(result.status).toBe(0);

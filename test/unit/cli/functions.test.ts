@@ -91,7 +91,7 @@ async function functions(...args: string[]): Promise<string> {
   return printed;
 }
 
-it('makes one library of a TypeScript file and its imports', { timeout: 30_000 }, async () => {
+it('makes one library of a TypeScript file and its imports', async () => {
   file('greeting.ts', `export const greet = (name: string): string => \`Grüß dich, \${name}\`;`);
   const library = file(
     'my-lib.ts',
@@ -108,7 +108,7 @@ it('makes one library of a TypeScript file and its imports', { timeout: 30_000 }
   expect(process.exitCode).toBeUndefined();
 });
 
-it('knows the types that a file refers to where Kvasir is not installed', { timeout: 30_000 }, async () => {
+it('knows the types that a file refers to where Kvasir is not installed', async () => {
   const text = `/// <reference types="kvasir/functions" />\nserver.registerFunction('f', () => 1);`;
   expect(await functions('deploy', file('a.ts', text))).toBe(`127.0.0.1:${port}: lib (JS)\n  f\n`);
 });
@@ -129,7 +129,7 @@ it.each([
   ],
   ['what only Node has', `process.exit();`, /a\.ts\(1,1\): error TS/],
   ['a module that is not there', `import './b.js';`, /Cannot find module|Could not resolve/],
-])('sends nothing but says what is wrong with %s', { timeout: 30_000 }, async (_, text, said) => {
+])('sends nothing but says what is wrong with %s', async (_, text, said) => {
   expect(await functions('deploy', file('a.ts', `${text}\nexport {};`))).toMatch(said);
   expect(requests).toEqual([]);
   expect(process.exitCode).toBe(1);

@@ -25,7 +25,7 @@ async function bundled(source: string) {
   }
 }
 
-it('limits and ranks', { timeout: 30_000 }, async () => {
+it('limits and ranks', async () => {
   const [, example] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'docs/scripting.md'), 'utf8'))!;
   const { name, source } = await bundled(example!);
   const host = new FakeHost();
@@ -47,7 +47,7 @@ it('limits and ranks', { timeout: 30_000 }, async () => {
   expect(host.calls.at(-1)).toEqual(['ZRANGE', 'board', '0', '0', 'REV', 'WITHSCORES']);
 });
 
-it('declares all that server has, and nothing else', { timeout: 30_000 }, async () => {
+it('declares all that server has, and nothing else', async () => {
   const { name, source } = await bundled(`
     import type { Server } from 'kvasir/functions';
     import 'kvasir/functions';

@@ -17,7 +17,7 @@ function run(program: string): readonly LuaValue[] {
 }
 
 describe('strings', () => {
-  it('do not grow beyond what V8 can hold', { timeout: 30_000 }, () => {
+  it('do not grow beyond what V8 can hold', () => {
     expect(run("return string.rep('x', 2 ^ 30)")).toEqual(['not enough memory']);
     expect(run("local s = string.rep('x', 2 ^ 28) return table.concat({s, s, s})")).toEqual([
       'not enough memory',
