@@ -41,7 +41,12 @@ function page(title: string, introduction: string, sections: Section[]): string 
 
 function commandRow({ parent, spec }: Command): string[] {
   const syntax = `${parent?.name.toUpperCase() ?? ''} ${formatSyntax(spec)}`.trim();
-  return [code(syntax), spec.summary, spec.complexity ?? '', spec.since];
+  return [
+    code(syntax),
+    spec.summary,
+    spec.complexity ?? '',
+    spec.origin === 'redis' ? `[Redis ${spec.since}](redis-commands.md)` : spec.since,
+  ];
 }
 
 export function commandsPage(): string {

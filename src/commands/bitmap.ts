@@ -3,6 +3,7 @@
 import {
   block,
   command,
+  fromRedis,
   group,
   integer,
   key,
@@ -106,7 +107,7 @@ export const bitmapCommands = group('bitmap', [
   }),
 
   command('bitop', {
-    summary: 'Combines strings with AND, OR or XOR, or inverts one, into a destination key.',
+    summary: 'Combines strings bit by bit, or inverts one, into a destination key.',
     since: '2.6.0',
     complexity: 'O(N) for N input bytes',
     arity: -4,
@@ -114,7 +115,13 @@ export const bitmapCommands = group('bitmap', [
     categories: ['bitmap'],
     keys: [keyAt(2, ['OW', 'update']), keysFrom(3, ['RO', 'access'], { last: -1 })],
     arguments: [
-      oneof('operation', [token('AND'), token('OR'), token('XOR'), token('NOT')]),
+      oneof('operation', [
+        token('AND'),
+        token('OR'),
+        token('XOR'),
+        token('NOT'),
+        ...['DIFF', 'DIFF1', 'ANDOR', 'ONE'].map((name) => fromRedis('8.2.0', token(name))),
+      ]),
       key('destkey', { spec: 0 }),
       multiple(key('key', { spec: 1 })),
     ],

@@ -121,6 +121,7 @@ function isWord(arg: string, word: string): boolean {
 
 const GET_KEYS: Readonly<Record<GetKeysName, GetKeys>> = {
   set: setKeys,
+  delex: delexKeys,
   bitfield: bitfieldKeys,
   sort: sortKeys,
   sort_ro: () => [{ position: 1, flags: READ }],
@@ -144,8 +145,19 @@ function countedKeys(args: readonly string[], countAt: number): KeyReference[] {
 }
 
 function setKeys(args: readonly string[]): KeyReference[] {
-  const reads = args.slice(3).some((arg) => isWord(arg, 'get'));
-  return [{ position: 1, flags: reads ? READ_UPDATE : OVERWRITE }];
+  if (hasWord(args, 3, ['get'])) return [{ position: 1, flags: READ_UPDATE }];
+  // Valkey reports IFEQ as an overwrite.
+  const compares = hasWord(args, 3, ['ifne', 'ifdeq', 'ifdne']);
+  return [{ position: 1, flags: compares ? KEY_FLAG.RW | KEY_FLAG.update : OVERWRITE }];
+}
+
+function delexKeys(args: readonly string[]): KeyReference[] {
+  const compares = hasWord(args, 2, ['ifeq', 'ifne', 'ifdeq', 'ifdne']);
+  return [{ position: 1, flags: (compares ? KEY_FLAG.RW : KEY_FLAG.RM) | KEY_FLAG.delete }];
+}
+
+function hasWord(args: readonly string[], from: number, words: readonly string[]): boolean {
+  return args.slice(from).some((arg) => words.some((word) => isWord(arg, word)));
 }
 
 /** Read only as long as there is nothing but GET and OVERFLOW; what does not parse counts as a write. */
@@ -213,7 +225,7 @@ function georadiusKeys(args: readonly string[]): KeyReference[] {
 function xreadKeys(args: readonly string[]): KeyReference[] {
   for (let i = 1; i < args.length; i++) {
     const arg = args[i]!;
-    if (isWord(arg, 'block') || isWord(arg, 'count')) {
+    if (isWord(arg, 'block') || isWord(arg, 'count') || isWord(arg, 'claim')) {
       i += 1;
     } else if (isWord(arg, 'group')) {
       i += 2;

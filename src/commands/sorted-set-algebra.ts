@@ -3,6 +3,7 @@
 import {
   command,
   double,
+  fromRedis,
   group,
   integer,
   key,
@@ -15,6 +16,12 @@ import {
   optional,
   token,
 } from './spec.js';
+
+const aggregate = optional(
+  oneof('aggregate', [token('SUM'), token('MIN'), token('MAX'), fromRedis('8.8.0', token('COUNT'))], {
+    token: 'AGGREGATE',
+  }),
+);
 
 export const sortedSetAlgebraCommands = group('sorted-set', [
   command('bzmpop', {
@@ -102,7 +109,7 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
       integer('numkeys'),
       multiple(key('key', { spec: 0 })),
       optional(multiple(integer('weight', { token: 'WEIGHTS' }))),
-      optional(oneof('aggregate', [token('SUM'), token('MIN'), token('MAX')], { token: 'AGGREGATE' })),
+      aggregate,
       optional(token('WITHSCORES')),
     ],
   }),
@@ -139,7 +146,7 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
       integer('numkeys'),
       multiple(key('key', { spec: 1 })),
       optional(multiple(integer('weight', { token: 'WEIGHTS' }))),
-      optional(oneof('aggregate', [token('SUM'), token('MIN'), token('MAX')], { token: 'AGGREGATE' })),
+      aggregate,
     ],
   }),
 
@@ -199,7 +206,7 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
       integer('numkeys'),
       multiple(key('key', { spec: 0 })),
       optional(multiple(integer('weight', { token: 'WEIGHTS' }))),
-      optional(oneof('aggregate', [token('SUM'), token('MIN'), token('MAX')], { token: 'AGGREGATE' })),
+      aggregate,
       optional(token('WITHSCORES')),
     ],
   }),
@@ -219,7 +226,7 @@ export const sortedSetAlgebraCommands = group('sorted-set', [
       integer('numkeys'),
       multiple(key('key', { spec: 1 })),
       optional(multiple(integer('weight', { token: 'WEIGHTS' }))),
-      optional(oneof('aggregate', [token('SUM'), token('MIN'), token('MAX')], { token: 'AGGREGATE' })),
+      aggregate,
     ],
   }),
 ]);

@@ -159,6 +159,7 @@ export const GET_KEYS_NAMES = [
   'numkeys-at-1',
   'numkeys-at-2',
   'store-at-1-numkeys-at-2',
+  'delex',
 ] as const;
 
 export type GetKeysName = Exclude<(typeof GET_KEYS_NAMES)[number], 'none'>;
@@ -190,6 +191,8 @@ export interface Argument {
   readonly display?: string;
   readonly summary?: string;
   readonly since?: string;
+  /** See CommandSpec.origin. */
+  readonly origin?: 'redis';
   readonly deprecatedSince?: string;
   readonly optional?: true;
   readonly multiple?: true;
@@ -211,6 +214,8 @@ export interface CommandSpec {
   readonly name: string;
   readonly summary: string;
   readonly since: string;
+  /** Set where Valkey 9.1 lacks it; `since` is then a version of Redis. */
+  readonly origin?: 'redis';
   readonly complexity?: string;
   /** Number of arguments including the name; negative: at least that many. */
   readonly arity: number;
@@ -353,6 +358,11 @@ export function oneof(name: string, choices: readonly Argument[], options?: Argu
 /** Several in a row. */
 export function block(name: string, parts: readonly Argument[], options?: ArgumentOptions): Argument {
   return { name, type: 'block', arguments: parts, ...options };
+}
+
+/** An argument that this version of Redis introduced and Valkey 9.1 lacks. */
+export function fromRedis(since: string, argument: Argument): Argument {
+  return { ...argument, since, origin: 'redis' };
 }
 
 export function optional(argument: Argument): Argument {

@@ -3,6 +3,7 @@
 import {
   block,
   command,
+  fromRedis,
   group,
   integer,
   key,
@@ -278,6 +279,7 @@ export const streamGroupsCommands = group('stream', [
       block('group-block', [string('group'), string('consumer')], { token: 'GROUP' }),
       optional(integer('count', { token: 'COUNT' })),
       optional(integer('milliseconds', { token: 'BLOCK' })),
+      fromRedis('8.4.0', optional(integer('min-idle-time', { token: 'CLAIM' }))),
       optional(token('NOACK')),
       block('streams', [multiple(key('key', { spec: 0 })), multiple(string('id'))], { token: 'STREAMS' }),
     ],

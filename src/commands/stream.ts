@@ -1,8 +1,9 @@
-/** Streams, without consumer groups. */
+/** Adding, reading and deleting stream entries. Consumer groups are in stream-groups.ts. */
 
 import {
   block,
   command,
+  fromRedis,
   group,
   integer,
   key,
@@ -16,7 +17,26 @@ import {
   token,
 } from './spec.js';
 
+const referencePolicy = fromRedis(
+  '8.2.0',
+  optional(oneof('condition', [token('KEEPREF'), token('DELREF'), token('ACKED')])),
+);
+const countedIds = block('ids', [integer('numids'), multiple(string('id'))], { token: 'IDS' });
+
 export const streamCommands = group('stream', [
+  command('xackdel', {
+    summary: 'XACK and XDELEX in one step, for entries that are pending in the group.',
+    since: '8.2.0',
+    origin: 'redis',
+    complexity: 'O(G log N) per ID, for G groups and N entries',
+    arity: -6,
+    flags: ['write', 'fast'],
+    categories: ['stream'],
+    keys: [keyAt(1, ['RW', 'update', 'delete'])],
+    arguments: [key('key', { spec: 0 }), string('group'), referencePolicy, countedIds],
+    handler: native('xackdel'),
+  }),
+
   command('xadd', {
     summary: 'Writes an entry at the end of a stream and gives its ID. Can trim old entries too.',
     since: '5.0.0',
@@ -33,6 +53,7 @@ export const streamCommands = group('stream', [
     arguments: [
       key('key', { spec: 0 }),
       optional(token('NOMKSTREAM', { since: '6.2.0' })),
+      referencePolicy,
       optional(
         block('trim', [
           oneof('strategy', [token('MAXLEN'), token('MINID', { since: '6.2.0' })]),
@@ -57,6 +78,19 @@ export const streamCommands = group('stream', [
     keys: [keyAt(1, ['RW', 'delete'])],
     arguments: [key('key', { spec: 0 }), multiple(string('id'))],
     handler: native('xdel'),
+  }),
+
+  command('xdelex', {
+    summary: 'XDEL with a result per ID. Can clear pending references, or spare unacknowledged entries.',
+    since: '8.2.0',
+    origin: 'redis',
+    complexity: 'O(G log N) per ID, for G groups and N entries',
+    arity: -5,
+    flags: ['write', 'fast'],
+    categories: ['stream'],
+    keys: [keyAt(1, ['RW', 'delete'])],
+    arguments: [key('key', { spec: 0 }), referencePolicy, countedIds],
+    handler: native('xdelex'),
   }),
 
   command('xlen', {
@@ -158,6 +192,7 @@ export const streamCommands = group('stream', [
         optional(oneof('operator', [token('=', { name: 'equal' }), token('~', { name: 'approximately' })])),
         string('threshold'),
         optional(integer('count', { token: 'LIMIT', since: '6.2.0' })),
+        referencePolicy,
       ]),
     ],
     handler: native('xtrim'),

@@ -4,6 +4,7 @@ import {
   block,
   command,
   double,
+  fromRedis,
   group,
   integer,
   key,
@@ -18,6 +19,22 @@ import {
   token,
   unixTime,
 } from './spec.js';
+
+const expirationOrPersist = optional(
+  oneof('expiration', [
+    integer('seconds', { token: 'EX' }),
+    integer('milliseconds', { token: 'PX' }),
+    unixTime('unix-time-seconds', { token: 'EXAT' }),
+    unixTime('unix-time-milliseconds', { token: 'PXAT' }),
+    token('PERSIST'),
+  ]),
+);
+
+const redisComparisons = [
+  string('ifne-value', { token: 'IFNE' }),
+  string('ifdeq-digest', { token: 'IFDEQ' }),
+  string('ifdne-digest', { token: 'IFDNE' }),
+].map((argument) => fromRedis('8.4.0', argument));
 
 export const stringCommands = group('string', [
   command('append', {
@@ -56,6 +73,23 @@ export const stringCommands = group('string', [
     handler: native('decrby'),
   }),
 
+  command('delex', {
+    summary: 'Removes a key, optionally only if its string or digest matches or differs.',
+    since: '8.4.0',
+    origin: 'redis',
+    complexity: 'O(N) for N bytes compared',
+    arity: -2,
+    flags: ['write', 'fast'],
+    categories: ['string'],
+    keys: [keyAt(1, ['RW', 'delete', 'variable_flags'])],
+    getKeys: 'delex',
+    arguments: [
+      key('key', { spec: 0 }),
+      optional(oneof('condition', [string('ifeq-value', { token: 'IFEQ' }), ...redisComparisons])),
+    ],
+    handler: native('delex'),
+  }),
+
   command('delifeq', {
     summary: 'Removes a key only if it holds the given string, as when releasing a lock.',
     since: '9.0.0',
@@ -66,6 +100,19 @@ export const stringCommands = group('string', [
     keys: [keyAt(1, ['RM', 'delete'])],
     arguments: [key('key', { spec: 0 }), string('value')],
     handler: native('delifeq'),
+  }),
+
+  command('digest', {
+    summary: "Gives a string's 64-bit XXH3 hash in hexadecimal, for IFDEQ and IFDNE.",
+    since: '8.4.0',
+    origin: 'redis',
+    complexity: 'O(N) for N bytes',
+    arity: 2,
+    flags: ['readonly', 'fast'],
+    categories: ['string'],
+    keys: [keyAt(1, ['RO', 'access'])],
+    arguments: [key('key', { spec: 0 })],
+    handler: native('digest'),
   }),
 
   command('get', {
@@ -100,18 +147,7 @@ export const stringCommands = group('string', [
     flags: ['write', 'fast'],
     categories: ['string'],
     keys: [keyAt(1, ['RW', 'access', 'update'], 'Changing the TTL is a write.')],
-    arguments: [
-      key('key', { spec: 0 }),
-      optional(
-        oneof('expiration', [
-          integer('seconds', { token: 'EX' }),
-          integer('milliseconds', { token: 'PX' }),
-          unixTime('unix-time-seconds', { token: 'EXAT' }),
-          unixTime('unix-time-milliseconds', { token: 'PXAT' }),
-          token('PERSIST'),
-        ]),
-      ),
-    ],
+    arguments: [key('key', { spec: 0 }), expirationOrPersist],
     handler: native('getex'),
   }),
 
@@ -173,6 +209,30 @@ export const stringCommands = group('string', [
     keys: [keyAt(1, ['RW', 'access', 'update'])],
     arguments: [key('key', { spec: 0 }), double('increment')],
     handler: native('incrbyfloat'),
+  }),
+
+  command('increx', {
+    summary:
+      'Adds to a counter within bounds and can change its TTL. Gives the new value and the amount added.',
+    since: '8.8.0',
+    origin: 'redis',
+    complexity: 'O(1)',
+    arity: -2,
+    flags: ['write', 'denyoom', 'fast'],
+    categories: ['string'],
+    keys: [keyAt(1, ['RW', 'access', 'update'])],
+    arguments: [
+      key('key', { spec: 0 }),
+      optional(
+        oneof('increment', [double('float', { token: 'BYFLOAT' }), integer('integer', { token: 'BYINT' })]),
+      ),
+      optional(token('SATURATE')),
+      optional(string('lowerbound', { token: 'LBOUND' })),
+      optional(string('upperbound', { token: 'UBOUND' })),
+      expirationOrPersist,
+      optional(token('ENX')),
+    ],
+    handler: native('increx'),
   }),
 
   command('lcs', {
@@ -300,6 +360,7 @@ export const stringCommands = group('string', [
             summary: 'The write happens only if the key holds this string.',
             since: '8.1.0',
           }),
+          ...redisComparisons,
         ]),
       ),
       optional(token('GET', { since: '6.2.0' })),

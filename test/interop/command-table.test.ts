@@ -7,12 +7,13 @@
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { encodeReply, type Reply } from '../../src/base/reply.js';
-import { ALL_GROUPS, type Command, CommandTable } from '../../src/commands/registry.js';
+import { type Command, CommandTable } from '../../src/commands/registry.js';
 import type { CommandCall } from '../../src/handlers/context.js';
 import { bindHandlers } from '../../src/handlers/index.js';
 import { parseReply, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 import { withoutProse } from './prose.js';
+import { VALKEY_GROUPS } from './valkey-commands.js';
 
 const binary = findValkeyServer();
 if (binary === undefined) {
@@ -21,7 +22,7 @@ if (binary === undefined) {
   );
 }
 
-const table = new CommandTable(ALL_GROUPS, { includeUnbuilt: true });
+const table = new CommandTable(VALKEY_GROUPS, { includeUnbuilt: true });
 
 /** Our answer to a command line, as the bytes a client would get. */
 function answer(resp: 2 | 3, args: string[]): Buffer {

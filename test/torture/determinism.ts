@@ -15,7 +15,7 @@ export class Deadlines {
   rewrite(name: string, args: string[]): void {
     if (/^(h?p?expire(at)?|p?setex)$/.test(name)) {
       args[2] = this.#replace(args[2]!, /^h?p/.test(name), name.endsWith('at'));
-    } else if (/^(set|[mh]setex|h?getex)$/.test(name)) {
+    } else if (/^(set|[mh]setex|h?getex|increx)$/.test(name)) {
       for (let i = 2; i + 1 < args.length; i++) {
         const option = args[i]!;
         if (!/^[ep]x(at)?$/i.test(option)) continue;
@@ -50,6 +50,7 @@ export function clockTolerance(afterMigrate: boolean): Tolerance {
 export function withMirror(name: string, call: Call): Call[] {
   const { args, keys } = call;
   const key = keys[0]!;
+  const has = (word: string): boolean => args.some((arg) => arg.toUpperCase() === word);
   switch (name) {
     case 'spop':
       return [
@@ -58,8 +59,13 @@ export function withMirror(name: string, call: Call): Call[] {
     case 'xclaim':
     case 'xautoclaim':
       return Number(args[4]) > 0 && Number(args[4]) < HOUR_MS ? [] : [call];
+    case 'xreadgroup':
+      // A reload changes the order of entries that were delivered in the same millisecond.
+      return has('CLAIM') && has('COUNT') ? [] : [call];
     case 'xadd':
     case 'xtrim': {
+      // Node boundaries decide where these stop, and no resulting length describes their effect.
+      if (has('ACKED') ? has('~') || has('MAXLEN') : has('DELREF') && has('~')) return [];
       const [approximate, autoId] = [args.indexOf('~'), args.indexOf('*')];
       // Either word may also be a value, which follows an explicit id and a field name.
       if (approximate >= 0 && /^(maxlen|minid)$/i.test(args[approximate - 1]!)) {

@@ -4,6 +4,7 @@ import { type Command, CommandTable } from '../../src/commands/registry.js';
 import { COMMAND_FLAG } from '../../src/commands/spec.js';
 import { Grammar, groups } from '../interop/differential/grammar/index.js';
 import { type Context, type Group, isEpisode } from '../interop/differential/grammar/pattern.js';
+import { redisAdditions } from '../interop/differential/grammar/redis.js';
 import type { Command as GrammarCommand } from '../interop/differential/pair.js';
 import type { Random } from '../interop/differential/random.js';
 import { LARGE_NAMESPACE, NAMESPACES, type Templates } from './dataset.js';
@@ -38,7 +39,12 @@ export class Generator {
     private readonly profile: Profile,
   ) {
     const data = groups.filter((group) => !NON_DATA_GROUPS.includes(group.name));
-    this.#groups = [...data, otherWrites(templates), ...(profile.cache ? [cacheTraffic] : [])];
+    this.#groups = [
+      ...data,
+      redisAdditions,
+      otherWrites(templates),
+      ...(profile.cache ? [cacheTraffic] : []),
+    ];
     this.#general = new Grammar(this.#groups);
     this.#large = new Grammar([largeCollections, ...(profile.cache ? [] : [hugeValues])]);
   }

@@ -77,7 +77,7 @@ async function readValue(client: RespClient, key: string, type: string): Promise
 }
 
 /** The union of the servers' keys and function libraries. No client may write meanwhile. */
-export async function readState(...servers: Server[]): Promise<State> {
+export async function readState(...servers: Pick<Server, 'control' | 'call' | 'info'>[]): Promise<State> {
   const state: State = new Map();
   for (const server of servers) {
     const client = server.control;

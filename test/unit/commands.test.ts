@@ -45,9 +45,9 @@ function single(keys: KeySpec[], rest: Partial<Parameters<typeof command>[1]> = 
 }
 
 describe('declarations', () => {
-  test('are those of all commands of Valkey 9.1.2 but SENTINEL', () => {
-    expect(declared.size).toBe(257);
-    expect(declared.all.length).toBe(257 + 167 - 25);
+  test('are those of all commands of Valkey 9.1.2 but SENTINEL, and five of Redis', () => {
+    expect(declared.size).toBe(257 + 5);
+    expect(declared.all.length).toBe(257 + 5 + 167 - 25);
   });
 
   test('are well formed', () => {

@@ -20,6 +20,7 @@ constexpr uint32_t bit(OptionsOf c) { return 1U << static_cast<uint32_t>(c); }
 constexpr uint32_t kSetters = bit(OptionsOf::kSet) | bit(OptionsOf::kMsetex) | bit(OptionsOf::kHsetex);
 constexpr uint32_t kGetters = bit(OptionsOf::kGetex) | bit(OptionsOf::kHgetex);
 constexpr uint32_t kKeepOrPersist = kOptKeepTtl | kOptPersist;
+constexpr uint32_t kAnyCondition = kOptNx | kOptXx | kOptAnyComparison;
 
 constexpr OptionRule kRules[] = {
     {std::string_view("EX"), kOptEx, kKeepOrPersist | kOptPx | kOptExat | kOptPxat, kSetters | kGetters,
@@ -33,11 +34,14 @@ constexpr OptionRule kRules[] = {
     {std::string_view("NX"), kOptNx, kOptXx | kOptIfeq, kSetters, false},
     {std::string_view("XX"), kOptXx, kOptNx | kOptIfeq, kSetters, false},
     {std::string_view("GET"), kOptGet, 0, bit(OptionsOf::kSet), false},
-    {std::string_view("IFEQ"), kOptIfeq, kOptNx | kOptXx | kOptIfeq, bit(OptionsOf::kSet), true},
+    {std::string_view("IFEQ"), kOptIfeq, kAnyCondition, bit(OptionsOf::kSet), true},
     {std::string_view("KEEPTTL"), kOptKeepTtl, kOptPersist | kOptAnyTime, kSetters, false},
     {std::string_view("PERSIST"), kOptPersist, kOptKeepTtl | kOptAnyTime, kGetters, false},
     {std::string_view("FNX"), kOptFnx, kOptFxx, bit(OptionsOf::kHsetex), false},
     {std::string_view("FXX"), kOptFxx, kOptFnx, bit(OptionsOf::kHsetex), false},
+    {std::string_view("IFNE"), kOptIfne, kAnyCondition & ~kOptIfne, bit(OptionsOf::kSet), true},
+    {std::string_view("IFDEQ"), kOptIfdeq, kAnyCondition & ~kOptIfdeq, bit(OptionsOf::kSet), true},
+    {std::string_view("IFDNE"), kOptIfdne, kAnyCondition & ~kOptIfdne, bit(OptionsOf::kSet), true},
 };
 
 const OptionRule* find_rule(Slice word) {
@@ -47,12 +51,23 @@ const OptionRule* find_rule(Slice word) {
   return nullptr;
 }
 
+bool option_conflicts(const Call& call, const OptionRule& rule, const SetOptions& earlier) {
+  const uint32_t conflicts = earlier.flags & rule.excluded_by;
+  // Redis accepts XX or another IFEQ after IFEQ, and propagates them.
+  return conflicts != 0 && !(conflicts == kOptIfeq && call.must_obey());
+}
+
 }  // namespace
+
+uint32_t find_set_option(Slice word) {
+  const OptionRule* rule = find_rule(word);
+  return rule == nullptr ? 0 : rule->flag;
+}
 
 bool parse_set_options(const Call& call, OptionsOf command, int from, int to, SetOptions* out) {
   for (int i = from; i < to; i++) {
     const OptionRule* rule = find_rule(call.arg(i));
-    if (rule == nullptr || (rule->commands & bit(command)) == 0 || out->has(rule->excluded_by) ||
+    if (rule == nullptr || (rule->commands & bit(command)) == 0 || option_conflicts(call, *rule, *out) ||
         (rule->takes_argument && i + 1 == to)) {
       call.syntax_error();
       return false;
@@ -60,7 +75,7 @@ bool parse_set_options(const Call& call, OptionsOf command, int from, int to, Se
     out->flags |= rule->flag;
     if (rule->takes_argument) {
       i++;
-      (rule->flag == kOptIfeq ? out->compare_arg : out->time_arg) = i;
+      ((rule->flag & kOptAnyComparison) != 0 ? out->compare_arg : out->time_arg) = i;
     }
   }
   return true;

@@ -24,6 +24,10 @@ enum SetOption : uint32_t {
   kOptPxat = 1 << 9,
   kOptFnx = 1 << 10,
   kOptFxx = 1 << 11,
+  kOptIfne = 1 << 12,
+  kOptIfdeq = 1 << 13,
+  kOptIfdne = 1 << 14,
+  kOptAnyComparison = kOptIfeq | kOptIfne | kOptIfdeq | kOptIfdne,
   kOptAnyTime = kOptEx | kOptPx | kOptExat | kOptPxat,
 };
 
@@ -33,11 +37,13 @@ enum class OptionsOf : uint8_t { kSet, kMsetex, kGetex, kHsetex, kHgetex };
 struct SetOptions {
   uint32_t flags = 0;
   int time_arg = 0;     // argument with the time, if there is one of kOptAnyTime; its option stands before it
-  int compare_arg = 0;  // argument with the value that IFEQ compares with
+  int compare_arg = 0;  // argument with the value or digest, if there is one of kOptAnyComparison
 
   [[nodiscard]] bool has(uint32_t any) const { return (flags & any) != 0; }
 };
 
+// The SetOption that the word names, or 0.
+uint32_t find_set_option(Slice word);
 // Reads the options in arguments [from, to). False: a syntax error was replied.
 bool parse_set_options(const Call& call, OptionsOf command, int from, int to, SetOptions* out);
 

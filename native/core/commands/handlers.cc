@@ -36,6 +36,7 @@ HandlerMap all_handlers() {
   register_set_random_commands(map);
   register_sort_commands(map);
   register_stream_commands(map);
+  register_stream_delete_commands(map);
   register_stream_group_commands(map);
   register_stream_info_commands(map);
   register_stream_read_commands(map);

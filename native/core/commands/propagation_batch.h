@@ -12,7 +12,9 @@ namespace kvasir {
 // Replaces the running command with commands "name key item ..." of bounded size. End with flush().
 class PropagationBatch {
  public:
-  PropagationBatch(const Call& call, Slice name, Slice key) : call_(call), name_(name), key_(key) {
+  PropagationBatch(const Call& call, Slice name, Slice key) : PropagationBatch(call, {name, key}) {}
+  // Every command begins with `head`.
+  PropagationBatch(const Call& call, std::initializer_list<Slice> head) : call_(call), head_(head) {
     call.propagation().suppress();
   }
 
@@ -27,7 +29,7 @@ class PropagationBatch {
 
   void flush() {
     if (ends_.empty()) return;
-    std::vector<Slice> argv = {name_, key_};
+    std::vector<Slice> argv = head_;
     size_t from = 0;
     for (const size_t end : ends_) {
       argv.emplace_back(bytes_.data() + from, end - from);
@@ -42,7 +44,7 @@ class PropagationBatch {
   static constexpr size_t kMaxArguments = 1024, kMaxBytes = 1 << 20;
 
   const Call& call_;
-  Slice name_, key_;
+  std::vector<Slice> head_;
   std::string bytes_;
   std::vector<size_t> ends_;
 };

@@ -73,6 +73,8 @@ void Engine::serve(const DbKey& key) {
 }
 
 void Engine::end_overdue_waits() {
+  core.waiting.mark_due_retries(core.mono_ms);
+  if (core.waiting.any_ready() && core.busy == nullptr && !core.loading) serve_ready();
   while (Client* c = core.waiting.overdue(core.mono_ms)) end_wait(*c, WaitEnd::kTimeout);
   if (!core.replication.waiting().empty()) serve_waiting_for_replicas();
 }

@@ -33,6 +33,7 @@ std::unique_ptr<BlockedOnKeys> BlockedClients::unblock(Client* c) {
   clients_--;
   if (what->unblock_on_gone) on_gone_ -= what->places.size();
   if (what->deadline_ms != kNoDeadline) deadlines_.erase({what->deadline_ms, c});
+  if (what->retry_ms != kNoDeadline) retries_.erase({what->retry_ms, c});
   what->places.clear();
   return what;
 }
@@ -67,6 +68,24 @@ std::vector<std::string> BlockedClients::keys_in(int db) const {
     if (key.db == db) names.push_back(key.name);
   }
   return names;
+}
+
+void BlockedClients::retry_at(Client* c, int64_t time_ms) {
+  c->waits->retry_ms = time_ms;
+  retries_.emplace(time_ms, c);
+}
+
+void BlockedClients::mark_due_retries(int64_t now_ms) {
+  for (auto it = retries_.begin(); it != retries_.end() && it->first <= now_ms; it = retries_.erase(it)) {
+    const DbKey& key = *it->second->waits->places.front().key;
+    mark_ready(key.db, key.name);
+  }
+}
+
+int64_t BlockedClients::next_deadline_ms() const {
+  if (retries_.empty()) return deadlines_.empty() ? kNoDeadline : deadlines_.begin()->first;
+  const int64_t retry = retries_.begin()->first;
+  return deadlines_.empty() ? retry : std::min(retry, deadlines_.begin()->first);
 }
 
 Client* BlockedClients::overdue(int64_t now_ms) const {

@@ -34,6 +34,7 @@ struct BlockedOnKeys {
   uint64_t order = 0;    // of blocking; 0: it blocks for the first time
   std::vector<std::pair<size_t, std::string>> new_args;  // arguments that the second run gets instead
   uint64_t run_ns = 0;                                   // time spent in the command so far
+  int64_t retry_ms = kNoDeadline;                        // see BlockedClients::retry_at()
 
   using Queue = std::map<uint64_t, Client*>;  // by order
   struct Place {
@@ -56,6 +57,11 @@ class BlockedClients {
   // Puts the client into the queue of each key: at the end, or where it was if it has blocked before. A key
   // named twice counts once.
   void block(Client* c, int db, std::vector<std::string> keys, std::unique_ptr<BlockedOnKeys> what);
+  // Runs the blocked client's command again at this monotonic time, even if no key has changed. At most once
+  // per block().
+  void retry_at(Client* c, int64_t time_ms);
+  // Marks a key ready for each client whose retry is due.
+  void mark_due_retries(int64_t now_ms);
   // Takes it out of all queues; returns what it waited for.
   std::unique_ptr<BlockedOnKeys> unblock(Client* c);
 
@@ -72,16 +78,14 @@ class BlockedClients {
 
   // The client whose time is over first and is over, or nullptr.
   [[nodiscard]] Client* overdue(int64_t now_ms) const;
-  // When the next client's time is over; kNoDeadline: never.
-  [[nodiscard]] int64_t next_deadline_ms() const {
-    return deadlines_.empty() ? kNoDeadline : deadlines_.begin()->first;
-  }
+  // The time of the next timeout or retry; kNoDeadline: never.
+  [[nodiscard]] int64_t next_deadline_ms() const;
 
  private:
   void mark_ready(int db, Slice key);
 
   std::unordered_map<DbKey, BlockedOnKeys::Queue, DbKeyHash> waiting_;
-  std::set<std::pair<int64_t, Client*>> deadlines_;
+  std::set<std::pair<int64_t, Client*>> deadlines_, retries_;
   uint64_t last_order_ = 0;
   std::vector<DbKey> ready_;  // each once
   size_t by_type_[kTypes] = {};

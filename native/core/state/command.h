@@ -67,6 +67,7 @@ enum class KeyRule : uint8_t {
   kCountAt1,
   kCountAt2,
   kStoreAndCountAt2,
+  kDelex,
 };
 
 // Which arguments are numbers of databases; numbers as DB_ARGS_NAMES in src/commands/spec.ts.

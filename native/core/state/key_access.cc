@@ -131,7 +131,7 @@ int georadius_store(std::span<const Slice> argv) {
 // STREAMS may also be the name of a group or of a stream: the options before it have to be understood.
 void xread_keys(std::span<const Slice> argv, Keys* out) {
   for (size_t i = 1; i < argv.size(); i++) {
-    if (is_word(argv[i], "block") || is_word(argv[i], "count")) {
+    if (is_word(argv[i], "block") || is_word(argv[i], "count") || is_word(argv[i], "claim")) {
       i++;
     } else if (is_word(argv[i], "group")) {
       i += 2;
@@ -157,6 +157,9 @@ void keys_by_rule(KeyRule rule, std::span<const Slice> argv, Keys* out) {
       return;
     case KeyRule::kSet:
       return out->push_back({1, set_access(argv)});
+    case KeyRule::kDelex:
+      // Whether a condition reads the value makes no difference to permissions.
+      return out->push_back({1, kKeyReadsAndWrites | kKeyDelete});
     case KeyRule::kBitfield:
       return out->push_back({1, bitfield_access(argv)});
     case KeyRule::kSort:

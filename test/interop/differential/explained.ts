@@ -4,6 +4,7 @@
  * meant). A command asks for a rule by name; without one its replies are compared byte for byte.
  */
 import { withoutProse } from '../prose.js';
+import { REDIS_ONLY_COMMANDS } from '../valkey-commands.js';
 import { items, type Reply, text } from './resp.js';
 
 export interface Rule {
@@ -60,11 +61,11 @@ const closeLists =
 const closeTimes = closeIntegers(CLOCK_TOLERANCE_MS);
 const TIME_FIELDS = new Set(['idle', 'inactive', 'seen-time', 'active-time']);
 
-/** Where a reply of XPENDING or XINFO holds a time: behind a name, or in [id, (consumer,) time, deliveries]. */
+/** Where a reply holds a time: behind a name, or in [id, (consumer or fields,) time, deliveries]. */
 const isTime = (list: readonly Reply[], i: number): boolean => {
   const kinds = list.map((item) => item.type).join('');
   if (i > 0 && list[i - 1]!.type === '$' && TIME_FIELDS.has(text(list[i - 1]!))) return true;
-  return (kinds === '$$::' && i === 2) || (kinds === '$::' && i === 1);
+  return ((kinds === '$$::' || kinds === '$*::') && i === 2) || (kinds === '$::' && i === 1);
 };
 
 const sameButTimes = (a: Reply, b: Reply): boolean => {
@@ -228,11 +229,13 @@ export const rules = {
     same: (a) => a.type === '-' && text(a) === 'ERR Invalid command specified',
   },
   'subset of commands': {
-    reason: 'a command not yet built is not listed; whatever is listed must exist in Valkey',
+    reason:
+      'a command not yet built is not listed; whatever is listed must exist in Valkey or come from Redis',
     same: (a, b) => {
-      if (a.type === ':' && b.type === ':') return Number(text(a)) <= Number(text(b));
-      const known = new Set(items(b).map(unorderedForm));
-      return a.type === b.type && a.type !== '-' && items(a).every((item) => known.has(unorderedForm(item)));
+      if (a.type === ':' && b.type === ':')
+        return Number(text(a)) <= Number(text(b)) + REDIS_ONLY_COMMANDS.length;
+      const known = new Set([...items(b).map(text), ...REDIS_ONLY_COMMANDS]);
+      return a.type === b.type && a.type !== '-' && items(a).every((item) => known.has(text(item)));
     },
   },
 } as const satisfies Record<string, Rule>;

@@ -6,6 +6,7 @@
 #include "commands/bitmap/bitmap.h"
 #include "commands/handlers.h"
 #include "commands/key_batch.h"
+#include "commands/propagation_batch.h"
 #include "commands/string/string_value.h"
 #include "simd/kernels.h"
 
@@ -13,21 +14,17 @@ namespace kvasir {
 
 namespace {
 
-enum class BitOp : uint8_t { kAnd, kOr, kXor, kNot };
+// Valkey 9.1 lacks those from kOne on. Those from kDiff on set the first source against the union of the
+// others.
+enum class BitOp : uint8_t { kAnd, kOr, kXor, kNot, kOne, kDiff, kDiff1, kAndOr };
+constexpr const char* kBitOpNames[] = {"AND", "OR", "XOR", "NOT", "ONE", "DIFF", "DIFF1", "ANDOR"};
 
 bool parse_operation(Slice name, BitOp* op) {
-  if (equals_nocase(name, "AND")) {
-    *op = BitOp::kAnd;
-  } else if (equals_nocase(name, "OR")) {
-    *op = BitOp::kOr;
-  } else if (equals_nocase(name, "XOR")) {
-    *op = BitOp::kXor;
-  } else if (equals_nocase(name, "NOT")) {
-    *op = BitOp::kNot;
-  } else {
-    return false;
+  for (size_t i = 0; i < std::size(kBitOpNames); i++) {
+    *op = static_cast<BitOp>(i);
+    if (equals_nocase(name, kBitOpNames[i])) return true;
   }
-  return true;
+  return false;
 }
 
 // A source; the digits of a number are kept here.
@@ -50,25 +47,60 @@ Slice part_of(Slice s, size_t from, size_t n) {
 
 const uint8_t* bytes_of(Slice s) { return reinterpret_cast<const uint8_t*>(s.data); }
 
+constexpr size_t kBitOpPiece = 8192;
+
+// AND, OR or XOR of the bytes [from, from + n) of the sources.
+void fold_piece(BitOp op, std::span<const Source> sources, size_t from, size_t n, uint8_t* out) {
+  const simd::Kernels& k = simd::kernels();
+  const auto kernel = op == BitOp::kAnd ? k.bit_and : op == BitOp::kOr ? k.bit_or : k.bit_xor;
+  Slice s = part_of(sources[0].bytes(), from, n);
+  memcpy(out, s.data, s.size);
+  memset(out + s.size, 0, n - s.size);
+  for (const Source& source : sources.subspan(1)) {
+    s = part_of(source.bytes(), from, n);
+    kernel(out, out, bytes_of(s), s.size);
+    if (op == BitOp::kAnd) memset(out + s.size, 0, n - s.size);
+  }
+}
+
+// DIFF, DIFF1 or ANDOR.
+void contrast_piece(BitOp op, std::span<const Source> sources, size_t from, size_t n, uint8_t* out) {
+  const simd::Kernels& k = simd::kernels();
+  fold_piece(BitOp::kOr, sources.subspan(1), from, n, out);
+  const Slice first = part_of(sources[0].bytes(), from, n);
+  // DIFF is (others & first) ^ first, and DIFF1 is (others | first) ^ first.
+  (op == BitOp::kDiff1 ? k.bit_or : k.bit_and)(out, out, bytes_of(first), first.size);
+  if (op != BitOp::kAndOr) k.bit_xor(out, out, bytes_of(first), first.size);
+  if (op != BitOp::kDiff1) memset(out + first.size, 0, n - first.size);
+}
+
+void exactly_one_piece(std::span<const Source> sources, size_t from, size_t n, uint8_t* out) {
+  uint8_t seen[kBitOpPiece];
+  memset(seen, 0, n);
+  memset(out, 0, n);
+  for (const Source& source : sources) {
+    const Slice s = part_of(source.bytes(), from, n);
+    const uint8_t* bits = bytes_of(s);
+    for (size_t i = 0; i < s.size; i++) {
+      out[i] = (out[i] & ~bits[i]) | (bits[i] & ~seen[i]);
+      seen[i] |= bits[i];
+    }
+  }
+}
+
 // Strings count as if they went on with zeros. A piece of the result goes through all sources before the next
 // one is begun, so that it stays in the first cache.
 void combine(BitOp op, const std::vector<Source>& sources, uint8_t* out, size_t size) {
-  constexpr size_t kPiece = 8192;
-  const simd::Kernels& k = simd::kernels();
-  const auto kernel = op == BitOp::kAnd ? k.bit_and : op == BitOp::kOr ? k.bit_or : k.bit_xor;
-  for (size_t from = 0; from < size; from += kPiece, out += kPiece) {
-    const size_t n = std::min(kPiece, size - from);
-    Slice s = part_of(sources[0].bytes(), from, n);
+  for (size_t from = 0; from < size; from += kBitOpPiece) {
+    const size_t n = std::min(kBitOpPiece, size - from);
     if (op == BitOp::kNot) {
-      k.bit_not(out, bytes_of(s), n);
-      continue;
-    }
-    memcpy(out, s.data, s.size);
-    memset(out + s.size, 0, n - s.size);
-    for (size_t i = 1; i < sources.size(); i++) {
-      s = part_of(sources[i].bytes(), from, n);
-      kernel(out, out, bytes_of(s), s.size);
-      if (op == BitOp::kAnd) memset(out + s.size, 0, n - s.size);
+      simd::kernels().bit_not(out + from, bytes_of(sources[0].bytes()) + from, n);
+    } else if (op == BitOp::kOne) {
+      exactly_one_piece(sources, from, n, out + from);
+    } else if (op >= BitOp::kDiff) {
+      contrast_piece(op, sources, from, n, out + from);
+    } else {
+      fold_piece(op, sources, from, n, out + from);
     }
   }
 }
@@ -79,6 +111,11 @@ void bitop_command(Call& call) {
   if (op == BitOp::kNot && call.argc() != 4) {
     return call.reply().error("ERR BITOP NOT must be called with a single source key.");
   }
+  if (op >= BitOp::kDiff && call.argc() < 5) {
+    return call.reply().errorf("ERR BITOP %s must be called with at least two source keys.",
+                               kBitOpNames[static_cast<size_t>(op)]);
+  }
+  const bool propagate_result = op >= BitOp::kOne && call.propagating();
   Keyspace& ks = call.ks();
   Database& db = call.db();
   std::vector<Source> sources(static_cast<size_t>(call.argc() - 3));
@@ -102,6 +139,7 @@ void bitop_command(Call& call) {
   const KeyRef target = call.key(2);
   if (size == 0) {
     if (ks.remove(db, target, ks.lazyfree_server_del)) {
+      if (propagate_result) propagate_overwrite(call, target.key);
       ks.modified(db, target.key);
       ks.notify(kNotifyGeneric, "del", target.key, db);
       ks.dirty++;
@@ -117,6 +155,9 @@ void bitop_command(Call& call) {
     combine(op, sources, reinterpret_cast<uint8_t*>(b->data()), size);
     result = Entry::make_buffer(target.key, b);
   }
+  if (propagate_result)
+    propagate_string(call, target.key,
+                     result->embedded() ? result->embedded_value() : result->buffer()->slice());
   ks.set(db, target, result);
   ks.modified(db, target.key);
   ks.notify(kNotifyString, "set", target.key, db);

@@ -1,6 +1,9 @@
 // Deadlines of fields: HEXPIRE, HTTL, HPERSIST and their kin.
 #include "commands/hash/hash_deadline.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
 
@@ -27,10 +30,28 @@ FieldPersisted persist_field(HashEdit* edit, Slice field) {
   return FieldPersisted::kPersisted;
 }
 
+bool rerun_with_options_first(const Call& call, int words) {
+  FieldList list;
+  int64_t fields;
+  if (!call.must_obey() || !find_field_list(call, 2, &list) || !parse_i64(call.arg(list.token + 1), &fields))
+    return false;
+  if (fields < 1 || fields > (call.argc() - list.first - 1) / words) return false;
+  const int options = list.first + static_cast<int>(fields) * words;
+  std::vector<Slice> argv(call.argv.begin(), call.argv.end());
+  // A second FIELDS would rotate the arguments forever.
+  if (std::any_of(argv.begin() + options, argv.end(), [](Slice s) { return equals_nocase(s, "fields"); }))
+    return false;
+  std::rotate(argv.begin() + list.token, argv.begin() + options, argv.end());
+  Call reordered{call.core, call.client, call.command, argv, nullptr, call.first_hash};
+  call.command.handler(reordered);
+  return true;
+}
+
 namespace {
 
 // HEXPIRE key time [NX | XX | GT | LT] FIELDS numfields field ...
 void expire(const Call& call, TimeUnit unit, int64_t base_ms) {
+  if (rerun_with_options_first(call, 1)) return;
   FieldList list;
   uint32_t conditions = 0;
   if (!find_field_list(call, 3, &list)) return call.reply().error(kFieldCountMismatch);

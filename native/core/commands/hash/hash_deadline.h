@@ -17,4 +17,9 @@ FieldPersisted persist_field(HashEdit* edit, Slice field);
 
 void register_hash_extended_commands(HandlerMap& map);
 
+// Redis accepts options after the field list and propagates them there. For such a command from a primary or
+// an AOF, runs the handler again with the options moved before FIELDS and returns true. Each field has
+// `words` arguments.
+bool rerun_with_options_first(const Call& call, int words);
+
 }  // namespace kvasir

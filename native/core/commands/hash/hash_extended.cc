@@ -146,7 +146,9 @@ class SetWithDeadline {
   int64_t deadline_ = kNoExpiry;
 };
 
-void hsetex_command(Call& call) { SetWithDeadline(call).run(); }
+void hsetex_command(Call& call) {
+  if (!rerun_with_options_first(call, 2)) SetWithDeadline(call).run();
+}
 
 // ------------------------------------------------------------------ HGETEX
 

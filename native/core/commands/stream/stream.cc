@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "commands/handlers.h"
 #include "commands/stream/stream_args.h"
+#include "commands/stream/stream_delete.h"
 
 namespace kvasir {
 
@@ -23,6 +24,7 @@ uint64_t default_limit(const Call& call) {
 
 struct TrimArguments {
   StreamTrim rule;
+  ReferencePolicy policy = ReferencePolicy::kUnspecified;
   int threshold_arg = 0;
   int64_t limit = 0;
   bool limited = false;
@@ -60,6 +62,7 @@ bool parse_trim_option(const Call& call, int* arg, TrimArguments* a, bool* taken
   *taken = true;
   if (more && equals_nocase(word, "maxlen")) return parse_threshold(call, StreamTrim::By::kLength, arg, a);
   if (more && equals_nocase(word, "minid")) return parse_threshold(call, StreamTrim::By::kId, arg, a);
+  if (parse_reference_policy(word, &a->policy)) return true;
   *taken = more && equals_nocase(word, "limit");
   if (!*taken) return true;
   if (!parse_number(call, ++*arg, &a->limit)) return false;
@@ -109,6 +112,7 @@ void rewrite_threshold(std::vector<Slice>* argv, const TrimArguments& a, const S
 struct AddArguments {
   TrimArguments trim;
   bool create = true;
+  bool idempotent = false;  // IDMP or IDMPAUTO, from a Redis primary or its AOF
   bool id_given = false, seq_given = false;
   StreamId id;
   int id_arg = 0;
@@ -124,6 +128,16 @@ bool parse_add(const Call& call, AddArguments* a) {
     if (taken) continue;
     if (equals_nocase(word, "nomkstream")) {
       a->create = false;
+      continue;
+    }
+    if (equals_nocase(word, "idmp") || equals_nocase(word, "idmpauto")) {
+      if (!call.must_obey()) {
+        call.reply().error(
+            "ERR XADD with IDMP or IDMPAUTO is not supported. Use explicit entry IDs to reject duplicates.");
+        return false;
+      }
+      a->idempotent = true;
+      i += equals_nocase(word, "idmp") ? 2 : 1;
       continue;
     }
     // What is no option is the id, whether it is one or not.
@@ -156,8 +170,15 @@ bool choose_id(const Call& call, const Stream& s, const AddArguments& a, StreamI
 }
 
 void propagate_add(const Call& call, const AddArguments& a, const Stream& s, Slice id) {
+  if (!call.propagating()) return;
+  if (a.trim.policy != ReferencePolicy::kUnspecified) {
+    // This goes before the commands that trim_stream() has propagated.
+    std::vector<Slice> argv{"XADD", call.arg(1), id};
+    argv.insert(argv.end(), call.argv.begin() + a.id_arg + 1, call.argv.end());
+    return call.propagation().rewrite(argv);
+  }
   const bool trimmed_about = a.trim.rule.whole_nodes;
-  if (!call.propagating() || (a.id_given && a.seq_given && !trimmed_about)) return;
+  if (a.id_given && a.seq_given && !trimmed_about) return;
   std::vector<Slice> argv(call.argv.begin(), call.argv.end());
   std::string threshold;
   if (trimmed_about) rewrite_threshold(&argv, a.trim, s, &threshold);
@@ -176,6 +197,8 @@ void xadd_command(Call& call) {
   if (a.id_given && a.seq_given && a.id.is_zero()) {
     return reply.error("ERR The ID specified in XADD must be greater than 0-0");
   }
+  // Redis also propagates a duplicate that it did not add. Only then is the ID still "*".
+  if (a.idempotent && !a.id_given) return reply.null();
   Keyspace& ks = call.ks();
   Database& db = call.db();
   const KeyRef k = call.key(1);
@@ -204,8 +227,13 @@ void xadd_command(Call& call) {
   const StreamIdText text(id);
   ks.notify(kNotifyStream, "xadd", k.key, db);
   ks.dirty++;
-  reply.bulk(text.slice());
-  if (s->trim(a.trim.rule) > 0) ks.notify(kNotifyStream, "xtrim", k.key, db);
+  if (a.idempotent) {
+    reply.errorf("ERR IDMP is not supported: the entry was added to '%.128s' without its idempotency ID",
+                 k.key.str().c_str());
+  } else {
+    reply.bulk(text.slice());
+  }
+  if (trim_stream(call, s, a.trim.rule, a.trim.policy) > 0) ks.notify(kNotifyStream, "xtrim", k.key, db);
   propagate_add(call, a, *s, text.slice());
   ks.modified(db, k.key);
   ks.ready(db, k.key, Type::kStream);
@@ -225,10 +253,10 @@ void xtrim_command(Call& call) {
   if (s.wrong) return;
   if (!s) return call.reply().integer(0);
   Keyspace& ks = call.ks();
-  const uint64_t gone = s->trim(a.rule);
+  const uint64_t gone = trim_stream(call, s.stream, a.rule, a.policy);
   if (gone > 0) {
     ks.notify(kNotifyStream, "xtrim", call.arg(1), call.db());
-    if (a.rule.whole_nodes && call.propagating()) {
+    if (a.rule.whole_nodes && a.policy == ReferencePolicy::kUnspecified && call.propagating()) {
       std::vector<Slice> argv(call.argv.begin(), call.argv.end());
       std::string threshold;
       rewrite_threshold(&argv, a, *s.stream, &threshold);

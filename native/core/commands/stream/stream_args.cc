@@ -99,8 +99,8 @@ bool parse_number(const Call& call, int arg, int64_t* n) {
 }
 
 bool parse_stream_ids(const Call& call, int first, StreamIds* ids) {
-  for (int i = first; i < call.argc(); i++) {
-    if (!parse_stream_id(call, i, &(*ids)[static_cast<size_t>(i - first)])) return false;
+  for (StreamId& id : *ids) {
+    if (!parse_stream_id(call, first++, &id)) return false;
   }
   return true;
 }
@@ -129,9 +129,9 @@ WritableStream read_write_stream(const Call& call, int key_arg) {
 
 void reply_id(const Call& call, const StreamId& id) { call.reply().bulk(StreamIdText(id).slice()); }
 
-void reply_entry(const Call& call, const StreamReader& reader) {
+void reply_entry(const Call& call, const StreamReader& reader, int extra) {
   Reply& reply = call.reply();
-  reply.array(2);
+  reply.array(2 + extra);
   reply_id(call, reader.id());
   reply.array(static_cast<int64_t>(reader.fields() * 2));
   const auto item = [&reply](const ListpackItem& i) {
@@ -174,6 +174,12 @@ Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name,
   }
   c->seen_ms = call.ks().now_ms;
   return c;
+}
+
+void record_delivery(const Call& call, Slice key, StreamGroup* g, const StreamId& id, PendingEntry* entry,
+                     int64_t delivered_ms) {
+  g->set_delivery_time(id, entry, delivered_ms);
+  if (g->has_delivery_order()) call.ks().ready(call.db(), key, Type::kStream);
 }
 
 void propagate_claim(const Call& call, Slice key, const StreamGroup& g, Slice id, const PendingEntry& p) {

@@ -45,7 +45,7 @@ class FewOrMany {
   std::vector<T> many_;
 };
 using StreamIds = FewOrMany<StreamId>;
-// The ids from argument `first` to the last one.
+// The ids from argument `first` on, as many as `ids` holds.
 bool parse_stream_ids(const Call& call, int first, StreamIds* ids);
 
 // --- streams ---
@@ -66,8 +66,9 @@ WritableStream read_write_stream(const Call& call, int key_arg);
 
 // --- replies ---
 void reply_id(const Call& call, const StreamId& id);
-// The entry that the reader is at: its id and an array of fields and values.
-void reply_entry(const Call& call, const StreamReader& reader);
+// The entry that the reader is at: its id and an array of fields and values. The caller appends `extra`
+// elements.
+void reply_entry(const Call& call, const StreamReader& reader, int extra = 0);
 // Entries of an interval as an array; count 0: all.
 void reply_entries(const Call& call, const Stream& s, const StreamId& from, const StreamId& to,
                    uint64_t count, bool backwards = false);
@@ -77,6 +78,9 @@ void subcommand_syntax_error(const Call& call, const char* container);
 // Creates the consumer if it is not there, with event and propagation, and notes that it was seen.
 // `claim_follows`: the caller will propagate an XCLAIM for it, which creates it on replicas.
 Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool claim_follows = false);
+// Sets the delivery time, and lets clients that are blocked with CLAIM recompute their wait.
+void record_delivery(const Call& call, Slice key, StreamGroup* g, const StreamId& id, PendingEntry* entry,
+                     int64_t delivered_ms);
 // The pending entry as replicas shall have it: XCLAIM with all that it says.
 void propagate_claim(const Call& call, Slice key, const StreamGroup& g, Slice id, const PendingEntry& p);
 // How far the group has read: XGROUP SETID.

@@ -346,7 +346,7 @@ bool claim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, const
   bool added;
   PendingEntry& entry = g->assign(id, c, &added);
   if (added) entry.deliveries = 1;
-  entry.delivered_ms = a.delivered_ms;
+  record_delivery(call, key, g, id, &entry, a.delivered_ms);
   if (a.deliveries >= 0) {
     entry.deliveries = static_cast<uint64_t>(a.deliveries);
   } else if (!a.just_id) {
@@ -454,7 +454,8 @@ void autoclaim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, c
       place.next();
       if (a.min_idle_ms != 0 && idle < a.min_idle_ms) continue;
       PendingEntry& entry = g->assign(id, c);
-      entry.delivered_ms = c->active_ms = now;
+      record_delivery(call, key, g, id, &entry, now);
+      c->active_ms = now;
       if (!a.just_id) entry.deliveries++;
       propagate_claim(call, key, *g, text.slice(), entry);
       out->claimed.push_back(id);

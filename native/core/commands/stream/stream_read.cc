@@ -1,7 +1,8 @@
 // XREAD and XREADGROUP: reading several streams, at once or when one of them has something.
 //
 // A client that waits runs its command again, whole, when a stream is added to. XREADGROUP also runs again
-// when a key goes or its group does, to say that there is nothing to wait for any more.
+// when a key goes or its group does, to say that there is nothing to wait for any more. With CLAIM it also
+// runs again when the oldest pending entry has been idle for long enough.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "commands/handlers.h"
 #include "commands/stream/stream_args.h"
 #include "state/blocking.h"
+#include "types/stream/delivery_order.h"
 
 namespace kvasir {
 
@@ -23,6 +25,8 @@ struct ReadArguments {
   uint64_t count = 0;  // 0: all
   bool blocks = false, acknowledged = false;
   int64_t deadline_ms = kNoDeadline;
+  bool claims_idle = false;  // CLAIM
+  int64_t min_idle_ms = 0;
 
   [[nodiscard]] int key_arg(int i) const { return first + i; }
   [[nodiscard]] int id_arg(int i) const { return first + streams + i; }
@@ -63,6 +67,15 @@ bool parse_read(const Call& call, ReadArguments* a) {
       }
       a->first = i + 1;
       a->streams = more / 2;
+    } else if (more > 0 && equals_nocase(word, "claim")) {
+      if (!a->group_command) return only_for_groups(call, "CLAIM");
+      const bool number = parse_i64(call.arg(++i), &a->min_idle_ms);
+      if (!number || a->min_idle_ms < 0) {
+        reply.errorf("ERR min-idle-time %s",
+                     number ? "must be a positive integer" : "is not an integer or out of range");
+        return false;
+      }
+      a->claims_idle = true;
     } else if (more > 1 && equals_nocase(word, "group")) {
       if (!a->group_command) return only_for_groups(call, "GROUP");
       a->group_arg = i + 1;
@@ -150,6 +163,61 @@ bool find_sources(const Call& call, const ReadArguments& a, Sources* sources) {
   return true;
 }
 
+// ------------------------------------------------------------------ CLAIM
+
+// Delivery times from a file or a former primary can have any value.
+int64_t idle_since(const Call& call, int64_t delivered_ms) {
+  return call.ks().now_ms - std::clamp<int64_t>(delivered_ms, 0, call.ks().now_ms);
+}
+
+// Pending entries that were deleted from the stream cannot be claimed.
+bool is_claimable(const Stream& s, const StreamId& id) { return id >= s.first_id && s.contains(id); }
+
+// The pending entries that CLAIM takes now, longest idle first.
+std::vector<StreamId> find_idle_entries(const Call& call, const ReadArguments& a, const Source& from) {
+  std::vector<StreamId> ids;
+  if (!a.claims_idle || !from.undelivered) return ids;
+  for (auto p = from.group->delivery_order().oldest(); p && (a.count == 0 || ids.size() < a.count);
+       p.next()) {
+    if (idle_since(call, p.key().delivered_ms) < a.min_idle_ms) break;
+    if (is_claimable(*from.stream, p.value())) ids.push_back(p.value());
+  }
+  return ids;
+}
+
+void reply_entry_with_history(const Call& call, const StreamReader& reader, int64_t idle_ms,
+                              uint64_t deliveries) {
+  reply_entry(call, reader, 2);
+  call.reply().integer(idle_ms);
+  call.reply().integer(static_cast<int64_t>(deliveries));
+}
+
+void claim_idle_entry(const Call& call, Slice key, const Source& from, Consumer* c, const StreamId& id) {
+  StreamReader reader(*from.stream, id, id);
+  reader.next();
+  PendingEntry& entry = from.group->assign(id, c);
+  reply_entry_with_history(call, reader, idle_since(call, entry.delivered_ms), entry.deliveries);
+  record_delivery(call, key, from.group, id, &entry, call.ks().now_ms);
+  c->active_ms = call.ks().now_ms;
+  if (entry.deliveries < INT64_MAX) entry.deliveries++;
+  propagate_claim(call, key, *from.group, StreamIdText(id).slice(), entry);
+}
+
+// Schedules the blocked client to run again when the first pending entry reaches the idle time.
+void schedule_claim(const Call& call, const ReadArguments& a, Sources* sources) {
+  int64_t longest_idle = -1;
+  for (const Source& from : *sources) {
+    auto p = from.group->delivery_order().oldest();
+    while (p && !is_claimable(*from.stream, p.value())) p.next();
+    if (p) longest_idle = std::max(longest_idle, idle_since(call, p.key().delivered_ms));
+  }
+  if (longest_idle < 0) return;
+  // Idle times follow the wall clock. The limit bounds the delay after that clock has been set forward.
+  constexpr int64_t kLongestWaitMs = 10'000;
+  call.core.waiting.retry_at(&call.client,
+                             call.core.mono_ms + std::min(a.min_idle_ms - longest_idle, kLongestWaitMs));
+}
+
 // ------------------------------------------------------------------ replying
 
 // What the consumer was given before and has not acknowledged, in the order of ids.
@@ -168,34 +236,36 @@ void reply_history(const Call& call, Slice key, const Stream& s, StreamGroup& g,
     }
     reply_entry(call, reader);
     PendingEntry& entry = g.change(p.key());
-    entry.delivered_ms = call.ks().now_ms;
+    record_delivery(call, key, &g, p.key(), &entry, call.ks().now_ms);
     entry.deliveries++;
     propagate_claim(call, key, g, StreamIdText(p.key()).slice(), entry);
   }
   call.reply().end_array(head, static_cast<int64_t>(n));
 }
 
-// Entries that the group has not delivered yet: they become the consumer's.
-void deliver(const Call& call, Slice key, const Source& from, Consumer* c, uint64_t count,
-             bool acknowledged) {
+// Gives the consumer the `idle` pending entries, then those that the group has not delivered yet.
+void deliver(const Call& call, const ReadArguments& a, Slice key, const Source& from, Consumer* c,
+             std::span<const StreamId> idle) {
   const Output::Mark head = call.reply().begin_aggregate();
+  for (const StreamId& id : idle) claim_idle_entry(call, key, from, c, id);
   StreamGroup& g = *from.group;
   StreamId start = from.after;
-  start.increment();
+  const bool has_new = start.increment();
   StreamReader reader(*from.stream, start, StreamId::greatest());
-  uint64_t n = 0;
+  uint64_t n = idle.size();
   bool advanced = false;
-  while ((count == 0 || n < count) && reader.next()) {
+  while (has_new && (a.count == 0 || n < a.count) && reader.next()) {
     n++;
     if (reader.id() > g.last_id) {
       from.stream->advance(&g, reader.id());
       advanced = true;
     }
-    reply_entry(call, reader);
-    if (acknowledged) continue;
+    a.claims_idle ? reply_entry_with_history(call, reader, 0, 0) : reply_entry(call, reader);
+    if (a.acknowledged) continue;
     // After XGROUP SETID it may be pending already, for whomever.
     PendingEntry& entry = g.assign(reader.id(), c);
-    entry.delivered_ms = c->active_ms = call.ks().now_ms;
+    record_delivery(call, key, &g, reader.id(), &entry, call.ks().now_ms);
+    c->active_ms = call.ks().now_ms;
     entry.deliveries = 1;
     propagate_claim(call, key, g, StreamIdText(reader.id()).slice(), entry);
   }
@@ -225,7 +295,8 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
       continue;
     }
     call.ks().stats.hits++;
-    const bool something = has_something(&from);
+    const std::vector<StreamId> idle = find_idle_entries(call, a, from);
+    const bool something = has_something(&from) || !idle.empty();
     Consumer* c = nullptr;
     const bool claims = something && from.undelivered && !a.acknowledged;
     if (from.group != nullptr) c = seen_consumer(call, key, from.group, call.arg(a.group_arg + 1), claims);
@@ -240,7 +311,7 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
       continue;
     }
     if (from.undelivered) {
-      deliver(call, key, from, c, a.count, a.acknowledged);
+      deliver(call, a, key, from, c, idle);
     } else {
       StreamId start = from.after;
       start.increment();
@@ -256,6 +327,7 @@ void wait_for_entries(const Call& call, const ReadArguments& a, Sources* sources
   keys.reserve(static_cast<size_t>(a.streams));
   for (int i = 0; i < a.streams; i++) keys.push_back(call.arg(a.key_arg(i)).str());
   BlockedOnKeys& waits = call.block(Type::kStream, std::move(keys), a.deadline_ms, a.group_command);
+  if (a.claims_idle) schedule_claim(call, a, sources);
   for (int i = 0; i < a.streams; i++) {
     if (!is_sign(call.arg(a.id_arg(i)), '$')) continue;
     // When it runs again it wants what has come since now.

@@ -7,6 +7,7 @@
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
 #include "commands/key_batch.h"
+#include "commands/string/string_condition.h"
 #include "commands/string/string_value.h"
 #include "state/core.h"
 
@@ -113,19 +114,18 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
   Database& db = call.db();
   const KeyRef k = call.key(1);
   const bool get = options.has(kOptGet);
-  if (get && !reply_value_of(call, k)) return;
+  if (get) {
+    const Entry* old = ks.lookup_read(db, k);
+    if (old != nullptr && old->type() != Type::kString) return call.wrong_type();
+  }
 
   const EntrySlot slot = ks.find_write(db, k);
   const bool found = static_cast<bool>(slot);
-  bool set = true;
-  if (options.has(kOptIfeq) && found) {
-    if (slot.get()->type() != Type::kString) return call.wrong_type();
-    char tmp[24];
-    set = slot.get()->string_value(tmp) == call.arg(options.compare_arg);
-  } else if (options.has(kOptIfeq)) {
-    set = false;
-  }
-  if ((options.has(kOptNx) && found) || (options.has(kOptXx) && !found)) set = false;
+  bool set = !options.has(found ? kOptNx : kOptXx);
+  if (set && options.has(kOptAnyComparison) &&
+      !compare_string(call, found ? slot.get() : nullptr, options, &set))
+    return;
+  if (get) found ? reply_string(call, slot.get()) : call.reply().null();
   if (!set) {
     if (!get) reply_set(call, kind, false);
     return;
@@ -144,7 +144,10 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
   if (expires) ks.notify(kNotifyGeneric, "expire", k.key, db);
   if (!get) reply_set(call, kind, true);
   if (!call.propagating()) return;
-  if (expires) {
+  if (options.has(kOptIfne | kOptIfdeq | kOptIfdne)) {
+    // Valkey 9.1 lacks these conditions.
+    propagate_string(call, k.key, call.arg(value_arg), deadline_ms);
+  } else if (expires) {
     if (!options.has(kOptPxat)) propagate_set_with_deadline(call, value_arg, deadline_ms);
   } else if (get) {
     propagate_without_get(call, options);
@@ -231,16 +234,6 @@ void getex_command(Call& call) {
   ks.dirty++;
 }
 
-// Deletes the existing key k, as DEL does.
-void delete_key(const Call& call, const KeyRef& k) {
-  Keyspace& ks = call.ks();
-  ks.remove(call.db(), k, false);
-  if (call.propagating()) call.propagation().rewrite({"DEL", k.key});
-  ks.modified(call.db(), k.key);
-  ks.notify(kNotifyGeneric, "del", k.key, call.db());
-  ks.dirty++;
-}
-
 void getdel_command(Call& call) {
   const KeyRef k = call.key(1);
   const Entry* e = call.ks().lookup_read(call.db(), k);
@@ -251,16 +244,6 @@ void getdel_command(Call& call) {
   if (e->type() != Type::kString) return call.wrong_type();
   reply_string(call, e);
   delete_key(call, k);
-}
-
-void delifeq_command(Call& call) {
-  const KeyRef k = call.key(1);
-  const Entry* e = call.ks().lookup_write(call.db(), k);
-  if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
-  char tmp[24];
-  const bool equal = e != nullptr && e->string_value(tmp) == call.arg(2);
-  if (equal) delete_key(call, k);
-  call.reply().integer(equal ? 1 : 0);
 }
 
 // ------------------------------------------------------------------ many keys
@@ -409,7 +392,6 @@ void setrange_command(Call& call) {
 
 void register_string_commands(HandlerMap& map) {
   map["append"] = append_command;
-  map["delifeq"] = delifeq_command;
   map["get"] = get_command;
   map["getdel"] = getdel_command;
   map["getex"] = getex_command;
@@ -426,7 +408,9 @@ void register_string_commands(HandlerMap& map) {
   map["setrange"] = setrange_command;
   map["strlen"] = strlen_command;
   map["substr"] = getrange_command;
+  register_string_condition_commands(map);
   register_string_counter_commands(map);
+  register_string_increx_command(map);
   register_string_lcs_command(map);
 }
 

@@ -214,6 +214,22 @@ StringEditor::StringEditor(const Call& call, const KeyRef& k, EntrySlot slot, si
   }
 }
 
+void propagate_string(const Call& call, Slice key, Slice value, int64_t deadline_ms) {
+  if (!call.propagating()) return;
+  if (deadline_ms == kNoExpiry) return call.propagation().rewrite({"SET", key, value});
+  char digits[kInt64Chars];
+  call.propagation().rewrite({"SET", key, value, "PXAT", Slice(digits, format_i64(digits, deadline_ms))});
+}
+
+void delete_key(const Call& call, const KeyRef& k, bool lazy) {
+  Keyspace& ks = call.ks();
+  ks.remove(call.db(), k, lazy);
+  if (call.propagating()) call.propagation().rewrite({lazy ? "UNLINK" : "DEL", k.key});
+  ks.modified(call.db(), k.key);
+  ks.notify(kNotifyGeneric, "del", k.key, call.db());
+  ks.dirty++;
+}
+
 bool check_string_size(const Call& call, int64_t size, size_t more) {
   if (call.must_obey()) return true;
   int64_t total;

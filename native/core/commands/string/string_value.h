@@ -37,6 +37,11 @@ void store_string(const Call& call, const KeyRef& k, int value_arg, int64_t dead
 // The same when the key was looked up already: slot is where it is, or nothing if it is not there.
 void store_string(const Call& call, const KeyRef& k, EntrySlot slot, int value_arg, int64_t deadline_ms);
 
+// Propagates the command as a SET of its result.
+void propagate_string(const Call& call, Slice key, Slice value, int64_t deadline_ms = kNoExpiry);
+// Deletes the existing key k, with the event and the propagation of DEL or, if `lazy`, UNLINK.
+void delete_key(const Call& call, const KeyRef& k, bool lazy = false);
+
 // Makes the string at `slot` raw, unshared and `size` bytes long, with room to grow, and returns its bytes.
 // Added bytes are not initialised. The entry may move, but `slot` stays valid.
 char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot, size_t size);

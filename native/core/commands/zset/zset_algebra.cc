@@ -13,7 +13,7 @@ namespace kvasir {
 namespace {
 
 enum class Op : uint8_t { kUnion, kInter, kDiff };
-enum class Aggregate : uint8_t { kSum, kMin, kMax };
+enum class Aggregate : uint8_t { kSum, kMin, kMax, kCount };
 
 // An input: a sorted set, or a set, whose members have the score 1. That it may be a set is known here only.
 class Source {
@@ -61,6 +61,9 @@ double combine(double a, double b, Aggregate how) {
   return std::isnan(sum) ? 0 : sum;  // +inf and -inf
 }
 
+// COUNT is SUM with every score taken as 1.
+double input_score(double score, Aggregate how) { return how == Aggregate::kCount ? 1 : score; }
+
 double weighted(double score, double weight) {
   const double v = score * weight;
   return std::isnan(v) ? 0 : v;  // inf and 0
@@ -70,6 +73,7 @@ struct AlgebraCall {
   Op op;
   bool store, count_only;
   Aggregate aggregate = Aggregate::kSum;
+  bool names_count = false;  // even if a later AGGREGATE overrides it
   bool scores = false;
   int64_t limit = 0;
 };
@@ -94,6 +98,9 @@ bool parse_algebra_options(const Call& call, int at, AlgebraCall* a, std::vector
         a->aggregate = Aggregate::kMin;
       } else if (equals_nocase(how, "max")) {
         a->aggregate = Aggregate::kMax;
+      } else if (equals_nocase(how, "count")) {
+        a->aggregate = Aggregate::kCount;
+        a->names_count = true;
       } else {
         call.syntax_error();
         return false;
@@ -118,11 +125,11 @@ template <class F>
 void intersect(const std::vector<Source>& sources, Aggregate how, F&& visit) {
   const Source& smallest = sources[0];
   smallest.for_each([&](const Slice& member, double own) {
-    double score = weighted(own, smallest.weight);
+    double score = weighted(input_score(own, how), smallest.weight);
     for (size_t j = 1; j < sources.size(); j++) {
       double other = own;
       if (!sources[j].same_as(smallest) && !sources[j].score_of(member, &other)) return true;
-      score = combine(score, other * sources[j].weight, how);
+      score = combine(score, input_score(other, how) * sources[j].weight, how);
     }
     return static_cast<bool>(visit(member, score));
   });
@@ -131,7 +138,7 @@ void intersect(const std::vector<Source>& sources, Aggregate how, F&& visit) {
 void unite(const std::vector<Source>& sources, Aggregate how, ZsetBuilder* result) {
   for (const Source& s : sources) {
     s.for_each([&](const Slice& bytes, double score) {
-      score = weighted(score, s.weight);
+      score = weighted(input_score(score, how), s.weight);
       bool added;
       ScoredMember* m = result->find_or_add(bytes, score, &added);
       if (!added) m->score = combine(m->score, score, how);
@@ -227,6 +234,8 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   Collection members = result.finish();
   if (a.store) {
     zset_settle(&members, call.core.settings.encodings);
+    // Valkey 9.1 lacks COUNT.
+    if (a.names_count && call.propagating()) propagate_zset(call, 1, members);
     store_zset(call, 1, members, store_event(a.op), 1);
     return reply.integer(static_cast<int64_t>(n));
   }

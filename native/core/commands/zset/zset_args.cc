@@ -10,8 +10,21 @@
 
 namespace kvasir {
 
+namespace {
+
+// Redis accepts and propagates all that strtod reads, such as hexadecimal numbers.
+bool parse_replicated_float(const Call& call, Slice s, double* out) {
+  if (!call.must_obey() || s.empty()) return false;
+  const std::string text = s.str();
+  char* end = nullptr;
+  *out = strtod(text.c_str(), &end);
+  return end == text.c_str() + text.size() && !std::isnan(*out);
+}
+
+}  // namespace
+
 bool parse_float(const Call& call, int arg, double* out, const char* error) {
-  if (parse_double(call.arg(arg), out)) return true;
+  if (parse_double(call.arg(arg), out) || parse_replicated_float(call, call.arg(arg), out)) return true;
   call.reply().error(error);
   return false;
 }
@@ -36,7 +49,7 @@ bool parse_integer_from(const Call& call, int arg, int64_t least, int64_t* out, 
 namespace {
 
 // A bound may be empty (0) and may overflow or underflow, and ends at a NUL: unlike a score.
-bool parse_score_bound(Slice s, double* out, bool* open) {
+bool parse_score_bound(const Call& call, Slice s, double* out, bool* open) {
   if (!s.empty() && s[0] == '(') {
     *open = true;
     s = {s.data + 1, s.size - 1};
@@ -46,7 +59,7 @@ bool parse_score_bound(Slice s, double* out, bool* open) {
     *out = 0;
     return true;
   }
-  if (parse_double(s, out)) return true;
+  if (parse_double(s, out) || parse_replicated_float(call, s, out)) return true;
   if (!std::all_of(s.begin(), s.end(), [](char c) { return strchr("0123456789+-.eE", c) != nullptr; }))
     return false;
   const std::string text = s.str();
@@ -74,8 +87,8 @@ bool parse_lex_bound(const Slice& s, LexBound* out) {
 }  // namespace
 
 bool parse_score_range(const Call& call, int min, int max, ScoreRange* out) {
-  if (parse_score_bound(call.arg(min), &out->min, &out->min_open) &&
-      parse_score_bound(call.arg(max), &out->max, &out->max_open)) {
+  if (parse_score_bound(call, call.arg(min), &out->min, &out->min_open) &&
+      parse_score_bound(call, call.arg(max), &out->max, &out->max_open)) {
     return true;
   }
   call.reply().error("ERR min or max is not a float");

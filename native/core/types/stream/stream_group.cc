@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/alloc.h"
+#include "types/stream/delivery_order.h"
 #include "types/stream/group_walk.h"
 
 namespace kvasir {
@@ -31,6 +32,9 @@ StreamGroup::StreamGroup(Slice name, const StreamId& last, int64_t read)
 
 StreamGroup::~StreamGroup() {
   for (Consumers::Place p = consumers_.first(); p; p.next()) Consumer::destroy(writable(p.key()));
+  if (!has_delivery_order()) return;
+  delivery_order_->~DeliveryOrder();
+  mem_free(delivery_order_);
 }
 
 StreamGroup* StreamGroup::make(Slice name, const StreamId& last_id, int64_t entries_read) {
@@ -66,6 +70,7 @@ size_t StreamGroup::bytes(size_t samples) const {
     measured = static_cast<size_t>(static_cast<double>(measured) / static_cast<double>(seen) *
                                    static_cast<double>(consumers_.size()));
   }
+  if (has_delivery_order()) measured += delivery_order_->bytes();
   return mem_usable(this) + pending_.bytes() + consumers_.bytes() + measured;
 }
 
@@ -89,6 +94,7 @@ Consumer* StreamGroup::add_consumer(Slice name) {
 void StreamGroup::remove_consumer(Consumer* c) {
   for (PendingIds::Place p = c->pending.first(); p; p.next()) {
     if (walks) walks.leaving(p.key(), pending_.find(p.key()).value());
+    if (has_delivery_order()) delivery_order_->erase(p.key());
     pending_.erase(p.key());
   }
   consumers_.erase(c->name());
@@ -122,8 +128,23 @@ bool StreamGroup::acknowledge(const StreamId& id) {
   if (!p) return false;
   walks.leaving(id, p.value());
   writable(p.value().consumer)->pending.erase(id);
+  if (has_delivery_order()) delivery_order_->erase(id);
   pending_.erase(id);
   return true;
+}
+
+const DeliveryOrder& StreamGroup::delivery_order() {
+  if (!has_delivery_order()) {
+    delivery_order_ = new (mem_alloc(sizeof(DeliveryOrder))) DeliveryOrder();
+    for (PendingEntries::Place p = pending_.first(); p; p.next())
+      delivery_order_->set(p.key(), p.value().delivered_ms);
+  }
+  return *delivery_order_;
+}
+
+void StreamGroup::set_delivery_time(const StreamId& id, PendingEntry* entry, int64_t delivered_ms) {
+  entry->delivered_ms = delivered_ms;
+  if (has_delivery_order()) delivery_order_->set(id, delivered_ms);
 }
 
 bool StreamGroup::load_pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries) {

@@ -64,6 +64,7 @@ class Consumer {
 
 using Consumers = BTree<NamedTraits<Consumer>>;
 
+class DeliveryOrder;
 class GroupWalk;
 
 class StreamGroup {
@@ -97,6 +98,12 @@ class StreamGroup {
   // False: it is not pending.
   bool acknowledge(const StreamId& id);
 
+  // Built on first use, so that only groups that are read with CLAIM pay for it.
+  const DeliveryOrder& delivery_order();
+  [[nodiscard]] bool has_delivery_order() const { return delivery_order_ != nullptr; }
+  // Sets the time of an entry from assign() or change(), and its place in the delivery order.
+  void set_delivery_time(const StreamId& id, PendingEntry* entry, int64_t delivered_ms);
+
   // For loading: the list comes before the consumers. False: it is there already.
   bool load_pending(const StreamId& id, int64_t delivered_ms, uint64_t deliveries);
   // The entry must not have a consumer yet.
@@ -118,6 +125,7 @@ class StreamGroup {
 
   PendingEntries pending_;
   Consumers consumers_;
+  DeliveryOrder* delivery_order_ = nullptr;
   uint32_t name_size_;
 };
 

@@ -39,7 +39,7 @@ const field: Appender = oneOf(
   ['OVERFLOW', oneOf(['WRAP'], ['SAT'], ['FAIL'], ['fail'])],
 );
 const broken: Appender = oneOf(['OVERFLOW', 'NEVER'], ['SET', fieldType], ['INCRBY'], ['OVERFLOW'], [value]);
-const operation: Appender = oneOf(['AND'], ['OR'], ['XOR'], ['and'], ['DIFF'], ['ONE'], ['ANDOR'], ['']);
+const operation: Appender = oneOf(['AND'], ['OR'], ['XOR'], ['and'], ['NAND'], ['NOR'], ['XNOR'], ['']);
 
 export const bitmaps: Group = {
   name: 'bitmaps',

@@ -108,15 +108,20 @@ const DAMAGE = 0.04;
 /** Drops, adds or replaces an argument, so that arity and option errors meet every command. */
 function damage({ random }: Context, args: string[]): void {
   const at = random.int(1, Math.max(1, args.length - 1));
+  // AGGREGATE COUNT is valid in Kvasir and not in Valkey.
+  const oddWord = (): string => {
+    const word = random.pick(ODD_WORDS);
+    return word === 'COUNT' && args.some((arg) => /^aggregate$/i.test(arg)) ? 'LIMIT' : word;
+  };
   switch (random.int(0, 2)) {
     case 0:
       if (args.length > 1) args.splice(at, 1);
       break;
     case 1:
-      args.splice(random.int(1, args.length), 0, random.pick(ODD_WORDS));
+      args.splice(random.int(1, args.length), 0, oddWord());
       break;
     default:
-      if (args.length > 1) args[at] = random.pick(ODD_WORDS);
+      if (args.length > 1) args[at] = oddWord();
   }
 }
 

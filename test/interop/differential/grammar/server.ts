@@ -1,4 +1,5 @@
 /** Server commands: CONFIG, COMMAND, DEBUG, introspection, and what does not exist. */
+import { COMMANDS_WITH_REDIS_SYNTAX } from '../../valkey-commands.js';
 import {
   type Context,
   entry,
@@ -173,6 +174,8 @@ export const servers: Group = {
     steps(1, (context) => {
       const out = ['COMMAND', 'DOCS'];
       repeat(1, 2, commandName)(context, out);
+      // command-table.test.ts compares these without the added options.
+      if (out.some((name) => COMMANDS_WITH_REDIS_SYNTAX.includes(name.toLowerCase()))) return [];
       return out.slice(2).some((name) => isContainer(context, name))
         ? []
         : [{ args: out, rule: 'unordered' }];

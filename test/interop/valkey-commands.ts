@@ -1,0 +1,25 @@
+/** Separates the commands and options of Valkey 9.1 from those that only Redis has. */
+import { ALL_GROUPS } from '../../src/commands/registry.js';
+import type { Argument, CommandSpec } from '../../src/commands/spec.js';
+
+type Declaration = Argument | CommandSpec;
+
+const usesRedis = (item: Declaration): boolean =>
+  item.origin === 'redis' || (item.arguments ?? []).some(usesRedis);
+
+function withoutRedis<T extends Declaration>(items: readonly T[]): T[] {
+  return items
+    .filter((item) => item.origin !== 'redis')
+    .map((item) => (item.arguments ? { ...item, arguments: withoutRedis(item.arguments) } : item));
+}
+
+const names = (test: (spec: CommandSpec) => boolean): string[] =>
+  ALL_GROUPS.flatMap(({ commands }) => commands.filter(test).map(({ name }) => name));
+
+export const VALKEY_GROUPS = ALL_GROUPS.map((group) => ({
+  ...group,
+  commands: withoutRedis(group.commands),
+}));
+export const REDIS_ONLY_COMMANDS = names((spec) => spec.origin === 'redis');
+/** Also the commands of Valkey that have an option from Redis. */
+export const COMMANDS_WITH_REDIS_SYNTAX = names(usesRedis);
