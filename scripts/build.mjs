@@ -92,6 +92,30 @@ async function bundle() {
   });
 }
 
+/** The console for the browser, with its libraries and their licences. src/http/page.ts makes one document of it. */
+async function bundleConsole() {
+  const { build } = await loadEsbuild();
+  const licence = (name) => readFileSync(join(findTool(`${name}/package.json`), '../LICENSE'), 'utf8');
+  await build({
+    absWorkingDir: join(root, 'src/console'),
+    entryPoints: ['main.tsx', 'style.css', 'logo.svg'],
+    outdir: join(root, 'dist/bundle/console'),
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    target: ['chrome123', 'firefox120', 'safari17.5'],
+    loader: { '.svg': 'copy' },
+    // HTML parsing drops carriage returns, which would change the hash in the Content-Security-Policy.
+    footer: {
+      js: ['preact', 'uplot']
+        .map((name) => `/* ${name}: ${licence(name)} */`)
+        .join('\n')
+        .replaceAll('\r', ''),
+    },
+    logLevel: 'error',
+  });
+}
+
 /** TypeScript takes the module format of a declaration from the nearest package.json, so `require` gets a copy. */
 function copyDeclarationsForCommonJs() {
   const files = new Set(['index.d.ts']);
@@ -125,6 +149,7 @@ export async function buildTypeScript(force = false) {
     const { code, output } = await run([process.execPath, tsc, '-p', 'tsconfig.build.json']);
     if (code !== 0) throw new Error(output);
     await bundle();
+    await bundleConsole();
     copyDeclarationsForCommonJs();
     writeFileSync(STAMP, `${JSON.stringify(await buildInfo())}\n`);
   });

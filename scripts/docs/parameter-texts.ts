@@ -27,6 +27,13 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'min-string-size-avoid-copy-reply': 'Bytes from which a string is sent without copying; 0 for never.',
     'tracking-table-max-keys': 'Keys remembered for client-side caching; 0 for no limit.',
   },
+  HTTP: {
+    'http-port': 'Kvasir only. Port of the [console, metrics and probes](console.md); 0 for none.',
+    'http-bind': 'Kvasir only. Addresses of `http-port`, written as for `bind`.',
+    'http-tls': 'Kvasir only. Serve HTTPS, with the `tls-` parameters.',
+    'http-allowed-hosts':
+      'Kvasir only. Further host names that requests may use; `*.example.com` for subdomains.',
+  },
   Security: {
     'protected-mode': 'Refuse remote clients while the default user has no password.',
     requirepass: 'Password of the default user.',

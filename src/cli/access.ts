@@ -31,14 +31,18 @@ export function addAccessOptions(command: Command): Command {
       '-a, --password <password>',
       `password (default: the first that is set of ${PASSWORD_VARIABLES.join(', ')})`,
     )
-    .option('--askpass', 'read the password from the terminal or standard input')
+    .option('--askpass', 'read the password from the terminal or standard input');
+  return addAlias(addTlsOptions(command), 'password', 'pass');
+}
+
+export function addTlsOptions(command: Command): Command {
+  return command
     .option('--tls', 'connect with TLS')
     .option('--cacert <file>', 'with --tls: CA certificate to verify servers with')
     .option('--cert <file>', 'with --tls: client certificate')
     .option('--key <file>', 'with --tls: private key of the client certificate')
     .option('--sni <host>', 'with --tls: server name to send')
     .option('--insecure', 'with --tls: do not verify certificates');
-  return addAlias(command, 'password', 'pass');
 }
 
 /** Applies --askpass. @throws ToolError */

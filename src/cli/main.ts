@@ -7,6 +7,7 @@ import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
+import { addConsoleCommand } from './console.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
 import { addShellCommand } from './shell/command.js';
@@ -61,6 +62,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 
   addShellCommand(kvasir);
   addClusterCommand(kvasir);
+  addConsoleCommand(kvasir, terminal);
   addFunctionsCommand(kvasir);
 
   return kvasir;

@@ -14,7 +14,10 @@ export interface Migration {
   readonly name: string;
   readonly operation: string;
   readonly slotRanges: string;
+  readonly source: string;
   readonly target: string;
+  /** Unix seconds. */
+  readonly createdAt: number;
   readonly state: string;
   readonly message: string;
   /** Bytes that are still to be sent. */
@@ -85,7 +88,7 @@ export async function moveAtomically(
   }
 }
 
-export async function migrations({ connection }: Member): Promise<Migration[]> {
+export async function migrations({ connection }: Pick<Member, 'connection'>): Promise<Migration[]> {
   const reply = await connection.ask(['CLUSTER', 'GETSLOTMIGRATIONS']);
   return (Array.isArray(reply) ? reply : []).map(parseMigration);
 }
@@ -100,7 +103,9 @@ function parseMigration(entry: Value): Migration {
     name: field('name'),
     operation: field('operation'),
     slotRanges: field('slot_ranges'),
+    source: field('source_node'),
     target: field('target_node'),
+    createdAt: Number(field('create_time')),
     state: field('state'),
     message: field('message'),
     remaining: Number(field('remaining_repl_size') || 0),

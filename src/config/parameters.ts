@@ -123,6 +123,12 @@ export const parameters = [
   text('unixsocket', null, IMMUTABLE),
   text('unixsocketgroup', null, IMMUTABLE),
 
+  // HTTP
+  bool('http-tls', false, IMMUTABLE | HIDDEN),
+  int('http-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
+  special('http-allowed-hosts', s.addressList([]), HIDDEN),
+  special('http-bind', s.addressList(['127.0.0.1', '-::1']), IMMUTABLE | HIDDEN),
+
   // TLS
   bool('tls-cluster', false),
   bool('tls-prefer-server-ciphers', false),

@@ -227,10 +227,15 @@ function bindLine(name: string, addresses: readonly string[]): readonly Rewritte
   return forced(`${name} ${addresses.length > 0 ? addresses.join(' ') : '""'}`);
 }
 
+/** Addresses or host names. CONFIG REWRITE leaves out the default. */
+export function addressList(initial: readonly string[]): Codec<readonly string[]> {
+  return bindCodec(initial, (name, addresses) =>
+    addresses.join(' ') === initial.join(' ') ? [] : bindLine(name, addresses),
+  );
+}
+
 /** `-` before an address: it need not exist on this machine. `*` and `::*`: every address of the family. */
-export const bind = bindCodec(['*', '-::*'], (name, addresses) =>
-  addresses.join(' ') === bind.default.join(' ') ? [] : bindLine(name, addresses),
-);
+export const bind = addressList(['*', '-::*']);
 
 export const rdmaBind = bindCodec([], (name, addresses) =>
   addresses.length > 0 ? bindLine(name, addresses) : null,

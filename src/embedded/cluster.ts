@@ -27,7 +27,7 @@ const RESERVED_OPTIONS: readonly string[] = [
   'cluster-enabled',
 ];
 
-/** All other options go to every node. */
+/** All other options go to every node, except `http-port`, which goes to the first. */
 export type ClusterOptions = ServerOptions & {
   /** Number of primaries. Default 3. */
   shards?: number | undefined;
@@ -97,7 +97,10 @@ export async function createCluster(options: ClusterOptions = {}): Promise<Embed
   const count = shards * (1 + replicas);
   if (count > MAX_NODES)
     throw invalidArgument(`createCluster() starts at most ${MAX_NODES} nodes, not ${count}.`);
-  const servers = Array.from({ length: count }, () => new EmbeddedServer(nodeOptions(shared)));
+  const servers = Array.from(
+    { length: count },
+    (_, i) => new EmbeddedServer(nodeOptions(i === 0 ? shared : { ...shared, 'http-port': 0 })),
+  );
   try {
     await Promise.all(servers.map((server, i) => startNode(server, i, shards)));
     if (replicas > 0) await checkReplicaCredentials(servers[0]!);

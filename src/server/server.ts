@@ -70,6 +70,8 @@ export class Server implements ServerContext {
   readonly #snapshots: SnapshotFiles;
   readonly #createdAt = monotonicMs();
   #state: 'starting' | 'serving' | 'ended' = 'starting';
+  /** Resolves to the function that stops the HTTP service. */
+  #http: Promise<() => void> | undefined;
   #resolveStopped!: (outcome: Promise<Error | null>) => void;
 
   /** @throws ServerError if the ACL users, nodes.conf, the locale or the hash seed are unusable. */
@@ -176,6 +178,11 @@ export class Server implements ServerContext {
 
   async #listenAndLoad({ ephemeralPort = false, skipLoad = false }: StartOptions): Promise<void> {
     const { config, log } = this;
+    // Before the client listeners: nothing may wait between those and the start of the load.
+    if (!this.ended && config.int('http-port') !== 0) {
+      this.#http = import('./http.js').then(({ startHttp }) => startHttp(this));
+      await this.#http;
+    }
     if (this.ended) return;
     this.#loop.start();
     const kinds = openListeners(this, ephemeralPort);
@@ -234,6 +241,9 @@ export class Server implements ServerContext {
   async #release(): Promise<void> {
     // The end may have been decided inside a turn, which must finish and send its replies first.
     await nextIteration();
+    // start() reports a failure to listen.
+    const stopHttp = await this.#http?.catch(() => undefined);
+    stopHttp?.();
     this.cluster?.close();
     this.replication.replicaSide.close();
     this.rdb.dropTemporary();

@@ -136,7 +136,12 @@ export class Tls {
 
   get #wanted(): boolean {
     const config = this.#config;
-    return config.int('tls-port') !== 0 || config.bool('tls-replication') || config.bool('tls-cluster');
+    return config.int('tls-port') !== 0 || config.bool('tls-replication') || this.#usedByNode;
+  }
+
+  /** node:tls needs the files too. */
+  get #usedByNode(): boolean {
+    return this.#config.bool('tls-cluster') || this.#config.bool('http-tls');
   }
 
   /** Reads everything, unless it has been read or nothing asks for it. Returns why that failed, or undefined. */
@@ -259,7 +264,6 @@ export class Tls {
 
   /** What the control plane needs of what the core has just taken. */
   #readFiles(): void {
-    const config = this.#config;
     const authorities = certificatesIn([
       this.#path('tls-ca-cert-file'),
       ...filesIn(this.#path('tls-ca-cert-dir')),
@@ -269,7 +273,12 @@ export class Tls {
       client: leaf(this.#path('tls-client-cert-file')),
       ca: firstToExpire(authorities),
     };
-    this.#peer = config.bool('tls-cluster') ? this.#readPeer(authorities) : null;
+    this.#peer = this.#usedByNode ? this.#readPeer(authorities) : null;
+  }
+
+  /** For `http-tls`. */
+  get serverOptions(): SecureContextOptions {
+    return this.#peer!.server;
   }
 
   get certificates(): TlsCertificates {

@@ -249,6 +249,10 @@ function attempts(parameter: Parameter, name: string): string[] {
 
 /** Parameters of our own. */
 const unknownToValkey = [
+  'http-allowed-hosts',
+  'http-bind',
+  'http-port',
+  'http-tls',
   'io-uring',
   'snapshot-memory-limit',
   'client-default-resp',

@@ -14,10 +14,10 @@ const LAYERS = [
   ['replication'],
   ['cluster'],
   ['observability', 'client'],
-  ['handlers'],
+  ['handlers', 'http'],
   ['server'],
   ['embedded'],
-  ['index.ts', 'cli'],
+  ['index.ts', 'cli', 'console'],
 ];
 
 const src = join(packageRoot, 'src');
@@ -27,12 +27,13 @@ function importsOf(file: string): string[] {
   // The one recursive type: a Lua value may be a table, and a table holds values.
   if (file === 'scripting/lua/value.ts')
     text = text.replace("import type { LuaTable } from './table.js';", '');
-  return [...text.matchAll(/\b(?:from |import |import\(\s*)'(\.[^']*)\.js'/g)].map(([, path]) =>
-    join(dirname(file), `${path}.ts`),
-  );
+  return [...text.matchAll(/\b(?:from |import |import\(\s*)'(\.[^']*)\.js'/g)].map(([, path]) => {
+    const target = join(dirname(file), `${path}.ts`);
+    return files.includes(`${target}x`) ? `${target}x` : target;
+  });
 }
 
-const files = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
+const files = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter((file) => /\.tsx?$/.test(file));
 const imports = new Map(files.map((file) => [file, importsOf(file)]));
 const folderOf = (file: string) => file.split('/')[0]!;
 const layerOf = (file: string) => LAYERS.findIndex((layer) => layer.includes(folderOf(file)));

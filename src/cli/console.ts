@@ -1,0 +1,59 @@
+/** `kvasir console HOST:PORT`: the console and /metrics for a Kvasir or Valkey server, on a local port. */
+import type { AddressInfo } from 'node:net';
+import type { Command } from 'commander';
+import { strerror } from '../base/errno.js';
+import { formatAddress, parseAddress } from '../client/address.js';
+import { dial } from '../client/connection.js';
+import { ToolError } from '../client/errors.js';
+import { type AccessOptions, accessOf, addTlsOptions } from './access.js';
+import type { Terminal } from './server.js';
+
+/** The server sees this process as its client, so another address would defeat its protected mode. */
+const HOST = '127.0.0.1';
+const CONNECT_TIMEOUT_MS = 5000;
+
+type ConsoleOptions = Omit<AccessOptions, 'timeout'> & { readonly httpPort: string };
+
+export function addConsoleCommand(program: Command, terminal: Terminal): void {
+  addTlsOptions(program.command('console'))
+    .description('serve the web console for a Kvasir or Valkey server; sign in from the browser')
+    .argument('[host:port]', 'the server, or any node of a cluster', '127.0.0.1:6379')
+    .option('--http-port <port>', `port of the console on ${HOST}; 0 for any free port`, '9121')
+    .action(async (target: string, options: ConsoleOptions) => {
+      try {
+        await serveConsole(target, options, terminal);
+      } catch (error) {
+        if (!(error instanceof ToolError)) throw error;
+        terminal.err(`error: ${error.message}\n`);
+        process.exitCode = 1;
+      }
+    });
+}
+
+async function serveConsole(target: string, options: ConsoleOptions, terminal: Terminal): Promise<void> {
+  const address = parseAddress(target);
+  if (address === null) throw new ToolError(`'${target}' is not host:port`);
+  const port = Number(options.httpPort);
+  if (!/^\d+$/.test(options.httpPort) || port > 65_535)
+    throw new ToolError('--http-port must be a number from 0 to 65535');
+  const access = accessOf({ ...options, timeout: CONNECT_TIMEOUT_MS });
+  // Reports a wrong address here and not in the browser.
+  (await dial(address, access)).destroy();
+
+  const { HttpService } = await import('../http/service.js');
+  const service = new HttpService({
+    address: () => address,
+    connect: () => dial(address, access),
+    peerAddress: (node) => node.address,
+    peerTls: () => access.tls ?? null,
+    allowedHosts: () => [],
+    logError: (message) => terminal.err(`${message}\n`),
+  });
+  const listener = await service.listen({ host: HOST, port }).catch((error) => {
+    throw new ToolError(`cannot listen on ${HOST}:${port}: ${strerror(error)}. Choose another --http-port.`);
+  });
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => service.close());
+  terminal.out(
+    `Console for ${formatAddress(address)} at http://${HOST}:${(listener.address() as AddressInfo).port}/\n`,
+  );
+}

@@ -1,0 +1,73 @@
+import type { ComponentChildren, VNode } from 'preact';
+import type { MigrationStatus, SlotMove } from '../../http/api/contract.js';
+import { call } from '../api.js';
+import { printable } from '../bytes.js';
+import { Button } from '../components/controls.js';
+import { Badge, ErrorNotice, type Tone } from '../components/feedback.js';
+import { Card } from '../components/layout.js';
+import { formatBytes, formatDateTime, plural } from '../format.js';
+import { useAction } from '../hooks.js';
+import { NodeName } from './shards.js';
+import { countSlots, formatRanges, type ShardNode } from './slots.js';
+
+const END_TONES: Readonly<Record<string, Tone>> = { success: 'good', failed: 'bad', cancelled: 'plain' };
+
+export function MoveItem({
+  nodes,
+  move,
+  children,
+}: {
+  nodes: readonly ShardNode[];
+  move: SlotMove;
+  children: ComponentChildren;
+}): VNode {
+  return (
+    <li class="row spread">
+      <div class="row">
+        <span class="row">
+          <NodeName nodes={nodes} id={move.from} />→<NodeName nodes={nodes} id={move.to} />
+        </span>
+        <span class="muted">
+          {plural(countSlots(move.slots), 'slot')}: {formatRanges(move.slots)}
+        </span>
+      </div>
+      <div class="row">{children}</div>
+    </li>
+  );
+}
+
+interface MigrationsProps {
+  title: string;
+  nodes: readonly ShardNode[];
+  jobs: readonly MigrationStatus[];
+  onChange: () => void;
+}
+
+export function Migrations({ title, nodes, jobs, onChange }: MigrationsProps): VNode {
+  const { run, busy, error } = useAction();
+  return (
+    <Card title={title}>
+      <ErrorNotice error={error} />
+      <ul class="moves">
+        {jobs.map((job) => {
+          // The server cancels by source, not by job.
+          const siblings = jobs.filter(({ from }) => from === job.from).length;
+          const cancel = (): void => run(() => call('cancel-migrations', { node: job.from }).then(onChange));
+          return (
+            <MoveItem key={job.name} nodes={nodes} move={job}>
+              {job.state === 'failed' && <span>{printable(job.message)}</span>}
+              {job.running && job.queuedBytes > 0 && <span>{formatBytes(job.queuedBytes)} queued</span>}
+              <span class="muted">{formatDateTime(job.createdAt)}</span>
+              <Badge tone={END_TONES[job.state] ?? 'info'}>{job.state.replaceAll('-', ' ')}</Badge>
+              {job.running && (
+                <Button disabled={busy} onClick={cancel}>
+                  {siblings > 1 ? `Cancel all ${siblings} of this source` : 'Cancel'}
+                </Button>
+              )}
+            </MoveItem>
+          );
+        })}
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,96 @@
+import type { VNode } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import type { ClusterStatus, SlotRange } from '../../http/api/contract.js';
+import { call } from '../api.js';
+import { Button } from '../components/controls.js';
+import { Loaded, Notice } from '../components/feedback.js';
+import { Heading } from '../components/layout.js';
+import { formatCount, plural } from '../format.js';
+import { useQuery } from '../hooks.js';
+import { MoveDialog, RebalanceDialog } from './dialogs.js';
+import { useSlotLoad } from './load.js';
+import { Migrations } from './migrations.js';
+import { Shards } from './shards.js';
+import { SlotMap } from './slot-map.js';
+import { countSlots, orderByShard, primariesOf, type ShardNode, SLOTS } from './slots.js';
+
+const POLL_MS = 2000;
+
+function DownNotice({ nodes }: { nodes: readonly ShardNode[] }): VNode {
+  const unassigned = SLOTS - countSlots(nodes.flatMap(({ slots }) => slots));
+  if (unassigned === SLOTS)
+    return (
+      <Notice tone="warn">
+        No slots are assigned yet. Form the cluster with <code>kvasir cluster create</code>.
+      </Notice>
+    );
+  return (
+    <Notice tone="bad">
+      The cluster is down. {unassigned > 0 && `Slots without an owner: ${formatCount(unassigned)}.`}
+    </Notice>
+  );
+}
+
+export function ClusterScreen(): VNode {
+  const status = useQuery<ClusterStatus>(
+    (previous) => call('cluster', { migrations: previous?.migrations !== null }),
+    [],
+    POLL_MS,
+  );
+  const load = useSlotLoad();
+  const [selection, setSelection] = useState<SlotRange | null>(null);
+  const [dialog, setDialog] = useState<'move' | 'rebalance' | null>(null);
+  const nodes = useMemo(() => orderByShard(status.data?.nodes ?? []), [status.data]);
+  const shards = primariesOf(nodes).length;
+  const disabled = shards < 2 || status.error !== undefined;
+  const onClose = (): void => {
+    setDialog(null);
+    setSelection(null);
+    status.refresh();
+  };
+  const migrationList = (title: string, running: boolean): VNode | false => {
+    const jobs = status.data?.migrations?.filter((job) => job.running === running) ?? [];
+    return (
+      jobs.length > 0 && <Migrations title={title} nodes={nodes} jobs={jobs} onChange={status.refresh} />
+    );
+  };
+  return (
+    <>
+      <Heading
+        title="Cluster"
+        detail={status.data && `${plural(shards, 'shard')}, ${plural(nodes.length, 'node')}`}
+      >
+        <Button disabled={disabled} onClick={() => setDialog('rebalance')}>
+          Rebalance
+        </Button>
+        <Button primary disabled={disabled} onClick={() => setDialog('move')}>
+          Move slots
+        </Button>
+      </Heading>
+      <Loaded query={status}>
+        {({ ok, migrations }) => (
+          <>
+            {!ok && <DownNotice nodes={nodes} />}
+            <SlotMap
+              nodes={nodes}
+              migrations={migrations}
+              load={load}
+              selection={selection}
+              onSelect={setSelection}
+            />
+            {migrationList('Migrations in progress', true)}
+            <Shards nodes={nodes} />
+            {migrationList('Recent migrations', false)}
+            {migrations === null && <p class="muted">Listing migrations needs CLUSTER GETSLOTMIGRATIONS.</p>}
+          </>
+        )}
+      </Loaded>
+      {dialog === 'move' && (
+        <MoveDialog nodes={nodes} keysBySlot={load.data?.keys} selection={selection} onClose={onClose} />
+      )}
+      {dialog === 'rebalance' && (
+        <RebalanceDialog nodes={nodes} keysBySlot={load.data?.keys} onClose={onClose} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,60 @@
+import type { VNode } from 'preact';
+import type { NodeId } from '../../http/api/contract.js';
+import { AXIS_COLOR } from '../colors.js';
+import { Badge } from '../components/feedback.js';
+import { Card, Swatch } from '../components/layout.js';
+import { type Column, Table } from '../components/table.js';
+import { formatBytes, formatCount } from '../format.js';
+import { countSlots, formatRanges, type ShardNode } from './slots.js';
+
+export function NodeName({ nodes, id }: { nodes: readonly ShardNode[]; id: NodeId }): VNode {
+  const node = nodes.find((candidate) => candidate.id === id);
+  return (
+    <span class="node" title={id}>
+      <Swatch color={node?.color ?? AXIS_COLOR} />
+      {node?.name ?? id.slice(0, 8)}
+    </span>
+  );
+}
+
+function Health({ problem }: ShardNode): VNode {
+  if (problem === null) return <Badge tone="good">online</Badge>;
+  const down = problem.label === 'failed' || problem.label === 'unreachable';
+  return (
+    <span title={problem.detail}>
+      <Badge tone={down ? 'bad' : 'warn'}>{problem.label}</Badge>
+    </span>
+  );
+}
+
+export function Shards({ nodes }: { nodes: readonly ShardNode[] }): VNode {
+  const columns: Column<ShardNode>[] = [
+    {
+      title: 'Node',
+      cell: ({ id, name, primaryId }) =>
+        primaryId === null ? (
+          <NodeName nodes={nodes} id={id} />
+        ) : (
+          <span class="muted" title={id}>
+            ↳ {name}
+          </span>
+        ),
+    },
+    { title: 'Role', minor: true, cell: ({ primaryId }) => (primaryId === null ? 'primary' : 'replica') },
+    { title: 'State', cell: (node) => <Health {...node} /> },
+    { title: 'Ranges', kind: 'data', minor: true, cell: ({ slots }) => formatRanges(slots) },
+    {
+      title: 'Slots',
+      kind: 'number',
+      cell: ({ slots, primaryId }) => primaryId === null && formatCount(countSlots(slots)),
+    },
+    { title: 'Keys', kind: 'number', cell: ({ usage }) => formatCount(usage?.keys) },
+    { title: 'Memory', kind: 'number', cell: ({ usage }) => formatBytes(usage?.memory) },
+    { title: 'Commands/s', kind: 'number', cell: ({ usage }) => formatCount(usage?.requests) },
+  ];
+  return (
+    <Card title="Shards">
+      <Table columns={columns} rows={nodes} />
+    </Card>
+  );
+}

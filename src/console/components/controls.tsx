@@ -1,0 +1,73 @@
+import type { ComponentChildren, VNode } from 'preact';
+
+interface ButtonProps {
+  /** Without it, the button submits its form. */
+  onClick?: () => void;
+  primary?: boolean;
+  disabled?: boolean;
+  children: ComponentChildren;
+}
+
+export function Button({ onClick, primary, disabled, children }: ButtonProps): VNode {
+  return (
+    <button
+      type={onClick ? 'button' : 'submit'}
+      class={primary ? 'button primary' : 'button'}
+      disabled={disabled}
+      onClick={onClick}
+    >
+      {children}
+    </button>
+  );
+}
+
+/** Returns the value of the form's control with this name. */
+export type ReadField = (name: string) => string;
+
+interface FormProps {
+  class: string;
+  onSubmit: (field: ReadField) => void;
+  onInput?: () => void;
+  children: ComponentChildren;
+}
+
+export function Form({ onSubmit, ...props }: FormProps): VNode {
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    const data = new FormData(event.currentTarget as HTMLFormElement);
+    onSubmit((name) => String(data.get(name) ?? ''));
+  };
+  return <form {...props} onSubmit={submit} />;
+}
+
+interface ChoiceProps<T extends string> {
+  label: string;
+  /** Texts by value. */
+  options: Readonly<Record<T, string>>;
+  value: T;
+  onChange: (value: NoInfer<T>) => void;
+}
+
+export function Select<T extends string>({ label, options, value, onChange }: ChoiceProps<T>): VNode {
+  return (
+    <select aria-label={label} value={value} onChange={(event) => onChange(event.currentTarget.value as T)}>
+      {(Object.keys(options) as T[]).map((option) => (
+        <option key={option} value={option}>
+          {options[option]}
+        </option>
+      ))}
+    </select>
+  );
+}
+
+export function Segmented<T extends string>({ label, options, value, onChange }: ChoiceProps<T>): VNode {
+  return (
+    <fieldset class="segmented" aria-label={label}>
+      {(Object.keys(options) as T[]).map((option) => (
+        <button key={option} type="button" aria-pressed={option === value} onClick={() => onChange(option)}>
+          {options[option]}
+        </button>
+      ))}
+    </fieldset>
+  );
+}

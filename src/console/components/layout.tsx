@@ -1,0 +1,96 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+
+export function Brand(): VNode {
+  return (
+    <span class="brand">
+      <img alt="" src={document.querySelector<HTMLLinkElement>('link[rel=icon]')!.href} />
+      Kvasir
+    </span>
+  );
+}
+
+export function Heading({
+  title,
+  detail,
+  children,
+}: {
+  title: string;
+  detail?: ComponentChildren;
+  children?: ComponentChildren;
+}): VNode {
+  return (
+    <div class="row spread">
+      <div class="row heading">
+        <h1>{title}</h1>
+        <span class="muted">{detail}</span>
+      </div>
+      <div class="row">{children}</div>
+    </div>
+  );
+}
+
+export function Card({
+  title,
+  aside,
+  children,
+}: {
+  title: string;
+  aside?: ComponentChildren;
+  children: ComponentChildren;
+}): VNode {
+  return (
+    <section class="card stack" aria-label={title}>
+      <div class="row spread">
+        <h2>{title}</h2>
+        {aside}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** Labelled values. An entry that is `false` is left out. */
+export function Facts({
+  facts,
+  inline,
+}: {
+  facts: Readonly<Record<string, ComponentChildren>>;
+  inline?: boolean;
+}): VNode {
+  return (
+    <dl class={inline ? 'facts inline' : 'facts'}>
+      {Object.entries(facts)
+        .filter(([, value]) => value !== false)
+        .map(([label, value]) => (
+          <div key={label}>
+            <dt>{label}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+export function Swatch({ color }: { color: string }): VNode {
+  return <i class="swatch" style={{ background: color }} />;
+}
+
+export function Dialog({
+  title,
+  onClose,
+  children,
+}: {
+  title: string;
+  onClose: () => void;
+  children: ComponentChildren;
+}): VNode {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current!.showModal(), []);
+  return (
+    <dialog ref={dialog} class="card stack" aria-label={title} onClose={onClose}>
+      <h1>{title}</h1>
+      {children}
+    </dialog>
+  );
+}

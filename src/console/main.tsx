@@ -1,0 +1,24 @@
+import { render, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { call, USER_CHANGED } from './api.js';
+import { Loaded } from './components/feedback.js';
+import { useQuery, useWindowEvent } from './hooks.js';
+import { Shell } from './shell.js';
+import { SignIn } from './sign-in.js';
+
+function Console(): VNode {
+  const session = useQuery(() => call('session', {}), []);
+  const [signingIn, setSigningIn] = useState(false);
+  if (session.error?.status === 401) return <SignIn />;
+  if (signingIn) return <SignIn onCancel={() => setSigningIn(false)} />;
+  return (
+    <Loaded query={session}>{(data) => <Shell session={data} onSignIn={() => setSigningIn(true)} />}</Loaded>
+  );
+}
+
+/** The key discards everything that the previous user has loaded. */
+function App(): VNode {
+  return <Console key={useWindowEvent(USER_CHANGED)} />;
+}
+
+render(<App />, document.getElementById('app')!);

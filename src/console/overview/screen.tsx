@@ -1,0 +1,133 @@
+import type { ComponentChildren, VNode } from 'preact';
+import { type Fields, keyCount } from '../../http/info.js';
+import { Empty, Loaded, Notice } from '../components/feedback.js';
+import { Card, Facts, Heading } from '../components/layout.js';
+import { type Column, Table } from '../components/table.js';
+import {
+  formatBytes,
+  formatCompact,
+  formatCount,
+  formatMicros,
+  formatPercent,
+  formatSeconds,
+} from '../format.js';
+import type { Query } from '../hooks.js';
+import { Chart } from './chart.js';
+import type { CommandRate, History } from './history.js';
+import { PersistenceStatus, ReplicationStatus } from './status.js';
+
+const TOP_COMMANDS = 10;
+
+const COMMAND_COLUMNS: Column<CommandRate>[] = [
+  { title: 'Command', kind: 'data', cell: ({ name }) => name.replace('|', ' ').toUpperCase() },
+  { title: 'Calls/s', kind: 'number', cell: ({ perSecond }) => formatCount(perSecond) },
+  { title: 'Mean time', kind: 'number', cell: ({ meanUsec }) => formatMicros(meanUsec) },
+];
+
+function Totals({ info }: { info: Fields }): VNode {
+  const limit = Number(info.maxmemory);
+  const facts = {
+    Keys: formatCount(keyCount(info)),
+    Clients: formatCount(Number(info.connected_clients)),
+    'Blocked clients': formatCount(Number(info.blocked_clients)),
+    'Memory limit': limit > 0 ? formatBytes(limit) : 'none',
+    'Expired keys': formatCount(Number(info.expired_keys)),
+    'Evicted keys': formatCount(Number(info.evicted_keys)),
+  };
+  return (
+    <div class="card totals">
+      <Facts inline facts={facts} />
+    </div>
+  );
+}
+
+function Dashboard({ info, points, latency, commands }: History): VNode {
+  return (
+    <>
+      {info.loading === '1' && (
+        <Notice tone="info">Loading the data set: {formatPercent(Number(info.loading_loaded_perc))}</Notice>
+      )}
+      <Totals info={info} />
+      <div class="charts">
+        <Chart
+          title="Requests"
+          points={points}
+          format={formatCompact}
+          series={{ requests: 'commands/s', errors: 'errors/s' }}
+        />
+        <Chart
+          title="Latency"
+          points={points}
+          format={formatMicros}
+          series={{ p99: 'p99', p50: 'median' }}
+          placeholder={latency === null ? 'Needs LATENCY HISTOGRAM' : 'No commands timed yet'}
+        />
+        <Chart
+          title="Memory"
+          points={points}
+          format={formatBytes}
+          series={{ used: 'used', rss: 'resident' }}
+        />
+        <Chart
+          title="Hit rate"
+          points={points}
+          format={formatPercent}
+          series={{ hitRate: 'of lookups' }}
+          placeholder="No lookups yet"
+        >
+          <Facts
+            facts={{
+              Hits: formatCount(Number(info.keyspace_hits)),
+              Misses: formatCount(Number(info.keyspace_misses)),
+            }}
+          />
+        </Chart>
+        <Chart
+          title="Persistence"
+          points={points}
+          format={formatCompact}
+          series={{ unsaved: 'changes since the last snapshot' }}
+        >
+          <PersistenceStatus info={info} />
+        </Chart>
+        <Chart
+          title="Replication"
+          points={points}
+          format={formatBytes}
+          series={{ replicated: 'per second', lag: 'lag' }}
+        >
+          <ReplicationStatus info={info} />
+        </Chart>
+      </div>
+      <Card title="Busiest commands">
+        {commands.length === 0 ? (
+          <Empty title="No commands in the last second" />
+        ) : (
+          <Table columns={COMMAND_COLUMNS} rows={commands.slice(0, TOP_COMMANDS)} />
+        )}
+      </Card>
+    </>
+  );
+}
+
+export function OverviewScreen({
+  history,
+  picker,
+}: {
+  history: Query<History>;
+  picker: ComponentChildren;
+}): VNode {
+  const info = history.data?.info;
+  const role = info?.role === 'master' ? 'Primary' : 'Replica';
+  return (
+    <>
+      <Heading
+        title="Overview"
+        detail={info && `${role}, up ${formatSeconds(Number(info.uptime_in_seconds))}`}
+      >
+        {picker}
+      </Heading>
+      <Loaded query={history}>{(data) => <Dashboard {...data} />}</Loaded>
+    </>
+  );
+}

@@ -1,0 +1,54 @@
+/** The state of persistence and replication in words. */
+import type { VNode } from 'preact';
+import { type Fields, infoRows } from '../../http/info.js';
+import { Badge } from '../components/feedback.js';
+import { Facts } from '../components/layout.js';
+import { formatBytes, formatCount, formatDateTime, formatPercent } from '../format.js';
+import { replicaLag } from './history.js';
+
+function snapshotState(info: Fields): VNode | string {
+  if (info.rdb_bgsave_in_progress === '1')
+    return <Badge tone="info">saving, {formatPercent(Number(info.current_fork_perc))}</Badge>;
+  if (info.rdb_last_bgsave_status !== 'ok') return <Badge tone="bad">failed</Badge>;
+  return info.rdb_saves === '0' ? 'none since the start' : formatDateTime(Number(info.rdb_last_save_time));
+}
+
+function aofState(info: Fields): VNode | string {
+  if (info.aof_enabled !== '1') return 'off';
+  if (info.aof_last_write_status !== 'ok') return <Badge tone="bad">write failed</Badge>;
+  if (info.aof_rewrite_in_progress === '1') return <Badge tone="info">rewriting</Badge>;
+  if (info.aof_last_bgrewrite_status !== 'ok') return <Badge tone="bad">rewrite failed</Badge>;
+  return formatBytes(Number(info.aof_current_size));
+}
+
+function linkState(info: Fields): VNode {
+  if (info.master_link_status === 'up') return <Badge tone="good">connected</Badge>;
+  return info.master_sync_in_progress === '1' ? (
+    <Badge tone="warn">syncing</Badge>
+  ) : (
+    <Badge tone="bad">down</Badge>
+  );
+}
+
+export function PersistenceStatus({ info }: { info: Fields }): VNode {
+  return <Facts facts={{ 'Last snapshot': snapshotState(info), 'Append-only file': aofState(info) }} />;
+}
+
+export function ReplicationStatus({ info }: { info: Fields }): VNode {
+  const replicas = infoRows(info, 'slave').map(([, replica]) => {
+    const lag = replicaLag(info, replica);
+    return [
+      `Replica ${replica.ip}:${replica.port}`,
+      lag === null ? <Badge tone="warn">syncing</Badge> : `${formatBytes(lag)} behind`,
+    ];
+  });
+  const failed = Number(info.replica_failed_commands);
+  const facts = {
+    [`Primary ${info.master_host}:${info.master_port}`]: info.master_host !== undefined && linkState(info),
+    'Failed commands': failed > 0 && <Badge tone="bad">{formatCount(failed)}</Badge>,
+    Replicas: replicas.length === 0 && 'none',
+    ...Object.fromEntries(replicas),
+    'Full syncs served': formatCount(Number(info.sync_full)),
+  };
+  return <Facts facts={facts} />;
+}

@@ -1,0 +1,89 @@
+/** The frame around the screens: navigation, the connection state and the choice of a node. */
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { SessionInfo } from '../http/api/contract.js';
+import { call, hasCredentials, signOut } from './api.js';
+import { printable } from './bytes.js';
+import { ClientsScreen } from './clients/clients.js';
+import { CommandLogScreen } from './clients/command-log.js';
+import { NodePicker } from './cluster/node-picker.js';
+import { ClusterScreen } from './cluster/screen.js';
+import { Button } from './components/controls.js';
+import { Badge, Notice } from './components/feedback.js';
+import { Brand } from './components/layout.js';
+import { useQuery, useWindowEvent } from './hooks.js';
+import { KeysScreen } from './keys/screen.js';
+import { addSample, type History } from './overview/history.js';
+import { OverviewScreen } from './overview/screen.js';
+
+const POLL_MS = 1000;
+const SCREENS = {
+  overview: 'Overview',
+  cluster: 'Cluster',
+  keys: 'Keys',
+  clients: 'Clients',
+  log: 'Command log',
+};
+type ScreenName = keyof typeof SCREENS;
+
+export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: () => void }): VNode {
+  useWindowEvent('hashchange');
+  const names = (Object.keys(SCREENS) as ScreenName[]).filter(
+    (name) => session.clustered || name !== 'cluster',
+  );
+  const screen = names.find((name) => location.hash === `#${name}`) ?? 'overview';
+  const [node, setNode] = useState('');
+  // Polled on every screen, so that the charts have no gaps.
+  const history = useQuery<History>(
+    async (previous) =>
+      addSample(previous, await call('stats', { node, latency: previous?.latency !== null })),
+    [node],
+    POLL_MS,
+  );
+  // The statistics show whether the server answers, unless they are refused or come from another node.
+  const needsHeartbeat = node !== '' || history.error?.temporary === false;
+  const heartbeat = useQuery(
+    async () => needsHeartbeat && call('session', {}),
+    [needsHeartbeat],
+    needsHeartbeat ? POLL_MS : undefined,
+  );
+  const { error } = needsHeartbeat ? heartbeat : history;
+  const offline = error?.status === 0 || error?.status === 502;
+  const picker = session.clustered && <NodePicker node={node} onChange={setNode} />;
+  useEffect(() => {
+    document.title = `${SCREENS[screen]} · ${session.address} · Kvasir`;
+  }, [screen]);
+  return (
+    <>
+      <header class="top">
+        <Brand />
+        <nav>
+          {names.map((name) => (
+            <a key={name} href={`#${name}`} aria-current={name === screen ? 'page' : undefined}>
+              {SCREENS[name]}
+            </a>
+          ))}
+        </nav>
+        <div class="row account">
+          <Badge tone={offline ? 'bad' : 'good'}>{offline ? 'Disconnected' : session.address}</Badge>
+          <span class="muted wide-only">{printable(session.user)}</span>
+          {hasCredentials() ? (
+            <Button onClick={signOut}>Sign out</Button>
+          ) : (
+            <Button onClick={onSignIn}>Sign in</Button>
+          )}
+        </div>
+      </header>
+      <main class="stack">
+        {offline && <Notice tone="bad">Connection lost. Reconnecting…</Notice>}
+        <div class={offline ? 'stack offline' : 'stack'}>
+          {screen === 'overview' && <OverviewScreen history={history} picker={picker} />}
+          {screen === 'cluster' && <ClusterScreen />}
+          {screen === 'keys' && <KeysScreen />}
+          {screen === 'clients' && <ClientsScreen node={node} picker={picker} />}
+          {screen === 'log' && <CommandLogScreen node={node} picker={picker} />}
+        </div>
+      </main>
+    </>
+  );
+}

@@ -1,0 +1,132 @@
+/** Reports the nodes, migrations and slot load of a cluster. */
+import type { Migration } from '../../client/atomic.js';
+import { stateOf } from '../../client/node-state.js';
+import type { NodeLine } from '../../client/nodes-text.js';
+import { ranges } from '../../cluster/bus/slot-set.js';
+import { SLOTS } from '../../cluster/bus/wire.js';
+import { toHttpError } from '../errors.js';
+import { type Fields, keyCount, parseInfo } from '../info.js';
+import { END_STATES, readMigrations } from '../migrations.js';
+import { listOf, recordOf } from '../replies.js';
+import { allOf, type Session } from '../session.js';
+import type { ClusterNode, MigrationStatus, NodeStatus } from './contract.js';
+import type { Endpoint } from './input.js';
+
+const MAX_ENDED_MIGRATIONS = 10;
+/** Slot statistics are read in parts, so that no reply takes long to parse. */
+const SLOTS_PER_REQUEST = 512;
+
+function describeNode(line: NodeLine): ClusterNode {
+  const { id, name, primaryId, slots } = stateOf(line);
+  return { id, name, primaryId, myself: line.flags.has('myself'), slots: ranges(slots) };
+}
+
+function describeMigration(job: Migration): MigrationStatus {
+  const { name, state, message, createdAt } = job;
+  return {
+    name,
+    state,
+    message,
+    createdAt,
+    from: job.source,
+    to: job.target,
+    slots: [...job.slotRanges.matchAll(/(\d+)-(\d+)/g)].map(([, first, last]) => [
+      Number(first),
+      Number(last),
+    ]),
+    running: !END_STATES.includes(state),
+    queuedBytes: job.remaining,
+  };
+}
+
+function findProblem({ flags }: NodeLine, info: Fields): NodeStatus['problem'] {
+  if (info.loading === '1') return { label: 'loading', detail: 'The node is loading its data.' };
+  if (info.master_link_status === 'down')
+    return { label: 'syncing', detail: 'The link to the primary is not up.' };
+  return flags.has('fail?') ? { label: 'suspected', detail: 'No answer on the cluster bus.' } : null;
+}
+
+interface NodeReport extends Pick<NodeStatus, 'problem' | 'usage'> {
+  /** Null if the node refused to list them, and absent if it was not asked. */
+  readonly jobs?: Migration[] | null;
+}
+
+async function inspect(session: Session, line: NodeLine, withMigrations: boolean): Promise<NodeReport> {
+  if (line.flags.has('fail'))
+    return {
+      problem: { label: 'failed', detail: 'The cluster has marked the node as failed.' },
+      usage: null,
+    };
+  try {
+    const node = await session.connect(line.id);
+    const info = parseInfo(
+      String(await node.ask(['INFO', 'memory', 'persistence', 'stats', 'replication', 'keyspace'])),
+    );
+    const listsJobs = withMigrations && line.primaryId === null && info.loading === '0';
+    return {
+      problem: findProblem(line, info),
+      usage: {
+        keys: keyCount(info),
+        memory: Number(info.used_memory),
+        requests: Number(info.instantaneous_ops_per_sec),
+      },
+      ...(listsJobs && { jobs: await readMigrations(node) }),
+    };
+  } catch (error) {
+    const { status, message } = toHttpError(error);
+    return { problem: { label: status === 403 ? 'no access' : 'unreachable', detail: message }, usage: null };
+  }
+}
+
+/** Both ends list a job. The source knows more, but forgets the job when it has given away its last slot. */
+function mergeMigrations(reports: readonly NodeReport[]): MigrationStatus[] {
+  const byName = new Map<string, Migration>();
+  for (const job of reports.flatMap(({ jobs }) => jobs ?? [])) {
+    if (job.source !== '' && (job.operation === 'EXPORT' || !byName.has(job.name))) byName.set(job.name, job);
+  }
+  const all = [...byName.values()].map(describeMigration).sort((a, b) => b.createdAt - a.createdAt);
+  return [
+    ...all.filter((job) => job.running),
+    ...all.filter((job) => !job.running).slice(0, MAX_ENDED_MIGRATIONS),
+  ];
+}
+
+export const listNodes: Endpoint<'nodes'> = async (session) => (await session.nodes()).map(describeNode);
+
+export const clusterStatus: Endpoint<'cluster'> = async (session, input) => {
+  const withMigrations = input.flag('migrations');
+  const lines = await session.nodes();
+  const info = parseInfo(String(await session.home.ask(['CLUSTER', 'INFO'])));
+  const reports = await allOf(lines.map((line) => inspect(session, line, withMigrations)));
+  const refused = reports.some(({ jobs }) => jobs === null) && !reports.some(({ jobs }) => jobs);
+  return {
+    ok: info.cluster_state === 'ok',
+    nodes: reports.map(({ problem, usage }, i) => ({ ...describeNode(lines[i]!), problem, usage })),
+    migrations: withMigrations && !refused ? mergeMigrations(reports) : null,
+  };
+};
+
+export const slotLoad: Endpoint<'slot-load'> = async (session) => {
+  const zeros = (): number[] => new Array(SLOTS).fill(0);
+  const keys = zeros();
+  let cpuUsec: number[] | null = null;
+  let networkBytes: number[] | null = null;
+  const owners = (await session.nodes()).filter(({ slots, flags }) => slots.count > 0 && !flags.has('fail'));
+  for (const [i, node] of (await allOf(owners.map(({ id }) => session.connect(id)))).entries()) {
+    const owned = [...owners[i]!.slots];
+    for (let at = 0; at < owned.length; at += SLOTS_PER_REQUEST) {
+      const last = owned[at + SLOTS_PER_REQUEST - 1] ?? owned.at(-1)!;
+      const reply = await node.ask(['CLUSTER', 'SLOT-STATS', 'SLOTSRANGE', owned[at]!, last]);
+      for (const [slot, fields] of listOf(reply).map(listOf)) {
+        const stats = recordOf(fields);
+        keys[Number(slot)] = Number(stats['key-count']);
+        if (stats['cpu-usec'] === undefined) continue;
+        cpuUsec ??= zeros();
+        networkBytes ??= zeros();
+        cpuUsec[Number(slot)] = Number(stats['cpu-usec']);
+        networkBytes[Number(slot)] = Number(stats['network-bytes-in']) + Number(stats['network-bytes-out']);
+      }
+    }
+  }
+  return { keys, cpuUsec, networkBytes };
+};

@@ -1,0 +1,69 @@
+/** Lists databases and keys, in a cluster across all primaries. */
+import type { Connection, Value } from '../../client/connection.js';
+import { HttpError } from '../errors.js';
+import { infoRows, parseInfo } from '../info.js';
+import { countOf, listOf } from '../replies.js';
+import { allOf, type Session } from '../session.js';
+import type { Excerpt, KeySummary, NodeId } from './contract.js';
+import type { Endpoint } from './input.js';
+
+const PAGE_KEYS = 100;
+/** A request ends after this many SCAN calls even without a match, and the console asks again. */
+const MAX_SCAN_CALLS = 50;
+const MAX_SCAN_COUNT = 1000;
+const EXCERPT_BYTES = 16 * 1024;
+
+export function excerpt(value: Value | undefined): Excerpt {
+  const bytes = String(value);
+  return { bytes: bytes.slice(0, EXCERPT_BYTES), length: bytes.length };
+}
+
+export async function openDatabase(session: Session, id: NodeId, db: number): Promise<Connection> {
+  const node = await session.connect(id);
+  if (db !== 0) await node.ask(['SELECT', db]);
+  return node;
+}
+
+async function nodesWithKeys(session: Session): Promise<NodeId[]> {
+  if (!session.clustered) return [''];
+  return (await session.nodes()).filter(({ slots }) => slots.count > 0).map(({ id }) => id);
+}
+
+export const listDatabases: Endpoint<'databases'> = async (session) => {
+  const ids = await nodesWithKeys(session);
+  const texts = await allOf(ids.map(async (id) => (await session.connect(id)).ask(['INFO', 'keyspace'])));
+  const totals = new Map([[0, 0]]);
+  for (const [db, { keys }] of texts.flatMap((text) => infoRows(parseInfo(String(text)), 'db')))
+    totals.set(Number(db), (totals.get(Number(db)) ?? 0) + Number(keys));
+  return [...totals].map(([db, keys]) => ({ db, keys })).sort((a, b) => a.db - b.db);
+};
+
+/** The cursor is `node id:SCAN cursor`. */
+export const scanKeys: Endpoint<'keys'> = async (session, input) => {
+  const ids = await nodesWithKeys(session);
+  if (ids.length === 0) return { keys: [], next: null };
+  let [id = '', cursor = ''] = (input.bytes('cursor') || `${ids[0]}:0`).split(':');
+  if (!ids.includes(id)) throw new HttpError(409, 'The cursor is out of date. Search again.');
+  const type = input.bytes('type');
+  const filters = ['MATCH', input.bytes('pattern') || '*', ...(type === '' ? [] : ['TYPE', type])];
+  const node = await openDatabase(session, id, input.number('db'));
+  const names = new Set<string>();
+  for (let calls = 1; calls <= MAX_SCAN_CALLS && names.size < PAGE_KEYS; calls++) {
+    const count = Math.min(calls * PAGE_KEYS, MAX_SCAN_COUNT);
+    const [next, found] = listOf(await node.ask(['SCAN', cursor, 'COUNT', count, ...filters]));
+    for (const name of listOf(found)) names.add(String(name));
+    cursor = String(next);
+    if (cursor === '0') break;
+  }
+  const keys = await allOf([...names].map((name) => summarize(node, name)));
+  const nextId = cursor === '0' ? ids[ids.indexOf(id) + 1] : id;
+  return {
+    keys: keys.filter((key) => key.type !== 'none'),
+    next: nextId === undefined ? null : `${nextId}:${cursor}`,
+  };
+};
+
+async function summarize(node: Connection, name: string): Promise<KeySummary> {
+  const [type, ttl] = await Promise.all([node.request(['TYPE', name]), node.request(['PTTL', name])]);
+  return { name: excerpt(name), type: typeof type === 'string' ? type : null, ttlMs: countOf(ttl) };
+}

@@ -1,0 +1,105 @@
+/** Plans, starts and cancels slot migrations. The nodes carry them out, so nothing here outlives a request. */
+import { migratesAtomically, mixesUpDatabases } from '../../client/atomic.js';
+import { findings } from '../../client/check.js';
+import type { Argument } from '../../client/connection.js';
+import { type Move, slotSet } from '../../client/node-state.js';
+import { isReplica } from '../../client/nodes-text.js';
+import { rebalancePlan } from '../../client/plan-moves.js';
+import { type Member, readMember } from '../../client/view.js';
+import { ranges, SlotSet } from '../../cluster/bus/slot-set.js';
+import { HttpError, toHttpError } from '../errors.js';
+import { allOf, type Session } from '../session.js';
+import type { NodeId, SlotMove } from './contract.js';
+import type { Endpoint } from './input.js';
+
+/** @throws HttpError unless the primaries agree on one owner for every slot. */
+async function loadPrimaries(session: Session): Promise<Member[]> {
+  const lines = (await session.nodes()).filter((line) => !isReplica(line) && !line.flags.has('fail'));
+  const primaries = await allOf(lines.map(async ({ id }) => readMember(await session.connect(id))));
+  const [problem] = findings(primaries, []).errors;
+  if (problem !== undefined) throw new HttpError(409, `Slots cannot be moved now: ${problem}.`);
+  return primaries;
+}
+
+function findPrimary(primaries: readonly Member[], id: NodeId): Member {
+  const primary = primaries.find((candidate) => candidate.id === id);
+  if (primary === undefined) throw new HttpError(404, 'The cluster has no working primary with this id.');
+  return primary;
+}
+
+function describeMove({ from, to, slots }: Move): SlotMove {
+  return { from: from.id, to: to.id, slots: ranges(slots) };
+}
+
+export const planMove: Endpoint<'plan-move'> = async (session, input) => {
+  const wanted = input.slots('slots');
+  const primaries = await loadPrimaries(session);
+  const to = findPrimary(primaries, input.bytes('to'));
+  return primaries
+    .map((from) => ({ from, to, slots: slotSet([...from.slots].filter((slot) => wanted.has(slot))) }))
+    .filter(({ from, slots }) => from !== to && slots.count > 0)
+    .map(describeMove);
+};
+
+export const planRebalance: Endpoint<'plan-rebalance'> = async (session, input) => {
+  const primaries = await loadPrimaries(session);
+  const weights = new Map(
+    input
+      .objects('weights')
+      .map((item) => [findPrimary(primaries, item.bytes('node')).id, item.number('weight')]),
+  );
+  if (primaries.every(({ id }) => weights.get(id) === 0)) input.invalid('weights', 'at least one above 0');
+  return rebalancePlan(primaries, { weights, useEmpty: true, threshold: 0 }).moves.map(describeMove);
+};
+
+async function checkMove(from: Member, to: Member, slots: SlotSet): Promise<void> {
+  if (![...slots].every((slot) => from.slots.has(slot)))
+    throw new HttpError(409, `${from.name} no longer owns all of these slots. Preview the move again.`);
+  if (
+    (await migratesAtomically(from)) &&
+    (await migratesAtomically(to)) &&
+    !(await mixesUpDatabases(from, to))
+  )
+    return;
+  throw new HttpError(
+    409,
+    `Slots must move key by key from ${from.name} to ${to.name}. Use "kvasir cluster reshard".`,
+  );
+}
+
+export const migrate: Endpoint<'migrate'> = async (session, input) => {
+  const primaries = await loadPrimaries(session);
+  const taken = new SlotSet();
+  const argsBySource = new Map<Member, Argument[]>();
+  for (const move of input.objects('moves')) {
+    const from = findPrimary(primaries, move.bytes('from'));
+    const to = findPrimary(primaries, move.bytes('to'));
+    const slots = move.slots('slots', taken);
+    await checkMove(from, to, slots);
+    argsBySource.set(from, [
+      ...(argsBySource.get(from) ?? []),
+      'SLOTSRANGE',
+      ...ranges(slots).flat(),
+      'NODE',
+      to.id,
+    ]);
+  }
+  const started: string[] = [];
+  for (const [{ name, connection }, args] of argsBySource) {
+    try {
+      await connection.ask(['CLUSTER', 'MIGRATESLOTS', ...args]);
+      started.push(name);
+    } catch (error) {
+      const { status, message } = toHttpError(error);
+      const partial = started.length === 0 ? '' : ` (The moves from ${started.join(', ')} have started.)`;
+      throw new HttpError(status, message + partial);
+    }
+  }
+  return null;
+};
+
+export const cancelMigrations: Endpoint<'cancel-migrations'> = async (session, input) => {
+  const source = await session.connect(input.bytes('node'));
+  await source.ask(['CLUSTER', 'CANCELSLOTMIGRATIONS']);
+  return null;
+};

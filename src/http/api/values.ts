@@ -1,0 +1,128 @@
+/** Reads one page of a value of any type. */
+import type { Connection } from '../../client/connection.js';
+import { HttpError } from '../errors.js';
+import { countOf, listOf, pairsOf } from '../replies.js';
+import type { Session } from '../session.js';
+import type { Bytes, NodeId, ValuePage } from './contract.js';
+import type { Endpoint } from './input.js';
+import { excerpt, openDatabase } from './keys.js';
+
+const STRING_PAGE_BYTES = 16_000;
+const PAGE_ROWS = 100;
+/** A page of large elements has fewer rows, to stay near this size. */
+const PAGE_BYTES = 2 ** 20;
+
+interface PageRequest {
+  readonly node: Connection;
+  readonly key: Bytes;
+  readonly cursor: string;
+  readonly count: number;
+  readonly length: number;
+}
+
+type Rows = Pick<ValuePage, 'rows' | 'next'>;
+
+const nextOffset = (end: number, length: number): string | null => (end < length ? String(end) : null);
+const nextCursor = (cursor: unknown): string | null => (cursor === '0' ? null : String(cursor));
+
+function offsetOf(cursor: string): number {
+  if (!/^\d{0,15}$/.test(cursor)) throw new HttpError(400, 'cursor: expected an offset.');
+  return Number(cursor);
+}
+
+async function readString({ node, key, cursor, length }: PageRequest): Promise<Rows> {
+  const start = offsetOf(cursor);
+  const read = String(await node.ask(['GETRANGE', key, start, start + STRING_PAGE_BYTES + 2]));
+  // Up to three more bytes complete a UTF-8 character.
+  const bytes = read.slice(0, STRING_PAGE_BYTES) + /^[\x80-\xbf]*/.exec(read.slice(STRING_PAGE_BYTES))![0];
+  return {
+    rows: [{ label: excerpt(start), values: [excerpt(bytes)] }],
+    next: nextOffset(start + bytes.length, length),
+  };
+}
+
+async function readList({ node, key, cursor, count, length }: PageRequest): Promise<Rows> {
+  const start = offsetOf(cursor);
+  const items = listOf(await node.ask(['LRANGE', key, start, start + count - 1]));
+  const rows = items.map((item, i) => ({ label: excerpt(start + i), values: [excerpt(item)] }));
+  return { rows, next: nextOffset(start + count, length) };
+}
+
+async function readSortedSet({ node, key, cursor, count, length }: PageRequest): Promise<Rows> {
+  const start = offsetOf(cursor);
+  const members = pairsOf(await node.ask(['ZRANGE', key, start, start + count - 1, 'WITHSCORES']));
+  const rows = members.map(([member, score]) => ({ label: excerpt(score), values: [excerpt(member)] }));
+  return { rows, next: nextOffset(start + count, length) };
+}
+
+async function readSet({ node, key, cursor, count }: PageRequest): Promise<Rows> {
+  const [next, members] = listOf(await node.ask(['SSCAN', key, cursor || 0, 'COUNT', count]));
+  const rows = listOf(members).map((member) => ({ label: null, values: [excerpt(member)] }));
+  return { rows, next: nextCursor(next) };
+}
+
+async function readHash({ node, key, cursor, count }: PageRequest): Promise<Rows> {
+  const [next, items] = listOf(await node.ask(['HSCAN', key, cursor || 0, 'COUNT', count]));
+  const pairs = pairsOf(items);
+  const fields = pairs.map(([field]) => field);
+  const ttls =
+    fields.length === 0 ? [] : listOf(await node.request(['HPTTL', key, 'FIELDS', fields.length, ...fields]));
+  const rows = pairs.map(([field, value], i) => ({
+    label: excerpt(field),
+    values: [excerpt(value)],
+    ttlMs: countOf(ttls[i]),
+  }));
+  return { rows, next: nextCursor(next) };
+}
+
+/** Newest entries first. */
+async function readStream({ node, key, cursor, count }: PageRequest): Promise<Rows> {
+  const entries = listOf(await node.ask(['XREVRANGE', key, cursor || '+', '-', 'COUNT', count + 1]));
+  const rows = entries
+    .map(listOf)
+    .map(([id, items]) => ({ label: excerpt(id), values: listOf(items).map(excerpt) }));
+  return { rows: rows.slice(0, count), next: rows[count]?.label.bytes ?? null };
+}
+
+const READERS = new Map([
+  ['string', { lengthCommand: 'STRLEN', read: readString }],
+  ['list', { lengthCommand: 'LLEN', read: readList }],
+  ['set', { lengthCommand: 'SCARD', read: readSet }],
+  ['zset', { lengthCommand: 'ZCARD', read: readSortedSet }],
+  ['hash', { lengthCommand: 'HLEN', read: readHash }],
+  ['stream', { lengthCommand: 'XLEN', read: readStream }],
+]);
+
+async function findOwner(session: Session, key: Bytes): Promise<NodeId> {
+  if (!session.clustered) return '';
+  const slot = Number(await session.home.ask(['CLUSTER', 'KEYSLOT', key]));
+  return (await session.nodes()).find(({ slots }) => slots.has(slot))?.id ?? '';
+}
+
+export const readValue: Endpoint<'value'> = async (session, input) => {
+  const key = input.bytes('key');
+  const node = await openDatabase(session, await findOwner(session, key), input.number('db'));
+  const [, type, ttl, memory, encoding] = await Promise.all([
+    // Looking at a key should not protect it from eviction.
+    node.request(['CLIENT', 'NO-TOUCH', 'ON']),
+    node.ask(['TYPE', key]).then(String),
+    node.ask(['PTTL', key]),
+    node.request(['MEMORY', 'USAGE', key]).then(countOf),
+    node.request(['OBJECT', 'ENCODING', key]),
+  ]);
+  const summary = {
+    type,
+    ttlMs: countOf(ttl),
+    memory,
+    encoding: typeof encoding === 'string' ? encoding : null,
+  };
+  const reader = READERS.get(type);
+  if (reader === undefined) return { ...summary, length: 0, rows: [], next: null };
+  const length = Number(await node.ask([reader.lengthCommand, key]));
+  const count = Math.max(1, Math.min(PAGE_ROWS, Math.floor((PAGE_BYTES * length) / (memory || 1))));
+  return {
+    ...summary,
+    length,
+    ...(await reader.read({ node, key, cursor: input.bytes('cursor'), count, length })),
+  };
+};

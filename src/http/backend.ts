@@ -1,0 +1,23 @@
+import type { Socket } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import type { Address } from '../client/address.js';
+import type { NodeLine } from '../client/nodes-text.js';
+import type { Exposition } from './metrics/exposition.js';
+
+/** The server behind the HTTP service. The optional members exist only if it runs in this process. */
+export interface Backend {
+  address(): Address;
+  /** Opens a client connection. The service resets and authenticates it before each use. */
+  connect(): Promise<Socket>;
+  /** Where a node of the server's cluster takes clients. */
+  peerAddress(node: NodeLine): Address | null;
+  peerTls(): ConnectionOptions | null;
+  /** Names that the Host header may have, besides `localhost` and IP addresses. */
+  allowedHosts(): readonly string[];
+  logError(message: string): void;
+  /** @throws HttpError if the server would refuse a client on such a connection. */
+  admit?(socket: Socket): void;
+  /** Why the server should get no traffic; null if it is ready. */
+  notReadyReason?(): string | null;
+  addMetrics?(metrics: Exposition): void;
+}

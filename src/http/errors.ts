@@ -1,0 +1,35 @@
+import { toUtf8 } from '../base/bytes.js';
+import { NodeError } from '../client/errors.js';
+
+export class HttpError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** By error code. Any other error reply is a 400. */
+const REPLY_STATUS: Readonly<Record<string, number>> = {
+  NOAUTH: 401,
+  WRONGPASS: 401,
+  NOPERM: 403,
+  DENIED: 403,
+  MOVED: 409,
+  BUSY: 503,
+  CLUSTERDOWN: 503,
+  LOADING: 503,
+  MASTERDOWN: 503,
+  TRYAGAIN: 503,
+};
+
+/** Translates an error reply or a connection failure. @throws any other error, which is a bug. */
+export function toHttpError(error: unknown): HttpError {
+  if (error instanceof HttpError) return error;
+  if (!(error instanceof NodeError)) throw error;
+  const code = /^[A-Z]+(?= )/.exec(error.said)?.[0];
+  if (code === undefined) return new HttpError(502, error.message);
+  if (error.said.startsWith('ERR max number of clients')) return new HttpError(503, error.said);
+  return new HttpError(REPLY_STATUS[code] ?? 400, toUtf8(error.said));
+}

@@ -1,0 +1,80 @@
+/** The HTTP listeners and their limits. */
+import { once } from 'node:events';
+import { createServer, type Server, type ServerOptions } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
+import type { Socket } from 'node:net';
+import type { SecureContextOptions } from 'node:tls';
+import type { Address } from '../client/address.js';
+import type { Backend } from './backend.js';
+import { ConnectionPool } from './pool.js';
+import { Router } from './router.js';
+
+const MAX_CONNECTIONS = 256;
+const RECEIVE_TIMEOUT_MS = 10_000;
+const IDLE_TIMEOUT_MS = 30_000;
+
+const LIMITS: ServerOptions = {
+  maxHeaderSize: 16 * 1024,
+  headersTimeout: RECEIVE_TIMEOUT_MS,
+  requestTimeout: RECEIVE_TIMEOUT_MS,
+  connectionsCheckingInterval: 2000,
+  keepAliveTimeout: IDLE_TIMEOUT_MS,
+};
+
+export class HttpService {
+  readonly #pool: ConnectionPool;
+  readonly #router: Router;
+  readonly #listeners: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+
+  constructor(private readonly backend: Backend) {
+    this.#pool = new ConnectionPool(backend);
+    this.#router = new Router(backend, this.#pool);
+  }
+
+  /**
+   * Only the returned listener keeps the process alive.
+   * @param tls returns the current certificates, as a new object after each reload.
+   */
+  async listen({ host, port }: Address, tls?: () => SecureContextOptions): Promise<Server> {
+    const listener = tls === undefined ? createServer(LIMITS) : this.#createTlsListener(tls);
+    listener.maxConnections = MAX_CONNECTIONS;
+    listener.timeout = IDLE_TIMEOUT_MS;
+    listener.on('request', (request, response) => void this.#router.handle(request, response));
+    listener.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket.unref());
+      socket.once('close', () => this.#sockets.delete(socket));
+    });
+    await once(listener.listen({ host, port, ipv6Only: host.includes(':'), exclusive: true }), 'listening');
+    listener.on('error', (error) => this.backend.logError(`Accepting an HTTP connection: ${error.message}`));
+    this.#listeners.push(listener);
+    return listener;
+  }
+
+  close(): void {
+    for (const listener of this.#listeners.splice(0)) listener.close();
+    for (const socket of this.#sockets) socket.destroy();
+    this.#pool.close();
+  }
+
+  #createTlsListener(tls: () => SecureContextOptions): Server {
+    let current = tls();
+    const listener = createSecureServer({
+      ...LIMITS,
+      ...current,
+      handshakeTimeout: RECEIVE_TIMEOUT_MS,
+      requestCert: Boolean(current.ca?.length),
+      // Backend.admit checks the client's certificate, because probes need none.
+      rejectUnauthorized: false,
+    });
+    return listener.prependListener('connection', () => {
+      if (tls() === current) return;
+      current = tls();
+      try {
+        listener.setSecureContext(current);
+      } catch (error) {
+        this.backend.logError(`HTTPS keeps its previous certificate: ${(error as Error).message}`);
+      }
+    });
+  }
+}

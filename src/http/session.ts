@@ -1,0 +1,109 @@
+/** The connections of one HTTP request, each authenticated with that request's credentials. */
+import type { Address } from '../client/address.js';
+import type { Connection, Value } from '../client/connection.js';
+import { type NodeLine, parseNodes } from '../client/nodes-text.js';
+import type { Backend } from './backend.js';
+import { HttpError, toHttpError } from './errors.js';
+import type { ConnectionPool } from './pool.js';
+import { recordOf } from './replies.js';
+import type { Credentials } from './request.js';
+
+const CLIENT_NAME = 'kvasir-http';
+
+interface Login {
+  readonly connection: Connection;
+  readonly hello: Readonly<Record<string, Value>>;
+}
+
+async function logIn(
+  pool: ConnectionPool,
+  peer: Address | null,
+  credentials: Credentials | null,
+): Promise<Login> {
+  const connection = await pool.acquire(peer);
+  const auth = credentials === null ? [] : ['AUTH', credentials.user, credentials.password];
+  try {
+    // RESET drops the previous user, the full rights of an in-process connection, and a certificate's user.
+    const [, hello] = await connection.askAll([['RESET'], ['HELLO', 2, ...auth, 'SETNAME', CLIENT_NAME]]);
+    return { connection, hello: recordOf(hello) };
+  } catch (error) {
+    pool.release(connection);
+    throw toHttpError(error);
+  }
+}
+
+/** Waits for every task even if one fails, so that none uses a connection after its session has ended. */
+export async function allOf<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(tasks);
+  return Promise.all(tasks);
+}
+
+export class Session {
+  /** The server itself. */
+  readonly home: Connection;
+  readonly clustered: boolean;
+  readonly #peers = new Map<string, Promise<Connection>>();
+  readonly #acquired: Connection[];
+  #nodes: NodeLine[] | undefined;
+
+  private constructor(
+    private readonly backend: Backend,
+    private readonly pool: ConnectionPool,
+    readonly credentials: Credentials | null,
+    { connection, hello }: Login,
+  ) {
+    this.home = connection;
+    this.clustered = hello.mode === 'cluster';
+    this.#acquired = [connection];
+  }
+
+  /** @throws HttpError 401 if the server does not accept the credentials, or needs some. */
+  static async use<T>(
+    backend: Backend,
+    pool: ConnectionPool,
+    credentials: Credentials | null,
+    run: (session: Session) => Promise<T>,
+  ): Promise<T> {
+    const session = new Session(backend, pool, credentials, await logIn(pool, null, credentials));
+    try {
+      return await run(session);
+    } finally {
+      for (const connection of session.#acquired) pool.release(connection);
+    }
+  }
+
+  /** The members of the cluster as the server knows them, ordered by id. */
+  async nodes(): Promise<NodeLine[]> {
+    this.#nodes ??= parseNodes(String(await this.home.ask(['CLUSTER', 'NODES'])))
+      .filter(({ flags }) => !flags.has('handshake'))
+      .map((node) => ({
+        ...node,
+        address: this.backend.peerAddress(node) ?? (node.flags.has('myself') ? this.home.address : null),
+      }))
+      .sort((a, b) => (a.id < b.id ? -1 : 1));
+    return this.#nodes;
+  }
+
+  /** Connects to a node, or with '' to the server itself. Requests name only ids, so they can reach no other host. */
+  async connect(id: string): Promise<Connection> {
+    if (id === '') return this.home;
+    const node = (await this.nodes()).find((candidate) => candidate.id === id);
+    if (node === undefined) throw new HttpError(404, 'The cluster has no node with this id.');
+    if (node.flags.has('myself')) return this.home;
+    if (!this.#peers.has(id)) this.#peers.set(id, this.#connectPeer(node));
+    return this.#peers.get(id)!;
+  }
+
+  async #connectPeer({ id, address }: NodeLine): Promise<Connection> {
+    if (address === null) throw new HttpError(502, `The address of node ${id} is not known.`);
+    try {
+      const { connection } = await logIn(this.pool, address, this.credentials);
+      this.#acquired.push(connection);
+      return connection;
+    } catch (error) {
+      // A 401 would sign the user out, although this server has accepted the credentials.
+      if (toHttpError(error).status !== 401) throw error;
+      throw new HttpError(403, `Node ${id.slice(0, 8)} does not accept this user and password.`);
+    }
+  }
+}

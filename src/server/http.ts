@@ -1,0 +1,135 @@
+/** Serves `http-port`. The server imports this module, and with it src/http, only if that port is set. */
+import { readSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { hostname } from 'node:os';
+import { TLSSocket } from 'node:tls';
+import { DEFAULT_USER } from '../acl/user.js';
+import { errorCode, strerror } from '../base/errno.js';
+import { ServerError } from '../base/server-error.js';
+import { type Address, formatAddress } from '../client/address.js';
+import { parseBindAddress } from '../config/bind-address.js';
+import type { ServerContext } from '../handlers/context.js';
+import type { Backend } from '../http/backend.js';
+import { HttpError } from '../http/errors.js';
+import { StallMonitor } from '../http/metrics/stalls.js';
+import { HttpService } from '../http/service.js';
+import { checkDescriptor } from '../native/descriptors.js';
+import type { Tls } from './tls.js';
+
+type HttpDependencies = ServerContext & { readonly tls: Tls; readonly loading: boolean };
+
+const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
+const ADDRESS_MISSING = ['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT'];
+
+/** Listens at every `http-bind` address and returns the function that stops the service. @throws ServerError */
+export async function startHttp(server: HttpDependencies): Promise<() => void> {
+  const { config, log, tls } = server;
+  const secure = config.bool('http-tls');
+  if (tls.ensure() !== undefined)
+    throw new ServerError('ERR_KVASIR_CONFIG', 'Failed to configure TLS. Check logs for more info.');
+  const service = new HttpService({
+    ...createBackend(server),
+    addMetrics: (metrics) => stalls.addTo(metrics),
+  });
+  const stalls = new StallMonitor();
+  const stop = (): void => {
+    service.close();
+    stalls.close();
+  };
+  const port = config.int('http-port');
+  const fail = (code: string, reason: string): never => {
+    stop();
+    log.warning(`Could not listen for HTTP: ${reason}`);
+    throw new ServerError(code, `Failed listening on port ${port} (http), aborting.`);
+  };
+  let bound = 0;
+  for (const { host, optional } of config.value('http-bind').map(parseBindAddress)) {
+    const name = formatAddress({ host, port });
+    try {
+      (await service.listen({ host, port }, secure ? () => tls.serverOptions : undefined)).unref();
+      log.notice(`Console and metrics at ${secure ? 'https' : 'http'}://${name}/`);
+      bound++;
+    } catch (error) {
+      const code = errorCode(error) ?? 'ERR_KVASIR_CONFIG';
+      if (!optional || !ADDRESS_MISSING.includes(code)) fail(code, `${name}: ${strerror(error)}`);
+    }
+  }
+  return bound > 0 ? stop : fail('ERR_KVASIR_CONFIG', 'http-bind has no usable address');
+}
+
+function createBackend(server: HttpDependencies): Backend {
+  const { config, log, tls, cluster } = server;
+  const machine = hostname();
+  return {
+    address(): Address {
+      const { host } = parseBindAddress(config.value('bind')[0] ?? '*');
+      return {
+        host: host === '0.0.0.0' || host === '::' ? machine : host,
+        port: server.port || config.int('tls-port'),
+      };
+    },
+    connect: async () => connectLocal(server),
+    // CLUSTER NODES has the addresses for plain clients. Like a migration, this uses those between the nodes.
+    peerAddress({ id }): Address | null {
+      const node = cluster?.bus.table.find(id);
+      return node?.ip ? { host: node.ip, port: tls.peer === null ? node.tcpPort : node.tlsPort } : null;
+    },
+    peerTls: () => tls.peer?.client ?? null,
+    allowedHosts: () => [
+      machine,
+      config.str('cluster-announce-hostname'),
+      ...config.value('http-allowed-hosts'),
+    ],
+    logError: (message) => log.warning(message),
+    admit: (socket) => admit(server, socket),
+    notReadyReason: () => notReadyReason(server),
+  };
+}
+
+function connectLocal({ native }: HttpDependencies): Socket {
+  const fd = checkDescriptor(native.reactor.connectLocal(), 'socketpair');
+  const socket = new Socket({ fd });
+  // At `maxclients` the core has sent an error and closed its end. A write would only report EPIPE.
+  const refusal = Buffer.alloc(128);
+  try {
+    throw new HttpError(503, refusal.toString('latin1', 1, readSync(fd, refusal)).trim());
+  } catch (error) {
+    if (errorCode(error) === 'EAGAIN') return socket;
+    socket.destroy();
+    throw error;
+  }
+}
+
+/** Applies protected mode and `tls-auth-clients`, which the core cannot apply to an in-process connection. */
+function admit({ config, acl }: HttpDependencies, socket: Socket): void {
+  const noPassword = acl.get(DEFAULT_USER)!.flags.includes('nopass');
+  if (noPassword && config.bool('protected-mode') && !LOOPBACK.test(socket.remoteAddress ?? '')) {
+    throw new HttpError(
+      403,
+      'DENIED Protected mode allows only loopback connections. Set a password for the default user.',
+    );
+  }
+  if (config.choice('tls-auth-clients') !== 'yes') return;
+  if (socket instanceof TLSSocket) {
+    // Node calls a resumed TLS 1.3 session authorized even if it never had a certificate.
+    if (!socket.authorized || socket.getPeerCertificate()?.raw === undefined)
+      throw new HttpError(401, 'A client certificate is required (tls-auth-clients).');
+  } else if (noPassword && config.int('port') === 0 && config.int('tls-port') !== 0) {
+    throw new HttpError(401, 'Only client certificates protect this server. Set http-tls or a password.');
+  }
+}
+
+function notReadyReason({
+  loading,
+  shutdownRemainingMs,
+  replication,
+  cluster,
+}: HttpDependencies): string | null {
+  if (loading) return 'loading';
+  if (shutdownRemainingMs !== null) return 'shutting down';
+  const fields = new Map(replication.infoFields());
+  if (fields.get('master_link_status') === 'down') return 'syncing';
+  if (Number(fields.get('replica_failed_commands')) > 0) return 'replicated commands failed';
+  if (cluster !== null && !cluster.bus.up) return 'cluster down';
+  return null;
+}
