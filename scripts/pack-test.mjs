@@ -195,6 +195,12 @@ async function checkServes(project, addon, label) {
   expect(file === addon, `${label}: loaded ${file}, not ${addon}`);
   expect(existsSync(join(project.kvasir, 'docs/embedding.md')), `${label}: the docs are missing`);
   await serves(project);
+  cpSync(join(root, 'test/package/console.cjs'), join(project.dir, 'console.cjs'));
+  execute('node', ['console.cjs', await freePort()], {
+    cwd: project.dir,
+    env: project.env,
+    timeout: CHECK_TIMEOUT_MS,
+  });
   console.log(`${label}: serves`);
 }
 
