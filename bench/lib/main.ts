@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { accessBench } from './access.js';
 import { svgChart } from './chart.js';
 import { clusterBench } from './cluster.js';
+import { consoleBench } from './console.js';
 import { findOrBuildOwnLoad, killAllLoads, type LoadGenerator, OwnLoad, ValkeyBenchmark } from './load.js';
 import { expectedSeconds, measure, type TimeSettings } from './measure.js';
 import { migrationBench } from './migration/main.js';
@@ -39,6 +40,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --tries N          migrations per write rate (20)
   --cluster          measure the overhead of cluster mode instead
   --access           measure TLS, ACL rules, I/O threads and functions instead
+  --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
   --results FOLDER   folder whose results are overwritten (bench/results)
 `;
 
@@ -113,6 +115,7 @@ async function run(argv: readonly string[], root: string): Promise<void> {
       migration: { type: 'boolean', default: false },
       cluster: { type: 'boolean', default: false },
       access: { type: 'boolean', default: false },
+      console: { type: 'boolean', default: false },
       tries: { type: 'string', default: '20' },
       kvasir: { type: 'string' },
       valkey: { type: 'string' },
@@ -153,7 +156,7 @@ async function run(argv: readonly string[], root: string): Promise<void> {
     loadSeconds: settings.seconds + settings.warmup,
     avx512: hasAvx512(),
   });
-  const others = values.migration || values.cluster || values.access;
+  const others = values.console || values.migration || values.cluster || values.access;
   const scenarios = others ? [] : selectScenarios(all, values);
   const sides = values.valkey2 === undefined ? 2 : 3;
   if (values.list) {
@@ -210,6 +213,10 @@ async function run(argv: readonly string[], root: string): Promise<void> {
   }
 
   const own = new OwnLoad(findOrBuildOwnLoad(root), settings.loadCore);
+  if (values.console) {
+    const folder = resolve(values.results ?? join(root, 'bench', 'results'));
+    return consoleBench({ ...settings, keys: settings.savedKeys, program: programs[0]!, load: own, folder });
+  }
   let load: LoadGenerator = own;
   if (values.load !== undefined && values.load !== 'own' && values.load !== 'valkey-benchmark') {
     throw new Error('--load must be own or valkey-benchmark');
