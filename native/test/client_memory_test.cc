@@ -49,7 +49,7 @@ TEST(agrees_with_a_plain_model) {
         clients[i] = std::make_unique<Client>(c.id, &arena);
         break;
       default:
-        c.reply_buffer = size_t{1} << rng.below(24);
+        std::string(size_t{1} << rng.below(18), 'x').swap(c.name);
     }
     memory.update(*clients[i]);
     size_t sum = 0;

@@ -248,6 +248,49 @@ TEST(upkeep_finishes_what_commands_leave) {
 }
 
 #ifdef KVASIR_SLABS
+void check_table_usage(const Database& db) {
+  for (const KeyIndex index : {KeyIndex::kAll, KeyIndex::kExpiring}) {
+    dict::Usage sum;
+    size_t bytes = 0;
+    for (int s = 0; s < db.slot_count(); s++) {
+      if (db.slot(s) == nullptr) continue;
+      const EntryDict& d = db.slot(s)->dict(index);
+      bytes += d.mem_bytes();
+      if (d.buckets(0) != 0) sum.dicts++;
+      if (!d.rehashing()) continue;
+      sum.rehashing++;
+      sum.rehashing_bytes += dict::table_bytes(d.buckets(0));
+    }
+    const dict::Usage& usage = index == KeyIndex::kAll ? db.table_usage().keys : db.table_usage().expires;
+    CHECK_EQ(usage.array_bytes + usage.children * sizeof(dict::Bucket), bytes);
+    CHECK_EQ(usage.dicts, sum.dicts);
+    CHECK_EQ(usage.rehashing, sum.rehashing);
+    CHECK_EQ(usage.rehashing_bytes, sum.rehashing_bytes);
+  }
+}
+
+TEST(table_usage_equals_the_sum_over_the_dicts) {
+  for (const bool clustered : {false, true}) {
+    Fixture f(clustered);
+    const auto key = [](int i) { return '{' + std::to_string(i % 5) + '}' + std::to_string(i); };
+    for (int round = 0; round < 4; round++) {
+      for (int i = 0; i < 7900; i++) {
+        if (i < 4000) {
+          f.add(key(i), i % 2 == 0 ? 5000 : kNoExpiry);
+        } else {
+          f.ks.remove(f.db, f.ks.ref(key(i - 4000)), false);
+        }
+        if (!clustered || i % 150 == 0) check_table_usage(f.db);
+      }
+      f.ks.swap(0, 1);
+      f.ks.flush(0, round % 2 == 0);
+      check_table_usage(f.db);
+      check_table_usage(f.ks.db(1));
+    }
+  }
+  background_drain();
+}
+
 TEST(what_a_growing_table_leaves_behind_holds_no_memory) {
   const HeapScope scope;
   const MemStats before = mem_stats();

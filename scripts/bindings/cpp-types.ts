@@ -86,21 +86,33 @@ export class CppTypes {
     const members: string[] = [];
     const reads: string[] = [];
     const writes: string[] = [];
+    const parameters: string[] = [];
+    const properties: string[] = [];
     for (const field of membersOf(type).map(fieldOf)) {
       if (field.type.type === 'TSLiteralType') {
-        writes.push(`object.Set("${field.name}", "${nameOf(field.type)}");`);
+        properties.push(`  "'${field.name}': '${nameOf(field.type)}',"`);
         continue;
       }
       const cpp = this.translate(field.type, usage);
       members.push(`${cpp} ${snakeCase(field.name)};`);
       reads.push(`  get_property<${cpp}>(value, "${field.name}"),`);
-      writes.push(`set_property(object, "${field.name}", value.${snakeCase(field.name)});`);
+      parameters.push(`  "_${snakeCase(field.name)},"`);
+      properties.push(`  "'${field.name}': _${snakeCase(field.name)},"`);
+      writes.push(`  field_to_js(env, value.${snakeCase(field.name)}),`);
     }
     this.definitions.add(block(`struct ${name}`, members, ';'));
     this.conversions.add(
       usage === 'argument'
         ? fromJs(name, ['return {', ...reads, '};'])
-        : toJs(name, ['Napi::Object object = Napi::Object::New(env);', ...writes, 'return object;']),
+        : toJs(name, [
+            'return make_object(env, "("',
+            ...parameters,
+            '") => ({"',
+            ...properties,
+            '"})", {',
+            ...writes,
+            '});',
+          ]),
     );
     return name;
   }

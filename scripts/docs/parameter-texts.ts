@@ -25,6 +25,9 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'io-uring': 'Kvasir only. Use io_uring where the kernel allows it.',
     'prefetch-batch-max-size': 'Commands whose keys are prefetched together; 0 for none.',
     'min-string-size-avoid-copy-reply': 'Bytes from which a string is sent without copying; 0 for never.',
+    'min-string-size-avoid-copy-reply-threaded': 'The same when `io-threads` is above 1.',
+    'min-io-threads-avoid-copy-reply':
+      'Number of I/O threads from which both sizes are ignored and copying is always avoided; 0 for never.',
     'tracking-table-max-keys': 'Keys remembered for client-side caching; 0 for no limit.',
   },
   HTTP: {
@@ -140,6 +143,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'repl-diskless-sync-max-replicas': 'Number of waiting replicas that ends this delay; 0 for none.',
     'repl-diskless-load': 'Load snapshots straight from the socket. `swapdb` keeps the old data meanwhile.',
     'dual-channel-replication-enabled': 'Let the replica buffer new writes during a full sync.',
+    'repl-disable-tcp-nodelay':
+      'Send fewer, larger packets to replicas that connect from now on, at the cost of delay.',
     'repl-mptcp': 'Connect to the primary with Multipath TCP.',
     'min-replicas-to-write': 'Refuse writes with fewer healthy replicas.',
     'min-replicas-max-lag': 'Seconds since its last acknowledgement for which a replica is healthy.',
@@ -199,7 +204,6 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'lfu-decay-time': 'Idle minutes per decrement of an LFU counter.',
     'active-expire-effort': 'Higher values spend more CPU time on removing expired keys.',
     activerehashing: 'Continue resizing hash tables between commands.',
-    activedefrag: 'Only `no` is accepted.',
     'lazyfree-lazy-eviction': 'Free evicted values in the background.',
     'lazyfree-lazy-expire': 'Free expired values in the background.',
     'lazyfree-lazy-server-del': 'Free overwritten values in the background.',
@@ -253,27 +257,3 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'loading-process-events-interval-bytes': 'Bytes loaded between chances to answer clients.',
   },
 };
-
-/** Accepted so that Valkey's configuration files load. */
-export const WITHOUT_EFFECT: readonly ParameterName[] = [
-  'active-defrag-cycle-max',
-  'active-defrag-cycle-min',
-  'active-defrag-cycle-us',
-  'active-defrag-ignore-bytes',
-  'active-defrag-max-scan-fields',
-  'active-defrag-threshold-lower',
-  'active-defrag-threshold-upper',
-  'crash-memcheck-enabled',
-  'debug-context',
-  'enable-debug-assert',
-  'ignore-warnings',
-  'jemalloc-bg-thread',
-  'min-io-threads-avoid-copy-reply',
-  'min-string-size-avoid-copy-reply-threaded',
-  'rdma-bind',
-  'rdma-completion-vector',
-  'rdma-port',
-  'rdma-rx-size',
-  'repl-disable-tcp-nodelay',
-  'use-exit-on-panic',
-];

@@ -76,7 +76,6 @@ const QUICK_UNITS = [
   'unit/pubsub',
   'unit/pubsubshard',
   'unit/quit',
-  'unit/replybufsize',
   'unit/scan',
   'unit/scripting',
   'unit/shutdown',

@@ -7,6 +7,7 @@
 import { asciiLower, cString } from '../base/bytes.js';
 import { globMatch, hasWildcard } from '../base/glob.js';
 import { ProcessDirectory, type WorkingDirectory } from './directory.js';
+import { notApplicableNotices } from './not-applicable.js';
 import {
   DENY_LOADING,
   HIDDEN,
@@ -115,6 +116,7 @@ export class Config implements Surroundings {
   file: string | null = null;
 
   readonly #values = new Map<string, Value>();
+  readonly #loadedNames = new Set<string>();
   readonly #hooks = new Map<string, ApplyHook[]>();
   readonly #listeners = new Set<ChangeListener>();
   /** Names changed by the call in progress; null outside of one. */
@@ -241,7 +243,9 @@ export class Config implements Surroundings {
           if (!hooks.has(hook)) hooks.set(hook, target.name);
         }
       }
-      return this.#apply(hooks, () => this.#restore(targets, previous));
+      const error = this.#apply(hooks, () => this.#restore(targets, previous));
+      if (error === null) this.logNotApplicable(targets.map(({ parameter }) => parameter.name));
+      return error;
     });
   }
 
@@ -252,8 +256,14 @@ export class Config implements Surroundings {
   load(parameter: Parameter, words: readonly string[], append: boolean): string | null {
     const parsed = this.#parse(parameter, words, append);
     if ('error' in parsed) return parsed.error;
+    this.#loadedNames.add(parameter.name);
     this.#store(parameter, parsed);
     return null;
+  }
+
+  /** Logs a notice for each of the parameters that has no effect; by default, of those given at start-up. */
+  logNotApplicable(names: readonly string[] = [...this.#loadedNames]): void {
+    for (const notice of notApplicableNotices(names)) this.log('notice', notice);
   }
 
   /**

@@ -30,6 +30,7 @@ export function configResetStatCommand({ server }: CommandCall): Reply {
   server.programs.scripts.evicted = 0;
   server.cluster?.bus.resetStats();
   server.rdb.resetFigures();
+  server.aof.resetFigures();
   server.replication.primarySide.figures = { full: 0, partialOk: 0, partialFailed: 0 };
   return OK;
 }

@@ -31,9 +31,6 @@ interface Subcommand {
   readonly help: string;
 }
 
-/** What DEBUG REPLYBUFFER PEAK-RESET-TIME RESET goes back to. */
-const PEAK_RESET_MS = 5000;
-
 /** A little less than 4 GiB: an element that is not plain must fit into a listpack. */
 const MAX_PACKED_THRESHOLD = 2n ** 32n - 2n ** 20n;
 
@@ -270,13 +267,6 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     },
     help: 'STRINGMATCH-TEST\n    Feeds random patterns to the glob matcher.',
   },
-  structsize: {
-    argc: [2, 2],
-    // The sizes of Valkey's structures, which its clients may reckon with: ours have no counterparts.
-    run: () => 'bits:64 robj:16 dictentry:24 sdshdr5:1 sdshdr8:3 sdshdr16:5 sdshdr32:9 sdshdr64:17 ',
-    help: `STRUCTSIZE
-    Gives the fixed structure sizes that tools written for Valkey expect. They do not describe Kvasir.`,
-  },
   'pause-cron': {
     argc: [3, 3],
     run: switches((debug, on) => debug.setPauseCron(on)),
@@ -364,9 +354,10 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   replybuffer: {
     argc: [4, 4],
-    run: replyBuffer,
+    run: (_call, args) =>
+      same(args[2], 'resizing') || same(args[2], 'peak-reset-time') ? OK : unknownSubcommand(args),
     help: `REPLYBUFFER (PEAK-RESET-TIME (NEVER|RESET|<milliseconds>) | RESIZING <0|1>)
-    Sets how long a client's peak reply size is remembered, or whether its buffer follows that peak.`,
+    Has no effect: clients share one reply buffer.`,
   },
   'dict-resizing': {
     argc: [3, 3],
@@ -500,21 +491,4 @@ function protocol({ client: { resp } }: CommandCall, args: string[]): Reply {
           'string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false',
       );
   }
-}
-
-function replyBuffer({ server }: CommandCall, args: string[]): Reply {
-  const value = args[3]!;
-  if (same(args[2], 'resizing')) {
-    server.native.debug.setReplyBufferResizing(flag(value));
-    return OK;
-  }
-  if (!same(args[2], 'peak-reset-time')) return unknownSubcommand(args);
-  if (same(value, 'reset')) {
-    server.native.debug.setReplyPeakResetMs(PEAK_RESET_MS);
-    return OK;
-  }
-  const ms = same(value, 'never') ? -1 : integer(value);
-  if (ms === undefined) return NOT_AN_INTEGER;
-  server.native.debug.setReplyPeakResetMs(ms);
-  return OK;
 }

@@ -7,6 +7,7 @@ import { pour } from '../observability/art.js';
 import { infoText } from '../observability/info.js';
 import { latencyGraph, latencyReport } from '../observability/latency.js';
 import { memoryFigures, memoryReport } from '../observability/memory.js';
+import { notApplicable } from '../observability/not-applicable.js';
 import type { CommandCall } from './context.js';
 import { MAX_NAMES, TOO_MANY_NAMES } from './introspection.js';
 
@@ -140,7 +141,7 @@ export function latencyReset({ server }: CommandCall, args: string[]): Reply {
 /** LATENCY HISTOGRAM [command ...]: a container stands for its subcommands as well; unknown names are left out. */
 export function latencyHistogram({ server }: CommandCall, args: string[]): Reply {
   if (args.length - 2 > MAX_NAMES) return TOO_MANY_NAMES;
-  const recorded = new Map(server.native.stats.histograms([]).map((row) => [row[0], row]));
+  const recorded = new Map(server.native.stats.histograms().map((row) => [row[0], row]));
   const names =
     args.length === 2
       ? [...recorded.keys()]
@@ -171,21 +172,21 @@ export function latencyHistogram({ server }: CommandCall, args: string[]): Reply
 /** MEMORY STATS */
 export function memoryStats({ server }: CommandCall): Reply {
   const m = memoryFigures(server);
-  const entries: [Reply, Reply][] = [
+  const entries: (readonly [Reply, Reply])[] = [
     ['peak.allocated', m.peak],
     ['total.allocated', m.used],
     ['startup.allocated', m.startup],
-    ['replication.backlog', 0],
+    ['replication.backlog', m.backlog],
     ['replicas.repl.buffer', m.pendingStream],
     ['clients.slaves', m.clientsReplica],
     ['clients.normal', m.clientsNormal],
-    ['cluster.links', 0],
+    ['cluster.links', m.clusterLinks],
     ['cluster.slot_import', m.slotImports],
     ['cluster.slot_export', m.slotExports],
-    ['aof.buffer', 0],
+    ['aof.buffer', m.aofBuffer],
     ['lua.caches', server.programs.retained.code.script.source],
     ['functions.caches', server.programs.retained.code.function.source],
-    ...m.databases.map(({ index, keyTable, expireTable }): [Reply, Reply] => [
+    ...server.native.memory.databases().map(({ index, keyTable, expireTable }): [Reply, Reply] => [
       `db.${index}`,
       new MapReply([
         ['overhead.hashtable.main', keyTable],
@@ -204,7 +205,7 @@ export function memoryStats({ server }: CommandCall): Reply {
     ['allocator.allocated', m.allocated],
     ['allocator.active', m.active],
     ['allocator.resident', m.resident],
-    ['allocator.muzzy', 0],
+    notApplicable('allocator.muzzy'),
     ['allocator-fragmentation.ratio', new Double(m.allocatorFragmentation.ratio)],
     ['allocator-fragmentation.bytes', m.allocatorFragmentation.bytes],
     ['allocator-rss.ratio', new Double(m.allocatorRss.ratio)],

@@ -30,9 +30,7 @@ export interface DebugBinding {
   setForceTlsWriteError(on: boolean): void;
   setActiveExpire: Setter<boolean, 'core.debug.active_expire'>;
   setPauseCron: Setter<boolean, 'core.debug.cron_paused'>;
-  setReplyBufferResizing: Setter<boolean, 'core.debug.reply_buffer_resizing'>;
   setSkipChecksumValidation: Setter<boolean, 'core.debug.skip_checksum_validation'>;
   setListPackedThreshold: Setter<number, 'core.settings.encodings.list_packed_threshold'>;
   setEnforceReplyList: Setter<boolean, 'core.settings.enforce_reply_list'>;
-  setReplyPeakResetMs: Setter<number, 'core.settings.reply_peak_reset_ms'>;
 }

@@ -15,13 +15,22 @@ export interface NativeMemory {
   tablesRehashing: number;
   /** Number of tables being resized. */
   rehashing: number;
-  entryHeader: number;
-  /** [db, keys, table of keys, table of deadlines] of databases that have tables, and of database 0. */
-  databases: [number, number, number, number][];
+  keys: number;
+  /** The sum of every DatabaseOverhead. */
+  keyspaceOverhead: number;
+}
+
+export interface DatabaseOverhead {
+  index: number;
+  /** Includes the headers of the entries. */
+  keyTable: number;
+  expireTable: number;
 }
 
 export interface MemoryBinding {
   usage(): NativeMemory;
+  /** Lists database 0 and the others that have tables. */
+  databases(): DatabaseOverhead[];
   /** Returns unused memory to the system, and reports the bytes. */
   purge(): number;
 }

@@ -108,12 +108,6 @@ export type ReplicationFields = Required<
   Pick<SaveFileOptions, 'replicationId' | 'replicationOffset' | 'streamDb'>
 >;
 
-/** Keys to write in all, and keys written. */
-export interface SaveProgress {
-  keys: number;
-  delivered: number;
-}
-
 export interface RdbBinding {
   /** Blocks until all databases are written and synced. */
   saveNow(path: string, how: SaveFileOptions): SaveFailure | undefined;
@@ -122,7 +116,6 @@ export interface RdbBinding {
   /** beginSave() into the connections of replicas. Also emits `dataset-read`. */
   beginSync(replicas: readonly ClientId[], how: SaveFileOptions): Int | SaveFailure;
   cancelSave(save: Int): void;
-  saveProgress(save: Int): SaveProgress;
   /** Reduces the count of unsaved changes, at most to zero. */
   markSaved(changes: Uint64): void;
   /** While set, writes are refused with MISCONF. */

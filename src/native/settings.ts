@@ -47,6 +47,12 @@ export interface ParametersBinding {
   'io-uring': Setter<boolean, 'core.settings.io_uring'>;
   'prefetch-batch-max-size': Setter<number, 'core.settings.prefetch_batch_max_size'>;
   'min-string-size-avoid-copy-reply': Setter<number, 'core.settings.min_string_size_avoid_copy_reply'>;
+  'min-string-size-avoid-copy-reply-threaded': Setter<
+    number,
+    'core.settings.min_string_size_avoid_copy_reply_threaded'
+  >;
+  'min-io-threads-avoid-copy-reply': Setter<number, 'core.settings.min_io_threads_avoid_copy_reply'>;
+  'repl-disable-tcp-nodelay': Setter<boolean, 'core.settings.repl_disable_tcp_nodelay'>;
   'max-new-connections-per-cycle': Setter<number, 'core.settings.max_new_connections_per_cycle'>;
   'max-new-tls-connections-per-cycle': Setter<number, 'core.settings.max_new_tls_connections_per_cycle'>;
   'active-expire-effort': Setter<number, 'core.settings.active_expire_effort'>;

@@ -24,8 +24,15 @@ export interface NativeStats {
   instantaneous_output_bytes: number;
   instantaneous_eventloop_cycles_per_sec: number;
   instantaneous_eventloop_duration_usec: number;
-  reply_buffer_shrinks: number;
-  reply_buffer_expands: number;
+  instantaneous_input_repl_bytes: number;
+  instantaneous_output_repl_bytes: number;
+  dump_payload_sanitizations: number;
+  tracking_clients: number;
+  pubsub_clients: number;
+  current_save_keys_processed: number;
+  current_save_keys_total: number;
+  rdb_last_cow_size: number;
+  aof_last_cow_size: number;
   total_connections_received: number;
   rejected_connections: number;
   total_commands_processed: number;
@@ -95,6 +102,7 @@ export interface NativeStats {
   io_threads_active: number;
   io_threaded_reads_processed: number;
   io_threaded_writes_processed: number;
+  uses_io_uring: boolean;
   /** [error code, count], sorted by code. */
   errors: [string, number][];
   /** The active time of each I/O thread except the main thread. */
@@ -102,32 +110,36 @@ export interface NativeStats {
   paused: PausedClients;
 }
 
-export type CounterName = {
-  [Name in keyof NativeStats]: NativeStats[Name] extends number ? Name : never;
-}[keyof NativeStats];
-
 export interface ClientStats {
   mem_clients_normal: number;
   mem_clients_slaves: number;
   mem_cluster_slot_import: number;
   mem_cluster_slot_export: number;
-  tracking_clients: number;
-  pubsub_clients: number;
 }
 
-/** [full name, calls, µs, rejected, failed] */
-export type CommandStatsRow = [string, number, number, number, number];
+export interface CommandStatsRow {
+  name: string;
+  calls: number;
+  usec: number;
+  rejected: number;
+  failed: number;
+}
 
-/** [full name, values, [µs, values not above][] by powers of two, ns at each percentile asked for] */
-export type HistogramRow = [string, number, [number, number][], number[]];
+/** [full name, values, [µs, values not above][] by powers of two] */
+export type HistogramRow = [string, number, [number, number][]];
 
-export type KeyspaceRow = [
-  db: number,
-  keys: number,
-  expires: number,
-  averageTtlMs: number,
-  hashesWithFieldExpiry: number,
-];
+export interface PercentileRow {
+  name: string;
+  nanoseconds: number[];
+}
+
+export interface KeyspaceRow {
+  db: number;
+  keys: number;
+  expires: number;
+  averageTtlMs: number;
+  hashesWithFieldExpiry: number;
+}
 
 export interface StatsBinding {
   counters(): NativeStats;
@@ -138,7 +150,9 @@ export interface StatsBinding {
   /** Lists the databases that have keys. */
   keyspace(): KeyspaceRow[];
   /** Lists the commands whose latency has been recorded. */
-  histograms(percentiles: readonly Double[]): HistogramRow[];
-  /** Visits every client. */
+  histograms(): HistogramRow[];
+  /** The latency of the same commands at each of the percentiles. */
+  percentiles(wanted: readonly Double[]): PercentileRow[];
+  /** Visits only the clients that are active in this turn. */
   clients(): ClientStats;
 }

@@ -2,6 +2,13 @@
 
 const UNITS = ['K', 'M', 'G', 'T', 'P'] as const;
 
+/** Formats a value that is not negative. toFixed(2) takes several times as long. */
+export function twoDecimals(value: number): string {
+  const hundredths = Math.round(value * 100);
+  const fraction = hundredths % 100;
+  return `${(hundredths - fraction) / 100}${fraction < 10 ? '.0' : '.'}${fraction}`;
+}
+
 /** `123B`, `1.50K`, `2.00G`. */
 export function humanBytes(bytes: number): string {
   if (bytes < 1024) return `${bytes}B`;
@@ -11,7 +18,7 @@ export function humanBytes(bytes: number): string {
     value /= 1024;
     unit++;
   }
-  return `${value.toFixed(2)}${UNITS[unit]}`;
+  return `${twoDecimals(value)}${UNITS[unit]}`;
 }
 
 /** Seconds with six decimals. */

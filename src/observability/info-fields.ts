@@ -1,7 +1,4 @@
-/**
- * The sections of INFO and their fields, in Valkey's order and by Valkey's names. Subjects that this server does not
- * have (yet) - persistence, replication, cluster, scripts, modules - print what a Valkey prints that does not use them.
- */
+/** The sections of INFO and their fields, in Valkey's order and by Valkey's names. No field visits keys or idle clients. */
 
 import { arch, machine, release, totalmem, type } from 'node:os';
 import type { InfoField } from '../base/info-field.js';
@@ -9,9 +6,10 @@ import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/ver
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
 import type { LoadFigures } from '../native/rdb.js';
-import type { CounterName, PausedClients } from '../native/stats.js';
-import { humanBytes, ratio, safeName, seconds } from './format.js';
+import type { NativeStats, PausedClients } from '../native/stats.js';
+import { humanBytes, ratio, safeName, seconds, twoDecimals } from './format.js';
 import { ALLOCATOR, memoryFigures } from './memory.js';
+import { notApplicable } from './not-applicable.js';
 import type { ObservedServer } from './source.js';
 
 export interface InfoSection {
@@ -20,7 +18,7 @@ export interface InfoSection {
   readonly title: string;
   /** Shown only when it is asked for by name. */
   readonly hidden?: boolean;
-  readonly fields: (server: ObservedServer) => InfoField[];
+  readonly fields: (server: ObservedServer, stats: NativeStats) => InfoField[];
 }
 
 /** In the order in which INFO shows them. */
@@ -45,12 +43,13 @@ export const infoSections: readonly InfoSection[] = [
 ];
 
 const OS = `${type()} ${release()} ${machine()}`;
+const SYSTEM_MEMORY = totalmem();
 const ARCH_BITS = /64|s390x/.test(arch()) ? 64 : 32;
+let platform: { clock: string; compiler: string } | undefined;
 
-function serverFields(server: ObservedServer): InfoField[] {
+function serverFields(server: ObservedServer, stats: NativeStats): InfoField[] {
   const { config } = server;
-  const stats = server.native.stats.counters();
-  const addon = openAddon();
+  platform ??= { clock: openAddon().clockName(), compiler: openAddon().compilerVersion() };
   const uptime = Math.floor(server.uptimeMs / 1000);
   const hz = config.int('hz');
   const fields: InfoField[] = [
@@ -67,9 +66,9 @@ function serverFields(server: ObservedServer): InfoField[] {
     ],
     ['os', OS],
     ['arch_bits', ARCH_BITS],
-    ['monotonic_clock', addon.clockName()],
-    ['multiplexing_api', 'epoll'],
-    ['gcc_version', addon.compilerVersion()],
+    ['monotonic_clock', platform.clock],
+    ['multiplexing_api', stats.uses_io_uring ? 'io_uring' : 'epoll'],
+    ['gcc_version', platform.compiler],
     ['process_id', process.pid],
     ['process_supervised', server.supervised],
     ['run_id', server.runId],
@@ -83,7 +82,7 @@ function serverFields(server: ObservedServer): InfoField[] {
     ['lru_clock', stats.lru_clock],
     ['executable', server.executable],
     ['config_file', config.file ?? ''],
-    ['io_threads_active', server.native.stats.counters().io_threads_active],
+    ['io_threads_active', stats.io_threads_active],
     ['availability_zone', config.str('availability-zone')],
   ];
   if (server.shutdownRemainingMs !== null)
@@ -112,19 +111,16 @@ function tlsFields({ tls }: ObservedServer): InfoField[] {
 }
 
 /** What pauses most clients for longest. A slot migration pauses writes, to its slots only. */
-function pausedClients({ native, cluster }: ObservedServer): PausedClients {
-  const { paused } = native.stats.counters();
+function pausedClients({ cluster }: ObservedServer, { paused }: NativeStats): PausedClients {
   const left = cluster?.migrations.pauseLeft ?? null;
   if (left === null || paused.actions === 'all') return paused;
   if (paused.actions !== 'none' && paused.timeoutMs >= left) return paused;
   return { reason: 'slot_migration_in_progress', actions: 'write', timeoutMs: left };
 }
 
-function clientFields(server: ObservedServer): InfoField[] {
-  const { config, native, cluster } = server;
-  const stats = native.stats.counters();
-  const paused = pausedClients(server);
-  const clients = native.stats.clients();
+function clientFields(server: ObservedServer, stats: NativeStats): InfoField[] {
+  const { config, cluster } = server;
+  const paused = pausedClients(server, stats);
   return [
     ['connected_clients', stats.connected_clients],
     ['cluster_connections', cluster?.linkCount ?? 0],
@@ -132,8 +128,8 @@ function clientFields(server: ObservedServer): InfoField[] {
     ['client_recent_max_input_buffer', stats.client_recent_max_input_buffer],
     ['client_recent_max_output_buffer', stats.client_recent_max_output_buffer],
     ['blocked_clients', stats.blocked_clients],
-    ['tracking_clients', clients.tracking_clients],
-    ['pubsub_clients', clients.pubsub_clients],
+    ['tracking_clients', stats.tracking_clients],
+    ['pubsub_clients', stats.pubsub_clients],
     ['watching_clients', stats.watching_clients],
     ['clients_in_timeout_table', stats.clients_in_timeout_table],
     ['total_watched_keys', stats.total_watched_keys],
@@ -145,11 +141,9 @@ function clientFields(server: ObservedServer): InfoField[] {
   ];
 }
 
-function memoryFields(server: ObservedServer): InfoField[] {
+function memoryFields(server: ObservedServer, stats: NativeStats): InfoField[] {
   const m = memoryFigures(server);
-  const stats = server.native.stats.counters();
   const { config } = server;
-  const systemMemory = totalmem();
   const maxmemory = config.int('maxmemory');
   const { scripts, functions, retained } = server.programs;
   const { code } = retained;
@@ -162,17 +156,17 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['used_memory_rss_human', humanBytes(m.rss)],
     ['used_memory_peak', m.peak],
     ['used_memory_peak_human', humanBytes(m.peak)],
-    ['used_memory_peak_perc', `${m.peakPercent.toFixed(2)}%`],
+    ['used_memory_peak_perc', `${twoDecimals(m.peakPercent)}%`],
     ['used_memory_overhead', m.overhead],
     ['used_memory_startup', m.startup],
     ['used_memory_dataset', m.dataset],
-    ['used_memory_dataset_perc', `${m.datasetPercent.toFixed(2)}%`],
+    ['used_memory_dataset_perc', `${twoDecimals(m.datasetPercent)}%`],
     ['allocator_allocated', m.allocated],
     ['allocator_active', m.active],
     ['allocator_resident', m.resident],
-    ['allocator_muzzy', 0],
-    ['total_system_memory', systemMemory],
-    ['total_system_memory_human', humanBytes(systemMemory)],
+    notApplicable('allocator_muzzy'),
+    ['total_system_memory', SYSTEM_MEMORY],
+    ['total_system_memory_human', humanBytes(SYSTEM_MEMORY)],
     ['used_memory_lua', vm.scripts],
     ['used_memory_vm_eval', vm.scripts],
     ['used_memory_lua_human', humanBytes(vm.scripts)],
@@ -189,13 +183,13 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['maxmemory', maxmemory],
     ['maxmemory_human', humanBytes(maxmemory)],
     ['maxmemory_policy', config.choice('maxmemory-policy')],
-    ['allocator_frag_ratio', m.allocatorFragmentation.ratio.toFixed(2)],
+    ['allocator_frag_ratio', twoDecimals(m.allocatorFragmentation.ratio)],
     ['allocator_frag_bytes', m.allocatorFragmentation.bytes],
-    ['allocator_rss_ratio', m.allocatorRss.ratio.toFixed(2)],
+    ['allocator_rss_ratio', twoDecimals(m.allocatorRss.ratio)],
     ['allocator_rss_bytes', m.allocatorRss.bytes],
-    ['rss_overhead_ratio', m.rssOverhead.ratio.toFixed(2)],
+    ['rss_overhead_ratio', twoDecimals(m.rssOverhead.ratio)],
     ['rss_overhead_bytes', m.rssOverhead.bytes],
-    ['mem_fragmentation_ratio', m.fragmentation.ratio.toFixed(2)],
+    ['mem_fragmentation_ratio', twoDecimals(m.fragmentation.ratio)],
     ['mem_fragmentation_bytes', m.fragmentation.bytes],
     ['mem_not_counted_for_evict', stats.mem_not_counted_for_evict],
     ['mem_snapshots', stats.mem_snapshots],
@@ -205,10 +199,10 @@ function memoryFields(server: ObservedServer): InfoField[] {
     ['mem_replicas_repl_buffer', m.pendingStream],
     ['mem_clients_slaves', m.clientsReplica],
     ['mem_clients_normal', m.clientsNormal],
-    ['mem_cluster_links', server.cluster?.linkMemory ?? 0],
+    ['mem_cluster_links', m.clusterLinks],
     ['mem_cluster_slot_import', m.slotImports],
     ['mem_cluster_slot_export', m.slotExports],
-    ['mem_aof_buffer', server.aof.figures.bufferLength],
+    ['mem_aof_buffer', m.aofBuffer],
     ['mem_allocator', ALLOCATOR],
     ['mem_overhead_db_hashtable_rehashing', m.tablesRehashing],
     ['active_defrag_running', 0],
@@ -217,28 +211,34 @@ function memoryFields(server: ObservedServer): InfoField[] {
   ];
 }
 
-function persistenceFields({ aof, config, native, rdb }: ObservedServer): InfoField[] {
+function persistenceFields(
+  { aof, cluster, config, native, rdb }: ObservedServer,
+  stats: NativeStats,
+): InfoField[] {
   const figure = aof.figures;
   const load = native.rdb.loading();
   const saves = rdb.figures;
-  const stats = native.stats.counters();
+  const exporting = cluster?.migrations.jobs.some(({ state }) => state === 'snapshotting');
   const fields: InfoField[] = [
     ['loading', load.active ? 1 : 0],
     ['async_loading', load.aside ? 1 : 0],
     ['current_cow_peak', stats.mem_snapshots_peak],
     ['current_cow_size', stats.mem_snapshots],
-    ['current_cow_size_age', 0],
-    ['current_fork_perc', (saves.keys > 0 ? (100 * saves.delivered) / saves.keys : 0).toFixed(2)],
-    ['current_save_keys_processed', saves.delivered],
-    ['current_save_keys_total', saves.keys],
-    ['rdb_changes_since_last_save', native.stats.counters().dirty],
+    notApplicable('current_cow_size_age'),
+    [
+      'current_fork_perc',
+      twoDecimals(ratio(100 * stats.current_save_keys_processed, stats.current_save_keys_total)),
+    ],
+    ['current_save_keys_processed', stats.current_save_keys_processed],
+    ['current_save_keys_total', stats.current_save_keys_total],
+    ['rdb_changes_since_last_save', stats.dirty],
     ['rdb_bgsave_in_progress', saves.running ? 1 : 0],
     ['rdb_last_save_time', saves.lastSave],
     ['rdb_last_bgsave_status', saves.lastOk ? 'ok' : 'err'],
     ['rdb_last_bgsave_time_sec', saves.lastSeconds],
     ['rdb_current_bgsave_time_sec', saves.currentSeconds],
     ['rdb_saves', saves.saves],
-    ['rdb_last_cow_size', 0],
+    ['rdb_last_cow_size', stats.rdb_last_cow_size],
     ['rdb_last_load_keys_expired', load.keysExpired],
     ['rdb_last_load_keys_loaded', load.keysLoaded],
     ['aof_enabled', figure.enabled ? 1 : 0],
@@ -250,10 +250,10 @@ function persistenceFields({ aof, config, native, rdb }: ObservedServer): InfoFi
     ['aof_rewrites', figure.rewrites],
     ['aof_rewrites_consecutive_failures', figure.failures],
     ['aof_last_write_status', figure.writeOk ? 'ok' : 'err'],
-    ['aof_last_cow_size', 0],
-    ['module_fork_in_progress', 0],
-    ['module_fork_last_cow_size', 0],
-    ['slot_migration_fork_in_progress', 0],
+    ['aof_last_cow_size', stats.aof_last_cow_size],
+    notApplicable('module_fork_in_progress'),
+    notApplicable('module_fork_last_cow_size'),
+    ['slot_migration_fork_in_progress', exporting ? 1 : 0],
   ];
   if (config.bool('appendonly')) {
     fields.push(
@@ -289,54 +289,53 @@ function loadingFields(load: LoadFigures): InfoField[] {
     ['loading_total_bytes', load.totalBytes],
     ['loading_rdb_used_mem', load.usedMemory],
     ['loading_loaded_bytes', load.loadedBytes],
-    ['loading_loaded_perc', percent.toFixed(2)],
+    ['loading_loaded_perc', twoDecimals(percent)],
     ['loading_eta_seconds', eta],
   ];
 }
 
-function statsFields({ native, rdb, replication, programs }: ObservedServer): InfoField[] {
+function statsFields({ rdb, replication, programs }: ObservedServer, s: NativeStats): InfoField[] {
+  const saves = rdb.figures;
   const syncs = replication.primarySide.figures;
-  const s = native.stats.counters();
-  const kbps = (bytes: number) => (bytes / 1024).toFixed(2);
-  const counter = (name: CounterName): InfoField => [name, s[name]];
+  const kbps = (bytes: number) => twoDecimals(bytes / 1024);
   return [
-    counter('total_connections_received'),
-    counter('total_commands_processed'),
-    counter('instantaneous_ops_per_sec'),
-    counter('total_net_input_bytes'),
-    counter('total_net_output_bytes'),
-    counter('total_net_repl_input_bytes'),
-    counter('total_net_repl_output_bytes'),
-    counter('total_net_cluster_slot_import_bytes'),
-    counter('total_net_cluster_slot_export_bytes'),
+    ['total_connections_received', s.total_connections_received],
+    ['total_commands_processed', s.total_commands_processed],
+    ['instantaneous_ops_per_sec', s.instantaneous_ops_per_sec],
+    ['total_net_input_bytes', s.total_net_input_bytes],
+    ['total_net_output_bytes', s.total_net_output_bytes],
+    ['total_net_repl_input_bytes', s.total_net_repl_input_bytes],
+    ['total_net_repl_output_bytes', s.total_net_repl_output_bytes],
+    ['total_net_cluster_slot_import_bytes', s.total_net_cluster_slot_import_bytes],
+    ['total_net_cluster_slot_export_bytes', s.total_net_cluster_slot_export_bytes],
     ['instantaneous_input_kbps', kbps(s.instantaneous_input_bytes)],
     ['instantaneous_output_kbps', kbps(s.instantaneous_output_bytes)],
-    ['instantaneous_input_repl_kbps', kbps(0)],
-    ['instantaneous_output_repl_kbps', kbps(0)],
-    counter('rejected_connections'),
+    ['instantaneous_input_repl_kbps', kbps(s.instantaneous_input_repl_bytes)],
+    ['instantaneous_output_repl_kbps', kbps(s.instantaneous_output_repl_bytes)],
+    ['rejected_connections', s.rejected_connections],
     ['sync_full', syncs.full],
     ['sync_partial_ok', syncs.partialOk],
     ['sync_partial_err', syncs.partialFailed],
-    counter('expired_keys'),
-    counter('expired_fields'),
-    ['expired_stale_perc', s.expired_stale_perc.toFixed(2)],
-    ['expired_keys_with_volatile_items_stale_perc', s.hashes_stale_perc.toFixed(2)],
-    counter('expired_time_cap_reached_count'),
+    ['expired_keys', s.expired_keys],
+    ['expired_fields', s.expired_fields],
+    ['expired_stale_perc', twoDecimals(s.expired_stale_perc)],
+    ['expired_keys_with_volatile_items_stale_perc', twoDecimals(s.hashes_stale_perc)],
+    ['expired_time_cap_reached_count', s.expired_time_cap_reached_count],
     ['expire_cycle_cpu_milliseconds', Math.floor(s.expire_cycle_cpu_microseconds / 1000)],
-    counter('evicted_keys'),
-    counter('evicted_clients'),
+    ['evicted_keys', s.evicted_keys],
+    ['evicted_clients', s.evicted_clients],
     ['evicted_scripts', programs.scripts.evicted],
     ['total_eviction_exceeded_time', Math.floor(s.eviction_exceeded_microseconds / 1000)],
     ['current_eviction_exceeded_time', Math.floor(s.eviction_present_exceeded_microseconds / 1000)],
-    counter('keyspace_hits'),
-    counter('keyspace_misses'),
-    counter('pubsub_channels'),
-    counter('pubsub_patterns'),
-    counter('pubsubshard_channels'),
-    ['latest_fork_usec', 0],
-    // What others fork for; here it is a walk over the keyspace.
-    ['total_forks', rdb.figures.walks],
-    counter('migrate_cached_sockets'),
+    ['keyspace_hits', s.keyspace_hits],
+    ['keyspace_misses', s.keyspace_misses],
+    ['pubsub_channels', s.pubsub_channels],
+    ['pubsub_patterns', s.pubsub_patterns],
+    ['pubsubshard_channels', s.pubsubshard_channels],
+    // A snapshot takes the place of a fork.
+    ['latest_fork_usec', saves.lastStartUs],
+    ['total_forks', saves.walks],
+    ['migrate_cached_sockets', s.migrate_cached_sockets],
     ['slave_expires_tracked_keys', s.replica_keys_with_expiry],
     ['active_defrag_hits', 0],
     ['active_defrag_misses', 0],
@@ -344,36 +343,36 @@ function statsFields({ native, rdb, replication, programs }: ObservedServer): In
     ['active_defrag_key_misses', 0],
     ['total_active_defrag_time', 0],
     ['current_active_defrag_time', 0],
-    counter('tracking_total_keys'),
-    counter('tracking_total_items'),
-    counter('tracking_total_prefixes'),
-    counter('unexpected_error_replies'),
-    counter('total_error_replies'),
-    ['dump_payload_sanitizations', 0],
-    counter('total_reads_processed'),
-    counter('total_writes_processed'),
-    counter('io_threaded_reads_processed'),
-    counter('io_threaded_writes_processed'),
-    ['io_threaded_freed_objects', 0],
-    ['io_threaded_accept_processed', 0],
-    ['io_threaded_poll_processed', 0],
+    ['tracking_total_keys', s.tracking_total_keys],
+    ['tracking_total_items', s.tracking_total_items],
+    ['tracking_total_prefixes', s.tracking_total_prefixes],
+    ['unexpected_error_replies', s.unexpected_error_replies],
+    ['total_error_replies', s.total_error_replies],
+    ['dump_payload_sanitizations', s.dump_payload_sanitizations],
+    ['total_reads_processed', s.total_reads_processed],
+    ['total_writes_processed', s.total_writes_processed],
+    ['io_threaded_reads_processed', s.io_threaded_reads_processed],
+    ['io_threaded_writes_processed', s.io_threaded_writes_processed],
+    notApplicable('io_threaded_freed_objects'),
+    notApplicable('io_threaded_accept_processed'),
+    notApplicable('io_threaded_poll_processed'),
     ['io_threaded_total_prefetch_batches', s.prefetch_batches],
     ['io_threaded_total_prefetch_entries', s.prefetch_entries],
-    counter('client_query_buffer_limit_disconnections'),
-    counter('client_output_buffer_limit_disconnections'),
-    counter('reply_buffer_shrinks'),
-    counter('reply_buffer_expands'),
-    counter('eventloop_cycles'),
-    counter('eventloop_duration_sum'),
-    counter('eventloop_duration_cmd_sum'),
-    counter('instantaneous_eventloop_cycles_per_sec'),
-    counter('instantaneous_eventloop_duration_usec'),
-    counter('acl_access_denied_auth'),
-    counter('acl_access_denied_cmd'),
-    counter('acl_access_denied_key'),
-    counter('acl_access_denied_channel'),
-    counter('acl_access_denied_tls_cert'),
-    counter('acl_access_denied_db'),
+    ['client_query_buffer_limit_disconnections', s.client_query_buffer_limit_disconnections],
+    ['client_output_buffer_limit_disconnections', s.client_output_buffer_limit_disconnections],
+    notApplicable('reply_buffer_shrinks'),
+    notApplicable('reply_buffer_expands'),
+    ['eventloop_cycles', s.eventloop_cycles],
+    ['eventloop_duration_sum', s.eventloop_duration_sum],
+    ['eventloop_duration_cmd_sum', s.eventloop_duration_cmd_sum],
+    ['instantaneous_eventloop_cycles_per_sec', s.instantaneous_eventloop_cycles_per_sec],
+    ['instantaneous_eventloop_duration_usec', s.instantaneous_eventloop_duration_usec],
+    ['acl_access_denied_auth', s.acl_access_denied_auth],
+    ['acl_access_denied_cmd', s.acl_access_denied_cmd],
+    ['acl_access_denied_key', s.acl_access_denied_key],
+    ['acl_access_denied_channel', s.acl_access_denied_channel],
+    ['acl_access_denied_tls_cert', s.acl_access_denied_tls_cert],
+    ['acl_access_denied_db', s.acl_access_denied_db],
   ];
 }
 
@@ -381,9 +380,8 @@ function replicationFields({ replication }: ObservedServer): InfoField[] {
   return replication.infoFields();
 }
 
-function cpuFields({ native }: ObservedServer): InfoField[] {
+function cpuFields(_server: ObservedServer, stats: NativeStats): InfoField[] {
   const [system, user, childrenSystem, childrenUser, threadSystem, threadUser] = openAddon().cpuUsage();
-  const stats = native.stats.counters();
   return [
     ['used_cpu_sys', seconds(system)],
     ['used_cpu_user', seconds(user)],
@@ -399,8 +397,8 @@ function cpuFields({ native }: ObservedServer): InfoField[] {
 }
 
 function commandFields({ native }: ObservedServer): InfoField[] {
-  return native.stats.commands().map(([name, calls, usec, rejected, failed]) => {
-    const perCall = ratio(usec, calls).toFixed(2);
+  return native.stats.commands().map(({ name, calls, usec, rejected, failed }) => {
+    const perCall = twoDecimals(ratio(usec, calls));
     return [
       `cmdstat_${safeName(name)}`,
       `calls=${calls},usec=${usec},usec_per_call=${perCall},rejected_calls=${rejected},failed_calls=${failed}`,
@@ -408,17 +406,16 @@ function commandFields({ native }: ObservedServer): InfoField[] {
   });
 }
 
-function errorFields({ native }: ObservedServer): InfoField[] {
-  return native.stats
-    .counters()
-    .errors.map(([code, count]) => [`errorstat_${safeName(code)}`, `count=${count}`]);
+function errorFields(_server: ObservedServer, stats: NativeStats): InfoField[] {
+  return stats.errors.map(([code, count]) => [`errorstat_${safeName(code)}`, `count=${count}`]);
 }
 
 function latencyFields({ config, native }: ObservedServer): InfoField[] {
   if (!config.bool('latency-tracking')) return [];
   const percentiles = config.value('latency-tracking-info-percentiles');
-  return native.stats.histograms(percentiles).map(([name, , , values]) => {
-    const shown = values.map((ns, i) => `p${formatDouble(percentiles[i]!)}=${(ns / 1000).toFixed(3)}`);
+  const labels = percentiles.map((percentile) => formatDouble(percentile));
+  return native.stats.percentiles(percentiles).map(({ name, nanoseconds }) => {
+    const shown = nanoseconds.map((ns, i) => `p${labels[i]}=${(ns / 1000).toFixed(3)}`);
     return [`latency_percentiles_usec_${safeName(name)}`, shown.join(',')];
   });
 }
@@ -433,31 +430,45 @@ function clusterInfoFields({ cluster }: ObservedServer): InfoField[] {
   return lines.filter((line) => line !== '').map((line) => line.split(':', 2) as [string, string]);
 }
 
-function scriptingFields(): InfoField[] {
+/** An engine's memory is its compiled code, and its overhead the sources. */
+function scriptingFields({ config, programs: { functions, retained } }: ObservedServer): InfoField[] {
+  const { script, function: library } = retained.code;
+  const engines = functions.engines.filter(
+    ({ name }) => name !== 'JS' || config.bool('js-functions-enabled'),
+  );
   return [
-    ['engines_count', 0],
-    ['engines_total_used_memory', 0],
-    ['engines_total_memory_overhead', 0],
+    ['engines_count', engines.length],
+    ['engines_total_used_memory', script.compiled + library.compiled],
+    ['engines_total_memory_overhead', script.source + library.source],
+    ...engines.map((engine, i): InfoField => {
+      const sizes = functions.libraries.filter((one) => one.engine === engine).map(({ size }) => size);
+      if (engine.name === 'LUA') sizes.push(script);
+      const used = sizes.reduce((sum, { compiled }) => sum + compiled, 0);
+      const overhead = sizes.reduce((sum, { source }) => sum + source, 0);
+      return [
+        `engine_${i}`,
+        `name=${engine.name},module=built-in,used_memory=${used},memory_overhead=${overhead}`,
+      ];
+    }),
   ];
 }
 
 function keyspaceFields({ native }: ObservedServer): InfoField[] {
   return native.stats
     .keyspace()
-    .map(([index, keys, expires, avgTtl, datedHashes]) => [
-      `db${index}`,
-      `keys=${keys},expires=${expires},avg_ttl=${avgTtl},keys_with_volatile_items=${datedHashes}`,
+    .map(({ db, keys, expires, averageTtlMs, hashesWithFieldExpiry }) => [
+      `db${db}`,
+      `keys=${keys},expires=${expires},avg_ttl=${averageTtlMs},keys_with_volatile_items=${hashesWithFieldExpiry}`,
     ]);
 }
 
-function debugFields({ native }: ObservedServer): InfoField[] {
-  const s = native.stats.counters();
+function debugFields(_server: ObservedServer, s: NativeStats): InfoField[] {
   return [
     ['eventloop_duration_aof_sum', s.eventloop_duration_aof_sum],
     ['eventloop_duration_cron_sum', s.eventloop_duration_cron_sum],
     ['eventloop_duration_max', s.eventloop_duration_max],
     ['eventloop_cmd_per_cycle_max', s.eventloop_cmd_per_cycle_max],
-    ['io_threaded_reads_pending', 0],
-    ['io_threaded_writes_pending', 0],
+    notApplicable('io_threaded_reads_pending'),
+    notApplicable('io_threaded_writes_pending'),
   ];
 }

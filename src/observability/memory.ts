@@ -4,12 +4,6 @@ import type { ObservedServer } from './source.js';
 
 export const ALLOCATOR = 'kvasir-slab';
 
-export interface DatabaseOverhead {
-  index: number;
-  keyTable: number;
-  expireTable: number;
-}
-
 /** Bytes, unless it says otherwise. Ratios compare figures that were sampled at the same time. */
 export interface MemoryFigures {
   used: number;
@@ -27,7 +21,9 @@ export interface MemoryFigures {
   replicationBuffers: number;
   /** Of it, what has come from our primary and waits for a data set to be loaded. */
   pendingStream: number;
-  databases: DatabaseOverhead[];
+  aofBuffer: number;
+  /** Node holds these buffers, so they are not part of `used` or `overhead`. */
+  clusterLinks: number;
   tables: number;
   /** The arrays that resizes are leaving behind. */
   tablesRehashing: number;
@@ -50,22 +46,25 @@ export interface MemoryFigures {
   rssOverhead: { ratio: number; bytes: number };
 }
 
-export function memoryFigures({ native, config, replication, programs }: ObservedServer): MemoryFigures {
+export function memoryFigures({
+  native,
+  config,
+  replication,
+  programs,
+  aof,
+  cluster,
+}: ObservedServer): MemoryFigures {
   const m = native.memory.usage();
   const clients = native.stats.clients();
-  const keys = m.databases.reduce((sum, [, n]) => sum + n, 0);
-  const databases = m.databases.map(([index, n, keyTable, expireTable]) => ({
-    index,
-    keyTable: keyTable + n * m.entryHeader,
-    expireTable,
-  }));
+  const { keys } = m;
   const history = native.replication.state();
   const held = history.recording ? history.held : 0;
   const pendingStream = replication.replicaSide.buffered;
   const replicationBuffers = held + pendingStream;
-  const backlog = Math.min(held, config.int('repl-backlog-size'));
-  const replicas = native.replication.replicas().length;
-  const clientsReplica = clients.mem_clients_slaves + (replicas > 0 ? held - backlog : 0);
+  const hasReplicas = clients.mem_clients_slaves > 0;
+  const backlog = hasReplicas ? Math.min(held, config.int('repl-backlog-size')) : held;
+  const clientsReplica = clients.mem_clients_slaves + held - backlog;
+  const aofBuffer = config.bool('appendonly') ? aof.figures.bufferLength : 0;
   const overhead =
     m.startup +
     programs.retained.total +
@@ -75,7 +74,9 @@ export function memoryFigures({ native, config, replication, programs }: Observe
     clients.mem_cluster_slot_export +
     backlog +
     pendingStream +
-    databases.reduce((sum, db) => sum + db.keyTable + db.expireTable, 0);
+    // The AOF reads from the same log as the backlog.
+    (history.recording ? 0 : aofBuffer) +
+    m.keyspaceOverhead;
   const dataset = Math.max(0, m.used - overhead);
   const peak = Math.max(m.peak, m.used);
   return {
@@ -90,7 +91,8 @@ export function memoryFigures({ native, config, replication, programs }: Observe
     backlog,
     replicationBuffers,
     pendingStream,
-    databases,
+    aofBuffer,
+    clusterLinks: cluster?.linkMemory ?? 0,
     tables: m.tables,
     tablesRehashing: m.tablesRehashing,
     rehashing: m.rehashing,
@@ -134,7 +136,7 @@ export function memoryReport(figures: MemoryFigures): string {
       figures.clientsNormal,
       "is in client buffers. Find the clients by tot-mem in CLIENT LIST, and set 'maxmemory-clients' to limit them.",
     ],
-    [figures.clientsReplica, 'is waiting to be sent to replicas. Compare their offsets in INFO replication.'],
+    [figures.clientsReplica, 'is in replica buffers. Find the replicas that lag by omem in CLIENT LIST.'],
   ];
   const findings = overheads
     .filter(([bytes]) => bytes > Math.max(10 * MB, used / 5))

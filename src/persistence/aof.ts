@@ -133,6 +133,11 @@ export class AppendOnlyFile {
     };
   }
 
+  /** CONFIG RESETSTAT */
+  resetFigures(): void {
+    this.#rewrites = 0;
+  }
+
   get rewriting(): boolean {
     return this.#state.rewriting;
   }
@@ -403,8 +408,7 @@ export class AppendOnlyFile {
         this.#step({ type: this.#begin() ? 'started' : 'not-started' });
         break;
       case 'cancel':
-        // Valkey's line, which operators and tests wait for; here the child is a walk in the same process.
-        log.notice(`Killing running AOF rewrite child: ${process.pid}`);
+        log.notice('Cancelling the running AOF rewrite');
         this.#cancelRewrite();
         this.#noteEnd();
         break;
@@ -568,7 +572,7 @@ export class AppendOnlyFile {
         if (!flags.has('force')) return 'Writing initial AOF';
         log.warning('Writing initial AOF. Exit anyway.');
       }
-      log.warning('There is a child rewriting the AOF. Killing it!');
+      log.warning('Cancelling the running AOF rewrite to shut down');
       this.#apply({ type: 'cancel' });
       this.#state = { ...this.#state, rewriting: false };
     }

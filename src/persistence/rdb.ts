@@ -73,11 +73,10 @@ export interface SaveFigures {
   readonly lastOk: boolean;
   readonly lastSeconds: number;
   readonly currentSeconds: number;
-  /** Of the save that is under way: keys that it is to write, and those it has. */
-  readonly keys: number;
-  readonly delivered: number;
   /** Walks begun, for this file and for others. */
   readonly walks: number;
+  /** How long starting the last of them blocked the event loop. */
+  readonly lastStartUs: number;
 }
 
 /** LASTSAVE reports the wall clock; save points count on the monotonic one. */
@@ -171,16 +170,18 @@ export class Rdb {
   }
 
   get figures(): SaveFigures {
-    const { began, lastOk, lastSeconds } = this.#state;
+    const { lastOk, lastSeconds } = this.#state;
+    const { files, transferring } = this.#around;
+    const began = this.#state.began ?? (transferring() ? files.lastBegan : null);
     return {
-      running: began !== null || this.#around.transferring(),
+      running: began !== null,
       lastSave: this.lastSave,
       saves: this.#saves,
       lastOk,
       lastSeconds,
-      walks: this.#around.files.begun,
+      walks: files.begun,
+      lastStartUs: files.lastStartUs,
       currentSeconds: began === null ? -1 : monotonicSeconds() - began,
-      ...(this.#running?.progress() ?? { keys: 0, delivered: 0 }),
     };
   }
 
@@ -188,6 +189,7 @@ export class Rdb {
   resetFigures(): void {
     this.#saves = 0;
     this.#around.files.begun = 0;
+    this.#around.files.lastStartUs = 0;
   }
 
   #answer(event: SaveEvent): ReplyEffect {
@@ -287,7 +289,7 @@ export class Rdb {
       return;
     }
     this.#running = running;
-    log.notice(`Background saving started by pid ${process.pid}`);
+    log.notice('Background saving started');
     this.#step({ type: 'started', now: monotonicSeconds() });
   }
 
@@ -462,7 +464,7 @@ export class Rdb {
     this.#step({
       type: 'abandon',
       now: monotonicSeconds(),
-      why: 'There is a child saving an .rdb. Killing it!',
+      why: 'Cancelling the running background save to shut down',
     });
     const wanted = config.value('save').length > 0 && !flags.has('nosave');
     if (!wanted && !flags.has('save')) return null;

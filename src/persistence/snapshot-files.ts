@@ -1,4 +1,5 @@
 /** Files that the core writes from walks over the keyspace while the loop goes on (native/core/engine/background_save.h). */
+import { monotonicSeconds } from './effects.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
 
@@ -8,12 +9,15 @@ export type WriteFailure = SaveFailure;
 export interface RunningWrite {
   /** Ends it without a word; what has been written stays. */
   cancel(): void;
-  progress(): { keys: number; delivered: number };
 }
 
 export class SnapshotFiles {
   /** How many have been begun. */
   begun = 0;
+  /** How long starting the last one blocked the event loop. */
+  lastStartUs = 0;
+  /** When the last one began, in monotonic seconds. */
+  lastBegan = 0;
   readonly #native: NativeServer;
   readonly #ended = new Map<number, (failure: WriteFailure | null) => void>();
 
@@ -31,7 +35,7 @@ export class SnapshotFiles {
     options: SaveFileOptions,
     ended: (failure: WriteFailure | null) => void,
   ): RunningWrite | WriteFailure {
-    return this.#begun(this.#native.rdb.beginSave(path, options), ended);
+    return this.#start(() => this.#native.rdb.beginSave(path, options), ended);
   }
 
   /** The same into the connections of replicas. */
@@ -40,15 +44,19 @@ export class SnapshotFiles {
     options: SaveFileOptions,
     ended: (failure: WriteFailure | null) => void,
   ): RunningWrite | WriteFailure {
-    return this.#begun(this.#native.rdb.beginSync(clients, options), ended);
+    return this.#start(() => this.#native.rdb.beginSync(clients, options), ended);
   }
 
-  #begun(
-    id: number | WriteFailure,
+  #start(
+    begin: () => number | WriteFailure,
     ended: (failure: WriteFailure | null) => void,
   ): RunningWrite | WriteFailure {
     const native = this.#native;
+    const before = performance.now();
+    const id = begin();
     if (typeof id !== 'number') return id;
+    this.lastStartUs = Math.ceil((performance.now() - before) * 1000);
+    this.lastBegan = monotonicSeconds();
     this.begun++;
     this.#ended.set(id, ended);
     return {
@@ -56,7 +64,6 @@ export class SnapshotFiles {
         this.#ended.delete(id);
         native.rdb.cancelSave(id);
       },
-      progress: () => native.rdb.saveProgress(id),
     };
   }
 

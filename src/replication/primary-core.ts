@@ -226,7 +226,7 @@ class Step {
     } else if (this.#settings.keepsFiles) {
       return;
     } else {
-      this.#log('Background saving, persistence disabled, last replica dropped, killing fork child.');
+      this.#log('Background saving, persistence disabled, last replica dropped, cancelling the save.');
     }
     const { target, rdbChannel } = this.save;
     this.save = null;
@@ -244,7 +244,7 @@ class Step {
     this.save = null;
     for (const client of this.#waitingForSave()) {
       if (!ok) {
-        this.#warn('SYNC failed. BGSAVE child returned an error');
+        this.#warn('SYNC failed. BGSAVE returned an error');
         this.effects.push({ type: 'close', client });
       } else if (order.target === 'disk') {
         this.#stage(client, 'sending');

@@ -455,9 +455,9 @@ export class PrimarySide {
       log.warning(`Can't save in background: ${write.operation}: ${write.error}`);
       return false;
     }
-    const how = order.rdbChannel ? 'direct socket to replica' : 'pipe through parent process';
+    const how = order.rdbChannel ? 'the RDB channel' : 'the replication link';
     const skipping = options.skipChecksum ? ' while skipping RDB checksum for this transfer' : '';
-    log.notice(`Background RDB transfer started by pid ${process.pid} to ${how}${skipping}`);
+    log.notice(`Background RDB transfer started on ${how}${skipping}`);
     this.#transfer = { write, mark: randomBytes(20).toString('hex'), read: false, ended: false };
     return true;
   }

@@ -422,13 +422,20 @@ export class ReplicaSide implements ReplicaWorld {
     this.#transfer = null;
   }
 
+  /** The buffer only grows until its link is closed or becomes the primary's client. */
+  #noteBufferPeak(): void {
+    this.#bufferPeak = Math.max(this.#bufferPeak, this.buffered);
+  }
+
   #close(channel: Channel): void {
+    this.#noteBufferPeak();
     this.#onLink(channel, (link) => this.#around.native.links.close(link));
     this.#links[channel] = null;
   }
 
   #obey(db: number | 'file' | 'kept'): void {
     const { native } = this.#around;
+    this.#noteBufferPeak();
     const link = this.#links.main!;
     this.#links.main = null;
     this.#transfer = null;
@@ -498,8 +505,7 @@ export class ReplicaSide implements ReplicaWorld {
     if (!rdb.saving) return;
     if (this.#state.mode === 'file') {
       log.notice(
-        'Replica is about to load the RDB file received from the primary, but there is a pending RDB child running. ' +
-          `Killing process ${process.pid} and removing its temp file to avoid any race`,
+        'Cancelling the running background save, because the RDB file from the primary replaces its data',
       );
     }
     rdb.giveWay();
@@ -570,7 +576,6 @@ export class ReplicaSide implements ReplicaWorld {
     const present = native.links.primary();
     const offset = present !== undefined || cached ? this.place.offset : 1;
     const { buffered } = this;
-    this.#bufferPeak = Math.max(this.#bufferPeak, buffered);
     const fields: InfoField[] = [
       ['master_host', primary?.host ?? ''],
       ['master_port', primary?.port ?? 0],
@@ -580,7 +585,7 @@ export class ReplicaSide implements ReplicaWorld {
       ['slave_read_repl_offset', offset + (present?.ahead ?? 0)],
       ['slave_repl_offset', offset],
       ['replicas_repl_buffer_size', buffered],
-      ['replicas_repl_buffer_peak', this.#bufferPeak],
+      ['replicas_repl_buffer_peak', Math.max(this.#bufferPeak, buffered)],
     ];
     if (phase === 'transfer') fields.push(...this.#transferFields());
     if (phase !== 'connected') {

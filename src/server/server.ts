@@ -188,6 +188,7 @@ export class Server implements ServerContext {
     const kinds = openListeners(this, ephemeralPort);
     if (this.cluster !== null) await openClusterBus(this, this.cluster, ephemeralPort);
     if (this.ended) return;
+    config.logNotApplicable();
     log.notice('Server initialized');
     if (!skipLoad) await this.#load();
     if (this.ended) return;

@@ -55,6 +55,6 @@ test('every field of the settings is set and is read', () => {
   const isSet = (field: string) =>
     new RegExp(`settings(\\.\\w+)?\\.${field}\\b`).test(bindings) || core.includes(`settings.${field} = `);
   expect(fields.filter((field) => !isSet(field))).toEqual([]);
-  const readers = core + read('native/addon/bindings/rdb.cc');
+  const readers = core + read('native/addon/bindings/rdb.cc') + read('native/addon/bindings/replication.cc');
   expect(fields.filter((field) => !new RegExp(`[.>]${field}\\b`).test(readers))).toEqual([]);
 });

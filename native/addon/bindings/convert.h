@@ -1,6 +1,7 @@
 // Converts scalars and containers between JavaScript and C++. generated.cc adds the structs and enums.
 #pragma once
 
+#include <unordered_map>
 #include <utility>
 
 #include "../addon_values.h"
@@ -80,8 +81,18 @@ template <class T>
 }
 
 template <class T>
-[[gnu::noinline]] void set_property(Napi::Object& object, const char* name, const T& value) {
-  object.Set(name, to_js(object.Env(), value));
+[[gnu::noinline]] napi_value field_to_js(Napi::Env env, const T& value) {
+  return to_js(env, value);
+}
+
+// Builds an object by calling `factory`, a string literal with the source of a function that takes the fields
+// in order. That is many times faster than setting each property through N-API.
+inline Napi::Value make_object(Napi::Env env, const char* factory, std::initializer_list<napi_value> fields) {
+  using Factories = std::unordered_map<const char*, Napi::FunctionReference>;
+  if (env.GetInstanceData<Factories>() == nullptr) env.SetInstanceData(new Factories);
+  Napi::FunctionReference& compiled = (*env.GetInstanceData<Factories>())[factory];
+  if (compiled.IsEmpty()) compiled = Napi::Persistent(env.RunScript(factory).As<Napi::Function>());
+  return compiled.Value().Call(fields);
 }
 
 template <class Context, class Binding, class Result, class... Parameters>

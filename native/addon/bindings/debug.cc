@@ -9,6 +9,7 @@
 #include "generated.h"
 #include "keyspace/digest.h"
 #include "keyspace/value.h"
+#include "persist/rdb_object.h"
 #include "simd/kernels.h"
 #include "types/list/quicklist.h"
 
@@ -24,6 +25,13 @@ std::string hex(const Sha1::Digest& d) {
     s += kDigits[b & 15];
   }
   return s;
+}
+
+size_t serialized_length(const Entry& e, bool compress) {
+  std::string bytes;
+  RdbWriter out(&bytes, compress);
+  rdb_save_value(out, e);
+  return bytes.size();
 }
 
 const Entry* find_entry(Keyspace& ks, int db, const std::string& key) { return ks.db(db).find(ks.ref(key)); }
@@ -46,6 +54,10 @@ std::optional<std::string> DebugBinding::object(int db, const std::string& key, 
   char text[512];
   int n = snprintf(text, sizeof text, "Value at:%p refcount:1 encoding:%s", static_cast<const void*>(e),
                    encoding_name(e->encoding()));
+  if (!fast) {
+    n += snprintf(text + n, sizeof text - static_cast<size_t>(n), " serializedlength:%zu",
+                  serialized_length(*e, core.settings.rdb_compression));
+  }
   const size_t rest = sizeof text - static_cast<size_t>(n);
   if (ks.lfu) {
     n += snprintf(text + n, rest, " lfu_freq:%u lfu_access_time_minutes:%u", ks.lfu_frequency(*e),

@@ -21,61 +21,95 @@ Napi::Value to_js(Napi::Env env, const RdbLoadResult& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const LoadedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "loaded");
-  set_property(object, "result", value.result);
-  return object;
+  return make_object(env, "("
+    "_result,"
+  ") => ({"
+    "'type': 'loaded',"
+    "'result': _result,"
+  "})", {
+    field_to_js(env, value.result),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const SavedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "saved");
-  set_property(object, "save", value.save);
-  return object;
+  return make_object(env, "("
+    "_save,"
+  ") => ({"
+    "'type': 'saved',"
+    "'save': _save,"
+  "})", {
+    field_to_js(env, value.save),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const SaveFailedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "save-failed");
-  set_property(object, "save", value.save);
-  set_property(object, "operation", value.operation);
-  set_property(object, "error", value.error);
-  return object;
+  return make_object(env, "("
+    "_save,"
+    "_operation,"
+    "_error,"
+  ") => ({"
+    "'type': 'save-failed',"
+    "'save': _save,"
+    "'operation': _operation,"
+    "'error': _error,"
+  "})", {
+    field_to_js(env, value.save),
+    field_to_js(env, value.operation),
+    field_to_js(env, value.error),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const FlushallEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "flushall");
-  return object;
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'flushall',"
+  "})", {
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const AclDeniedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "acl-denied");
-  set_property(object, "reason", value.reason);
-  set_property(object, "context", value.context);
-  set_property(object, "username", value.username);
-  set_property(object, "object", value.object);
-  set_property(object, "clientInfo", value.client_info);
-  return object;
+  return make_object(env, "("
+    "_reason,"
+    "_context,"
+    "_username,"
+    "_object,"
+    "_client_info,"
+  ") => ({"
+    "'type': 'acl-denied',"
+    "'reason': _reason,"
+    "'context': _context,"
+    "'username': _username,"
+    "'object': _object,"
+    "'clientInfo': _client_info,"
+  "})", {
+    field_to_js(env, value.reason),
+    field_to_js(env, value.context),
+    field_to_js(env, value.username),
+    field_to_js(env, value.object),
+    field_to_js(env, value.client_info),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const AofFailedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "aof-failed");
-  return object;
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'aof-failed',"
+  "})", {
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const PanicEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "panic");
-  return object;
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'panic',"
+  "})", {
+  });
 }
 
 template <>
@@ -93,129 +127,203 @@ Napi::Value to_js(Napi::Env env, const LinkStatus& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const LinkEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "link");
-  set_property(object, "link", value.link);
-  set_property(object, "status", value.status);
-  set_property(object, "text", value.text);
-  return object;
+  return make_object(env, "("
+    "_link,"
+    "_status,"
+    "_text,"
+  ") => ({"
+    "'type': 'link',"
+    "'link': _link,"
+    "'status': _status,"
+    "'text': _text,"
+  "})", {
+    field_to_js(env, value.link),
+    field_to_js(env, value.status),
+    field_to_js(env, value.text),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ReplicaSyncAckEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "replica-sync-ack");
-  set_property(object, "client", value.client);
-  return object;
+  return make_object(env, "("
+    "_client,"
+  ") => ({"
+    "'type': 'replica-sync-ack',"
+    "'client': _client,"
+  "})", {
+    field_to_js(env, value.client),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ReplicaAckEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "replica-ack");
-  return object;
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'replica-ack',"
+  "})", {
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ReplicaFileSentEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "replica-file-sent");
-  set_property(object, "client", value.client);
-  return object;
+  return make_object(env, "("
+    "_client,"
+  ") => ({"
+    "'type': 'replica-file-sent',"
+    "'client': _client,"
+  "})", {
+    field_to_js(env, value.client),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ReplicaGoneEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "replica-gone");
-  set_property(object, "client", value.client);
-  return object;
+  return make_object(env, "("
+    "_client,"
+  ") => ({"
+    "'type': 'replica-gone',"
+    "'client': _client,"
+  "})", {
+    field_to_js(env, value.client),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const DatasetReadEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "dataset-read");
-  set_property(object, "replicas", value.replicas);
-  return object;
+  return make_object(env, "("
+    "_replicas,"
+  ") => ({"
+    "'type': 'dataset-read',"
+    "'replicas': _replicas,"
+  "})", {
+    field_to_js(env, value.replicas),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const PrimaryGoneEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "primary-gone");
-  set_property(object, "db", value.db);
-  set_property(object, "broken", value.broken);
-  return object;
+  return make_object(env, "("
+    "_db,"
+    "_broken,"
+  ") => ({"
+    "'type': 'primary-gone',"
+    "'db': _db,"
+    "'broken': _broken,"
+  "})", {
+    field_to_js(env, value.db),
+    field_to_js(env, value.broken),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const PublishEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "publish");
-  set_property(object, "channel", value.channel);
-  set_property(object, "message", value.message);
-  set_property(object, "sharded", value.sharded);
-  return object;
+  return make_object(env, "("
+    "_channel,"
+    "_message,"
+    "_sharded,"
+  ") => ({"
+    "'type': 'publish',"
+    "'channel': _channel,"
+    "'message': _message,"
+    "'sharded': _sharded,"
+  "})", {
+    field_to_js(env, value.channel),
+    field_to_js(env, value.message),
+    field_to_js(env, value.sharded),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ExportSnapshotDoneEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "export-snapshot-done");
-  set_property(object, "client", value.client);
-  return object;
+  return make_object(env, "("
+    "_client,"
+  ") => ({"
+    "'type': 'export-snapshot-done',"
+    "'client': _client,"
+  "})", {
+    field_to_js(env, value.client),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ExportDrainedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "export-drained");
-  set_property(object, "client", value.client);
-  set_property(object, "remaining", value.remaining);
-  return object;
+  return make_object(env, "("
+    "_client,"
+    "_remaining,"
+  ") => ({"
+    "'type': 'export-drained',"
+    "'client': _client,"
+    "'remaining': _remaining,"
+  "})", {
+    field_to_js(env, value.client),
+    field_to_js(env, value.remaining),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ImportRefusedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "import-refused");
-  set_property(object, "client", value.client);
-  set_property(object, "command", value.command);
-  set_property(object, "error", value.error);
-  return object;
+  return make_object(env, "("
+    "_client,"
+    "_command,"
+    "_error,"
+  ") => ({"
+    "'type': 'import-refused',"
+    "'client': _client,"
+    "'command': _command,"
+    "'error': _error,"
+  "})", {
+    field_to_js(env, value.client),
+    field_to_js(env, value.command),
+    field_to_js(env, value.error),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const SlotClientClosingEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "slot-client-closing");
-  set_property(object, "client", value.client);
-  set_property(object, "reason", value.reason);
-  return object;
+  return make_object(env, "("
+    "_client,"
+    "_reason,"
+  ") => ({"
+    "'type': 'slot-client-closing',"
+    "'client': _client,"
+    "'reason': _reason,"
+  "})", {
+    field_to_js(env, value.client),
+    field_to_js(env, value.reason),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const SlotClientGoneEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "slot-client-gone");
-  set_property(object, "client", value.client);
-  return object;
+  return make_object(env, "("
+    "_client,"
+  ") => ({"
+    "'type': 'slot-client-gone',"
+    "'client': _client,"
+  "})", {
+    field_to_js(env, value.client),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const SlotsSweptEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "slots-swept");
-  return object;
+  return make_object(env, "("
+  ") => ({"
+    "'type': 'slots-swept',"
+  "})", {
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const FlushedEvent& value) {
-  Napi::Object object = Napi::Object::New(env);
-  object.Set("type", "flushed");
-  set_property(object, "slot", value.slot);
-  return object;
+  return make_object(env, "("
+    "_slot,"
+  ") => ({"
+    "'type': 'flushed',"
+    "'slot': _slot,"
+  "})", {
+    field_to_js(env, value.slot),
+  });
 }
 
 template <>
@@ -254,16 +362,34 @@ CompiledUser from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "size", value.size);
-  set_property(object, "waiting", value.waiting);
-  set_property(object, "pendingSyncs", value.pending_syncs);
-  set_property(object, "delayedSyncs", value.delayed_syncs);
-  set_property(object, "error", value.error);
-  set_property(object, "offset", value.offset);
-  set_property(object, "synced", value.synced);
-  set_property(object, "nested", value.nested);
-  return object;
+  return make_object(env, "("
+    "_size,"
+    "_waiting,"
+    "_pending_syncs,"
+    "_delayed_syncs,"
+    "_error,"
+    "_offset,"
+    "_synced,"
+    "_nested,"
+  ") => ({"
+    "'size': _size,"
+    "'waiting': _waiting,"
+    "'pendingSyncs': _pending_syncs,"
+    "'delayedSyncs': _delayed_syncs,"
+    "'error': _error,"
+    "'offset': _offset,"
+    "'synced': _synced,"
+    "'nested': _nested,"
+  "})", {
+    field_to_js(env, value.size),
+    field_to_js(env, value.waiting),
+    field_to_js(env, value.pending_syncs),
+    field_to_js(env, value.delayed_syncs),
+    field_to_js(env, value.error),
+    field_to_js(env, value.offset),
+    field_to_js(env, value.synced),
+    field_to_js(env, value.nested),
+  });
 }
 
 template <>
@@ -281,13 +407,25 @@ Napi::Value to_js(Napi::Env env, const AofLoader::Status& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const AofLoadStep& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "status", value.status);
-  set_property(object, "offset", value.offset);
-  set_property(object, "validUpTo", value.valid_up_to);
-  set_property(object, "inTransaction", value.in_transaction);
-  set_property(object, "error", value.error);
-  return object;
+  return make_object(env, "("
+    "_status,"
+    "_offset,"
+    "_valid_up_to,"
+    "_in_transaction,"
+    "_error,"
+  ") => ({"
+    "'status': _status,"
+    "'offset': _offset,"
+    "'validUpTo': _valid_up_to,"
+    "'inTransaction': _in_transaction,"
+    "'error': _error,"
+  "})", {
+    field_to_js(env, value.status),
+    field_to_js(env, value.offset),
+    field_to_js(env, value.valid_up_to),
+    field_to_js(env, value.in_transaction),
+    field_to_js(env, value.error),
+  });
 }
 
 template <>
@@ -305,26 +443,44 @@ ClusterMapState from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const ClientTransport& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "tls", value.tls);
-  set_property(object, "ipv6", value.ipv6);
-  return object;
+  return make_object(env, "("
+    "_tls,"
+    "_ipv6,"
+  ") => ({"
+    "'tls': _tls,"
+    "'ipv6': _ipv6,"
+  "})", {
+    field_to_js(env, value.tls),
+    field_to_js(env, value.ipv6),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const SlotImportRecord& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "name", value.name);
-  set_property(object, "slots", value.slots);
-  return object;
+  return make_object(env, "("
+    "_name,"
+    "_slots,"
+  ") => ({"
+    "'name': _name,"
+    "'slots': _slots,"
+  "})", {
+    field_to_js(env, value.name),
+    field_to_js(env, value.slots),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const LoadedSlots& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "imports", value.imports);
-  set_property(object, "open", value.open);
-  return object;
+  return make_object(env, "("
+    "_imports,"
+    "_open,"
+  ") => ({"
+    "'imports': _imports,"
+    "'open': _open,"
+  "})", {
+    field_to_js(env, value.imports),
+    field_to_js(env, value.open),
+  });
 }
 
 template <>
@@ -382,38 +538,97 @@ PushedLoadOptions from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const LinkProgress& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "received", value.received);
-  set_property(object, "buffered", value.buffered);
-  set_property(object, "idle", value.idle);
-  return object;
+  return make_object(env, "("
+    "_received,"
+    "_buffered,"
+    "_idle,"
+  ") => ({"
+    "'received': _received,"
+    "'buffered': _buffered,"
+    "'idle': _idle,"
+  "})", {
+    field_to_js(env, value.received),
+    field_to_js(env, value.buffered),
+    field_to_js(env, value.idle),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const PrimaryClient& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "id", value.id);
-  set_property(object, "idle", value.idle);
-  set_property(object, "ahead", value.ahead);
-  return object;
+  return make_object(env, "("
+    "_id,"
+    "_idle,"
+    "_ahead,"
+  ") => ({"
+    "'id': _id,"
+    "'idle': _idle,"
+    "'ahead': _ahead,"
+  "})", {
+    field_to_js(env, value.id),
+    field_to_js(env, value.idle),
+    field_to_js(env, value.ahead),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const NativeMemory& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "used", value.used);
-  set_property(object, "peak", value.peak);
-  set_property(object, "startup", value.startup);
-  set_property(object, "sampledUsed", value.sampled_used);
-  set_property(object, "sampledRss", value.sampled_rss);
-  set_property(object, "active", value.active);
-  set_property(object, "resident", value.resident);
-  set_property(object, "tables", value.tables);
-  set_property(object, "tablesRehashing", value.tables_rehashing);
-  set_property(object, "rehashing", value.rehashing);
-  set_property(object, "entryHeader", value.entry_header);
-  set_property(object, "databases", value.databases);
-  return object;
+  return make_object(env, "("
+    "_used,"
+    "_peak,"
+    "_startup,"
+    "_sampled_used,"
+    "_sampled_rss,"
+    "_active,"
+    "_resident,"
+    "_tables,"
+    "_tables_rehashing,"
+    "_rehashing,"
+    "_keys,"
+    "_keyspace_overhead,"
+  ") => ({"
+    "'used': _used,"
+    "'peak': _peak,"
+    "'startup': _startup,"
+    "'sampledUsed': _sampled_used,"
+    "'sampledRss': _sampled_rss,"
+    "'active': _active,"
+    "'resident': _resident,"
+    "'tables': _tables,"
+    "'tablesRehashing': _tables_rehashing,"
+    "'rehashing': _rehashing,"
+    "'keys': _keys,"
+    "'keyspaceOverhead': _keyspace_overhead,"
+  "})", {
+    field_to_js(env, value.used),
+    field_to_js(env, value.peak),
+    field_to_js(env, value.startup),
+    field_to_js(env, value.sampled_used),
+    field_to_js(env, value.sampled_rss),
+    field_to_js(env, value.active),
+    field_to_js(env, value.resident),
+    field_to_js(env, value.tables),
+    field_to_js(env, value.tables_rehashing),
+    field_to_js(env, value.rehashing),
+    field_to_js(env, value.keys),
+    field_to_js(env, value.keyspace_overhead),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const DatabaseOverhead& value) {
+  return make_object(env, "("
+    "_index,"
+    "_key_table,"
+    "_expire_table,"
+  ") => ({"
+    "'index': _index,"
+    "'keyTable': _key_table,"
+    "'expireTable': _expire_table,"
+  "})", {
+    field_to_js(env, value.index),
+    field_to_js(env, value.key_table),
+    field_to_js(env, value.expire_table),
+  });
 }
 
 template <>
@@ -464,10 +679,16 @@ LogThreshold from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const SaveFailure& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "operation", value.operation);
-  set_property(object, "error", value.error);
-  return object;
+  return make_object(env, "("
+    "_operation,"
+    "_error,"
+  ") => ({"
+    "'operation': _operation,"
+    "'error': _error,"
+  "})", {
+    field_to_js(env, value.operation),
+    field_to_js(env, value.error),
+  });
 }
 
 template <>
@@ -510,18 +731,14 @@ SaveFileOptions from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const SaveProgress& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "keys", value.keys);
-  set_property(object, "delivered", value.delivered);
-  return object;
-}
-
-template <>
 Napi::Value to_js(Napi::Env env, const OpenFailure& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "error", value.error);
-  return object;
+  return make_object(env, "("
+    "_error,"
+  ") => ({"
+    "'error': _error,"
+  "})", {
+    field_to_js(env, value.error),
+  });
 }
 
 template <>
@@ -539,30 +756,66 @@ LoadOptions from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const LoadFigures& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "active", value.active);
-  set_property(object, "startTime", value.start_time);
-  set_property(object, "totalBytes", value.total_bytes);
-  set_property(object, "loadedBytes", value.loaded_bytes);
-  set_property(object, "usedMemory", value.used_memory);
-  set_property(object, "keysLoaded", value.keys_loaded);
-  set_property(object, "keysExpired", value.keys_expired);
-  set_property(object, "aside", value.aside);
-  set_property(object, "replicationId", value.replication_id);
-  set_property(object, "replicationOffset", value.replication_offset);
-  set_property(object, "streamDb", value.stream_db);
-  return object;
+  return make_object(env, "("
+    "_active,"
+    "_start_time,"
+    "_total_bytes,"
+    "_loaded_bytes,"
+    "_used_memory,"
+    "_keys_loaded,"
+    "_keys_expired,"
+    "_aside,"
+    "_replication_id,"
+    "_replication_offset,"
+    "_stream_db,"
+  ") => ({"
+    "'active': _active,"
+    "'startTime': _start_time,"
+    "'totalBytes': _total_bytes,"
+    "'loadedBytes': _loaded_bytes,"
+    "'usedMemory': _used_memory,"
+    "'keysLoaded': _keys_loaded,"
+    "'keysExpired': _keys_expired,"
+    "'aside': _aside,"
+    "'replicationId': _replication_id,"
+    "'replicationOffset': _replication_offset,"
+    "'streamDb': _stream_db,"
+  "})", {
+    field_to_js(env, value.active),
+    field_to_js(env, value.start_time),
+    field_to_js(env, value.total_bytes),
+    field_to_js(env, value.loaded_bytes),
+    field_to_js(env, value.used_memory),
+    field_to_js(env, value.keys_loaded),
+    field_to_js(env, value.keys_expired),
+    field_to_js(env, value.aside),
+    field_to_js(env, value.replication_id),
+    field_to_js(env, value.replication_offset),
+    field_to_js(env, value.stream_db),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ListenResult& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "port", value.port);
-  set_property(object, "error", value.error);
-  set_property(object, "errorNumber", value.error_number);
-  set_property(object, "familyMissing", value.family_missing);
-  set_property(object, "addressMissing", value.address_missing);
-  return object;
+  return make_object(env, "("
+    "_port,"
+    "_error,"
+    "_error_number,"
+    "_family_missing,"
+    "_address_missing,"
+  ") => ({"
+    "'port': _port,"
+    "'error': _error,"
+    "'errorNumber': _error_number,"
+    "'familyMissing': _family_missing,"
+    "'addressMissing': _address_missing,"
+  "})", {
+    field_to_js(env, value.port),
+    field_to_js(env, value.error),
+    field_to_js(env, value.error_number),
+    field_to_js(env, value.family_missing),
+    field_to_js(env, value.address_missing),
+  });
 }
 
 template <>
@@ -576,14 +829,28 @@ ListenerKind from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "recording", value.recording);
-  set_property(object, "offset", value.offset);
-  set_property(object, "firstOffset", value.first_offset);
-  set_property(object, "length", value.length);
-  set_property(object, "held", value.held);
-  set_property(object, "streamDb", value.stream_db);
-  return object;
+  return make_object(env, "("
+    "_recording,"
+    "_offset,"
+    "_first_offset,"
+    "_length,"
+    "_held,"
+    "_stream_db,"
+  ") => ({"
+    "'recording': _recording,"
+    "'offset': _offset,"
+    "'firstOffset': _first_offset,"
+    "'length': _length,"
+    "'held': _held,"
+    "'streamDb': _stream_db,"
+  "})", {
+    field_to_js(env, value.recording),
+    field_to_js(env, value.offset),
+    field_to_js(env, value.first_offset),
+    field_to_js(env, value.length),
+    field_to_js(env, value.held),
+    field_to_js(env, value.stream_db),
+  });
 }
 
 template <>
@@ -602,30 +869,76 @@ Napi::Value to_js(Napi::Env env, const ReplicaStage& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "id", value.id);
-  set_property(object, "stage", value.stage);
-  set_property(object, "port", value.port);
-  set_property(object, "address", value.address);
-  set_property(object, "nodeId", value.node_id);
-  set_property(object, "version", value.version);
-  set_property(object, "rdbClientId", value.rdb_client_id);
-  set_property(object, "ackOffset", value.ack_offset);
-  set_property(object, "ackAge", value.ack_age);
-  set_property(object, "stuckFor", value.stuck_for);
-  set_property(object, "behind", value.behind);
-  set_property(object, "initialOffset", value.initial_offset);
-  set_property(object, "eof", value.eof);
-  set_property(object, "psync2", value.psync2);
-  set_property(object, "dualChannel", value.dual_channel);
-  set_property(object, "skipChecksum", value.skip_checksum);
-  set_property(object, "rdbOnly", value.rdb_only);
-  set_property(object, "rdbChannel", value.rdb_channel);
-  set_property(object, "withoutData", value.without_data);
-  set_property(object, "withoutFunctions", value.without_functions);
-  set_property(object, "oldProtocol", value.old_protocol);
-  set_property(object, "pendingOutput", value.pending_output);
-  return object;
+  return make_object(env, "("
+    "_id,"
+    "_stage,"
+    "_port,"
+    "_address,"
+    "_node_id,"
+    "_version,"
+    "_rdb_client_id,"
+    "_ack_offset,"
+    "_ack_age,"
+    "_stuck_for,"
+    "_behind,"
+    "_initial_offset,"
+    "_eof,"
+    "_psync2,"
+    "_dual_channel,"
+    "_skip_checksum,"
+    "_rdb_only,"
+    "_rdb_channel,"
+    "_without_data,"
+    "_without_functions,"
+    "_old_protocol,"
+    "_pending_output,"
+  ") => ({"
+    "'id': _id,"
+    "'stage': _stage,"
+    "'port': _port,"
+    "'address': _address,"
+    "'nodeId': _node_id,"
+    "'version': _version,"
+    "'rdbClientId': _rdb_client_id,"
+    "'ackOffset': _ack_offset,"
+    "'ackAge': _ack_age,"
+    "'stuckFor': _stuck_for,"
+    "'behind': _behind,"
+    "'initialOffset': _initial_offset,"
+    "'eof': _eof,"
+    "'psync2': _psync2,"
+    "'dualChannel': _dual_channel,"
+    "'skipChecksum': _skip_checksum,"
+    "'rdbOnly': _rdb_only,"
+    "'rdbChannel': _rdb_channel,"
+    "'withoutData': _without_data,"
+    "'withoutFunctions': _without_functions,"
+    "'oldProtocol': _old_protocol,"
+    "'pendingOutput': _pending_output,"
+  "})", {
+    field_to_js(env, value.id),
+    field_to_js(env, value.stage),
+    field_to_js(env, value.port),
+    field_to_js(env, value.address),
+    field_to_js(env, value.node_id),
+    field_to_js(env, value.version),
+    field_to_js(env, value.rdb_client_id),
+    field_to_js(env, value.ack_offset),
+    field_to_js(env, value.ack_age),
+    field_to_js(env, value.stuck_for),
+    field_to_js(env, value.behind),
+    field_to_js(env, value.initial_offset),
+    field_to_js(env, value.eof),
+    field_to_js(env, value.psync2),
+    field_to_js(env, value.dual_channel),
+    field_to_js(env, value.skip_checksum),
+    field_to_js(env, value.rdb_only),
+    field_to_js(env, value.rdb_channel),
+    field_to_js(env, value.without_data),
+    field_to_js(env, value.without_functions),
+    field_to_js(env, value.old_protocol),
+    field_to_js(env, value.pending_output),
+  });
 }
 
 template <>
@@ -660,120 +973,394 @@ ProgramKind from_js(const Napi::Value& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const ScriptState& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "written", value.written);
-  set_property(object, "fromPrimary", value.from_primary);
-  return object;
+  return make_object(env, "("
+    "_written,"
+    "_from_primary,"
+  ") => ({"
+    "'written': _written,"
+    "'fromPrimary': _from_primary,"
+  "})", {
+    field_to_js(env, value.written),
+    field_to_js(env, value.from_primary),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const PausedClients& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "reason", value.reason);
-  set_property(object, "actions", value.actions);
-  set_property(object, "timeoutMs", value.timeout_ms);
-  return object;
+  return make_object(env, "("
+    "_reason,"
+    "_actions,"
+    "_timeout_ms,"
+  ") => ({"
+    "'reason': _reason,"
+    "'actions': _actions,"
+    "'timeoutMs': _timeout_ms,"
+  "})", {
+    field_to_js(env, value.reason),
+    field_to_js(env, value.actions),
+    field_to_js(env, value.timeout_ms),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const NativeStats& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "connected_clients", value.connected_clients);
-  set_property(object, "blocked_clients", value.blocked_clients);
-  set_property(object, "client_recent_max_input_buffer", value.client_recent_max_input_buffer);
-  set_property(object, "client_recent_max_output_buffer", value.client_recent_max_output_buffer);
-  set_property(object, "instantaneous_ops_per_sec", value.instantaneous_ops_per_sec);
-  set_property(object, "instantaneous_input_bytes", value.instantaneous_input_bytes);
-  set_property(object, "instantaneous_output_bytes", value.instantaneous_output_bytes);
-  set_property(object, "instantaneous_eventloop_cycles_per_sec", value.instantaneous_eventloop_cycles_per_sec);
-  set_property(object, "instantaneous_eventloop_duration_usec", value.instantaneous_eventloop_duration_usec);
-  set_property(object, "reply_buffer_shrinks", value.reply_buffer_shrinks);
-  set_property(object, "reply_buffer_expands", value.reply_buffer_expands);
-  set_property(object, "total_connections_received", value.total_connections_received);
-  set_property(object, "rejected_connections", value.rejected_connections);
-  set_property(object, "total_commands_processed", value.total_commands_processed);
-  set_property(object, "total_net_input_bytes", value.total_net_input_bytes);
-  set_property(object, "total_net_output_bytes", value.total_net_output_bytes);
-  set_property(object, "total_net_repl_input_bytes", value.total_net_repl_input_bytes);
-  set_property(object, "total_net_repl_output_bytes", value.total_net_repl_output_bytes);
-  set_property(object, "total_net_cluster_slot_import_bytes", value.total_net_cluster_slot_import_bytes);
-  set_property(object, "total_net_cluster_slot_export_bytes", value.total_net_cluster_slot_export_bytes);
-  set_property(object, "total_error_replies", value.total_error_replies);
-  set_property(object, "unexpected_error_replies", value.unexpected_error_replies);
-  set_property(object, "client_query_buffer_limit_disconnections", value.client_query_buffer_limit_disconnections);
-  set_property(object, "client_output_buffer_limit_disconnections", value.client_output_buffer_limit_disconnections);
-  set_property(object, "evicted_clients", value.evicted_clients);
-  set_property(object, "total_reads_processed", value.total_reads_processed);
-  set_property(object, "total_writes_processed", value.total_writes_processed);
-  set_property(object, "acl_access_denied_auth", value.acl_access_denied_auth);
-  set_property(object, "acl_access_denied_cmd", value.acl_access_denied_cmd);
-  set_property(object, "acl_access_denied_key", value.acl_access_denied_key);
-  set_property(object, "acl_access_denied_channel", value.acl_access_denied_channel);
-  set_property(object, "acl_access_denied_db", value.acl_access_denied_db);
-  set_property(object, "acl_access_denied_tls_cert", value.acl_access_denied_tls_cert);
-  set_property(object, "eventloop_cycles", value.eventloop_cycles);
-  set_property(object, "eventloop_duration_sum", value.eventloop_duration_sum);
-  set_property(object, "eventloop_duration_cmd_sum", value.eventloop_duration_cmd_sum);
-  set_property(object, "eventloop_duration_aof_sum", value.eventloop_duration_aof_sum);
-  set_property(object, "eventloop_duration_cron_sum", value.eventloop_duration_cron_sum);
-  set_property(object, "eventloop_duration_max", value.eventloop_duration_max);
-  set_property(object, "eventloop_cmd_per_cycle_max", value.eventloop_cmd_per_cycle_max);
-  set_property(object, "used_active_time_us", value.used_active_time_us);
-  set_property(object, "prefetch_batches", value.prefetch_batches);
-  set_property(object, "prefetch_entries", value.prefetch_entries);
-  set_property(object, "keyspace_hits", value.keyspace_hits);
-  set_property(object, "keyspace_misses", value.keyspace_misses);
-  set_property(object, "expired_keys", value.expired_keys);
-  set_property(object, "expired_fields", value.expired_fields);
-  set_property(object, "hashes_stale_perc", value.hashes_stale_perc);
-  set_property(object, "evicted_keys", value.evicted_keys);
-  set_property(object, "eviction_exceeded_microseconds", value.eviction_exceeded_microseconds);
-  set_property(object, "eviction_present_exceeded_microseconds", value.eviction_present_exceeded_microseconds);
-  set_property(object, "mem_not_counted_for_evict", value.mem_not_counted_for_evict);
-  set_property(object, "expired_stale_perc", value.expired_stale_perc);
-  set_property(object, "expired_time_cap_reached_count", value.expired_time_cap_reached_count);
-  set_property(object, "expire_cycle_cpu_microseconds", value.expire_cycle_cpu_microseconds);
-  set_property(object, "lazyfree_pending_objects", value.lazyfree_pending_objects);
-  set_property(object, "lazyfreed_objects", value.lazyfreed_objects);
-  set_property(object, "replica_keys_with_expiry", value.replica_keys_with_expiry);
-  set_property(object, "dirty", value.dirty);
-  set_property(object, "next_client_id", value.next_client_id);
-  set_property(object, "server_time_usec", value.server_time_usec);
-  set_property(object, "pubsub_channels", value.pubsub_channels);
-  set_property(object, "pubsub_patterns", value.pubsub_patterns);
-  set_property(object, "pubsubshard_channels", value.pubsubshard_channels);
-  set_property(object, "tracking_total_keys", value.tracking_total_keys);
-  set_property(object, "tracking_total_items", value.tracking_total_items);
-  set_property(object, "tracking_total_prefixes", value.tracking_total_prefixes);
-  set_property(object, "watching_clients", value.watching_clients);
-  set_property(object, "total_watched_keys", value.total_watched_keys);
-  set_property(object, "clients_in_timeout_table", value.clients_in_timeout_table);
-  set_property(object, "total_blocking_keys", value.total_blocking_keys);
-  set_property(object, "total_blocking_keys_on_nokey", value.total_blocking_keys_on_nokey);
-  set_property(object, "mem_snapshots", value.mem_snapshots);
-  set_property(object, "mem_snapshots_peak", value.mem_snapshots_peak);
-  set_property(object, "snapshot_spilled_bytes", value.snapshot_spilled_bytes);
-  set_property(object, "lru_clock", value.lru_clock);
-  set_property(object, "migrate_cached_sockets", value.migrate_cached_sockets);
-  set_property(object, "io_threads_active", value.io_threads_active);
-  set_property(object, "io_threaded_reads_processed", value.io_threaded_reads_processed);
-  set_property(object, "io_threaded_writes_processed", value.io_threaded_writes_processed);
-  set_property(object, "errors", value.errors);
-  set_property(object, "io_threads_active_us", value.io_threads_active_us);
-  set_property(object, "paused", value.paused);
-  return object;
+  return make_object(env, "("
+    "_connected_clients,"
+    "_blocked_clients,"
+    "_client_recent_max_input_buffer,"
+    "_client_recent_max_output_buffer,"
+    "_instantaneous_ops_per_sec,"
+    "_instantaneous_input_bytes,"
+    "_instantaneous_output_bytes,"
+    "_instantaneous_eventloop_cycles_per_sec,"
+    "_instantaneous_eventloop_duration_usec,"
+    "_instantaneous_input_repl_bytes,"
+    "_instantaneous_output_repl_bytes,"
+    "_dump_payload_sanitizations,"
+    "_tracking_clients,"
+    "_pubsub_clients,"
+    "_current_save_keys_processed,"
+    "_current_save_keys_total,"
+    "_rdb_last_cow_size,"
+    "_aof_last_cow_size,"
+    "_total_connections_received,"
+    "_rejected_connections,"
+    "_total_commands_processed,"
+    "_total_net_input_bytes,"
+    "_total_net_output_bytes,"
+    "_total_net_repl_input_bytes,"
+    "_total_net_repl_output_bytes,"
+    "_total_net_cluster_slot_import_bytes,"
+    "_total_net_cluster_slot_export_bytes,"
+    "_total_error_replies,"
+    "_unexpected_error_replies,"
+    "_client_query_buffer_limit_disconnections,"
+    "_client_output_buffer_limit_disconnections,"
+    "_evicted_clients,"
+    "_total_reads_processed,"
+    "_total_writes_processed,"
+    "_acl_access_denied_auth,"
+    "_acl_access_denied_cmd,"
+    "_acl_access_denied_key,"
+    "_acl_access_denied_channel,"
+    "_acl_access_denied_db,"
+    "_acl_access_denied_tls_cert,"
+    "_eventloop_cycles,"
+    "_eventloop_duration_sum,"
+    "_eventloop_duration_cmd_sum,"
+    "_eventloop_duration_aof_sum,"
+    "_eventloop_duration_cron_sum,"
+    "_eventloop_duration_max,"
+    "_eventloop_cmd_per_cycle_max,"
+    "_used_active_time_us,"
+    "_prefetch_batches,"
+    "_prefetch_entries,"
+    "_keyspace_hits,"
+    "_keyspace_misses,"
+    "_expired_keys,"
+    "_expired_fields,"
+    "_hashes_stale_perc,"
+    "_evicted_keys,"
+    "_eviction_exceeded_microseconds,"
+    "_eviction_present_exceeded_microseconds,"
+    "_mem_not_counted_for_evict,"
+    "_expired_stale_perc,"
+    "_expired_time_cap_reached_count,"
+    "_expire_cycle_cpu_microseconds,"
+    "_lazyfree_pending_objects,"
+    "_lazyfreed_objects,"
+    "_replica_keys_with_expiry,"
+    "_dirty,"
+    "_next_client_id,"
+    "_server_time_usec,"
+    "_pubsub_channels,"
+    "_pubsub_patterns,"
+    "_pubsubshard_channels,"
+    "_tracking_total_keys,"
+    "_tracking_total_items,"
+    "_tracking_total_prefixes,"
+    "_watching_clients,"
+    "_total_watched_keys,"
+    "_clients_in_timeout_table,"
+    "_total_blocking_keys,"
+    "_total_blocking_keys_on_nokey,"
+    "_mem_snapshots,"
+    "_mem_snapshots_peak,"
+    "_snapshot_spilled_bytes,"
+    "_lru_clock,"
+    "_migrate_cached_sockets,"
+    "_io_threads_active,"
+    "_io_threaded_reads_processed,"
+    "_io_threaded_writes_processed,"
+    "_uses_io_uring,"
+    "_errors,"
+    "_io_threads_active_us,"
+    "_paused,"
+  ") => ({"
+    "'connected_clients': _connected_clients,"
+    "'blocked_clients': _blocked_clients,"
+    "'client_recent_max_input_buffer': _client_recent_max_input_buffer,"
+    "'client_recent_max_output_buffer': _client_recent_max_output_buffer,"
+    "'instantaneous_ops_per_sec': _instantaneous_ops_per_sec,"
+    "'instantaneous_input_bytes': _instantaneous_input_bytes,"
+    "'instantaneous_output_bytes': _instantaneous_output_bytes,"
+    "'instantaneous_eventloop_cycles_per_sec': _instantaneous_eventloop_cycles_per_sec,"
+    "'instantaneous_eventloop_duration_usec': _instantaneous_eventloop_duration_usec,"
+    "'instantaneous_input_repl_bytes': _instantaneous_input_repl_bytes,"
+    "'instantaneous_output_repl_bytes': _instantaneous_output_repl_bytes,"
+    "'dump_payload_sanitizations': _dump_payload_sanitizations,"
+    "'tracking_clients': _tracking_clients,"
+    "'pubsub_clients': _pubsub_clients,"
+    "'current_save_keys_processed': _current_save_keys_processed,"
+    "'current_save_keys_total': _current_save_keys_total,"
+    "'rdb_last_cow_size': _rdb_last_cow_size,"
+    "'aof_last_cow_size': _aof_last_cow_size,"
+    "'total_connections_received': _total_connections_received,"
+    "'rejected_connections': _rejected_connections,"
+    "'total_commands_processed': _total_commands_processed,"
+    "'total_net_input_bytes': _total_net_input_bytes,"
+    "'total_net_output_bytes': _total_net_output_bytes,"
+    "'total_net_repl_input_bytes': _total_net_repl_input_bytes,"
+    "'total_net_repl_output_bytes': _total_net_repl_output_bytes,"
+    "'total_net_cluster_slot_import_bytes': _total_net_cluster_slot_import_bytes,"
+    "'total_net_cluster_slot_export_bytes': _total_net_cluster_slot_export_bytes,"
+    "'total_error_replies': _total_error_replies,"
+    "'unexpected_error_replies': _unexpected_error_replies,"
+    "'client_query_buffer_limit_disconnections': _client_query_buffer_limit_disconnections,"
+    "'client_output_buffer_limit_disconnections': _client_output_buffer_limit_disconnections,"
+    "'evicted_clients': _evicted_clients,"
+    "'total_reads_processed': _total_reads_processed,"
+    "'total_writes_processed': _total_writes_processed,"
+    "'acl_access_denied_auth': _acl_access_denied_auth,"
+    "'acl_access_denied_cmd': _acl_access_denied_cmd,"
+    "'acl_access_denied_key': _acl_access_denied_key,"
+    "'acl_access_denied_channel': _acl_access_denied_channel,"
+    "'acl_access_denied_db': _acl_access_denied_db,"
+    "'acl_access_denied_tls_cert': _acl_access_denied_tls_cert,"
+    "'eventloop_cycles': _eventloop_cycles,"
+    "'eventloop_duration_sum': _eventloop_duration_sum,"
+    "'eventloop_duration_cmd_sum': _eventloop_duration_cmd_sum,"
+    "'eventloop_duration_aof_sum': _eventloop_duration_aof_sum,"
+    "'eventloop_duration_cron_sum': _eventloop_duration_cron_sum,"
+    "'eventloop_duration_max': _eventloop_duration_max,"
+    "'eventloop_cmd_per_cycle_max': _eventloop_cmd_per_cycle_max,"
+    "'used_active_time_us': _used_active_time_us,"
+    "'prefetch_batches': _prefetch_batches,"
+    "'prefetch_entries': _prefetch_entries,"
+    "'keyspace_hits': _keyspace_hits,"
+    "'keyspace_misses': _keyspace_misses,"
+    "'expired_keys': _expired_keys,"
+    "'expired_fields': _expired_fields,"
+    "'hashes_stale_perc': _hashes_stale_perc,"
+    "'evicted_keys': _evicted_keys,"
+    "'eviction_exceeded_microseconds': _eviction_exceeded_microseconds,"
+    "'eviction_present_exceeded_microseconds': _eviction_present_exceeded_microseconds,"
+    "'mem_not_counted_for_evict': _mem_not_counted_for_evict,"
+    "'expired_stale_perc': _expired_stale_perc,"
+    "'expired_time_cap_reached_count': _expired_time_cap_reached_count,"
+    "'expire_cycle_cpu_microseconds': _expire_cycle_cpu_microseconds,"
+    "'lazyfree_pending_objects': _lazyfree_pending_objects,"
+    "'lazyfreed_objects': _lazyfreed_objects,"
+    "'replica_keys_with_expiry': _replica_keys_with_expiry,"
+    "'dirty': _dirty,"
+    "'next_client_id': _next_client_id,"
+    "'server_time_usec': _server_time_usec,"
+    "'pubsub_channels': _pubsub_channels,"
+    "'pubsub_patterns': _pubsub_patterns,"
+    "'pubsubshard_channels': _pubsubshard_channels,"
+    "'tracking_total_keys': _tracking_total_keys,"
+    "'tracking_total_items': _tracking_total_items,"
+    "'tracking_total_prefixes': _tracking_total_prefixes,"
+    "'watching_clients': _watching_clients,"
+    "'total_watched_keys': _total_watched_keys,"
+    "'clients_in_timeout_table': _clients_in_timeout_table,"
+    "'total_blocking_keys': _total_blocking_keys,"
+    "'total_blocking_keys_on_nokey': _total_blocking_keys_on_nokey,"
+    "'mem_snapshots': _mem_snapshots,"
+    "'mem_snapshots_peak': _mem_snapshots_peak,"
+    "'snapshot_spilled_bytes': _snapshot_spilled_bytes,"
+    "'lru_clock': _lru_clock,"
+    "'migrate_cached_sockets': _migrate_cached_sockets,"
+    "'io_threads_active': _io_threads_active,"
+    "'io_threaded_reads_processed': _io_threaded_reads_processed,"
+    "'io_threaded_writes_processed': _io_threaded_writes_processed,"
+    "'uses_io_uring': _uses_io_uring,"
+    "'errors': _errors,"
+    "'io_threads_active_us': _io_threads_active_us,"
+    "'paused': _paused,"
+  "})", {
+    field_to_js(env, value.connected_clients),
+    field_to_js(env, value.blocked_clients),
+    field_to_js(env, value.client_recent_max_input_buffer),
+    field_to_js(env, value.client_recent_max_output_buffer),
+    field_to_js(env, value.instantaneous_ops_per_sec),
+    field_to_js(env, value.instantaneous_input_bytes),
+    field_to_js(env, value.instantaneous_output_bytes),
+    field_to_js(env, value.instantaneous_eventloop_cycles_per_sec),
+    field_to_js(env, value.instantaneous_eventloop_duration_usec),
+    field_to_js(env, value.instantaneous_input_repl_bytes),
+    field_to_js(env, value.instantaneous_output_repl_bytes),
+    field_to_js(env, value.dump_payload_sanitizations),
+    field_to_js(env, value.tracking_clients),
+    field_to_js(env, value.pubsub_clients),
+    field_to_js(env, value.current_save_keys_processed),
+    field_to_js(env, value.current_save_keys_total),
+    field_to_js(env, value.rdb_last_cow_size),
+    field_to_js(env, value.aof_last_cow_size),
+    field_to_js(env, value.total_connections_received),
+    field_to_js(env, value.rejected_connections),
+    field_to_js(env, value.total_commands_processed),
+    field_to_js(env, value.total_net_input_bytes),
+    field_to_js(env, value.total_net_output_bytes),
+    field_to_js(env, value.total_net_repl_input_bytes),
+    field_to_js(env, value.total_net_repl_output_bytes),
+    field_to_js(env, value.total_net_cluster_slot_import_bytes),
+    field_to_js(env, value.total_net_cluster_slot_export_bytes),
+    field_to_js(env, value.total_error_replies),
+    field_to_js(env, value.unexpected_error_replies),
+    field_to_js(env, value.client_query_buffer_limit_disconnections),
+    field_to_js(env, value.client_output_buffer_limit_disconnections),
+    field_to_js(env, value.evicted_clients),
+    field_to_js(env, value.total_reads_processed),
+    field_to_js(env, value.total_writes_processed),
+    field_to_js(env, value.acl_access_denied_auth),
+    field_to_js(env, value.acl_access_denied_cmd),
+    field_to_js(env, value.acl_access_denied_key),
+    field_to_js(env, value.acl_access_denied_channel),
+    field_to_js(env, value.acl_access_denied_db),
+    field_to_js(env, value.acl_access_denied_tls_cert),
+    field_to_js(env, value.eventloop_cycles),
+    field_to_js(env, value.eventloop_duration_sum),
+    field_to_js(env, value.eventloop_duration_cmd_sum),
+    field_to_js(env, value.eventloop_duration_aof_sum),
+    field_to_js(env, value.eventloop_duration_cron_sum),
+    field_to_js(env, value.eventloop_duration_max),
+    field_to_js(env, value.eventloop_cmd_per_cycle_max),
+    field_to_js(env, value.used_active_time_us),
+    field_to_js(env, value.prefetch_batches),
+    field_to_js(env, value.prefetch_entries),
+    field_to_js(env, value.keyspace_hits),
+    field_to_js(env, value.keyspace_misses),
+    field_to_js(env, value.expired_keys),
+    field_to_js(env, value.expired_fields),
+    field_to_js(env, value.hashes_stale_perc),
+    field_to_js(env, value.evicted_keys),
+    field_to_js(env, value.eviction_exceeded_microseconds),
+    field_to_js(env, value.eviction_present_exceeded_microseconds),
+    field_to_js(env, value.mem_not_counted_for_evict),
+    field_to_js(env, value.expired_stale_perc),
+    field_to_js(env, value.expired_time_cap_reached_count),
+    field_to_js(env, value.expire_cycle_cpu_microseconds),
+    field_to_js(env, value.lazyfree_pending_objects),
+    field_to_js(env, value.lazyfreed_objects),
+    field_to_js(env, value.replica_keys_with_expiry),
+    field_to_js(env, value.dirty),
+    field_to_js(env, value.next_client_id),
+    field_to_js(env, value.server_time_usec),
+    field_to_js(env, value.pubsub_channels),
+    field_to_js(env, value.pubsub_patterns),
+    field_to_js(env, value.pubsubshard_channels),
+    field_to_js(env, value.tracking_total_keys),
+    field_to_js(env, value.tracking_total_items),
+    field_to_js(env, value.tracking_total_prefixes),
+    field_to_js(env, value.watching_clients),
+    field_to_js(env, value.total_watched_keys),
+    field_to_js(env, value.clients_in_timeout_table),
+    field_to_js(env, value.total_blocking_keys),
+    field_to_js(env, value.total_blocking_keys_on_nokey),
+    field_to_js(env, value.mem_snapshots),
+    field_to_js(env, value.mem_snapshots_peak),
+    field_to_js(env, value.snapshot_spilled_bytes),
+    field_to_js(env, value.lru_clock),
+    field_to_js(env, value.migrate_cached_sockets),
+    field_to_js(env, value.io_threads_active),
+    field_to_js(env, value.io_threaded_reads_processed),
+    field_to_js(env, value.io_threaded_writes_processed),
+    field_to_js(env, value.uses_io_uring),
+    field_to_js(env, value.errors),
+    field_to_js(env, value.io_threads_active_us),
+    field_to_js(env, value.paused),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const CommandStatsRow& value) {
+  return make_object(env, "("
+    "_name,"
+    "_calls,"
+    "_usec,"
+    "_rejected,"
+    "_failed,"
+  ") => ({"
+    "'name': _name,"
+    "'calls': _calls,"
+    "'usec': _usec,"
+    "'rejected': _rejected,"
+    "'failed': _failed,"
+  "})", {
+    field_to_js(env, value.name),
+    field_to_js(env, value.calls),
+    field_to_js(env, value.usec),
+    field_to_js(env, value.rejected),
+    field_to_js(env, value.failed),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const KeyspaceRow& value) {
+  return make_object(env, "("
+    "_db,"
+    "_keys,"
+    "_expires,"
+    "_average_ttl_ms,"
+    "_hashes_with_field_expiry,"
+  ") => ({"
+    "'db': _db,"
+    "'keys': _keys,"
+    "'expires': _expires,"
+    "'averageTtlMs': _average_ttl_ms,"
+    "'hashesWithFieldExpiry': _hashes_with_field_expiry,"
+  "})", {
+    field_to_js(env, value.db),
+    field_to_js(env, value.keys),
+    field_to_js(env, value.expires),
+    field_to_js(env, value.average_ttl_ms),
+    field_to_js(env, value.hashes_with_field_expiry),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const PercentileRow& value) {
+  return make_object(env, "("
+    "_name,"
+    "_nanoseconds,"
+  ") => ({"
+    "'name': _name,"
+    "'nanoseconds': _nanoseconds,"
+  "})", {
+    field_to_js(env, value.name),
+    field_to_js(env, value.nanoseconds),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const ClientStats& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "mem_clients_normal", value.mem_clients_normal);
-  set_property(object, "mem_clients_slaves", value.mem_clients_slaves);
-  set_property(object, "mem_cluster_slot_import", value.mem_cluster_slot_import);
-  set_property(object, "mem_cluster_slot_export", value.mem_cluster_slot_export);
-  set_property(object, "tracking_clients", value.tracking_clients);
-  set_property(object, "pubsub_clients", value.pubsub_clients);
-  return object;
+  return make_object(env, "("
+    "_mem_clients_normal,"
+    "_mem_clients_slaves,"
+    "_mem_cluster_slot_import,"
+    "_mem_cluster_slot_export,"
+  ") => ({"
+    "'mem_clients_normal': _mem_clients_normal,"
+    "'mem_clients_slaves': _mem_clients_slaves,"
+    "'mem_cluster_slot_import': _mem_cluster_slot_import,"
+    "'mem_cluster_slot_export': _mem_cluster_slot_export,"
+  "})", {
+    field_to_js(env, value.mem_clients_normal),
+    field_to_js(env, value.mem_clients_slaves),
+    field_to_js(env, value.mem_cluster_slot_import),
+    field_to_js(env, value.mem_cluster_slot_export),
+  });
 }
 
 template <>
@@ -833,38 +1420,90 @@ Napi::Value to_js(Napi::Env env, const RdbCheck::Verdict& value) {
 
 template <>
 Napi::Value to_js(Napi::Env env, const RdbProfile& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "keys", value.keys);
-  set_property(object, "expires", value.expires);
-  set_property(object, "expired", value.expired);
-  set_property(object, "keyBytes", value.key_bytes);
-  set_property(object, "elements", value.elements);
-  set_property(object, "elementBytes", value.element_bytes);
-  set_property(object, "mostElements", value.most_elements);
-  set_property(object, "longestElement", value.longest_element);
-  set_property(object, "elementsP99", value.elements_p99);
-  set_property(object, "elementsP90", value.elements_p90);
-  set_property(object, "elementsP50", value.elements_p50);
-  set_property(object, "sizeP99", value.size_p99);
-  set_property(object, "sizeP90", value.size_p90);
-  set_property(object, "sizeP50", value.size_p50);
-  return object;
+  return make_object(env, "("
+    "_keys,"
+    "_expires,"
+    "_expired,"
+    "_key_bytes,"
+    "_elements,"
+    "_element_bytes,"
+    "_most_elements,"
+    "_longest_element,"
+    "_elements_p99,"
+    "_elements_p90,"
+    "_elements_p50,"
+    "_size_p99,"
+    "_size_p90,"
+    "_size_p50,"
+  ") => ({"
+    "'keys': _keys,"
+    "'expires': _expires,"
+    "'expired': _expired,"
+    "'keyBytes': _key_bytes,"
+    "'elements': _elements,"
+    "'elementBytes': _element_bytes,"
+    "'mostElements': _most_elements,"
+    "'longestElement': _longest_element,"
+    "'elementsP99': _elements_p99,"
+    "'elementsP90': _elements_p90,"
+    "'elementsP50': _elements_p50,"
+    "'sizeP99': _size_p99,"
+    "'sizeP90': _size_p90,"
+    "'sizeP50': _size_p50,"
+  "})", {
+    field_to_js(env, value.keys),
+    field_to_js(env, value.expires),
+    field_to_js(env, value.expired),
+    field_to_js(env, value.key_bytes),
+    field_to_js(env, value.elements),
+    field_to_js(env, value.element_bytes),
+    field_to_js(env, value.most_elements),
+    field_to_js(env, value.longest_element),
+    field_to_js(env, value.elements_p99),
+    field_to_js(env, value.elements_p90),
+    field_to_js(env, value.elements_p50),
+    field_to_js(env, value.size_p99),
+    field_to_js(env, value.size_p90),
+    field_to_js(env, value.size_p50),
+  });
 }
 
 template <>
 Napi::Value to_js(Napi::Env env, const RdbFindings& value) {
-  Napi::Object object = Napi::Object::New(env);
-  set_property(object, "verdict", value.verdict);
-  set_property(object, "text", value.text);
-  set_property(object, "offset", value.offset);
-  set_property(object, "strangeVersion", value.strange_version);
-  set_property(object, "keys", value.keys);
-  set_property(object, "expires", value.expires);
-  set_property(object, "expired", value.expired);
-  set_property(object, "functions", value.functions);
-  set_property(object, "scripts", value.scripts);
-  set_property(object, "profiles", value.profiles);
-  return object;
+  return make_object(env, "("
+    "_verdict,"
+    "_text,"
+    "_offset,"
+    "_strange_version,"
+    "_keys,"
+    "_expires,"
+    "_expired,"
+    "_functions,"
+    "_scripts,"
+    "_profiles,"
+  ") => ({"
+    "'verdict': _verdict,"
+    "'text': _text,"
+    "'offset': _offset,"
+    "'strangeVersion': _strange_version,"
+    "'keys': _keys,"
+    "'expires': _expires,"
+    "'expired': _expired,"
+    "'functions': _functions,"
+    "'scripts': _scripts,"
+    "'profiles': _profiles,"
+  "})", {
+    field_to_js(env, value.verdict),
+    field_to_js(env, value.text),
+    field_to_js(env, value.offset),
+    field_to_js(env, value.strange_version),
+    field_to_js(env, value.keys),
+    field_to_js(env, value.expires),
+    field_to_js(env, value.expired),
+    field_to_js(env, value.functions),
+    field_to_js(env, value.scripts),
+    field_to_js(env, value.profiles),
+  });
 }
 
 template <>
@@ -941,11 +1580,9 @@ constexpr Method<BindingContext> kDebugBinding[] = {
   {"setForceTlsWriteError", invoke_method<&DebugBinding::set_force_tls_write_error>},
   {"setActiveExpire", invoke_method<&DebugBinding::set_active_expire>},
   {"setPauseCron", invoke_method<&DebugBinding::set_pause_cron>},
-  {"setReplyBufferResizing", invoke_method<&DebugBinding::set_reply_buffer_resizing>},
   {"setSkipChecksumValidation", invoke_method<&DebugBinding::set_skip_checksum_validation>},
   {"setListPackedThreshold", invoke_method<&DebugBinding::set_list_packed_threshold>},
   {"setEnforceReplyList", invoke_method<&DebugBinding::set_enforce_reply_list>},
-  {"setReplyPeakResetMs", invoke_method<&DebugBinding::set_reply_peak_reset_ms>},
 };
 
 constexpr Method<BindingContext> kDebuggerBinding[] = {
@@ -983,6 +1620,7 @@ constexpr Method<BindingContext> kLinksBinding[] = {
 
 constexpr Method<BindingContext> kMemoryBinding[] = {
   {"usage", invoke_method<&MemoryBinding::usage>},
+  {"databases", invoke_method<&MemoryBinding::databases>},
   {"purge", invoke_method<&MemoryBinding::purge>},
 };
 
@@ -1027,6 +1665,9 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"io-uring", invoke_method<&ParametersBinding::io_uring>},
   {"prefetch-batch-max-size", invoke_method<&ParametersBinding::prefetch_batch_max_size>},
   {"min-string-size-avoid-copy-reply", invoke_method<&ParametersBinding::min_string_size_avoid_copy_reply>},
+  {"min-string-size-avoid-copy-reply-threaded", invoke_method<&ParametersBinding::min_string_size_avoid_copy_reply_threaded>},
+  {"min-io-threads-avoid-copy-reply", invoke_method<&ParametersBinding::min_io_threads_avoid_copy_reply>},
+  {"repl-disable-tcp-nodelay", invoke_method<&ParametersBinding::repl_disable_tcp_nodelay>},
   {"max-new-connections-per-cycle", invoke_method<&ParametersBinding::max_new_connections_per_cycle>},
   {"max-new-tls-connections-per-cycle", invoke_method<&ParametersBinding::max_new_tls_connections_per_cycle>},
   {"active-expire-effort", invoke_method<&ParametersBinding::active_expire_effort>},
@@ -1091,7 +1732,6 @@ constexpr Method<BindingContext> kRdbBinding[] = {
   {"beginSave", invoke_method<&RdbBinding::begin_save>},
   {"beginSync", invoke_method<&RdbBinding::begin_sync>},
   {"cancelSave", invoke_method<&RdbBinding::cancel_save>},
-  {"saveProgress", invoke_method<&RdbBinding::save_progress>},
   {"markSaved", invoke_method<&RdbBinding::mark_saved>},
   {"setSavesFailed", invoke_method<&RdbBinding::set_saves_failed>},
   {"load", invoke_method<&RdbBinding::load>},
@@ -1182,6 +1822,7 @@ constexpr Method<BindingContext> kStatsBinding[] = {
   {"commands", invoke_method<&StatsBinding::commands>},
   {"keyspace", invoke_method<&StatsBinding::keyspace>},
   {"histograms", invoke_method<&StatsBinding::histograms>},
+  {"percentiles", invoke_method<&StatsBinding::percentiles>},
   {"clients", invoke_method<&StatsBinding::clients>},
 };
 

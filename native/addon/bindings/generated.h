@@ -163,11 +163,9 @@ struct DebugBinding : BindingContext {
   void set_force_tls_write_error(bool on);
   void set_active_expire(bool value) { assign(core.debug.active_expire, value); }
   void set_pause_cron(bool value) { assign(core.debug.cron_paused, value); }
-  void set_reply_buffer_resizing(bool value) { assign(core.debug.reply_buffer_resizing, value); }
   void set_skip_checksum_validation(bool value) { assign(core.debug.skip_checksum_validation, value); }
   void set_list_packed_threshold(int64_t value) { assign(core.settings.encodings.list_packed_threshold, value); }
   void set_enforce_reply_list(bool value) { assign(core.settings.enforce_reply_list, value); }
-  void set_reply_peak_reset_ms(int64_t value) { assign(core.settings.reply_peak_reset_ms, value); }
 };
 
 struct DebuggerBinding : BindingContext {
@@ -242,12 +240,19 @@ struct NativeMemory {
   Number tables;
   Number tables_rehashing;
   Number rehashing;
-  Number entry_header;
-  std::vector<std::tuple<Number, Number, Number, Number>> databases;
+  Number keys;
+  Number keyspace_overhead;
+};
+
+struct DatabaseOverhead {
+  Number index;
+  Number key_table;
+  Number expire_table;
 };
 
 struct MemoryBinding : BindingContext {
   NativeMemory usage();
+  std::vector<DatabaseOverhead> databases();
   Number purge();
 };
 
@@ -300,6 +305,9 @@ struct ParametersBinding : BindingContext {
   void io_uring(bool value) { assign(core.settings.io_uring, value); }
   void prefetch_batch_max_size(int64_t value) { assign(core.settings.prefetch_batch_max_size, value); }
   void min_string_size_avoid_copy_reply(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply, value); }
+  void min_string_size_avoid_copy_reply_threaded(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply_threaded, value); }
+  void min_io_threads_avoid_copy_reply(int64_t value) { assign(core.settings.min_io_threads_avoid_copy_reply, value); }
+  void repl_disable_tcp_nodelay(bool value) { assign(core.settings.repl_disable_tcp_nodelay, value); }
   void max_new_connections_per_cycle(int64_t value) { assign(core.settings.max_new_connections_per_cycle, value); }
   void max_new_tls_connections_per_cycle(int64_t value) { assign(core.settings.max_new_tls_connections_per_cycle, value); }
   void active_expire_effort(int64_t value) { assign(core.settings.active_expire_effort, value); }
@@ -389,11 +397,6 @@ struct SaveFileOptions {
   std::optional<std::string> open_slots;
 };
 
-struct SaveProgress {
-  Number keys;
-  Number delivered;
-};
-
 struct OpenFailure {
   std::string error;
 };
@@ -427,7 +430,6 @@ struct RdbBinding : BindingContext {
   std::variant<int, SaveFailure> begin_save(const std::string& path, const SaveFileOptions& how);
   std::variant<int, SaveFailure> begin_sync(const std::vector<uint64_t>& replicas, const SaveFileOptions& how);
   void cancel_save(int save);
-  SaveProgress save_progress(int save);
   void mark_saved(uint64_t changes);
   void set_saves_failed(bool value) { assign(core.settings.saves_failed, value); }
   std::optional<std::variant<RdbLoadResult, OpenFailure>> load(const std::string& path, const LoadOptions& how);
@@ -577,8 +579,15 @@ struct NativeStats {
   Number instantaneous_output_bytes;
   Number instantaneous_eventloop_cycles_per_sec;
   Number instantaneous_eventloop_duration_usec;
-  Number reply_buffer_shrinks;
-  Number reply_buffer_expands;
+  Number instantaneous_input_repl_bytes;
+  Number instantaneous_output_repl_bytes;
+  Number dump_payload_sanitizations;
+  Number tracking_clients;
+  Number pubsub_clients;
+  Number current_save_keys_processed;
+  Number current_save_keys_total;
+  Number rdb_last_cow_size;
+  Number aof_last_cow_size;
   Number total_connections_received;
   Number rejected_connections;
   Number total_commands_processed;
@@ -648,9 +657,31 @@ struct NativeStats {
   Number io_threads_active;
   Number io_threaded_reads_processed;
   Number io_threaded_writes_processed;
+  bool uses_io_uring;
   std::vector<std::tuple<std::string, Number>> errors;
   std::vector<Number> io_threads_active_us;
   PausedClients paused;
+};
+
+struct CommandStatsRow {
+  std::string name;
+  Number calls;
+  Number usec;
+  Number rejected;
+  Number failed;
+};
+
+struct KeyspaceRow {
+  Number db;
+  Number keys;
+  Number expires;
+  Number average_ttl_ms;
+  Number hashes_with_field_expiry;
+};
+
+struct PercentileRow {
+  std::string name;
+  std::vector<Number> nanoseconds;
 };
 
 struct ClientStats {
@@ -658,16 +689,15 @@ struct ClientStats {
   Number mem_clients_slaves;
   Number mem_cluster_slot_import;
   Number mem_cluster_slot_export;
-  Number tracking_clients;
-  Number pubsub_clients;
 };
 
 struct StatsBinding : BindingContext {
   NativeStats counters();
   void reset();
-  std::vector<std::tuple<std::string, Number, Number, Number, Number>> commands();
-  std::vector<std::tuple<Number, Number, Number, Number, Number>> keyspace();
-  std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>, std::vector<Number>>> histograms(const std::vector<double>& percentiles);
+  std::vector<CommandStatsRow> commands();
+  std::vector<KeyspaceRow> keyspace();
+  std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>>> histograms();
+  std::vector<PercentileRow> percentiles(const std::vector<double>& wanted);
   ClientStats clients();
 };
 

@@ -7,22 +7,25 @@ namespace kvasir::js {
 
 namespace {
 
-// `arrays` is `bytes` without overflow buckets; `leaving` is the old array of a resize in progress.
-struct TableMemory {
-  size_t dicts = 0, bytes = 0, arrays = 0, leaving = 0, rehashing = 0;
+// Includes the dicts themselves, but no overflow buckets.
+size_t array_bytes(const dict::Usage& usage) { return usage.dicts * sizeof(EntryDict) + usage.array_bytes; }
 
-  void add(const EntryDict& d) {
-    const size_t n = d.mem_bytes();
-    if (n == 0) return;
-    dicts++;
-    bytes += n + sizeof d;
-    arrays += sizeof d;
-    for (const unsigned t : {0U, 1U}) {
-      if (d.buckets(t) != 0) arrays += dict::table_bytes(d.buckets(t));
-    }
-    if (!d.rehashing()) return;
-    rehashing++;
-    leaving += dict::table_bytes(d.buckets(0));
+size_t child_bytes(const dict::Usage& usage) { return usage.children * sizeof(dict::Bucket); }
+
+struct TableMemory {
+  size_t keys = 0, key_overhead = 0, expiry_overhead = 0;
+  size_t arrays = 0, leaving = 0, rehashing = 0;
+
+  void add(const Database& db) {
+    const TableUsage& usage = db.table_usage();
+    if (usage.keys.dicts == 0) return;
+    const size_t key_arrays = array_bytes(usage.keys) + db.directory_bytes();
+    keys += db.size();
+    key_overhead += key_arrays + child_bytes(usage.keys) + db.size() * sizeof(Entry);
+    expiry_overhead += array_bytes(usage.expires) + child_bytes(usage.expires);
+    arrays += key_arrays + array_bytes(usage.expires);
+    leaving += usage.keys.rehashing_bytes + usage.expires.rehashing_bytes;
+    rehashing += usage.keys.rehashing + usage.expires.rehashing;
   }
 };
 
@@ -31,30 +34,8 @@ struct TableMemory {
 NativeMemory MemoryBinding::usage() {
   const size_t used = engine.load.note_used();
   const LoadSamples::Memory& sample = engine.load.memory();
-  decltype(NativeMemory::databases) databases;
   TableMemory all;
-  for (int i = 0; i < core.keyspace.databases(); i++) {
-    const Database& db = core.keyspace.db(i);
-    TableMemory keys;
-    TableMemory expires;
-    for (int s = 0; s < db.slot_count(); s++) {
-      const SlotDicts* d = db.slot(s);
-      if (d == nullptr) continue;
-      keys.add(d->keys);
-      expires.add(d->expires);
-    }
-    if (keys.dicts > 0) {
-      keys.bytes += db.directory_bytes();
-      keys.arrays += db.directory_bytes();
-    }
-    for (const TableMemory* t : {&keys, &expires}) {
-      all.arrays += t->arrays;
-      all.leaving += t->leaving;
-      all.rehashing += t->rehashing;
-    }
-    if (i > 0 && keys.dicts == 0) continue;
-    databases.emplace_back(i, db.size(), keys.bytes, expires.bytes);
-  }
+  for (int i = 0; i < core.keyspace.databases(); i++) all.add(core.keyspace.db(i));
   return {.used = used,
           .peak = engine.load.peak(),
           .startup = kept.startup_memory,
@@ -65,8 +46,18 @@ NativeMemory MemoryBinding::usage() {
           .tables = all.arrays,
           .tables_rehashing = all.leaving,
           .rehashing = all.rehashing,
-          .entry_header = sizeof(Entry),
-          .databases = std::move(databases)};
+          .keys = all.keys,
+          .keyspace_overhead = all.key_overhead + all.expiry_overhead};
+}
+
+std::vector<DatabaseOverhead> MemoryBinding::databases() {
+  std::vector<DatabaseOverhead> rows;
+  for (int i = 0; i < core.keyspace.databases(); i++) {
+    TableMemory tables;
+    tables.add(core.keyspace.db(i));
+    if (i == 0 || tables.arrays > 0) rows.push_back({i, tables.key_overhead, tables.expiry_overhead});
+  }
+  return rows;
 }
 
 Number MemoryBinding::purge() {

@@ -146,11 +146,6 @@ std::variant<int, SaveFailure> RdbBinding::begin_sync(const std::vector<uint64_t
 
 void RdbBinding::cancel_save(int save) { engine.saves.cancel(save); }
 
-SaveProgress RdbBinding::save_progress(int save) {
-  const BackgroundSaves::Progress progress = engine.saves.progress(save);
-  return {.keys = progress.keys, .delivered = progress.delivered};
-}
-
 void RdbBinding::mark_saved(uint64_t changes) {
   core.keyspace.dirty -= std::min<uint64_t>(core.keyspace.dirty, changes);
 }

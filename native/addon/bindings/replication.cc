@@ -82,6 +82,7 @@ void ReplicationBinding::attach(uint64_t client, bool old_protocol) {
   c->replica->old_protocol = old_protocol;
   c->replica->stage = ReplicaStage::kWaitSave;
   c->replica->ack_s = core.mono_s;
+  if (core.settings.repl_disable_tcp_nodelay) set_nodelay(c->socket.fd(), false);
   core.replication.add(c);
 }
 

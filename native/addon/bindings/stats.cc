@@ -24,6 +24,7 @@ NativeStats StatsBinding::counters() {
   const Eviction& eviction = engine.eviction;
   const SnapshotMemory& snapshots = core.keyspace.snapshot_memory();
   const IoThreads& threads = reactor.io_threads();
+  const BackgroundSaves::Progress saving = engine.saves.progress();
   NativeStats stats{
       .connected_clients = core.clients.size() - core.replication.replicas().size(),
       .blocked_clients = core.blocked_clients,
@@ -34,8 +35,15 @@ NativeStats StatsBinding::counters() {
       .instantaneous_output_bytes = load.net_output.mean(),
       .instantaneous_eventloop_cycles_per_sec = load.cycles.mean(),
       .instantaneous_eventloop_duration_usec = load.cycle_us.mean(),
-      .reply_buffer_shrinks = n.reply_buffer_shrinks,
-      .reply_buffer_expands = n.reply_buffer_expands,
+      .instantaneous_input_repl_bytes = load.repl_input.mean(),
+      .instantaneous_output_repl_bytes = load.repl_output.mean(),
+      .dump_payload_sanitizations = n.payloads_validated,
+      .tracking_clients = core.tracking.trackers(),
+      .pubsub_clients = core.pubsub.clients(),
+      .current_save_keys_processed = saving.delivered,
+      .current_save_keys_total = saving.keys,
+      .rdb_last_cow_size = engine.saves.last_peak_memory().rdb,
+      .aof_last_cow_size = engine.saves.last_peak_memory().aof,
       .total_connections_received = n.connections_received,
       .rejected_connections = n.connections_rejected,
       .total_commands_processed = n.commands_processed,
@@ -94,7 +102,7 @@ NativeStats StatsBinding::counters() {
       .tracking_total_prefixes = core.tracking.prefixes(),
       .watching_clients = core.watched.clients(),
       .total_watched_keys = core.watched.keys(),
-      .clients_in_timeout_table = core.waiting.timed(),
+      .clients_in_timeout_table = core.waiting.timed() + core.replication.timed(),
       .total_blocking_keys = core.waiting.keys(),
       .total_blocking_keys_on_nokey = core.waiting.keys_on_gone(),
       .mem_snapshots = snapshots.used(),
@@ -105,6 +113,7 @@ NativeStats StatsBinding::counters() {
       .io_threads_active = threads.active() ? 1 : 0,
       .io_threaded_reads_processed = n.threaded_reads,
       .io_threaded_writes_processed = n.threaded_writes,
+      .uses_io_uring = reactor.uses_io_uring(),
       .errors = {},
       .io_threads_active_us = {},
       .paused = paused_clients(core),
@@ -128,65 +137,54 @@ void StatsBinding::reset() {
   }
 }
 
-std::vector<std::tuple<std::string, Number, Number, Number, Number>> StatsBinding::commands() {
-  std::vector<std::tuple<std::string, Number, Number, Number, Number>> rows;
+std::vector<CommandStatsRow> StatsBinding::commands() {
+  std::vector<CommandStatsRow> rows;
   for (const auto& c : core.table.all()) {
     if (c->calls == 0 && c->rejected == 0 && c->failed == 0) continue;
-    rows.emplace_back(c->fullname, c->calls, c->nsec / 1000, c->rejected, c->failed);
+    rows.push_back({c->fullname, c->calls, c->nsec / 1000, c->rejected, c->failed});
   }
   return rows;
 }
 
-std::vector<std::tuple<Number, Number, Number, Number, Number>> StatsBinding::keyspace() {
-  std::vector<std::tuple<Number, Number, Number, Number, Number>> rows;
+std::vector<KeyspaceRow> StatsBinding::keyspace() {
+  std::vector<KeyspaceRow> rows;
   for (int i = 0; i < core.keyspace.databases(); i++) {
     const Database& db = core.keyspace.db(i);
-    if (db.size() > 0) rows.emplace_back(i, db.size(), db.expires_size(), db.avg_ttl_ms, db.dated_hashes());
+    if (db.size() > 0) rows.push_back({i, db.size(), db.expires_size(), db.avg_ttl_ms, db.dated_hashes()});
   }
   return rows;
 }
 
-std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>, std::vector<Number>>>
-StatsBinding::histograms(const std::vector<double>& percentiles) {
-  std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>, std::vector<Number>>>
-      rows;
+std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>>>
+StatsBinding::histograms() {
+  std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>>> rows;
   for (const auto& c : core.table.all()) {
     if (c->histogram.count() == 0) continue;
-    std::vector<Number> values;
-    values.reserve(percentiles.size());
-    for (const double percentile : percentiles)
-      values.emplace_back(c->histogram.value_at_percentile(percentile));
     std::vector<std::tuple<Number, Number>> powers;
     c->histogram.for_each_power([&](int64_t us, uint64_t sum) { powers.emplace_back(us, sum); });
-    rows.emplace_back(c->fullname, c->histogram.count(), std::move(powers), std::move(values));
+    rows.emplace_back(c->fullname, c->histogram.count(), std::move(powers));
+  }
+  return rows;
+}
+
+std::vector<PercentileRow> StatsBinding::percentiles(const std::vector<double>& wanted) {
+  std::vector<PercentileRow> rows;
+  for (const auto& c : core.table.all()) {
+    if (c->histogram.count() == 0) continue;
+    rows.push_back({c->fullname, {}});
+    for (const double percentile : wanted)
+      rows.back().nanoseconds.emplace_back(c->histogram.value_at_percentile(percentile));
   }
   return rows;
 }
 
 ClientStats StatsBinding::clients() {
-  size_t memory = 0;
-  size_t replica_memory = 0;
-  size_t import_memory = 0;
-  size_t export_memory = engine.exports.memory();
-  size_t tracking = 0;
-  size_t pubsub = 0;
-  for (const auto& [id, c] : core.clients) {
-    size_t& sum = c->flags.slot_export                         ? export_memory
-                  : c->flags.slot_import                       ? import_memory
-                  : c->client_class() == ClientClass::kReplica ? replica_memory
-                                                               : memory;
-    sum += c->memory();
-    // Asking about memory takes some, and two answers in one transaction are to agree.
-    if (c == core.executing) sum -= c->exchange_memory();
-    if (c->flags.tracking) tracking++;
-    if (c->flags.pubsub) pubsub++;
-  }
-  return {.mem_clients_normal = memory,
-          .mem_clients_slaves = replica_memory,
-          .mem_cluster_slot_import = import_memory,
-          .mem_cluster_slot_export = export_memory,
-          .tracking_clients = tracking,
-          .pubsub_clients = pubsub};
+  reactor.connections().measure_touched();
+  const ClientMemory& memory = core.client_memory;
+  return {.mem_clients_normal = memory.bytes(ClientGroup::kNormal) + memory.bytes(ClientGroup::kPrimary),
+          .mem_clients_slaves = memory.bytes(ClientGroup::kReplica),
+          .mem_cluster_slot_import = memory.bytes(ClientGroup::kSlotImport),
+          .mem_cluster_slot_export = memory.bytes(ClientGroup::kSlotExport) + engine.exports.memory()};
 }
 
 }  // namespace kvasir::js

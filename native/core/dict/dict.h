@@ -98,6 +98,8 @@ class Dict {
   };
 
   Dict() = default;
+  // Only for Traits with kTracksUsage. `usage` must outlive the dict.
+  explicit Dict(dict::Usage* usage) : usage_(usage) {}
   Dict(Dict&& other) noexcept { swap(other); }
   Dict& operator=(Dict&& other) noexcept {
     Dict(std::move(other)).swap(*this);
@@ -115,6 +117,7 @@ class Dict {
     std::swap(cursor_, other.cursor_);
     std::swap(paused_, other.paused_);
     std::swap(exp_, other.exp_);
+    std::swap(usage_, other.usage_);
   }
   // The content, to be cleared elsewhere; this dict is empty afterwards.
   [[nodiscard]] Dict detach() { return std::move(*this); }
@@ -504,6 +507,9 @@ class Dict {
  private:
   static_assert(sizeof(Elem) == sizeof(uint64_t) && std::is_trivially_copyable_v<Elem>);
 
+  static constexpr bool kTracksUsage = requires { Traits::kTracksUsage; };
+  struct NoUsage {};
+
   static constexpr size_t kChainsPerOp = 2;
   static constexpr size_t kEmptiesPerOp = 320;
   static constexpr unsigned kExtraBits = 64 - dict::kAddressBits;
@@ -625,6 +631,7 @@ class Dict {
     if (table_[0] == nullptr) {
       table_[0] = dict::child_alloc(0);  // one bucket is an array of one
       exp_[0] = 0;
+      count_arrays(1);
     } else if (table_[1] != nullptr) {
       if (paused_ == 0) step(kChainsPerOp, kEmptiesPerOp);
     } else if (used_[0] >= capacity(exp_[0])) [[unlikely]] {
@@ -647,7 +654,7 @@ class Dict {
     child->put(0, b->tags[last], b->slots[last]);
     b->drop(last);
     b->set_child(child);
-    children_[t]++;
+    count_child(t, 1);
     return child;
   }
 
@@ -675,7 +682,7 @@ class Dict {
       parent->clear_child();
       if (m != 0) parent->put(last, tail->tags[lowest(m)], tail->slots[lowest(m)]);
       dict::child_free(tail);
-      children_[t]--;
+      count_child(t, -1);
     }
   }
 
@@ -709,11 +716,14 @@ class Dict {
     if (table_[0] == nullptr) {
       table_[0] = table;
       exp_[0] = static_cast<uint8_t>(exp);
+      count_arrays(1);
       dict::table_settled(table, size_t{1} << exp);
       return true;
     }
+    count_arrays(-1);
     table_[1] = table;
     exp_[1] = static_cast<uint8_t>(exp);
+    count_arrays(1);
     if (paused_ == 0 && used_[0] + children_[0] == 0) drop_table0();
     return true;
   }
@@ -771,20 +781,41 @@ class Dict {
   }
   // Array 0 is empty: array 1, if there is one, takes its place.
   void drop_table0() {
+    count_arrays(-1);
     free_table(0);
     table_[0] = std::exchange(table_[1], nullptr);
     used_[0] = std::exchange(used_[1], 0);
     children_[0] = std::exchange(children_[1], 0);
     exp_[0] = std::exchange(exp_[1], 0);
+    count_arrays(1);
     cursor_ = 0;
     if (table_[0] != nullptr) dict::table_settled(table_[0], size_t{1} << exp_[0]);
+  }
+
+  // Adds the arrays to the usage totals (sign 1), or removes them before a change (sign -1).
+  void count_arrays([[maybe_unused]] int sign) {
+    if constexpr (kTracksUsage) {
+      if (table_[0] == nullptr) return;
+      const auto delta = static_cast<size_t>(sign);  // wraps around for a decrease
+      const size_t first_bytes = dict::table_bytes(buckets(0));
+      usage_->dicts += delta;
+      usage_->array_bytes += delta * first_bytes;
+      if (table_[1] == nullptr) return;
+      usage_->array_bytes += delta * dict::table_bytes(buckets(1));
+      usage_->rehashing += delta;
+      usage_->rehashing_bytes += delta * first_bytes;
+    }
+  }
+  void count_child(unsigned t, int sign) {
+    children_[t] += static_cast<uint32_t>(sign);
+    if constexpr (kTracksUsage) usage_->children += static_cast<size_t>(sign);
   }
 
   void free_children(unsigned t, Bucket* top) {
     for (Bucket* b = top->child(); b != nullptr;) {
       Bucket* const next = b->child();
       dict::child_free(b);
-      children_[t]--;
+      count_child(t, -1);
       b = next;
     }
     top->clear_child();
@@ -795,6 +826,7 @@ class Dict {
     dict::table_free(table_[t], size_t{1} << exp_[t]);
   }
   void free_all() {
+    count_arrays(-1);
     free_table(0);
     free_table(1);
   }
@@ -848,6 +880,7 @@ class Dict {
   uint32_t children_[2] = {0, 0};
   uint32_t paused_ = 0;
   uint8_t exp_[2] = {0, 0};
+  [[no_unique_address]] std::conditional_t<kTracksUsage, dict::Usage*, NoUsage> usage_{};
 };
 
 }  // namespace kvasir

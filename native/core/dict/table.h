@@ -46,6 +46,15 @@ enum class ResizePolicy : uint8_t { kAllow, kAvoid, kForbid };
 void set_resize_policy(ResizePolicy policy);
 ResizePolicy resize_policy();
 
+// Running totals over a set of dicts, so that INFO does not have to visit them.
+struct Usage {
+  size_t dicts = 0;  // that have an array
+  size_t array_bytes = 0;
+  size_t children = 0;
+  size_t rehashing = 0;        // dicts that are being resized
+  size_t rehashing_bytes = 0;  // their old arrays
+};
+
 // What DEBUG HTSTATS says of one table (or, added up, of the tables of many dicts).
 struct TableStats {
   static constexpr size_t kChainLengths = 50;

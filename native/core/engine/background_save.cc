@@ -19,6 +19,7 @@ namespace kvasir {
 struct BackgroundSaves::Job {
   Job(int number, int fd, Core* core, const Options& options, int64_t annotation)
       : id(number),
+        for_aof(options.form == Form::kCommands || options.rdb.header.aof_base),
         key_delay_us(options.key_delay_us),
         writer(std::make_unique<FileWriter>(fd, options.file)) {
     if (options.form == Form::kCommands) {
@@ -31,6 +32,7 @@ struct BackgroundSaves::Job {
     }
   }
   int id;
+  bool for_aof;
   int64_t key_delay_us;
   std::unique_ptr<FileWriter> writer;
   std::unique_ptr<SnapshotTarget> target;
@@ -38,6 +40,7 @@ struct BackgroundSaves::Job {
   std::unique_ptr<SnapshotWalk> walk;  // until the writer was told of the end
   bool exhausted = false;              // the walk has nothing more to deliver
   uint64_t due_us = 0;
+  size_t peak_memory = 0;
 };
 
 BackgroundSaves::BackgroundSaves(Engine* engine) : engine_(*engine) {}
@@ -71,11 +74,14 @@ void BackgroundSaves::cancel(int id) {
   run_in_background([last = std::move(writer)] {});
 }
 
-BackgroundSaves::Progress BackgroundSaves::progress(int id) const {
+BackgroundSaves::Progress BackgroundSaves::progress() const {
+  Progress sum{0, 0};
   for (const auto& job : jobs_) {
-    if (job->id == id && job->walk != nullptr) return {job->walk->keys(), job->walk->delivered()};
+    if (job->walk == nullptr) continue;
+    sum.keys += job->walk->keys();
+    sum.delivered += job->walk->delivered();
   }
-  return {0, 0};
+  return sum;
 }
 
 uint64_t BackgroundSaves::due_us() const {
@@ -93,6 +99,7 @@ bool BackgroundSaves::run() {
     Job& job = *jobs_[i];
     const uint64_t began = mono_us();
     if (began >= job.due_us && step(job, began, began + slice)) more = true;
+    job.peak_memory = std::max(job.peak_memory, engine_.core.keyspace.snapshot_memory().peak());
     if (job.walk != nullptr || !job.writer->done()) {
       i++;
       continue;
@@ -123,6 +130,7 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
 }
 
 void BackgroundSaves::report(Job& job) {
+  (job.for_aof ? last_peak_memory_.aof : last_peak_memory_.rdb) = job.peak_memory;
   Hooks& hooks = *engine_.core.hooks;
   const FileWriter::Error error = job.writer->error();
   if (job.rdb != nullptr && job.rdb->unstorable()) {

@@ -57,7 +57,13 @@ class BackgroundSaves {
   struct Progress {
     uint64_t keys, delivered;
   };
-  [[nodiscard]] Progress progress(int id) const;
+  // Summed over the running saves.
+  [[nodiscard]] Progress progress() const;
+  // The most snapshot memory in use during the last finished save of each kind.
+  struct PeakMemory {
+    size_t rdb = 0, aof = 0;
+  };
+  [[nodiscard]] PeakMemory last_peak_memory() const { return last_peak_memory_; }
 
  private:
   struct Job;
@@ -68,6 +74,7 @@ class BackgroundSaves {
   Engine& engine_;
   std::vector<std::unique_ptr<Job>> jobs_;
   int next_id_ = 1;
+  PeakMemory last_peak_memory_;
   uint64_t slice_end_us_ = 0;  // of the last one
 };
 

@@ -4,20 +4,6 @@
 
 namespace kvasir {
 
-bool Engine::follows_client_memory() {
-  const bool wanted = core.settings.maxmemory_clients != 0;
-  if (wanted == client_memory_followed_) return wanted;
-  client_memory_followed_ = wanted;
-  for (const auto& [id, c] : core.clients) {
-    if (wanted) {
-      core.client_memory.update(*c);
-    } else {
-      core.client_memory.forget(*c);
-    }
-  }
-  return wanted;
-}
-
 void Engine::evict_clients() {
   const size_t limit = client_memory_limit(core.settings.maxmemory_clients, core.settings.maxmemory);
   if (limit == 0) return;

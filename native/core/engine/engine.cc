@@ -260,7 +260,7 @@ Executed Engine::check_and_dispatch(Client& c, Pending& p) {
     }
   }
   // Before keys have to go, clients that take too much do; perhaps this one.
-  if (client_memory_followed_) [[unlikely]] {
+  if (core.settings.maxmemory_clients != 0) [[unlikely]] {
     evict_clients();
     if (c.flags.close_asap) return Executed::kDone;
   }
@@ -478,6 +478,7 @@ void Engine::run_command(Client& c, Pending& p) {
     count_errors(c, cmd);
   c.commands++;
   core.counters.commands_processed++;
+  load.after_command(core.counters.commands_processed, ns);
 
   // What follows is dated after the command.
   // But time stands still in a program.

@@ -182,11 +182,9 @@ class Engine final : public Signals, public Executor, private AofListener {
   // True if the client is over its class's output limit; it is then marked for closing, logged and counted.
   bool enforce_output_limit(Client& c) override;
   // --- maxmemory-clients (client_eviction.cc) ---
-  // Whether clients must be looked at as they change: core.client_memory holds for all of them then.
-  bool follows_client_memory();
   // What one client takes has changed in the middle of a turn: the next command must know.
   void client_changed(Client& c) {
-    if (client_memory_followed_ && !c.flags.close_asap) core.client_memory.update(c);
+    if (core.settings.maxmemory_clients != 0 && !c.flags.close_asap) core.client_memory.update(c);
   }
   // Closes clients until the others keep the limit.
   void evict_clients();
@@ -346,8 +344,7 @@ class Engine final : public Signals, public Executor, private AofListener {
   std::string from_primary_;                // what it sent and is not passed on yet
   bool from_primary_changed_ = false;       // the data
   std::span<const Slice> dispatched_argv_;  // the request that check_and_dispatch() was given last
-  bool client_memory_followed_ = false;
-  std::string channel_;      // of a keyspace notification
+  std::string channel_;                     // of a keyspace notification
   uint64_t last_ticks_ = 0;  // when the previous command of this turn ended: the start of the next
 };
 

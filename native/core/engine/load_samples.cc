@@ -58,6 +58,8 @@ void LoadSamples::cron(const Counters& counters, int64_t hz) {
   commands.sample(counters.commands_processed, now, kPerSecond);
   net_input.sample(counters.all_input(), now, kPerSecond);
   net_output.sample(counters.all_output(), now, kPerSecond);
+  repl_input.sample(counters.net_repl_input, now, kPerSecond);
+  repl_output.sample(counters.net_repl_output, now, kPerSecond);
   cycles.sample(counters.eventloop_cycles, now, kPerSecond);
   cycle_us.sample(counters.eventloop_us, counters.eventloop_cycles, 1);
   sample_memory();
@@ -80,7 +82,8 @@ size_t LoadSamples::note_used() {
 }
 
 void LoadSamples::reset_rates() {
-  for (RateMeter* m : {&commands, &net_input, &net_output, &cycles, &cycle_us}) m->reset();
+  for (RateMeter* m : {&commands, &net_input, &net_output, &repl_input, &repl_output, &cycles, &cycle_us})
+    m->reset();
 }
 
 }  // namespace kvasir

@@ -40,7 +40,7 @@ class LoadSamples {
     size_t resident = 0;  // what is active and slabs not yet given back; not more than rss
   };
 
-  RateMeter commands, net_input, net_output, cycles, cycle_us;
+  RateMeter commands, net_input, net_output, repl_input, repl_output, cycles, cycle_us;
   [[nodiscard]] const Memory& memory() const { return memory_; }
   [[nodiscard]] size_t peak() const { return peak_; }
 
@@ -49,10 +49,17 @@ class LoadSamples {
   void sample_memory();
   // Raises the peak to what is used now; returns that.
   size_t note_used();
+  // Catches a peak that is over before the next cron. A quick command allocates little, so most are skipped.
+  void after_command(uint64_t commands_processed, uint64_t duration_ns) {
+    if (duration_ns >= kQuickCommandNs || commands_processed % kCommandsPerPeakCheck == 0) note_used();
+  }
   // CONFIG RESETSTAT
   void reset_rates();
 
  private:
+  static constexpr uint64_t kQuickCommandNs = 1000;
+  static constexpr uint64_t kCommandsPerPeakCheck = 32;
+
   Memory memory_;
   size_t peak_ = 0;
   uint64_t cron_loops_ = 0;

@@ -10,7 +10,7 @@ Database::Database(int id, bool clustered) : id_(id), clustered_(clustered) {
     for (auto& bits : taken_) bits.resize(kSlots / 64);
     hidden_.resize(kSlots / 64);
   } else {
-    single_ = std::make_unique<SlotDicts>();
+    single_ = std::make_unique<SlotDicts>(usage_.get());
   }
 }
 
@@ -49,6 +49,7 @@ void Database::hide(int s, bool hidden) {
 
 Database::Contents Database::detach() {
   Contents c;
+  c.usage = std::exchange(usage_, std::make_unique<TableUsage>());
   c.keys = std::exchange(keys_, 0);
   c.expires = std::exchange(expires_, 0);
   c.hash_deadlines = std::move(hash_deadlines_);
@@ -59,7 +60,7 @@ Database::Contents Database::detach() {
     slots_.resize(kSlots);
     for (auto& bits : taken_) bits.assign(bits.size(), 0);
   } else {
-    c.single = std::exchange(single_, std::make_unique<SlotDicts>());
+    c.single = std::exchange(single_, std::make_unique<SlotDicts>(usage_.get()));
   }
   avg_ttl_ms = 0;
   expire_cursor = 0;
@@ -74,6 +75,7 @@ void Database::swap(Database& other) noexcept {
   std::swap(hidden_, other.hidden_);
   std::swap(hidden_keys_, other.hidden_keys_);
   std::swap(hidden_expires_, other.hidden_expires_);
+  std::swap(usage_, other.usage_);
   std::swap(single_, other.single_);
   std::swap(slots_, other.slots_);
   std::swap(taken_, other.taken_);

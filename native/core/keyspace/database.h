@@ -23,6 +23,7 @@ inline thread_local size_t table_growth_limit = 0;
 
 struct EntryTraits {
   using Elem = Entry*;
+  static constexpr bool kTracksUsage = true;
   static bool growth_allowed(size_t bytes, double) {
     return table_growth_limit == 0 || used_memory() + bytes <= table_growth_limit;
   }
@@ -61,8 +62,14 @@ using HashDeadlines = DeadlineIndex<Entry, FiledHash>;
 
 struct DictScan;
 
+// Totals over all slots of a database.
+struct TableUsage {
+  dict::Usage keys, expires;
+};
+
 // The keys of one slot (of the whole database outside cluster mode).
 struct SlotDicts {
+  explicit SlotDicts(TableUsage* usage) : keys(&usage->keys), expires(&usage->expires) {}
   EntryDict keys;
   EntryDict expires;
   EntryDict& dict(KeyIndex i) { return i == KeyIndex::kAll ? keys : expires; }
@@ -90,6 +97,7 @@ class Database {
   }
   [[nodiscard]] int slot_count() const { return clustered_ ? kSlots : 1; }
 
+  [[nodiscard]] const TableUsage& table_usage() const { return *usage_; }
   // Bytes of what leads to the dicts.
   [[nodiscard]] size_t directory_bytes() const {
     // NOLINTNEXTLINE(bugprone-sizeof-container): the vector itself, then what it holds
@@ -185,6 +193,7 @@ class Database {
 
   // Everything in it moves to the caller (FLUSHDB frees it, SWAPDB and loading exchange it).
   struct Contents {
+    std::unique_ptr<TableUsage> usage;  // first, so that it outlives the dicts
     std::unique_ptr<SlotDicts> single;
     std::vector<std::unique_ptr<SlotDicts>> slots;
     HashDeadlines hash_deadlines;
@@ -207,7 +216,7 @@ class Database {
   SlotDicts& slot_for_insert(int s) {
     if (!clustered_) return *single_;
     auto& p = slots_[static_cast<size_t>(s)];
-    if (!p) p = std::make_unique<SlotDicts>();
+    if (!p) p = std::make_unique<SlotDicts>(usage_.get());
     return *p;
   }
   [[nodiscard]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
@@ -273,6 +282,7 @@ class Database {
   size_t keys_ = 0, expires_ = 0, dated_hashes_ = 0;
   size_t hidden_keys_ = 0, hidden_expires_ = 0;  // of those
   HashDeadlines hash_deadlines_;
+  std::unique_ptr<TableUsage> usage_ = std::make_unique<TableUsage>();  // outlives the dicts
   std::unique_ptr<SlotDicts> single_;
   std::vector<std::unique_ptr<SlotDicts>> slots_;
   std::vector<uint64_t> taken_[2];

@@ -8,30 +8,13 @@ namespace {
 
 constexpr int64_t kHandshakeTimeoutSeconds = 60;
 
-// Tracks the size that Valkey's reply buffer would have: it shrinks for small replies and doubles when full.
-void resize_reply_buffer(Core& core, Connection& c) {
-  const size_t half = c.reply_buffer / 2;
-  if (half >= kReplyBufferMin && c.output_peak < half) {
-    c.reply_buffer = std::max(kReplyBufferMin, c.output_peak + 1);
-    core.counters.reply_buffer_shrinks++;
-  } else if (c.reply_buffer < kReplyBufferMax && c.output_peak == c.reply_buffer) {
-    c.reply_buffer = std::min(kReplyBufferMax, c.reply_buffer * 2);
-    core.counters.reply_buffer_expands++;
-  }
-}
-
 void adjust_buffers(Core& core, Connection& c) {
   c.parser.trim(core.mono_s - c.last_interaction_s > 2);
   if (c.turn_bytes < c.batch_read_size / 4) {
     c.batch_read_size = std::max(Connection::kMinBatchReadSize, c.batch_read_size / 2);
   }
-  core.client_peaks.note(c.query_size() + c.query_free() + c.argv_memory(), c.limited_output());
-  if (core.debug.reply_buffer_resizing) resize_reply_buffer(core, c);
-  const int64_t reset_ms = core.settings.reply_peak_reset_ms;
-  if (reset_ms >= 0 && core.mono_ms - c.output_peak_reset_ms >= reset_ms) {
-    c.output_peak = std::min(c.out.bytes(), c.reply_buffer);
-    c.output_peak_reset_ms = core.mono_ms;
-  }
+  core.client_peaks.note(c.query_size() + c.query_free() + c.argv_memory(),
+                         c.limited_output() + c.unsent_log());
 }
 
 }  // namespace
@@ -47,8 +30,8 @@ void ClientCron::run(int64_t hz) {
     cursor_ = it->first;
     ++it;
     if (c.closing || close_if_timed_out(c)) continue;
-    connections_.touch(c);
     adjust_buffers(core, c);
+    core.client_memory.update(c);
     engine_->enforce_output_limit(c);
   }
 }

@@ -17,8 +17,6 @@ class Connection;
 
 // The most input that one connection contributes to a turn, apart from a big argument.
 inline constexpr uint32_t kReadSize = 32 * 1024;
-// The range of Client::reply_buffer.
-inline constexpr size_t kReplyBufferMin = 1024, kReplyBufferMax = 16 * 1024;
 
 // Receives the events of connections. The Reactor routes each to the part that handles it.
 class ConnectionHandler {
@@ -54,6 +52,7 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] bool peer_is_loopback() const override;
   [[nodiscard]] bool over_ipv6() const override;
   [[nodiscard]] bool over_tls() const override { return socket.transport() != nullptr; }
+  [[nodiscard]] size_t object_size() const override { return sizeof(Connection); }
   [[nodiscard]] int descriptor() const override { return socket.fd(); }
   [[nodiscard]] size_t query_size() const override {
     return parser.pending_size() - parser.parsed_size() + (turn_requests > 0 ? turn_bytes : 0) +

@@ -38,7 +38,7 @@ void refuse(Socket& socket, const char* why) {
 std::unique_ptr<Connection> ConnectionTable::create(Socket socket) {
   Core& core = engine_->core;
   auto c = std::make_unique<Connection>(handler_, core.next_client_id++, std::move(socket), replies_);
-  c->created_ms = c->output_peak_reset_ms = core.mono_ms;
+  c->created_ms = core.mono_ms;
   c->last_interaction_s = core.mono_s;
   return c;
 }
@@ -53,6 +53,7 @@ Connection* ConnectionTable::insert(std::unique_ptr<Connection> c) {
     return nullptr;
   }
   core.clients.emplace(added->id, added);
+  touch(*added);
   connections_.emplace(added->id, std::move(c));
   return added;
 }
@@ -180,14 +181,20 @@ void ConnectionTable::free_closed() {
   closing_.clear();
 }
 
+void ConnectionTable::measure_touched() {
+  Core& core = engine_->core;
+  for (Connection* c : touched_) {
+    if (!c->closing && c != core.executing) core.client_memory.update(*c);
+  }
+}
+
 void ConnectionTable::limit_client_memory() {
-  const bool follow = engine_->follows_client_memory();
   for (Connection* c : touched_) {
     c->touched = false;
-    if (follow && !c->closing) engine_->core.client_memory.update(*c);
+    if (!c->closing) engine_->core.client_memory.update(*c);
   }
   touched_.clear();
-  if (follow) engine_->evict_clients();
+  engine_->evict_clients();
 }
 
 }  // namespace kvasir

@@ -62,6 +62,9 @@ class ConnectionTable {
     c.touched = true;
     touched_.push_back(&c);
   }
+  // Brings the accounting up to date within a turn. The executing client is left out, so that two reports
+  // in one transaction agree.
+  void measure_touched();
   // Updates the accounting of touched connections and enforces maxmemory-clients.
   void limit_client_memory();
 

@@ -17,6 +17,12 @@ constexpr int64_t kLongestWaitMs = 3600L * 1000;
 // The poller counts in milliseconds, so it may wake this much too early.
 constexpr uint64_t kPollerErrorUs = 1000;
 
+// The size from which a reply refers to a string instead of copying it; 0: never.
+int64_t zero_copy_threshold(const Settings& s) {
+  if (s.min_io_threads_avoid_copy_reply != 0 && s.io_threads >= s.min_io_threads_avoid_copy_reply) return 1;
+  return s.io_threads > 1 ? s.min_string_size_avoid_copy_reply_threaded : s.min_string_size_avoid_copy_reply;
+}
+
 }  // namespace
 
 Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poller) {
@@ -70,7 +76,9 @@ void Reactor::turn() {
   events_.apply_settings();
   reader_.receive();
   links_.run();
-  replies_.reference_from = static_cast<size_t>(engine_->core.settings.min_string_size_avoid_copy_reply);
+  replies_.reference_from = static_cast<size_t>(zero_copy_threshold(engine_->core.settings));
+  // Large arguments were allocated by the read.
+  engine_->load.note_used();
   stats_.begin_execution();
   resume_waiting_clients();
   // A commit may end a WAIT, which queues that client's next request.

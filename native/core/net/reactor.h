@@ -54,6 +54,7 @@ class Reactor final : private ConnectionHandler, private Waiter {
   ReplicaFeed& replica_feed() { return replica_feed_; }
   OutboundLinks& links() { return links_; }
   [[nodiscard]] const MigrateLinks& migrate_links() const { return migrate_links_; }
+  [[nodiscard]] bool uses_io_uring() { return events_.ring().is_open(); }
   [[nodiscard]] const IoThreads& io_threads() const { return batch_io_.threads(); }
 
  private:

@@ -81,8 +81,6 @@ void ReplyWriter::flush_and_settle(Connection& c) {
 // `n` is the result of sendmsg(). Returns false if the socket takes no more for now.
 bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
   Core& core = engine_->core;
-  const size_t had = c.out.bytes();
-  if (had > c.output_peak) c.output_peak = std::min(had, c.reply_buffer);
   core.counters.total_writes++;
   if (n < 0) {
     if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR) return false;

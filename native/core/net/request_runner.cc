@@ -160,7 +160,7 @@ void RequestRunner::finish_request(Connection& c, Pending& p) {
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
   engine_->client_changed(c);
   // A pipeline must not pile up replies beyond the limit before the turn's end.
-  if ((c.out.bytes() > kReplyBufferMax || engine_->core.settings.enforce_reply_list) &&
+  if ((c.out.bytes() > Client::kExemptOutput || engine_->core.settings.enforce_reply_list) &&
       engine_->enforce_output_limit(c)) {
     return;
   }

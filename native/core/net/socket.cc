@@ -18,9 +18,9 @@ void set_keepalive(int fd, int64_t interval_s) {
   set(TCP_KEEPCNT, 3);
 }
 
-void set_nodelay(int fd) {
-  const int yes = 1;
-  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+void set_nodelay(int fd, bool on) {
+  const int value = on ? 1 : 0;
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &value, sizeof value);
 }
 
 void Socket::close() {

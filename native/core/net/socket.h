@@ -22,7 +22,7 @@ namespace kvasir {
 // A dead peer is noticed after about twice the interval.
 void set_keepalive(int fd, int64_t interval_s);
 // What is written leaves at once.
-void set_nodelay(int fd);
+void set_nodelay(int fd, bool on = true);
 
 // Owns both. A plain socket costs a comparison more than its system calls.
 class Socket {

@@ -15,6 +15,7 @@ ReplicationLog::Block* ReplicationLog::grow(size_t n) {
   const size_t cap = std::clamp<size_t>(n, kBlockBytes, size_t{64} << 20);
   auto* b = static_cast<Block*>(mem_alloc(sizeof(Block) + cap));
   b->next = nullptr;
+  b->number = tail_ == nullptr ? 0 : tail_->number + 1;
   b->start = offset_;
   b->used = 0;
   b->cap = static_cast<uint32_t>(cap);

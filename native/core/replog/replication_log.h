@@ -52,6 +52,7 @@ class ReplicationLog {
     uint32_t used;
     uint32_t cap;
     uint32_t refs;
+    uint32_t number;  // consecutive; wraps around
     char data[1];
   };
   static constexpr uint32_t kBlockBytes = 16 * 1024;
@@ -82,6 +83,10 @@ class ReplicationLog::Reader {
 
   [[nodiscard]] uint64_t offset() const { return offset_; }
   [[nodiscard]] uint64_t pending() const { return stream_->offset_ - offset_; }
+  // The blocks that hold those bytes.
+  [[nodiscard]] uint32_t pending_blocks() const {
+    return pending() == 0 ? 0 : stream_->tail_->number - block_->number + 1;
+  }
   // Fills at most max iovecs with the bytes from the reader's position on, or from `skip` bytes behind it,
   // and with no more than `most` bytes; they stay valid until consume(). Precondition: skip <= pending().
   int peek(iovec* iov, int max, uint64_t skip = 0, uint64_t most = UINT64_MAX) const;

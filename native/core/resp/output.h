@@ -111,6 +111,7 @@ class Output {
   // Bytes in blocks of its own (`owned`) and the number of those blocks.
   [[nodiscard]] size_t owned_bytes() const { return owned_bytes_; }
   [[nodiscard]] size_t blocks() const { return blocks_; }
+  [[nodiscard]] size_t ranges() const { return ranges_.size() - head_; }
   [[nodiscard]] size_t ref_bytes() const { return bytes_ - owned_bytes_ - turn_bytes_; }
   [[nodiscard]] size_t turn_bytes() const { return turn_bytes_; }
   [[nodiscard]] size_t block_memory() const { return block_memory_; }

@@ -13,10 +13,10 @@ void BlockedClients::block(Client* c, int db, std::vector<std::string> keys,
     const auto it = waiting_.try_emplace(DbKey{db, std::move(name)}).first;
     const auto [at, added] = it->second.emplace(what->order, c);
     if (added) what->places.push_back({&it->first, at});
+    if (added && what->unblock_on_gone) on_gone_[&it->first]++;
   }
   by_type_[static_cast<size_t>(what->type)]++;
   clients_++;
-  if (what->unblock_on_gone) on_gone_ += what->places.size();
   if (what->deadline_ms != kNoDeadline) deadlines_.emplace(what->deadline_ms, c);
   c->waits = std::move(what);
 }
@@ -27,11 +27,11 @@ std::unique_ptr<BlockedOnKeys> BlockedClients::unblock(Client* c) {
   for (const BlockedOnKeys::Place& p : what->places) {
     const auto it = waiting_.find(*p.key);
     it->second.erase(p.at);
+    if (what->unblock_on_gone && --on_gone_[p.key] == 0) on_gone_.erase(p.key);
     if (it->second.empty()) waiting_.erase(it);
   }
   by_type_[static_cast<size_t>(what->type)]--;
   clients_--;
-  if (what->unblock_on_gone) on_gone_ -= what->places.size();
   if (what->deadline_ms != kNoDeadline) deadlines_.erase({what->deadline_ms, c});
   if (what->retry_ms != kNoDeadline) retries_.erase({what->retry_ms, c});
   what->places.clear();
@@ -46,11 +46,11 @@ void BlockedClients::mark_ready(int db, Slice key) {
 
 void BlockedClients::key_ready(int db, Slice key, Type type) {
   // A change of type also wakes the clients that wait for the key's deletion.
-  if (waiting(type) > 0 || on_gone_ > 0) mark_ready(db, key);
+  if (waiting(type) > 0 || !on_gone_.empty()) mark_ready(db, key);
 }
 
 void BlockedClients::key_gone(int db, Slice key) {
-  if (on_gone_ > 0) mark_ready(db, key);
+  if (!on_gone_.empty()) mark_ready(db, key);
 }
 
 std::vector<Client*> BlockedClients::queue(const DbKey& key) const {

@@ -50,7 +50,7 @@ class BlockedClients {
   [[nodiscard]] size_t waiting(Type t) const { return by_type_[static_cast<size_t>(t)]; }
   [[nodiscard]] size_t clients() const { return clients_; }
   [[nodiscard]] size_t keys() const { return waiting_.size(); }
-  [[nodiscard]] size_t keys_on_gone() const { return on_gone_; }
+  [[nodiscard]] size_t keys_on_gone() const { return on_gone_.size(); }
   // Clients whose wait has an end.
   [[nodiscard]] size_t timed() const { return deadlines_.size(); }
 
@@ -90,7 +90,7 @@ class BlockedClients {
   std::vector<DbKey> ready_;  // each once
   size_t by_type_[kTypes] = {};
   size_t clients_ = 0;
-  size_t on_gone_ = 0;
+  std::unordered_map<const DbKey*, size_t> on_gone_;  // clients with unblock_on_gone, by key of waiting_
 };
 
 }  // namespace kvasir

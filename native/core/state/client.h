@@ -89,10 +89,6 @@ struct Client {
   int64_t last_interaction_s = 0;
   uint64_t net_in = 0, net_out = 0, commands = 0;
   std::span<const Slice> argv;  // of the command being executed, else empty
-  size_t output_peak = 0;       // largest reply backlog in the present period (rbp)
-  int64_t output_peak_reset_ms = 0;
-  size_t reply_buffer =
-      16384;  // what Valkey calls the client's reply buffer size (rbs): grows and shrinks with use
   ClientAccount account;
   int64_t soft_limit_since_s = 0;  // since when the output is above the class's soft limit; 0: it is not
 
@@ -118,6 +114,7 @@ struct Client {
   [[nodiscard]] virtual bool peer_is_loopback() const { return false; }
   [[nodiscard]] virtual bool over_ipv6() const { return false; }
   [[nodiscard]] virtual bool over_tls() const { return false; }
+  [[nodiscard]] virtual size_t object_size() const { return sizeof(Client); }
   [[nodiscard]] virtual int descriptor() const { return -1; }
   [[nodiscard]] virtual size_t query_size() const { return 0; }  // unparsed input (qbuf)
   [[nodiscard]] virtual size_t query_free() const {
@@ -145,17 +142,18 @@ struct Client {
   [[nodiscard]] bool waiting() const {
     return blocked == Blocked::kKeys || blocked == Blocked::kTask || blocked == Blocked::kReplicas;
   }
-  // Output that counts against client-output-buffer-limit: what a fixed reply buffer would not hold, or
-  // everything.
+  // Up to this many unsent bytes do not count against client-output-buffer-limit, as in Valkey.
+  static constexpr size_t kExemptOutput = size_t{16} * 1024;
+  // Memory of the replies that counts against that limit. `everything` drops the exemption.
   [[nodiscard]] size_t limited_output(bool everything = false) const;
+  // Bytes of the replication log that a replica has yet to be sent. Replicas share that memory.
+  [[nodiscard]] size_t unsent_log() const;
   // Bytes of the arguments that it executes or waits to execute (argv-mem).
   [[nodiscard]] size_t argv_memory() const;
   // Memory of queued commands and watched keys (multi-mem).
   [[nodiscard]] size_t transaction_memory() const;
-  // Total memory of the client (tot-mem).
+  // Memory that the client alone holds: tot-mem without unsent_log().
   [[nodiscard]] size_t memory() const;
-  // Thereof the running request and the replies.
-  [[nodiscard]] size_t exchange_memory() const;
 };
 
 }  // namespace kvasir

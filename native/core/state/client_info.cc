@@ -64,7 +64,6 @@ Slice shown(const std::string& s) { return {s.c_str(), strlen(s.c_str())}; }
 
 std::string client_info(const Core& core, const Client& c, bool hide_user_data) {
   const size_t buffered = c.out.bytes();
-  // What Valkey's fixed reply buffer would hold; the rest is its reply list.
   const size_t list_bytes = c.limited_output();
   Line line;
   line("id", c.id)("addr", c.peer_address())("laddr", c.local_address())("fd", c.descriptor());
@@ -82,8 +81,11 @@ std::string client_info(const Core& core, const Client& c, bool hide_user_data) 
   line("watch", c.watching == nullptr ? size_t{0} : c.watching->keys.size());
   line("qbuf", c.query_size())("qbuf-free", c.query_free())("argv-mem", c.argv_memory())(
       "multi-mem", c.transaction_memory());
-  line("rbs", c.reply_buffer)("rbp", c.output_peak)("obl", list_bytes == 0 ? buffered : 0);
-  line("oll", list_bytes == 0 ? 0U : c.out.blocks())("omem", list_bytes)("tot-mem", c.memory());
+  // There is no reply buffer per client (src/observability/not-applicable.ts).
+  line("rbs", 0)("rbp", 0)("obl", list_bytes == 0 ? buffered : 0);
+  const size_t log_blocks = c.unsent_log() == 0 ? 0 : c.replica->reader->pending_blocks();
+  line("oll", (list_bytes == 0 ? 0 : c.out.ranges()) + log_blocks);
+  line("omem", list_bytes + c.unsent_log())("tot-mem", c.memory() + c.unsent_log());
   line("events", c.wants_write() ? "rw" : "r");
   line("cmd", c.last_command != nullptr ? Slice(c.last_command->fullname) : Slice("NULL"));
   line("user", hide_user_data      ? Slice("*redacted*")

@@ -11,6 +11,13 @@ namespace kvasir {
 namespace {
 // A lower limit would evict every client, even one that tries to raise it.
 constexpr size_t kLeastLimit = size_t{128} * 1024;
+
+ClientGroup group_of(const Client& c) {
+  if (c.flags.primary) return ClientGroup::kPrimary;
+  if (c.flags.slot_export) return ClientGroup::kSlotExport;
+  if (c.flags.replica) return ClientGroup::kReplica;
+  return c.flags.slot_import ? ClientGroup::kSlotImport : ClientGroup::kNormal;
+}
 }  // namespace
 
 size_t client_memory_limit(int64_t maxmemory_clients, int64_t maxmemory) {
@@ -25,9 +32,9 @@ void ClientMemory::update(Client& c) {
   ClientAccount& a = c.account;
   const ClientClass klass = c.client_class();
   const size_t bytes = c.memory();
-  sums_[static_cast<size_t>(a.klass)] -= a.bytes;
-  sums_[static_cast<size_t>(klass)] += bytes;
-  a.klass = klass;
+  sums_[static_cast<size_t>(a.group)] -= a.bytes;
+  a.group = group_of(c);
+  sums_[static_cast<size_t>(a.group)] += bytes;
   a.bytes = bytes;
   const bool evictable =
       !c.flags.no_evict && !c.flags.fake && (klass == ClientClass::kNormal || klass == ClientClass::kPubsub);
@@ -39,12 +46,12 @@ void ClientMemory::update(Client& c) {
 
 void ClientMemory::forget(Client& c) {
   unlink(c);
-  sums_[static_cast<size_t>(c.account.klass)] -= c.account.bytes;
+  sums_[static_cast<size_t>(c.account.group)] -= c.account.bytes;
   c.account.bytes = 0;
 }
 
 size_t ClientMemory::limited_bytes() const {
-  return sums_[static_cast<size_t>(ClientClass::kNormal)] + sums_[static_cast<size_t>(ClientClass::kPubsub)];
+  return bytes(ClientGroup::kNormal) + bytes(ClientGroup::kSlotImport);
 }
 
 Client* ClientMemory::largest() const {

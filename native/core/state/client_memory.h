@@ -1,6 +1,7 @@
-// The memory of clients, kept up to date while maxmemory-clients limits it.
+// The memory of clients, for INFO and maxmemory-clients. A client is measured at the end of each turn that
+// touched it, and under maxmemory-clients also after each command.
 //
-// Each client's last measured size is part of the sum for its class. An evictable client is also in a list
+// Each client's last measured size is part of the sum for its group. An evictable client is also in a list
 // for its size, a power of two. So reading a sum, updating a client and finding one of the largest (within a
 // factor of two) take constant time.
 #pragma once
@@ -12,12 +13,14 @@
 namespace kvasir {
 
 struct Client;
-enum class ClientClass : uint8_t;
+
+// kNormal includes Pub/Sub clients.
+enum class ClientGroup : uint8_t { kNormal, kPrimary, kReplica, kSlotImport, kSlotExport };
 
 // The part of it that a client carries.
 struct ClientAccount {
   size_t bytes = 0;
-  ClientClass klass{};
+  ClientGroup group = ClientGroup::kNormal;
   int8_t list = -1;  // -1: none
   Client* before = nullptr;
   Client* after = nullptr;
@@ -29,6 +32,7 @@ class ClientMemory {
   void update(Client& c);
   // Leaves sums and lists.
   void forget(Client& c);
+  [[nodiscard]] size_t bytes(ClientGroup group) const { return sums_[static_cast<size_t>(group)]; }
   // What counts against maxmemory-clients: normal and Pub/Sub clients, whether or not they may be evicted.
   [[nodiscard]] size_t limited_bytes() const;
   // The first client in the list of the largest, or nullptr if none is evictable.
@@ -36,7 +40,7 @@ class ClientMemory {
 
  private:
   static constexpr int kLists = 64;
-  static constexpr int kClasses = 4;
+  static constexpr int kGroups = 5;
   struct List {
     Client* first = nullptr;
     Client* last = nullptr;
@@ -44,7 +48,7 @@ class ClientMemory {
   void link(Client& c, int list);
   void unlink(Client& c);
 
-  std::array<size_t, kClasses> sums_{};
+  std::array<size_t, kGroups> sums_{};
   std::array<List, kLists> lists_{};
   uint64_t filled_ = 0;  // bit i: list i has a client
 };

@@ -6,29 +6,23 @@
 
 namespace kvasir {
 
-namespace {
-constexpr size_t kFixedReply = 16 * 1024;  // what the fixed reply buffer of Valkey holds
-}
-
 Client::Client(uint64_t client_id, ReplyArena* arena) : id(client_id), reply(&out, arena) { flags = {}; }
 Client::~Client() = default;
 
 size_t Client::limited_output(bool everything) const {
   const size_t n = out.bytes();
-  if (n == 0 || (n <= kFixedReply && !everything)) return 0;
+  if (n == 0 || (n <= kExemptOutput && !everything)) return 0;
   // Replies are kept in blocks of at least that size.
-  return std::max(kFixedReply, out.memory() + out.turn_bytes() + out.ref_bytes());
+  return std::max(kExemptOutput, out.memory() + out.turn_bytes() + out.ref_bytes());
 }
+
+size_t Client::unsent_log() const { return replica == nullptr ? 0 : replica->behind(); }
 
 size_t Client::memory() const {
-  return sizeof(Client) + 512 + exchange_memory() + reply_buffer + query_size() + query_free() +
-         name.capacity() + lib_name.capacity() + lib_ver.capacity() + transaction_memory() +
-         (subscriptions == nullptr ? 0 : subscriptions->memory()) +
+  return object_size() + out.memory() + out.turn_bytes() + argv_memory() + argv.size() * sizeof(Slice) +
+         query_size() + query_free() + name.capacity() + lib_name.capacity() + lib_ver.capacity() +
+         transaction_memory() + (subscriptions == nullptr ? 0 : subscriptions->memory()) +
          (tracking == nullptr ? 0 : tracking->memory());
-}
-
-size_t Client::exchange_memory() const {
-  return out.memory() + out.turn_bytes() + argv_memory() + argv.size() * sizeof(Slice);
 }
 
 size_t Client::argv_memory() const {

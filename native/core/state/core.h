@@ -65,6 +65,8 @@ struct Settings {
   bool io_threads_always_active = false;
   bool io_uring = true;                              // where the kernel lets us
   int64_t min_string_size_avoid_copy_reply = 16384;  // bytes; 0: never refer
+  int64_t min_string_size_avoid_copy_reply_threaded = 65536;
+  int64_t min_io_threads_avoid_copy_reply = 7;  // from here on any size is referred to; 0: never
   int64_t max_new_connections_per_cycle = 10;
   int64_t max_new_tls_connections_per_cycle = 1;
   int64_t active_expire_effort = 1;
@@ -98,6 +100,7 @@ struct Settings {
   bool replica_ignore_disk_write_errors = false;
   // propagation-error-behavior: an error that cannot be where primary and replica agree ends the process.
   bool panic_on_replication_error = false, panic_on_aof_error = false;
+  bool repl_disable_tcp_nodelay = false;
   bool dual_channel = false, diskless_sync = true;
   bool aof_enabled = false;
   bool rdb_compression = true;
@@ -114,10 +117,8 @@ struct Settings {
   Access debug_command = Access::kNobody;
   Access module_command = Access::kNobody;
   bool import_mode = false;
-  // DEBUG: replies count as if none fitted a fixed buffer; how often the largest reply of a period is
-  // forgotten (-1: never).
+  // DEBUG: no output is exempt from client-output-buffer-limit.
   bool enforce_reply_list = false;
-  int64_t reply_peak_reset_ms = 5000;
   // HELLO
   bool extended_redis_compat = false;
   std::string availability_zone;  // empty: none
@@ -136,9 +137,9 @@ struct Counters {
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;
   uint64_t unexpected_errors = 0;
+  uint64_t payloads_validated = 0;  // by RESTORE
   uint64_t total_reads = 0, total_writes = 0;
   uint64_t threaded_reads = 0, threaded_writes = 0;  // of these, shared with I/O threads
-  uint64_t reply_buffer_shrinks = 0, reply_buffer_expands = 0;
   // Turns of the loop, from the first ready socket to the last reply; the cron counts with the turn after it.
   uint64_t eventloop_cycles = 0, eventloop_us = 0, eventloop_max_us = 0;
   uint64_t eventloop_cmd_ns = 0;  // in commands
@@ -214,7 +215,6 @@ class Executor {
 struct DebugSwitches {
   bool active_expire = true;
   bool cron_paused = false;
-  bool reply_buffer_resizing = true;
   bool skip_checksum_validation = false;
 };
 

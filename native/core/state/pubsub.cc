@@ -46,6 +46,7 @@ bool PubSub::subscribe(Client* c, TopicKind kind, Slice name) {
   }
   if (!c->subscriptions->topics[static_cast<size_t>(kind)].emplace(t, t->clients.size()).second) return false;
   t->clients.push_back(c);
+  if (c->subscriptions->total() == 1) clients_++;
   return true;
 }
 
@@ -57,6 +58,7 @@ bool PubSub::unsubscribe(Client* c, TopicKind kind, Slice name) {
   if (it == mine.end()) return false;
   const size_t at = it->second;
   mine.erase(it);
+  if (c->subscriptions->total() == 0) clients_--;
   remove(c, kind, t, at);
   return true;
 }
@@ -79,6 +81,7 @@ void PubSub::forget(Client* c) {
   for (const TopicKind kind : kKinds) {
     for (const auto& [topic, at] : c->subscriptions->of(kind)) remove(c, kind, topic, at);
   }
+  if (c->subscriptions->total() > 0) clients_--;
   c->subscriptions.reset();
 }
 

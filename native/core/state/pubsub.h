@@ -66,6 +66,8 @@ class PubSub {
     const Topic* const t = find(kind, name);
     return t == nullptr ? 0 : t->clients.size();
   }
+  // Clients with at least one subscription.
+  [[nodiscard]] size_t clients() const { return clients_; }
   [[nodiscard]] size_t topics(TopicKind kind) const { return table(kind).size(); }
   template <class F>
   void each_name(TopicKind kind, F f) const {
@@ -93,6 +95,7 @@ class PubSub {
   void remove(Client* c, TopicKind kind, Topic* t, size_t at);
 
   Pushes* pushes_;
+  size_t clients_ = 0;
   std::array<Table, 3> tables_;  // by TopicKind
 };
 

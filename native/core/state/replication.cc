@@ -64,13 +64,14 @@ int64_t Replication::count_reached(uint64_t stream_offset, bool aof) const {
 }
 
 void Replication::wait(Client* c, std::unique_ptr<WaitsForReplicas> what) {
+  if (what->deadline_ms != kNoDeadline) timed_++;
   c->waits_for_replicas = std::move(what);
   waiting_.push_back(c);
   wants_acks = true;
 }
 
 std::unique_ptr<WaitsForReplicas> Replication::stop_waiting(Client* c) {
-  std::erase(waiting_, c);
+  if (std::erase(waiting_, c) != 0 && c->waits_for_replicas->deadline_ms != kNoDeadline) timed_--;
   return std::move(c->waits_for_replicas);
 }
 

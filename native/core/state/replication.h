@@ -102,6 +102,8 @@ class Replication {
   void wait(Client* c, std::unique_ptr<WaitsForReplicas> what);
   std::unique_ptr<WaitsForReplicas> stop_waiting(Client* c);
   [[nodiscard]] const std::vector<Client*>& waiting() const { return waiting_; }
+  // Waiting clients that have a timeout.
+  [[nodiscard]] size_t timed() const { return timed_; }
   [[nodiscard]] int64_t next_deadline_ms() const;
   // A waiting client needs REPLCONF GETACK to be sent.
   bool wants_acks = false;
@@ -115,6 +117,7 @@ class Replication {
   int64_t resting_offset_ = 0;
   std::vector<Client*> replicas_;
   std::vector<Client*> waiting_;
+  size_t timed_ = 0;
 };
 
 }  // namespace kvasir

@@ -67,6 +67,7 @@ class Tracking {
 
   [[nodiscard]] size_t clients() const { return trackers_.size(); }
   [[nodiscard]] size_t keys() const { return order_.size(); }
+  [[nodiscard]] size_t trackers() const { return trackers_.size(); }
   [[nodiscard]] size_t items() const { return items_; }  // clients under keys
   [[nodiscard]] size_t prefixes() const { return prefixes_.size(); }
 

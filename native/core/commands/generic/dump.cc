@@ -105,6 +105,7 @@ void restore_command(Call& call) {
   if (foreign_version(version) && type >= kFirstForeignType) {
     return reply.errorf("ERR Unsupported foreign data type: %d", type);
   }
+  call.core.counters.payloads_validated++;
   Entry* e = nullptr;
   if (rdb_load_value(in, type, k.key, expires ? deadline_ms : kNoExpiry, call.core.settings.encodings, &e) !=
       RdbLoaded::kOk) {

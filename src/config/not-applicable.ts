@@ -1,0 +1,43 @@
+/**
+ * Parameters that are accepted so that Valkey's configuration files load, with the reason why each has no effect.
+ * The log notice, docs/compatibility.md and test/unit/config/parameters-read.test.ts derive from this list.
+ */
+import type { ParameterName } from './parameters.js';
+
+export const NOT_APPLICABLE_PARAMETERS: readonly { names: readonly ParameterName[]; reason: string }[] = [
+  {
+    names: [
+      'active-defrag-cycle-max',
+      'active-defrag-cycle-min',
+      'active-defrag-cycle-us',
+      'active-defrag-ignore-bytes',
+      'active-defrag-max-scan-fields',
+      'active-defrag-threshold-lower',
+      'active-defrag-threshold-upper',
+      'activedefrag',
+    ],
+    reason: 'Kvasir does not defragment.',
+  },
+  { names: ['crash-memcheck-enabled'], reason: 'The crash report does not test memory. Use --test-memory.' },
+  { names: ['debug-context'], reason: 'The crash report does not list the configuration.' },
+  { names: ['enable-debug-assert'], reason: 'Kvasir has no assertions that can be enabled at run time.' },
+  {
+    names: ['ignore-warnings'],
+    reason: 'The only warning that it can name is about fork, which Kvasir does not use.',
+  },
+  { names: ['jemalloc-bg-thread'], reason: 'Kvasir does not use jemalloc.' },
+  {
+    names: ['rdma-bind', 'rdma-completion-vector', 'rdma-port', 'rdma-rx-size'],
+    reason: 'Kvasir does not support RDMA.',
+  },
+  { names: ['use-exit-on-panic'], reason: 'A crash always ends the process with a signal.' },
+];
+
+/** Returns a log line for each of the named parameters that has no effect. */
+export function notApplicableNotices(given: readonly string[]): string[] {
+  return NOT_APPLICABLE_PARAMETERS.flatMap(({ names, reason }) =>
+    names
+      .filter((name) => given.includes(name))
+      .map((name) => `The parameter '${name}' has no effect. ${reason}`),
+  );
+}
