@@ -1,7 +1,6 @@
 /** The throughput that an open console and one scrape a second cost. The console's requests are replayed, because a browser would need a third core. */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Api, InputOf } from '../../src/http/api/contract.js';
 import { strings } from './dataset.js';
 import type { OwnLoad } from './load.js';
 import { until } from './nodes.js';
@@ -30,7 +29,7 @@ interface Poll {
   init?: RequestInit;
 }
 
-function api<Name extends keyof Api>(name: Name, input: InputOf<Name>, everySeconds: number): Poll {
+function api(name: string, input: object, everySeconds: number): Poll {
   const init = {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
