@@ -1,5 +1,6 @@
 /** One fault at the moment of the grant, while the target is cut off from the source's shard. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { Claims } from '../../src/cluster/bus/claims.js';
 import { Handover } from '../../src/cluster/bus/handover.js';
 import type { KeyedData } from './keyed-data.js';
 import { Ledger } from './ledger.js';
@@ -102,5 +103,32 @@ describe('a migration that is interrupted after the grant', () => {
     FAULTS.takeover(scene);
     scene.finish();
     expect(ledger.excuses.stale).toBeGreaterThan(0);
+  });
+});
+
+describe('a replica that was down when its primary gained a slot, and is promoted while the slot is offered', () => {
+  function ownsSlotAfterPromotion(): boolean {
+    const { simulation, ledger, source, target, migrations, begin } = start();
+    const replica = simulation.nodes.find((node) => node.bus!.myself.primary?.id === target.id)!;
+    replica.kill(false);
+    begin();
+    simulation.until(() => ledger.handovers === 1, 20_000);
+    simulation.run(200);
+    migrations(source).debug.preventFailover = true;
+    target.turn(() => migrate(target.data as KeyedData, [[SLOT, SLOT]], source.id));
+    simulation.until(() => migrations(target).jobs[0]?.state === 'waiting-to-pause', 5000);
+    replica.start();
+    simulation.run(1000);
+    replica.turn((bus) => bus.commands.failover('takeover', 'test'));
+    return replica.bus!.myself.slots.has(SLOT) && (replica.data as KeyedData).keyspace.count(SLOT) > 0;
+  }
+
+  test('inherits the slot and its keys', () => {
+    expect(ownsSlotAfterPromotion()).toBe(true);
+  });
+
+  test('loses them without the list of withheld slots', () => {
+    vi.spyOn(Claims.prototype, 'withheld').mockReturnValue();
+    expect(ownsSlotAfterPromotion()).toBe(false);
   });
 });

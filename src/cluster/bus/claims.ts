@@ -23,6 +23,21 @@ export class Claims {
     claim.run();
   }
 
+  /** Our primary holds these slots without claiming them (handover.ts, doubtful.ts). A newer claim stays. */
+  withheld(primary: ClusterNode, slots: Uint8Array): void {
+    const { context } = this;
+    const { table } = context;
+    if (primary !== context.myself.primary) return;
+    for (const [first, last] of primary.slots.missing(slots)) {
+      for (let slot = first; slot <= last; slot++) {
+        if (!table.isUnclaimed(slot) && table.owner(slot)!.configEpoch >= primary.configEpoch) continue;
+        context.setOwner(slot, primary);
+        table.unclaim(slot);
+        context.saveAndJudge(true);
+      }
+    }
+  }
+
   /** An owner claims these slots, some of which it may have left out before. */
   claimAgain(owner: ClusterNode, slots: Uint8Array): void {
     const { context } = this;
@@ -126,6 +141,8 @@ class Claim {
     context.setOwners(first, last, claimer);
     context.todo.state = true;
     if (owner !== null && owner === this.#ours) context.save(!given);
+    // A replica that forgot its primary's new slots would delete their keys when promoted.
+    else if (claimer === this.#ours) context.save(true);
     else context.saveLater();
   }
 

@@ -10,7 +10,16 @@ import type { ClusterNode, Link } from './node.js';
 import type { Roles } from './roles.js';
 import type { Sender } from './sender.js';
 import { bitmapHas } from './slot-set.js';
-import { BITMAP_BYTES, Flag, isNodeId, MessageFlag, MessageType, messageName } from './wire.js';
+import {
+  BITMAP_BYTES,
+  Flag,
+  isNodeId,
+  KVASIR_MODULE,
+  KvasirEvent,
+  MessageFlag,
+  MessageType,
+  messageName,
+} from './wire.js';
 
 /** What a node's own messages say of it, each time anew. */
 const TOLD = Flag.lightPublish | Flag.lightModule | Flag.myPrimaryFail;
@@ -474,7 +483,9 @@ export class Receiver {
     if (body.kind === 'publish' || body.kind === 'publishshard') {
       world.publish(body.channel, body.message, body.kind === 'publishshard');
     } else if (body.kind === 'module') {
-      world.moduleMessage(sender.id, body.module, body.event, body.payload);
+      const withheld = body.module === KVASIR_MODULE && body.event === KvasirEvent.withheld;
+      if (!withheld) world.moduleMessage(sender.id, body.module, body.event, body.payload);
+      else if (body.payload.length === BITMAP_BYTES) this.parts.claims.withheld(sender, body.payload);
     }
   }
 }

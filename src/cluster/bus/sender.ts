@@ -9,6 +9,8 @@ import {
   Flag,
   FULL_HEADER,
   GOSSIP_ENTRY,
+  KVASIR_MODULE,
+  KvasirEvent,
   LIGHT_HEADER,
   MessageFlag,
   MessageType,
@@ -77,6 +79,7 @@ export class Sender {
       );
     }
     const { node } = link;
+    if (node?.primary === context.myself) this.#sendWithheld(link);
     if (type !== MessageType.pong) link.pings++;
     if (!link.inbound && node !== null) {
       if (type === MessageType.ping) {
@@ -105,6 +108,17 @@ export class Sender {
     this.#writeHeader(this.#scratch.bytes, type, length, MessageFlag.extensions, node);
     writeCounts(this.#scratch.bytes, count, extensions);
     this.#send(link, type, this.#copy(length));
+  }
+
+  /** A replica that has never seen us claim a slot that is now offered or in doubt would delete its keys when promoted. */
+  #sendWithheld(link: Link): void {
+    const { offered, table, myself } = this.context;
+    const slots = [...offered, ...table.unclaimedOf(myself)];
+    if (slots.length === 0) return;
+    const bitmap = Buffer.alloc(BITMAP_BYTES);
+    for (const slot of slots) bitmap[slot >> 3]! |= 1 << (slot & 7);
+    const body = moduleBody(KVASIR_MODULE, KvasirEvent.withheld, bitmap);
+    this.#send(link, MessageType.module, this.#full(MessageType.module, body, 0, link.node));
   }
 
   /** Some nodes at random, and all that we cannot reach: others are to hear of those soon. */
@@ -236,9 +250,9 @@ export class Sender {
 
   // ------------------------------------------------------------------ bytes
 
-  #full(type: number, body: Uint8Array, flags = 0): Buffer {
+  #full(type: number, body: Uint8Array, flags = 0, receiver: ClusterNode | null = null): Buffer {
     const bytes = this.context.world.allocate(FULL_HEADER + body.length);
-    this.#writeHeader(bytes, type, bytes.length, flags);
+    this.#writeHeader(bytes, type, bytes.length, flags, receiver);
     bytes.set(body, FULL_HEADER);
     return bytes;
   }

@@ -143,3 +143,12 @@ export function isNodeIdAt(bytes: Uint8Array, at: number): boolean {
   }
   return true;
 }
+
+/** Kvasir's own messages are MODULE messages, which Valkey ignores for a module that it has not loaded. "kvasir" in ASCII. */
+export const KVASIR_MODULE = 0x6b7661736972n;
+export const KvasirEvent = {
+  /** The name of an aborted migration job, then the reason. */
+  abort: 1,
+  /** From a primary to its replica: a bitmap of the slots that it holds but does not claim. */
+  withheld: 2,
+} as const;

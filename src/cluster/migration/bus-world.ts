@@ -1,15 +1,10 @@
 /** The part of MigrationWorld that the cluster bus provides. The server and the simulator share it. */
 import type { ClusterBus } from '../bus/core.js';
+import { KVASIR_MODULE, KvasirEvent } from '../bus/wire.js';
 import type { BusWorld } from '../bus/world.js';
 import type { Migrations } from './migrations.js';
 import type { MigrationBus } from './world.js';
 
-/**
- * A node that aborts a job tells the other node in a MODULE message: the job's name, then the reason. The job's own connection
- * may be full or broken by then. Valkey ignores messages for modules that it has not loaded. The id is "kvasir" in ASCII.
- */
-const MODULE_ID = 0x6b7661736972n;
-const ABORT = 1;
 const NAME_LENGTH = 40;
 const LONGEST_REASON = 1024;
 
@@ -46,7 +41,7 @@ export function migrationBus(bus: ClusterBus, settleSoon: () => void): Migration
     sendAbort: (peer, name, reason) => {
       const node = find(peer);
       if (node === undefined) return;
-      bus.sendModule(node, MODULE_ID, ABORT, Buffer.from(name + reason, 'latin1'));
+      bus.sendModule(node, KVASIR_MODULE, KvasirEvent.abort, Buffer.from(name + reason, 'latin1'));
       settleSoon();
     },
   };
@@ -57,7 +52,7 @@ export function receiveModuleMessage(
   migrations: Migrations,
   ...[sender, module, event, payload]: Parameters<BusWorld['moduleMessage']>
 ): void {
-  if (module !== MODULE_ID || event !== ABORT) return;
+  if (module !== KVASIR_MODULE || event !== KvasirEvent.abort) return;
   const text = payload.toString('latin1', 0, NAME_LENGTH + LONGEST_REASON);
   migrations.peerAborted(sender, text.slice(0, NAME_LENGTH), text.slice(NAME_LENGTH));
 }
