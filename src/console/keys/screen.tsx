@@ -70,7 +70,7 @@ export function KeysScreen(): VNode {
           name="pattern"
           type="search"
           aria-label="Pattern"
-          placeholder="Pattern, such as user:*"
+          placeholder="Pattern: user:*"
           autocomplete="off"
           autocapitalize="none"
         />
