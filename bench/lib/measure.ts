@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Dataset, fillSeconds } from './dataset.js';
 import { deadlines, hashNames, lateness, setFields } from './expiry.js';
+import { measureFragmentation, RECOVERY_SECONDS } from './fragmentation.js';
 import { type LoadGenerator, type LoadRequest, type OwnLoad, sampleOf } from './load.js';
 import { loadSeconds, watchTask } from './persistence.js';
 import { METRIC_LABEL, significant } from './report.js';
@@ -10,6 +11,7 @@ import { EMPTY_SAMPLE, type Sample, type ScenarioResult } from './results.js';
 import {
   type CommandTimeScenario,
   type ExpiryScenario,
+  type FragmentationScenario,
   type LatencyScenario,
   type LoadScenario,
   type MemoryScenario,
@@ -73,7 +75,7 @@ function secondsOf(s: Timed, { seconds }: TimeSettings): number {
 }
 
 function roundsOf(s: Scenario, rounds: number): number {
-  if (s.kind === 'memory') return Math.min(rounds, MEMORY_ROUNDS);
+  if (s.kind === 'memory' || s.kind === 'fragmentation') return Math.min(rounds, MEMORY_ROUNDS);
   if (s.kind === 'expiry') return Math.ceil(rounds / ROUNDS_PER_EXPIRY);
   if (s.kind === 'persistence') return Math.ceil(rounds / ROUNDS_PER_PERSISTENCE);
   return rounds;
@@ -81,7 +83,7 @@ function roundsOf(s: Scenario, rounds: number): number {
 
 /** Those of a group share a process, or the whole measurement. */
 function groupKey(s: Scenario): string {
-  if (s.kind === 'memory') return s.name;
+  if (s.kind === 'memory' || s.kind === 'fragmentation') return s.name;
   if (s.kind === 'expiry') return JSON.stringify([s.kind, s.hashes, s.fields]);
   if (s.kind === 'persistence') return JSON.stringify([s.kind, s.task, s.dataset.name]);
   return JSON.stringify([s.dataset.name, s.serverArgs]);
@@ -109,6 +111,7 @@ export function expectedSeconds(
     const first = group[0]!;
     let side = start + fillSeconds(first.dataset);
     if (first.kind === 'memory') side += 2.5;
+    else if (first.kind === 'fragmentation') side += RECOVERY_SECONDS + 10;
     else if (first.kind === 'expiry')
       side += EXPIRY_LEAD_MS / 1000 + settings.expirySeconds + EXPIRY_TAIL_S + 1;
     else if (first.kind === 'persistence') side += TASK_LEAD_S + TASK_LOAD_S;
@@ -158,6 +161,7 @@ class Measurement {
       const first = group[0]!;
       for (let round = 0; round < roundsOf(first, this.settings.rounds); round++) {
         if (first.kind === 'memory') await this.memory(first, round);
+        else if (first.kind === 'fragmentation') await this.fragmentation(first, round);
         else if (first.kind === 'expiry') await this.expiry(group as ExpiryScenario[], round);
         else if (first.kind === 'persistence') await this.task(group as PersistenceScenario[], round);
         else await this.round(group as Timed[], round);
@@ -218,6 +222,19 @@ class Measurement {
       }
     } finally {
       for (const server of servers) server.kill();
+    }
+  }
+
+  private async fragmentation(scenario: FragmentationScenario, round: number): Promise<void> {
+    const { programs, serverCore, own, progress } = this.settings;
+    for (const program of turn(programs, round)) {
+      const server = await BenchServer.start(program, serverCore, []);
+      try {
+        const residentMb = await measureFragmentation(scenario, server, own, progress);
+        this.report(scenario, program.id, { ...EMPTY_SAMPLE, residentMb }, round);
+      } finally {
+        server.kill();
+      }
     }
   }
 

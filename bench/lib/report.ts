@@ -12,6 +12,7 @@ export const METRIC_LABEL: Record<Metric, string> = {
   maxUs: 'max µs',
   bytesPerKey: 'B/key',
   bytesPerElement: 'B/element',
+  residentMb: 'MB',
   taskSeconds: 's',
   extraPercent: '% of the data',
 };

@@ -14,6 +14,8 @@ export interface Sample {
   /** Growth of resident memory per key, and per element of collections. */
   bytesPerKey: number | null;
   bytesPerElement: number | null;
+  /** Of the whole process. */
+  residentMb: number | null;
   /** Mean length of a reply in bytes, where kvasir-load counted it. */
   replyBytes: number | null;
   /** Share of the measured time that the server was runnable but had no CPU: disturbance by others. */
@@ -37,6 +39,7 @@ export const SAMPLE_FIELDS = [
   'commandUs',
   'bytesPerKey',
   'bytesPerElement',
+  'residentMb',
   'replyBytes',
   'waited',
   'wallUs',
@@ -55,6 +58,7 @@ export const EMPTY_SAMPLE: Sample = {
   commandUs: null,
   bytesPerKey: null,
   bytesPerElement: null,
+  residentMb: null,
   replyBytes: null,
   waited: null,
   wallUs: null,
@@ -73,6 +77,7 @@ export type Metric =
   | 'maxUs'
   | 'bytesPerKey'
   | 'bytesPerElement'
+  | 'residentMb'
   | 'taskSeconds'
   | 'extraPercent';
 

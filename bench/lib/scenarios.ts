@@ -2,10 +2,12 @@ import { collectionMemoryScenarios, collectionScenarios } from './collections.js
 import { commandTimeScenarios } from './command-times.js';
 import type { Dataset } from './dataset.js';
 import { expiryScenarios } from './expiry.js';
-import type { Work } from './load.js';
+import { fragmentationScenarios } from './fragmentation.js';
+import type { OwnLoad, Work } from './load.js';
 import { appendOnlyScenarios, persistenceScenarios } from './persistence.js';
 import type { Metric } from './results.js';
 import { scriptScenarios } from './scripts.js';
+import type { BenchServer } from './server.js';
 import { keyMemoryScenarios, stringScenarios, switchScenarios } from './strings.js';
 
 interface Common {
@@ -74,6 +76,14 @@ export interface ExpiryScenario extends Common {
   dataset: Dataset;
 }
 
+/** Resident memory some time after a data set was fragmented. */
+export interface FragmentationScenario extends Common {
+  kind: 'fragmentation';
+  metric: 'residentMb';
+  dataset: Dataset;
+  fragment(server: BenchServer, load: OwnLoad): Promise<void>;
+}
+
 export type PersistenceTask = 'bgsave' | 'sync' | 'load-rdb' | 'load-aof';
 
 /**
@@ -94,6 +104,7 @@ export type Scenario =
   | LatencyScenario
   | CommandTimeScenario
   | MemoryScenario
+  | FragmentationScenario
   | ExpiryScenario
   | PersistenceScenario;
 
@@ -135,6 +146,7 @@ export function allScenarios(settings: ScenarioSettings): Scenario[] {
     ...persistenceScenarios(settings.savedKeys),
     ...keyMemoryScenarios(),
     ...collectionMemoryScenarios(),
+    ...fragmentationScenarios(),
     ...switchScenarios(valueSize, settings.prefetchKeys),
   ];
 }

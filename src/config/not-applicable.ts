@@ -5,19 +5,6 @@
 import type { ParameterName } from './parameters.js';
 
 export const NOT_APPLICABLE_PARAMETERS: readonly { names: readonly ParameterName[]; reason: string }[] = [
-  {
-    names: [
-      'active-defrag-cycle-max',
-      'active-defrag-cycle-min',
-      'active-defrag-cycle-us',
-      'active-defrag-ignore-bytes',
-      'active-defrag-max-scan-fields',
-      'active-defrag-threshold-lower',
-      'active-defrag-threshold-upper',
-      'activedefrag',
-    ],
-    reason: 'Kvasir does not defragment.',
-  },
   { names: ['crash-memcheck-enabled'], reason: 'The crash report does not test memory. Use --test-memory.' },
   { names: ['debug-context'], reason: 'The crash report does not list the configuration.' },
   { names: ['enable-debug-assert'], reason: 'Kvasir has no assertions that can be enabled at run time.' },

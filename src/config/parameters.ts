@@ -5,7 +5,7 @@
 // script-memory-limit (docs/scripting.md).
 //
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
-// activedefrag, enable-module-command): RDMA and defragmentation refuse to be switched on.
+// enable-module-command): RDMA refuses to be switched on.
 
 import {
   bool,
@@ -39,7 +39,6 @@ import {
   ipv4OrEmpty,
   ipv6OrEmpty,
   mptcpAvailable,
-  noActiveDefrag,
   shutdownFlags,
   titleTemplate,
 } from './validate.js';
@@ -300,7 +299,8 @@ export const parameters = [
   text('cluster-config-file', 'nodes.conf', IMMUTABLE, { valid: clusterConfigFile }),
 
   // Memory
-  bool('activedefrag', false, DEBUG, { valid: noActiveDefrag }),
+  bool('activedefrag', true, DEBUG),
+  bool('debug-force-defrag', false, HIDDEN),
   bool('activerehashing', true),
   bool('jemalloc-bg-thread', true),
   bool('lazyfree-lazy-eviction', true, DEBUG),
@@ -312,7 +312,7 @@ export const parameters = [
   int('active-defrag-cycle-max', 1, 99, 25),
   int('active-defrag-cycle-min', 1, 99, 1),
   int('active-defrag-cycle-us', 0, 100000, 500),
-  int('active-defrag-ignore-bytes', 1, INT64_MAX, 100 * MB, 0, { unit: 'memory', unsigned: true }),
+  int('active-defrag-ignore-bytes', 1, INT64_MAX, 8 * MB, 0, { unit: 'memory', unsigned: true }),
   int('active-defrag-max-scan-fields', 1, INT64_MAX, 1000, 0, { unsigned: true }),
   int('active-defrag-threshold-lower', 0, 1000, 10),
   int('active-defrag-threshold-upper', 0, 1000, 100),

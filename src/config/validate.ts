@@ -8,13 +8,6 @@ const MAX_IP_LENGTH = 45;
 const MAX_HOST_LENGTH = 255;
 const MAX_HASH_SEED_LENGTH = 256;
 
-export function noActiveDefrag(enabled: boolean): Verdict {
-  return enabled
-    ? 'Active defragmentation cannot be enabled: it requires a server compiled with a modified Jemalloc ' +
-        'like the one shipped by default with the source distribution'
-    : null;
-}
-
 export function mptcpAvailable(enabled: boolean): Verdict {
   return enabled && process.platform !== 'linux' ? 'MPTCP is not supported on this platform' : null;
 }

@@ -27,10 +27,24 @@ export interface DatabaseOverhead {
   expireTable: number;
 }
 
+export interface DefragStats {
+  /** The CPU share of the running pass; 0 if there is none. */
+  cpuPercent: number;
+  /** Allocations that were moved, and that were left in place. */
+  hits: number;
+  misses: number;
+  keyHits: number;
+  keyMisses: number;
+  /** Elapsed time of all passes, and of the running one. */
+  totalMs: number;
+  currentMs: number;
+}
+
 export interface MemoryBinding {
   usage(): NativeMemory;
   /** Lists database 0 and the others that have tables. */
   databases(): DatabaseOverhead[];
-  /** Returns unused memory to the system, and reports the bytes. */
+  /** Returns unused memory to the system, and reports the bytes. With activedefrag, also starts a pass. */
   purge(): number;
+  defragStats(): DefragStats;
 }

@@ -37,6 +37,15 @@ export interface ParametersBinding {
   'stream-node-max-bytes': Setter<number, 'core.settings.encodings.stream_node_max_bytes'>;
   'stream-node-max-entries': Setter<number, 'core.settings.encodings.stream_node_max_entries'>;
   'hll-sparse-max-bytes': Setter<number, 'core.settings.encodings.hll_sparse_max_bytes'>;
+  activedefrag(enabled: boolean): void;
+  'active-defrag-ignore-bytes': Setter<number, 'engine.defrag.settings.ignore_bytes'>;
+  'active-defrag-threshold-lower': Setter<number, 'engine.defrag.settings.threshold_lower'>;
+  'active-defrag-threshold-upper': Setter<number, 'engine.defrag.settings.threshold_upper'>;
+  'active-defrag-cycle-min': Setter<number, 'engine.defrag.settings.cycle_min'>;
+  'active-defrag-cycle-max': Setter<number, 'engine.defrag.settings.cycle_max'>;
+  'active-defrag-cycle-us': Setter<number, 'engine.defrag.settings.cycle_us'>;
+  'active-defrag-max-scan-fields': Setter<number, 'engine.defrag.scan.max_fields'>;
+  'debug-force-defrag': Setter<boolean, 'engine.defrag.scan.relocator.force'>;
   rdbcompression: Setter<boolean, 'core.settings.rdb_compression'>;
   rdbchecksum: Setter<boolean, 'core.settings.rdb_checksum'>;
   'rdb-key-save-delay': Setter<number, 'core.settings.rdb_key_save_delay_us'>;

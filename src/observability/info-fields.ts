@@ -205,7 +205,7 @@ function memoryFields(server: ObservedServer, stats: NativeStats): InfoField[] {
     ['mem_aof_buffer', m.aofBuffer],
     ['mem_allocator', ALLOCATOR],
     ['mem_overhead_db_hashtable_rehashing', m.tablesRehashing],
-    ['active_defrag_running', 0],
+    ['active_defrag_running', server.native.memory.defragStats().cpuPercent],
     ['lazyfree_pending_objects', stats.lazyfree_pending_objects],
     ['lazyfreed_objects', stats.lazyfreed_objects],
   ];
@@ -294,9 +294,10 @@ function loadingFields(load: LoadFigures): InfoField[] {
   ];
 }
 
-function statsFields({ rdb, replication, programs }: ObservedServer, s: NativeStats): InfoField[] {
+function statsFields({ native, rdb, replication, programs }: ObservedServer, s: NativeStats): InfoField[] {
   const saves = rdb.figures;
   const syncs = replication.primarySide.figures;
+  const defrag = native.memory.defragStats();
   const kbps = (bytes: number) => twoDecimals(bytes / 1024);
   return [
     ['total_connections_received', s.total_connections_received],
@@ -337,12 +338,12 @@ function statsFields({ rdb, replication, programs }: ObservedServer, s: NativeSt
     ['total_forks', saves.walks],
     ['migrate_cached_sockets', s.migrate_cached_sockets],
     ['slave_expires_tracked_keys', s.replica_keys_with_expiry],
-    ['active_defrag_hits', 0],
-    ['active_defrag_misses', 0],
-    ['active_defrag_key_hits', 0],
-    ['active_defrag_key_misses', 0],
-    ['total_active_defrag_time', 0],
-    ['current_active_defrag_time', 0],
+    ['active_defrag_hits', defrag.hits],
+    ['active_defrag_misses', defrag.misses],
+    ['active_defrag_key_hits', defrag.keyHits],
+    ['active_defrag_key_misses', defrag.keyMisses],
+    ['total_active_defrag_time', defrag.totalMs],
+    ['current_active_defrag_time', defrag.currentMs],
     ['tracking_total_keys', s.tracking_total_keys],
     ['tracking_total_items', s.tracking_total_items],
     ['tracking_total_prefixes', s.tracking_total_prefixes],

@@ -54,6 +54,8 @@ function adviceFor(event: string, config: Config): string | undefined {
       return "The main thread waited for the file system. Put 'dir' on a faster or less busy disk.";
     case 'expire-cycle':
       return "Many keys expired together. Add jitter to their TTLs, or lower 'active-expire-effort'.";
+    case 'active-defrag-cycle':
+      return "A slice of defragmentation ran long. Lower 'active-defrag-cycle-us'.";
     case 'expire-del':
       return freeingAdvice('lazyfree-lazy-expire', config);
     case 'eviction-del':

@@ -124,7 +124,7 @@ export function memoryReport(figures: MemoryFigures): string {
     [
       allocatorFragmentation.bytes,
       'is free space in partly used slabs, usually left by deleted keys. New values of similar sizes reuse it. ' +
-        'Kvasir does not defragment: to release it, restart or fail over to a replica.',
+        "With 'activedefrag yes' it is released in the background, and MEMORY PURGE starts that at once.",
     ],
     [allocatorRss.bytes, 'is in empty pages that the allocator keeps for reuse. MEMORY PURGE releases them.'],
     [

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { configGet } from '../../src/config/commands.js';
 import { ConfigError } from '../../src/config/file.js';
-import { load, Peer, peer, resp2, scratch, words } from '../support/config-peer.js';
+import { load, Peer, peer, resp2, scratch, useValkeyDefaults, words } from '../support/config-peer.js';
 import { WAIT_MS } from '../support/timeouts.js';
 
 /** Both servers on the same file, arguments and input. `accepted`: compare all values; else the printed error. */
@@ -81,6 +81,7 @@ describe.skipIf(peer === undefined)('configuration files beside Valkey 9.1.2', (
     const server = await Peer.start(cwd, all);
     try {
       const config = load(cwd, [...all, '--port', '0', '--unixsocket', server.path]);
+      useValkeyDefaults(config);
       const password = config.str('requirepass');
       if (password !== '') await server.send('AUTH', password);
       const theirs = await server.send('CONFIG', 'GET', '*');

@@ -4,7 +4,16 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { configRewrite, configSet } from '../../src/config/commands.js';
-import { context, load, Peer, peer, resp2, scratch, words } from '../support/config-peer.js';
+import {
+  context,
+  load,
+  Peer,
+  peer,
+  resp2,
+  scratch,
+  useValkeyDefaults,
+  words,
+} from '../support/config-peer.js';
 
 describe.skipIf(peer === undefined)('CONFIG REWRITE beside Valkey 9.1.2', () => {
   let cwd: string;
@@ -170,12 +179,13 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE beside Valkey 9.1.2', () => 
     const server = await Peer.start(cwd, ['f.conf', ...args]);
     try {
       const config = load(cwd, ['ours.conf', ...args, '--port', '0', '--unixsocket', server.path]);
+      useValkeyDefaults(config);
       const users = words(await server.send('ACL', 'LIST')).map((line) => line.slice('user '.length));
       expect(await server.send('DEBUG', 'CONFIG-REWRITE-FORCE-ALL')).toBe('+OK\r\n');
       expect(resp2(configRewrite(config, { users: () => users, force: true }))).toBe('+OK\r\n');
       // Parameters that Valkey does not know.
       const ours = readFileSync(join(cwd, 'ours.conf'), 'latin1').replace(
-        /^(http-port 0|http-tls no|io-uring yes|snapshot-memory-limit 32mb|client-default-resp 2|js-functions-enabled yes|script-memory-limit 1gb)\n/gm,
+        /^(http-port 0|http-tls no|debug-force-defrag no|io-uring yes|snapshot-memory-limit 32mb|client-default-resp 2|js-functions-enabled yes|script-memory-limit 1gb)\n/gm,
         '',
       );
       expect(normal(ours)).toEqual(normal(readFileSync(join(cwd, 'f.conf'), 'latin1')));

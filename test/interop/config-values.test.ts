@@ -7,7 +7,16 @@ import { configGet, configRewrite, configSet } from '../../src/config/commands.j
 import type { Config } from '../../src/config/config.js';
 import { HIDDEN, type Parameter } from '../../src/config/parameter.js';
 import { type ParameterName, parameters } from '../../src/config/parameters.js';
-import { context, load, Peer, peer, resp2, scratch, words } from '../support/config-peer.js';
+import {
+  context,
+  load,
+  Peer,
+  peer,
+  resp2,
+  scratch,
+  useValkeyDefaults,
+  words,
+} from '../support/config-peer.js';
 
 const integers = [
   ...[
@@ -224,6 +233,8 @@ const special: Record<string, string[]> = {
 function tooMuch(name: string, value: string): boolean {
   const number = /^[0-9]+$/.test(value) ? Number(value) : 0;
   if (name === 'port' || name === 'rdma-port') return number > 0 && number < 65536;
+  // Whether Valkey accepts this depends on the allocator that it was built with.
+  if (name === 'activedefrag') return /^yes/i.test(value);
   if (name === 'maxclients') return number > 10000 && number <= 4294967295;
   if (name === 'io-threads') return number > 5 && number <= 256;
   if (name === 'watchdog-period') return number > 0 && number <= 2147483647;
@@ -249,6 +260,7 @@ function attempts(parameter: Parameter, name: string): string[] {
 
 /** Parameters of our own. */
 const unknownToValkey = [
+  'debug-force-defrag',
   'http-allowed-hosts',
   'http-bind',
   'http-port',
@@ -304,6 +316,7 @@ describe.skipIf(peer === undefined)('beside Valkey 9.1.2', () => {
       server = await Peer.start(cwd, options);
       await server.send('CLIENT', 'NO-EVICT', 'on');
       config = load(cwd, [...options, '--port', '0', '--unixsocket', server.path]);
+      useValkeyDefaults(config);
     });
 
     afterAll(() => server.stop());

@@ -8,6 +8,7 @@ import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeReply, type Reply } from '../../src/base/reply.js';
+import { configSet } from '../../src/config/commands.js';
 import { Config } from '../../src/config/config.js';
 import { PrivateDirectory } from '../../src/config/directory.js';
 import { type Directives, loadConfig, parseArguments } from '../../src/config/file.js';
@@ -101,6 +102,11 @@ function likeThePeer(config: Config): Config {
     ['', 'C', 'POSIX'].includes(config.str('locale-collate')) ? undefined : 'Invalid locale name',
   );
   return config;
+}
+
+/** Sets the parameters whose defaults differ on purpose to Valkey's. */
+export function useValkeyDefaults(config: Config): void {
+  configSet(config, ['activedefrag', 'no', 'active-defrag-ignore-bytes', '100mb'], context);
 }
 
 const noDirectives: Directives = {

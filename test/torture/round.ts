@@ -60,6 +60,7 @@ export class Round {
   #commandRandom: Random;
   #templates!: Templates;
   #budgetOptions: string[] = [];
+  #defragOptions: string[] = [];
   readonly #servers: Server[] = [];
 
   constructor(
@@ -80,6 +81,7 @@ export class Round {
     const budget = this.random.pick([1, 1, 4, 32]) * MB;
     if (await server.parameter(BUDGET_PARAMETER))
       this.#budgetOptions = [`--${BUDGET_PARAMETER}`, `${budget}`];
+    if (await server.parameter('debug-force-defrag')) this.#defragOptions = ['--debug-force-defrag', 'yes'];
   }
 
   async close(): Promise<void> {
@@ -92,6 +94,7 @@ export class Round {
     return this.#create(role, [
       ...freeing,
       ...this.#budgetOptions,
+      ...this.#defragOptions,
       ...options,
       ...this.settings.serverOptions,
     ]);

@@ -632,6 +632,35 @@ Napi::Value to_js(Napi::Env env, const DatabaseOverhead& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const DefragStats& value) {
+  return make_object(env, "("
+    "_cpu_percent,"
+    "_hits,"
+    "_misses,"
+    "_key_hits,"
+    "_key_misses,"
+    "_total_ms,"
+    "_current_ms,"
+  ") => ({"
+    "'cpuPercent': _cpu_percent,"
+    "'hits': _hits,"
+    "'misses': _misses,"
+    "'keyHits': _key_hits,"
+    "'keyMisses': _key_misses,"
+    "'totalMs': _total_ms,"
+    "'currentMs': _current_ms,"
+  "})", {
+    field_to_js(env, value.cpu_percent),
+    field_to_js(env, value.hits),
+    field_to_js(env, value.misses),
+    field_to_js(env, value.key_hits),
+    field_to_js(env, value.key_misses),
+    field_to_js(env, value.total_ms),
+    field_to_js(env, value.current_ms),
+  });
+}
+
+template <>
 VersionCheck from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "strict") return VersionCheck::kStrict;
@@ -1622,6 +1651,7 @@ constexpr Method<BindingContext> kMemoryBinding[] = {
   {"usage", invoke_method<&MemoryBinding::usage>},
   {"databases", invoke_method<&MemoryBinding::databases>},
   {"purge", invoke_method<&MemoryBinding::purge>},
+  {"defragStats", invoke_method<&MemoryBinding::defrag_stats>},
 };
 
 constexpr Method<BindingContext> kMigrationBinding[] = {
@@ -1655,6 +1685,15 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"stream-node-max-bytes", invoke_method<&ParametersBinding::stream_node_max_bytes>},
   {"stream-node-max-entries", invoke_method<&ParametersBinding::stream_node_max_entries>},
   {"hll-sparse-max-bytes", invoke_method<&ParametersBinding::hll_sparse_max_bytes>},
+  {"activedefrag", invoke_method<&ParametersBinding::activedefrag>},
+  {"active-defrag-ignore-bytes", invoke_method<&ParametersBinding::active_defrag_ignore_bytes>},
+  {"active-defrag-threshold-lower", invoke_method<&ParametersBinding::active_defrag_threshold_lower>},
+  {"active-defrag-threshold-upper", invoke_method<&ParametersBinding::active_defrag_threshold_upper>},
+  {"active-defrag-cycle-min", invoke_method<&ParametersBinding::active_defrag_cycle_min>},
+  {"active-defrag-cycle-max", invoke_method<&ParametersBinding::active_defrag_cycle_max>},
+  {"active-defrag-cycle-us", invoke_method<&ParametersBinding::active_defrag_cycle_us>},
+  {"active-defrag-max-scan-fields", invoke_method<&ParametersBinding::active_defrag_max_scan_fields>},
+  {"debug-force-defrag", invoke_method<&ParametersBinding::debug_force_defrag>},
   {"rdbcompression", invoke_method<&ParametersBinding::rdbcompression>},
   {"rdbchecksum", invoke_method<&ParametersBinding::rdbchecksum>},
   {"rdb-key-save-delay", invoke_method<&ParametersBinding::rdb_key_save_delay>},

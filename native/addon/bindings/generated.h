@@ -250,10 +250,21 @@ struct DatabaseOverhead {
   Number expire_table;
 };
 
+struct DefragStats {
+  Number cpu_percent;
+  Number hits;
+  Number misses;
+  Number key_hits;
+  Number key_misses;
+  Number total_ms;
+  Number current_ms;
+};
+
 struct MemoryBinding : BindingContext {
   NativeMemory usage();
   std::vector<DatabaseOverhead> databases();
   Number purge();
+  DefragStats defrag_stats();
 };
 
 struct MigrationBinding : BindingContext {
@@ -295,6 +306,15 @@ struct ParametersBinding : BindingContext {
   void stream_node_max_bytes(int64_t value) { assign(core.settings.encodings.stream_node_max_bytes, value); }
   void stream_node_max_entries(int64_t value) { assign(core.settings.encodings.stream_node_max_entries, value); }
   void hll_sparse_max_bytes(int64_t value) { assign(core.settings.encodings.hll_sparse_max_bytes, value); }
+  void activedefrag(bool enabled);
+  void active_defrag_ignore_bytes(int64_t value) { assign(engine.defrag.settings.ignore_bytes, value); }
+  void active_defrag_threshold_lower(int64_t value) { assign(engine.defrag.settings.threshold_lower, value); }
+  void active_defrag_threshold_upper(int64_t value) { assign(engine.defrag.settings.threshold_upper, value); }
+  void active_defrag_cycle_min(int64_t value) { assign(engine.defrag.settings.cycle_min, value); }
+  void active_defrag_cycle_max(int64_t value) { assign(engine.defrag.settings.cycle_max, value); }
+  void active_defrag_cycle_us(int64_t value) { assign(engine.defrag.settings.cycle_us, value); }
+  void active_defrag_max_scan_fields(int64_t value) { assign(engine.defrag.scan.max_fields, value); }
+  void debug_force_defrag(bool value) { assign(engine.defrag.scan.relocator.force, value); }
   void rdbcompression(bool value) { assign(core.settings.rdb_compression, value); }
   void rdbchecksum(bool value) { assign(core.settings.rdb_checksum, value); }
   void rdb_key_save_delay(int64_t value) { assign(core.settings.rdb_key_save_delay_us, value); }

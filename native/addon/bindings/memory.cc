@@ -60,8 +60,19 @@ std::vector<DatabaseOverhead> MemoryBinding::databases() {
   return rows;
 }
 
+DefragStats MemoryBinding::defrag_stats() {
+  const Defragmenter& defrag = engine.defrag;
+  return {.cpu_percent = defrag.cpu_percent(),
+          .hits = defrag.scan.relocator.hits,
+          .misses = defrag.scan.relocator.misses,
+          .key_hits = defrag.scan.key_hits,
+          .key_misses = defrag.scan.key_misses,
+          .total_ms = defrag.total_us() / 1000,
+          .current_ms = defrag.current_us() / 1000};
+}
+
 Number MemoryBinding::purge() {
-  mem_return_large();
+  engine.defrag.request_pass();
   return mem_purge();
 }
 

@@ -50,7 +50,13 @@ void ParametersBinding::enable_module_command(const CommandAccess& access) {
 
 void ParametersBinding::maxmemory(int64_t bytes) {
   core.settings.maxmemory = bytes;
+  MemoryAccount::current().table_growth_limit = static_cast<size_t>(bytes);
   engine.eviction.begin();
+}
+
+void ParametersBinding::activedefrag(bool enabled) {
+  engine.defrag.settings.enabled = enabled;
+  if (!enabled) engine.defrag.stop();
 }
 
 void ParametersBinding::maxmemory_policy(const std::string& policy) {

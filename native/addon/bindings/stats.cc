@@ -130,6 +130,7 @@ void StatsBinding::reset() {
   engine.eviction.reset_stats();
   core.slot_stats.reset();
   lazyfree_reset_stats();
+  engine.defrag.reset_stats();
   engine.aof.reset_stats();
   for (const auto& c : core.table.all()) {
     c->calls = c->nsec = c->rejected = c->failed = 0;

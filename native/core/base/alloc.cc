@@ -16,6 +16,7 @@
 #include "base/malloc_heap.h"
 #include "base/memory_account.h"
 #include "base/prefetch.h"
+#include "base/relocator.h"
 #include "base/slab_arena.h"
 
 #ifdef KVASIR_SLABS
@@ -47,6 +48,7 @@ constexpr uint64_t kQuietUs = 5000;          // without work for so long, nobody
 constexpr uint64_t kPatienceUs = 5'000'000;  // between huge pages that are made under load
 constexpr uint32_t kNone = SlabArena::kNone;
 constexpr size_t kSlabSize = SlabArena::kSlabSize;
+using Release = SlabArena::Release;
 
 struct Slab {
   void* free;     // given back, linked through their first word
@@ -186,14 +188,30 @@ uint32_t slab_new(Arena& a, Heap* h, unsigned cls) {
   return i;
 }
 
-void slab_retire(Arena& a, Heap* h, unsigned cls, uint32_t i) {
+void slab_retire(Arena& a, Heap* h, unsigned cls, uint32_t i, Release release = Release::kIfExcess) {
   unlink_slab(a, h, cls, i);
   range.tag[i] = 0;
   bump(h->slabs, -1);
-  a.chunks.give(i);
+  a.chunks.give(i, release);
 }
 
-void slab_put(Arena& a, Heap* h, unsigned cls, void* p) {
+// Takes up to `want` objects from a listed slab, and returns their number.
+unsigned slab_take(Arena& a, Heap* h, unsigned cls, uint32_t i, void** out, unsigned want) {
+  Slab& s = a.slabs[i];
+  unsigned n = 0;
+  for (; n < want && s.free != nullptr; n++) {
+    out[n] = s.free;
+    s.free = next_of(s.free);
+  }
+  for (; n < want && s.bumped < s.capacity; n++)
+    out[n] = SlabArena::start(i) + size_t{kClassSize[cls]} * s.bumped++;
+  if (s.live == 0) bump(h->active, 1);
+  s.live = static_cast<uint16_t>(s.live + n);
+  if (s.free == nullptr && s.bumped == s.capacity) unlink_slab(a, h, cls, i);
+  return n;
+}
+
+void slab_put(Arena& a, Heap* h, unsigned cls, void* p, Release release) {
   const uint32_t i = slab_of(p);
   Slab& s = a.slabs[i];
   if (s.live == 0) abort();  // freed twice: going on would hand one object out to two owners
@@ -204,19 +222,19 @@ void slab_put(Arena& a, Heap* h, unsigned cls, void* p) {
   if (s.live != 0) return;
   bump(h->active, -1);
   // The last slab of a class stays, so that a class that comes and goes does not take and give one each time.
-  if (h->partial[cls] != i || s.next != kNone) slab_retire(a, h, cls, i);
+  if (h->partial[cls] != i || s.next != kNone) slab_retire(a, h, cls, i, release);
 }
 
-void flush_oldest(Heap* h, unsigned cls, unsigned n) {
+void flush_oldest(Heap* h, unsigned cls, unsigned n, Release release = Release::kIfExcess) {
   Arena& a = arena();
   Cache& c = h->cache[cls];
-  for (unsigned i = 0; i < n; i++) slab_put(a, h, cls, c.items[i]);
+  for (unsigned i = 0; i < n; i++) slab_put(a, h, cls, c.items[i], release);
   c.count -= n;
   memmove(c.items, c.items + n, c.count * sizeof(void*));
 }
 
 // Returns up to `limit` objects that other threads freed.
-void collect(Heap* h, size_t limit) {
+void collect(Heap* h, size_t limit, Release release = Release::kIfExcess) {
   while (limit > 0) {
     if (h->pending == nullptr) {
       if (h->remote.load(std::memory_order_relaxed) == nullptr) return;
@@ -228,7 +246,7 @@ void collect(Heap* h, size_t limit) {
       prefetch(h->pending);
       const unsigned cls = range.tag[slab_of(p)] ^ h->tag;
       Cache& c = h->cache[cls];
-      if (c.count == c.cap) flush_oldest(h, cls, std::max(1u, c.cap / 2));
+      if (c.count == c.cap) flush_oldest(h, cls, std::max(1u, c.cap / 2), release);
       c.items[c.count++] = p;
     }
   }
@@ -368,17 +386,7 @@ void* refill(HeapFront* front, unsigned cls) {
         i = slab_new(a, h, cls);
         if (i == kNone) return nullptr;
       }
-      Slab& s = a.slabs[i];
-      const unsigned before = n;
-      for (; n < want && s.free != nullptr; n++) {
-        out[n] = s.free;
-        s.free = next_of(s.free);
-      }
-      for (; n < want && s.bumped < s.capacity; n++)
-        out[n] = SlabArena::start(i) + size_t{kClassSize[cls]} * s.bumped++;
-      if (s.live == 0) bump(h->active, 1);
-      s.live = static_cast<uint16_t>(s.live + n - before);
-      if (s.free == nullptr && s.bumped == s.capacity) unlink_slab(a, h, cls, i);
+      n += slab_take(a, h, cls, i, out + n, want - n);
     }
     // Handed out in the order taken, so that neighbours in time are neighbours in memory.
     for (unsigned i = 0; i < n; i++) c.items[i] = out[n - 1 - i];
@@ -570,6 +578,42 @@ size_t mem_purge() {
   mem_return_large();
   return released;
 }
+
+bool mem_movable(const void* p) {
+  return tl_heap != nullptr && in_range(p) && (range.tag[slab_of(p)] ^ tl_heap->tag) < kClasses;
+}
+
+bool mem_in_sparse_slab(const void* p, unsigned tolerance) {
+  if (!mem_movable(p)) return false;
+  const Slab& s = arena().slabs[slab_of(p)];
+  // The first slab of the list is the one being filled.
+  return s.listed && s.prev != kNone && (s.capacity - s.live) * 100U > s.live * tolerance;
+}
+
+// Bypasses the cache, which would hand out the place that the previous object has just left.
+void* mem_move(void* p) {
+  Arena& a = arena();
+  Heap* const h = own_heap();
+  const unsigned cls = range.tag[slab_of(p)] & kClassMask;
+  if (h->partial[cls] == kNone && slab_new(a, h, cls) == kNone) return p;
+  void* moved = nullptr;
+  if (slab_take(a, h, cls, h->partial[cls], &moved, 1) == 0) abort();  // a listed slab has room
+  memcpy(moved, p, kClassSize[cls]);
+  slab_put(a, h, cls, p, Release::kLater);
+  return moved;
+}
+
+bool mem_flush_step() {
+  constexpr size_t kBatch = 256;
+  Heap* const h = own_heap();
+  if (h == nullptr) return false;
+  collect(h, kBatch, Release::kLater);
+  if (h->pending != nullptr) return true;
+  for (unsigned cls = 0; cls < kClasses; cls++) flush_oldest(h, cls, h->cache[cls].count, Release::kLater);
+  return false;
+}
+
+bool mem_release_step() { return range.size != 0 && arena().chunks.release_one() != 0; }
 
 namespace {
 thread_local unsigned scope_depth = 0;

@@ -6,8 +6,8 @@
 // that becomes empty goes back to the system slab by slab, and huge pages can back the chunks (there is no
 // fork whose copy-on-write they would spoil). Sizes above kMaxSlabObject go to malloc.
 //
-// Threads: a thread that calls HeapScope owns a heap of its own (the server's loop thread). Freeing on
-// another thread is allowed: the object goes back to its owner through a lock-free list that the owner
+// Threads: each server has a heap (base/memory_account.h), which only its event loop allocates from. Freeing
+// on another thread is allowed: the object goes back to its owner through a lock-free list that the owner
 // drains (mem_collect). A thread without a heap allocates from malloc.
 //
 // Under AddressSanitizer (or with -DKVASIR_PLAIN_MALLOC) everything is plain malloc, so that it sees each
@@ -57,15 +57,16 @@ size_t mem_usable(const void* p);
 // What mem_alloc(size) would occupy; used to decide whether an in-place change fits.
 size_t mem_good_size(size_t size);
 
-// Bytes in live objects, process-wide: `used_memory`.
+// Bytes in live objects of the current account: `used_memory`.
 size_t mem_used();
 
+// Of the current account.
 struct MemStats {
   size_t used;       // bytes in live objects
   size_t slab_live;  // thereof in slabs
   size_t active;     // bytes of slabs that hold at least one object, plus large objects
-  size_t mapped;     // bytes of chunks mapped
-  size_t held;       // thereof in slabs that are in use or were and have not been given back
+  size_t mapped;     // bytes of chunks mapped, by all accounts
+  size_t held;       // thereof in this account's slabs, and in free ones not yet given back
   size_t large;      // bytes in objects above kMaxSlabObject
 };
 MemStats mem_stats();
@@ -92,9 +93,8 @@ size_t mem_purge();
 // a large heap.
 void mem_return_large();
 
-// Gives this thread a heap for the scope's life. Scopes may be nested on a thread (several embedded servers):
-// they share the heap. Its objects may outlive the scope: afterwards the heap waits, with what it holds, for
-// the next thread that opens a scope.
+// Gives this thread a heap outside a server, for the scope's life. Nested scopes share it. Its objects may
+// outlive the scope: the heap then waits, with what it holds, for its next owner.
 class HeapScope {
  public:
   HeapScope();

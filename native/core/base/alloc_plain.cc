@@ -2,6 +2,7 @@
 // size.
 #include "base/alloc.h"
 #include "base/memory_account.h"
+#include "base/relocator.h"
 
 #ifndef KVASIR_SLABS
 
@@ -138,6 +139,19 @@ void mem_return_large() {
 #endif
 }
 
+// Only a forced pass moves objects here, which lets the sanitizer find every stale pointer.
+bool mem_in_sparse_slab(const void*, unsigned) { return false; }
+bool mem_movable(const void* p) { return mem_usable(p) <= kMaxSlabObject; }
+
+void* mem_move(void* p) {
+  const size_t size = mem_usable(p);
+  void* const moved = memcpy(mem_alloc(size), p, size);
+  mem_free(p);
+  return moved;
+}
+
+bool mem_flush_step() { return false; }
+bool mem_release_step() { return false; }
 size_t mem_purge() { return 0; }
 HeapScope::HeapScope() = default;
 HeapScope::~HeapScope() = default;

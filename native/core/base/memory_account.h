@@ -40,6 +40,8 @@ class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
   std::atomic<size_t> mapped_tables{0};
   std::atomic<uint64_t> lazyfree_pending{0}, lazyfree_done{0};
   std::atomic<dict::ResizePolicy> resize_policy{};
+  // maxmemory, or 0. A table that is not overfull does not grow beyond it, since that would evict keys.
+  size_t table_growth_limit = 0;
 
  private:
   explicit MemoryAccount(alloc_detail::HeapFront* own) : heap(own) {}

@@ -56,6 +56,8 @@ void SlabArena::set_huge_pages(bool on) { huge_pages_wanted.store(on, std::memor
 bool SlabArena::huge_pages() { return huge_pages_wanted.load(std::memory_order_relaxed); }
 
 void* SlabArena::reserve(size_t row) {
+  // madvise() rounds up to pages, so with larger ones releasing a slab would zero its neighbours.
+  if (static_cast<size_t>(sysconf(_SC_PAGESIZE)) > kSlabSize) return nullptr;
   for (size_t size = kReserveMax; size >= kReserveMin; size /= 2) {
     const size_t slabs = size >> kSlabShift;
     const size_t chunks = size / kChunkSize;
@@ -205,7 +207,7 @@ size_t SlabArena::dirty_bytes() const {
   return dirty_ * kSlabSize;
 }
 
-void SlabArena::give(uint32_t slab) {
+void SlabArena::give(uint32_t slab, Release when) {
   const std::lock_guard lock(mutex_);
   const uint32_t ci = slab / kSlabsPerChunk;
   const uint32_t mask = 1u << (slab % kSlabsPerChunk);
@@ -218,7 +220,7 @@ void SlabArena::give(uint32_t slab) {
   dirty_++;
   taken_--;
   // A sixteenth of what is in use may lie idle. One chunk a call bounds the time and keeps up all the same.
-  if (dirty_ > std::max(kKeepSlabs, taken_ / 16)) release_highest();
+  if (when == Release::kIfExcess && dirty_ > std::max(kKeepSlabs, taken_ / 16)) release_highest();
 }
 
 }  // namespace kvasir::alloc_detail

@@ -49,7 +49,9 @@ class SlabArena {
   void* reserve(size_t row);
   // A slab; kNone if there is no memory.
   uint32_t take();
-  void give(uint32_t slab);
+  // kLater makes no system call: the caller follows up with release_one().
+  enum class Release : uint8_t { kIfExcess, kLater };
+  void give(uint32_t slab, Release when);
   // Gives what is dirty in the highest chunk that has any back to the system; the bytes.
   size_t release_one();
   // Gives back slabs that were dirty since the last call, a chunk at most. True: there may be work for

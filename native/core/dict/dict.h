@@ -49,6 +49,7 @@
 #include <utility>
 
 #include "base/prefetch.h"
+#include "base/relocator.h"
 #include "base/same_bytes.h"
 #include "base/slice.h"
 #include "dict/bucket.h"
@@ -451,6 +452,38 @@ class Dict {
       i = 0;
     }
     return n;
+  }
+
+  // --- Defragmentation ---
+
+  // Relocates the chains at *index of both arrays and advances *index. At the end it resets *index and
+  // returns false. visit(Elem) returns the element's address, new or old, and must not access this dict. No
+  // iterator may exist. A shrink between two steps can hide elements from the scan.
+  template <class F = std::nullptr_t>
+  bool defrag(size_t* index, Relocator& relocator, const F& visit = nullptr) {
+    constexpr size_t kAhead = 2;
+    const size_t i = *index;
+    for (unsigned t = 0; t < 2; t++) {
+      if (i >= buckets(t)) continue;
+      if (i == 0 && buckets(t) * sizeof(Bucket) <= kMaxSlabObject) table_[t] = relocator.relocate(table_[t]);
+      if (i < first_bucket(t)) continue;
+      if (i + kAhead < buckets(t)) {
+        const Bucket* const ahead = &table_[t][i + kAhead];
+        if constexpr (!std::is_null_pointer_v<F>) prefetch_elems(ahead);
+        if (ahead->chained()) kvasir::prefetch(ahead->child());
+      }
+      for (Bucket* b = &table_[t][i]; b != nullptr; b = b->child()) {
+        if (b->chained()) b->set_child(relocator.relocate(b->child()));
+        if constexpr (!std::is_null_pointer_v<F>) {
+          for (unsigned m = b->filled(); m != 0; m &= m - 1) {
+            Slot slot(&table_[t][i], b, lowest(m), t);
+            slot.set(visit(slot.get()));
+          }
+        }
+      }
+    }
+    *index = i + 1 < std::max(buckets(0), buckets(1)) ? i + 1 : 0;
+    return *index != 0;
   }
 
   // --- Emptying ---

@@ -1,4 +1,4 @@
-// The memory of bucket arrays, and what all dicts of the process share.
+// The memory of bucket arrays, and what all dicts of a server share.
 //
 // Arrays of 1 MiB and more are mapped (zeroed lazily by the kernel, backed by huge pages once they are
 // filled, given back piece by piece while a rehash empties them); smaller ones come from the data plane's
@@ -30,7 +30,7 @@ void table_discard(Bucket* table, size_t buckets, size_t first, size_t count);
 void table_settled(Bucket* table, size_t buckets);
 // Bytes that table_try_alloc(buckets) occupies.
 size_t table_bytes(size_t buckets);
-// Bytes of all mapped arrays of the process. mem_used() does not see them: used_memory is the sum of the two.
+// Bytes of all mapped arrays of the server. mem_used() does not see them: used_memory is the sum of the two.
 size_t table_mapped_bytes();
 
 // An empty bucket that hangs on an array of 2^exp.
@@ -42,7 +42,7 @@ void child_free(Bucket* b);
 // Whether tables may start to change their size. kAvoid: only when they are very full or very empty; kForbid:
 // only when very full. A resize that has started goes on.
 enum class ResizePolicy : uint8_t { kAllow, kAvoid, kForbid };
-// Process-wide, like the DEBUG command it serves; any thread.
+// Of the current server (base/memory_account.h); any thread.
 void set_resize_policy(ResizePolicy policy);
 ResizePolicy resize_policy();
 

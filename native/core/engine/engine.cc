@@ -50,8 +50,6 @@ void Engine::update_clock() {
   core.keyspace.lru_clock = static_cast<uint32_t>(core.mono_s) & 0xffffff;
   core.keyspace.lfu_clock = static_cast<uint32_t>(core.mono_s / 60);
   last_ticks_ = ticks();
-  // Several servers may share the thread; each reads the clocks at the start of its turn.
-  table_growth_limit = static_cast<size_t>(core.settings.maxmemory);
 }
 
 void Engine::prepare(Pending* p, const Command* hint) {
@@ -717,6 +715,7 @@ void Engine::cron(int64_t hz) {
   snapshot_upkeep_.cron();
   // Tables have been made as large as they will have to be.
   if (!core.loading) dicts_.run(core.settings.activerehashing, hz);
+  if (!core.loading) defrag.cron(core.mono_us);
 }
 
 bool Engine::between_turns() {
@@ -726,6 +725,13 @@ bool Engine::between_turns() {
   if (sweeper.run()) more = true;
   if (exports.run()) more = true;
   if (snapshot_upkeep_.run()) more = true;
+  if (defrag.is_due(core.mono_us)) {
+    if (core.loading) {
+      defrag.stop();
+    } else {
+      latency_sample("active-defrag-cycle", static_cast<int64_t>(defrag.run_slice()));
+    }
+  }
   if (eviction.running() && eviction.run() == EvictResult::kRunning) more = true;
   if (core.waiting.any_ready() && !core.loading) {
     // Who waited for a key that was evicted has a reply now, and may go on with the next turn.
@@ -744,7 +750,7 @@ bool Engine::between_turns() {
 bool Engine::at_rest() const {
   return !flushed_ && loading.at_rest() && !saves.any() && !snapshot_upkeep_.unfinished() && !sweeper.any() &&
          !exports.any() && !eviction.running() && !core.waiting.any_ready() && !expire_cycle_.wants_time() &&
-         !wants_turn();
+         !defrag.is_due(core.mono_us) && !wants_turn();
 }
 
 void Engine::key_modified(Database& db, Slice key, bool by_client) {

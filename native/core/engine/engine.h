@@ -10,6 +10,7 @@
 
 #include "engine/background_save.h"
 #include "engine/commandlog.h"
+#include "engine/defrag.h"
 #include "engine/eviction.h"
 #include "engine/load_samples.h"
 #include "engine/loading.h"
@@ -48,6 +49,7 @@ class Engine final : public Signals, public Executor, private AofListener {
   Eviction eviction;
   SlotSweeper sweeper;
   SlotExports exports;
+  Defragmenter defrag{&core.keyspace};
   // The client ids of the exports whose slots are paused for the handover.
   std::vector<uint64_t> handovers;
   Scripts scripts;

@@ -31,7 +31,7 @@ class LoadSamples {
  public:
   static constexpr int64_t kPeriodMs = 100;
 
-  // The process's memory, all measured at the same time: quotients of numbers of different times would
+  // The server's memory, all measured at the same time: quotients of numbers of different times would
   // mislead.
   struct Memory {
     size_t used = 0;      // used_memory()

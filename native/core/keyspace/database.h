@@ -9,6 +9,7 @@
 
 #include "base/crc16.h"
 #include "base/hash.h"
+#include "base/memory_account.h"
 #include "base/prefetch.h"
 #include "dict/dict.h"
 #include "keyspace/entry.h"
@@ -17,15 +18,12 @@
 
 namespace kvasir {
 
-// maxmemory of the server that runs on this thread at the moment, 0 without one: a table that is not overfull
-// does not grow beyond it, since keys would have to go to make room for places.
-inline thread_local size_t table_growth_limit = 0;
-
 struct EntryTraits {
   using Elem = Entry*;
   static constexpr bool kTracksUsage = true;
   static bool growth_allowed(size_t bytes, double) {
-    return table_growth_limit == 0 || used_memory() + bytes <= table_growth_limit;
+    const size_t limit = MemoryAccount::current().table_growth_limit;
+    return limit == 0 || used_memory() + bytes <= limit;
   }
   static Slice key(Elem e) { return e->key(); }
   static uint64_t hash(Slice key) { return hash_bytes(key); }
@@ -212,6 +210,7 @@ class Database {
   friend class Keyspace;
   friend class Snapshots;
   friend class DictUpkeep;
+  friend class DefragScan;
   [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
   SlotDicts& slot_for_insert(int s) {
     if (!clustered_) return *single_;

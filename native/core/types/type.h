@@ -17,6 +17,8 @@
 namespace kvasir {
 
 class CollectionWalk;
+class Relocator;
+struct DefragCursor;
 
 // Deadlines of keys and of fields are Unix time in milliseconds; the deadline itself is still a valid moment.
 inline constexpr int64_t kNoExpiry = -1;
@@ -96,6 +98,9 @@ struct CollectionOps {
   std::unique_ptr<CollectionWalk> (*open_walk)(const Collection& c);
   // Whether a walk has it open: then it must not be destroyed.
   bool (*walked)(CollectionView c);
+  // Relocates a bounded number of its allocations, and returns false after the last. Precondition: !walked().
+  // The caller relocates the allocation at c.data, so no part of a collection may point back to that.
+  bool (*defrag)(const Collection& c, DefragCursor& cursor, Relocator& relocator);
   // DEBUG HTSTATS-KEY of its hash table; false if it has none now. nullptr: it never has one.
   bool (*table_stats)(CollectionView c, bool chains, std::string* out) = nullptr;
   // Sends for what a command will read, in steps (keyspace/value_prefetch.h): the collection's own memory is

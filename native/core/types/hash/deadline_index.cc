@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/prefetch.h"
+#include "base/relocator.h"
 
 namespace kvasir {
 
@@ -40,6 +41,10 @@ class DeadlineTree::Leaf {
   [[nodiscard]] size_t bytes() const { return mem_usable(items_); }
 
   void free() { mem_free(items_); }
+  Leaf& relocate(Relocator& relocator) {
+    items_ = relocator.relocate(items_);
+    return *this;
+  }
   void add(void* const* items, size_t n) {
     if ((size_ + n) * sizeof(void*) > mem_usable(items_)) resize(size_ + n);
     memcpy(items_ + size_, items, n * sizeof(void*));
@@ -169,6 +174,18 @@ size_t DeadlineTree::bytes() const {
     for (size_t j = 0; j < page->size; j++) sum += Leaf((*page)[j].word).bytes();
   }
   return sum;
+}
+
+bool DeadlineTree::defrag(size_t* page_at, Relocator& relocator) {
+  const size_t i = std::exchange(*page_at, 0);
+  if (kind() == kLeaf) word_ = Leaf(word_).relocate(relocator).word() | kLeaf;
+  if (kind() != kTree || i >= root()->size) return false;
+  if (i == 0) set_root(relocator.relocate(root()));
+  Node& page = *relocator.relocate(root()->page(i));
+  (*root())[i].word = address_of(&page);
+  for (size_t j = 0; j < page.size; j++) page[j].word = Leaf(page[j].word).relocate(relocator).word();
+  *page_at = i + 1;
+  return true;
 }
 
 // ------------------------------------------------------------------ adding

@@ -30,6 +30,8 @@
 
 namespace kvasir {
 
+class Relocator;
+
 class DeadlineTree {
  public:
   // Of an item that is in the index.
@@ -59,6 +61,8 @@ class DeadlineTree {
   size_t take_before(int64_t time, void** out, size_t max, DeadlineOf of);
   // The earliest deadline; kNever if there is none.
   int64_t earliest(DeadlineOf of) const;
+  // Relocates one page with its leaves and advances *page_at. At the end it resets it and returns false.
+  bool defrag(size_t* page_at, Relocator& relocator);
 
  private:
   // What orders the items.
@@ -111,6 +115,7 @@ class DeadlineIndex {
   }
   // O(64) at most.
   int64_t earliest() const { return tree_.earliest(&of); }
+  bool defrag(size_t* page_at, Relocator& relocator) { return tree_.defrag(page_at, relocator); }
 
  private:
   static int64_t of(const void* item) { return Traits::deadline(static_cast<const T*>(item)); }

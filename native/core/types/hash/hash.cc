@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "base/alloc.h"
+#include "types/defrag.h"
 #include "types/table_walk.h"
 
 namespace kvasir {
@@ -279,7 +280,8 @@ void prefetch_field(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kHashOps = {duplicate, destroy, free_effort, bytes,          mix,   walk_effort,
-                                open_walk, walked,  table_stats, prefetch_field, mix_at};
+const CollectionOps kHashOps = {duplicate,   destroy,     free_effort,    bytes,
+                                mix,         walk_effort, open_walk,      walked,
+                                hash_defrag, table_stats, prefetch_field, mix_at};
 
 }  // namespace kvasir

@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/alloc.h"
+#include "base/relocator.h"
 #include "base/slice.h"
 #include "base/strbuf.h"
 #include "types/type.h"
@@ -87,6 +88,9 @@ class HashField {
   [[nodiscard]] size_t footprint() const {
     const StrBuf* b = buffer();
     return mem_usable(this) + (b == nullptr ? 0 : b->footprint());
+  }
+  void defrag_value(Relocator& relocator) {
+    if (const StrBuf* b = buffer()) set_buffer(relocator.relocate_buffer(const_cast<StrBuf*>(b)));
   }
 
  private:

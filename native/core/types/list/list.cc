@@ -1,6 +1,7 @@
 #include "types/list/list.h"
 
 #include "base/alloc.h"
+#include "types/defrag.h"
 #include "types/list/list_walk.h"
 
 namespace kvasir {
@@ -53,7 +54,8 @@ void try_listpack(Collection& c, const ListNodeLimit& limit) {
 
 }  // namespace
 
-const CollectionOps kListOps = {duplicate, destroy, free_effort, bytes, mix, walk_effort, open_walk, walked};
+const CollectionOps kListOps = {duplicate,   destroy,   free_effort, bytes,      mix,
+                                walk_effort, open_walk, walked,      list_defrag};
 
 Collection list_make(size_t room) {
   return {Encoding::kListpack, Listpack::make(Listpack::kEmpty + room).data()};

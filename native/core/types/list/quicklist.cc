@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/lzf.h"
+#include "base/relocator.h"
 #include "types/list/list_walk.h"
 
 namespace kvasir {
@@ -148,6 +149,18 @@ void* Quicklist::dissolve(Quicklist* q, const ListNodeLimit& limit) {
   return listpack;
 }
 
+bool Quicklist::defrag_node(bool first, Relocator& relocator) {
+  Node* n = first ? head_ : defrag_next_;
+  if (n == nullptr) return false;
+  n = relocator.relocate(n);
+  (n->prev == nullptr ? head_ : n->prev->next) = n;
+  (n->next == nullptr ? tail_ : n->next->prev) = n;
+  n->data = n->plain && !n->compressed ? relocator.relocate_buffer(static_cast<StrBuf*>(n->data))
+                                       : relocator.relocate(n->data);
+  defrag_next_ = n->next;
+  return defrag_next_ != nullptr;
+}
+
 // ------------------------------------------------------------------ compression
 
 Slice Quicklist::image(const Node* n) {
@@ -246,6 +259,7 @@ void Quicklist::link(Node* beside, Node* n, bool after) {
 }
 
 void Quicklist::unlink_and_free(Node* n) {
+  if (defrag_next_ == n) defrag_next_ = n->next;
   walks.leaving(n);
   (n->prev == nullptr ? head_ : n->prev->next) = n->next;
   (n->next == nullptr ? tail_ : n->next->prev) = n->prev;

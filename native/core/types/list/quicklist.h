@@ -107,6 +107,8 @@ class Quicklist {
   // The listpack of the only node if it is packed and within these limits: it is the caller's, and the
   // quicklist is destroyed. nullptr: nothing happened.
   static void* dissolve(Quicklist* q, const ListNodeLimit& limit);
+  // Relocates the first node, or the one after that of the previous call. Returns false after the last.
+  bool defrag_node(bool first, Relocator& relocator);
 
   Walks<ListWalk> walks;
 
@@ -155,6 +157,7 @@ class Quicklist {
 
   Node* head_ = nullptr;
   Node* tail_ = nullptr;
+  Node* defrag_next_ = nullptr;  // kept here because finding a node by its index takes linear time
   size_t count_ = 0;
   uint32_t nodes_ = 0;
   int16_t fill_;

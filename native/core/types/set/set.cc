@@ -4,6 +4,7 @@
 
 #include "base/alloc.h"
 #include "base/numbers.h"
+#include "types/defrag.h"
 #include "types/table_walk.h"
 
 namespace kvasir {
@@ -332,7 +333,8 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kSetOps = {duplicate,   destroy,   free_effort, bytes,       mix,
-                               walk_effort, open_walk, walked,      table_stats, prefetch_member};
+const CollectionOps kSetOps = {duplicate,  destroy,     free_effort,    bytes,
+                               mix,        walk_effort, open_walk,      walked,
+                               set_defrag, table_stats, prefetch_member};
 
 }  // namespace kvasir

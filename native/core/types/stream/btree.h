@@ -24,8 +24,10 @@
 #include <cstdint>
 #include <cstring>
 #include <type_traits>
+#include <utility>
 
 #include "base/alloc.h"
+#include "base/relocator.h"
 
 namespace kvasir {
 
@@ -44,6 +46,7 @@ class BTree {
   class Place {
    public:
     Place() = default;
+    bool operator==(const Place&) const = default;
     explicit operator bool() const { return leaf_ != nullptr; }
     [[nodiscard]] const Key& key() const { return leaf_->keys()[at_]; }
     [[nodiscard]] const Value& value() const { return leaf_->values()[at_]; }
@@ -106,6 +109,29 @@ class BTree {
   Place insert(const Key& key, const Value& value, bool* inserted = nullptr);
   // False: it is not there.
   bool erase(const Probe& probe);
+  // Replaces a key that is there by the equal one that make() returns. make() may invalidate the old key and
+  // the probe.
+  template <class F>
+  void replace_key(const Probe& probe, const F& make) {
+    Path path;
+    Leaf* const leaf = descend(&path, probe);
+    const unsigned at = lower(leaf, probe);
+    leaf->keys()[at] = make();
+    if (at == 0 && height_ > 0) set_key(&path, height_ - 1, leaf->keys()[0]);
+  }
+  // Relocates the leaf of the probe with its ancestors. Returns its first element and that of the next leaf.
+  std::pair<Place, Place> defrag_leaf(const Probe& probe, Relocator& relocator) {
+    if (root_ == nullptr) return {};
+    void** link = &root_;
+    for (unsigned level = 0; level < height_; level++) {
+      auto* const inner = static_cast<Inner*>(*link = relocator.relocate(*link));
+      link = &inner->children[child_for(inner, probe)];
+    }
+    auto* const leaf = static_cast<Leaf*>(*link = relocator.relocate(*link));
+    (leaf->prev != nullptr ? leaf->prev->next : first_) = leaf;
+    (leaf->next != nullptr ? leaf->next->prev : last_) = leaf;
+    return {Place(leaf, 0), Place(leaf->next, 0)};
+  }
 
  private:
   static constexpr unsigned kLeafMax = 64;

@@ -47,6 +47,10 @@ class DeliveryOrder {
     stamps_.erase(id);
   }
 
+  // Relocate one leaf of a tree and advance *at. At the end they reset *at and return false.
+  bool defrag_stamps(StreamId* at, Relocator& relocator);
+  bool defrag_ids(StreamId* at, Relocator& relocator);
+
  private:
   BTree<StampTraits> ids_;
   BTree<StreamIdTraits<Stamp>> stamps_;

@@ -4,6 +4,7 @@
 #include <new>
 
 #include "base/alloc.h"
+#include "types/defrag.h"
 #include "types/stream/stream_walk.h"
 
 namespace kvasir {
@@ -413,7 +414,7 @@ void mix(CollectionView c, Sha1::Digest* digest) {
 
 }  // namespace
 
-const CollectionOps kStreamOps = {duplicate, destroy,     free_effort, bytes,
-                                  mix,       walk_effort, open_walk,   walked};
+const CollectionOps kStreamOps = {duplicate,   destroy,   free_effort, bytes,        mix,
+                                  walk_effort, open_walk, walked,      stream_defrag};
 
 }  // namespace kvasir

@@ -46,6 +46,8 @@ class Stream {
   [[nodiscard]] Stream* duplicate() const;
   [[nodiscard]] size_t free_effort() const;
   [[nodiscard]] size_t bytes(size_t samples) const;
+  // One step of CollectionOps::defrag.
+  bool defrag(DefragCursor& cursor, Relocator& relocator);
 
   // --- entries ---
   // More text than this does not fit into a node.

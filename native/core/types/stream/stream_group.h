@@ -66,6 +66,7 @@ using Consumers = BTree<NamedTraits<Consumer>>;
 
 class DeliveryOrder;
 class GroupWalk;
+struct DefragCursor;
 
 class StreamGroup {
  public:
@@ -79,6 +80,8 @@ class StreamGroup {
   [[nodiscard]] size_t bytes(size_t samples) const;
   // How much work destroying is, in allocations.
   [[nodiscard]] size_t free_effort() const;
+  // One step of CollectionOps::defrag.
+  bool defrag(DefragCursor& cursor, Relocator& relocator);
 
   [[nodiscard]] const Consumers& consumers() const { return consumers_; }
   [[nodiscard]] const PendingEntries& pending() const { return pending_; }

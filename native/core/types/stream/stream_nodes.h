@@ -96,6 +96,8 @@ class StreamNodes {
   void set(const Place& node, const Listpack& lp);
   // Takes a node out; its listpack is the caller's.
   void erase(const Place& node);
+  // Relocates some nodes from *id on and advances *id. At the end it resets *id and returns false.
+  bool defrag(StreamId* id, Relocator& relocator);
 
  private:
   // How many nodes more a radix tree has with this id, which is not among ours.

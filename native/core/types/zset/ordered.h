@@ -1,9 +1,9 @@
 // Members in the order of (score, bytes): a B+-tree that counts.
 //
-// A member is one allocation, owned by whoever uses the tree, and never moves. Leaves hold the scores and the
-// pointers of their members in two arrays, so that a search among scores reads the leaf and nothing else;
-// only equal scores need the members' bytes. Inner nodes hold for each child its number of members, and the
-// score and the pointer of its smallest member.
+// A member is one allocation, owned by whoever uses the tree, and moves only in defrag(). Leaves hold the
+// scores and the pointers of their members in two arrays, so that a search among scores reads the leaf and
+// nothing else; only equal scores need the members' bytes. Inner nodes hold for each child its number of
+// members, and the score and the pointer of its smallest member.
 //
 //   keys[i] of an inner node is the smallest member below children[i], sizes[i] their number.         (I1)
 //   Leaves are linked in order, and none is empty.                                                     (I2)
@@ -24,6 +24,7 @@
 
 #include "base/alloc.h"
 #include "base/prefetch.h"
+#include "base/relocator.h"
 #include "base/slice.h"
 #include "types/member.h"
 
@@ -88,6 +89,10 @@ class OrderedMembers {
   void remove_range(size_t first, size_t end, F&& gone);
   // Makes an empty tree of members that are in order.
   void fill(std::span<ScoredMember* const> members);
+  // Relocates the leaf of *rank with its ancestors, and advances *rank past it. At the end it resets *rank
+  // and returns false. visit(ScoredMember*) returns the address, new or old, of each member of the leaf.
+  template <class F>
+  bool defrag(size_t* rank, Relocator& relocator, const F& visit);
 
   // rank < size().
   [[nodiscard]] Place at(size_t rank) const;
@@ -249,6 +254,29 @@ void OrderedMembers::remove_range(size_t first, size_t end, F&& gone) {
     gone(std::span<ScoredMember* const>(part, n));
     left -= n;
   }
+}
+
+template <class F>
+bool OrderedMembers::defrag(size_t* rank, Relocator& relocator, const F& visit) {
+  if (*rank >= size_) {
+    *rank = 0;
+    return false;
+  }
+  Path path;
+  size_t at = *rank;
+  Leaf* const leaf = relocator.relocate(descend_to(&path, &at));
+  void** link = &root_;
+  for (unsigned level = 0; level < height_; level++) {
+    *link = path.node[level] = relocator.relocate(path.node[level]);
+    link = &path.node[level]->children[path.child[level]];
+  }
+  *link = leaf;
+  (leaf->prev != nullptr ? leaf->prev->next : first_) = leaf;
+  if (leaf->next != nullptr) leaf->next->prev = leaf;
+  for (ScoredMember*& m : std::span(leaf->members(), leaf->count)) m = visit(m);
+  if (height_ > 0) set_key(&path, height_ - 1, leaf->scores()[0], leaf->members()[0]);
+  *rank += leaf->count - at;
+  return true;
 }
 
 }  // namespace kvasir

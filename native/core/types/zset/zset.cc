@@ -10,6 +10,7 @@
 #include "base/alloc.h"
 #include "base/numbers.h"
 #include "base/prefetch.h"
+#include "types/defrag.h"
 #include "types/zset/zset_builder.h"
 #include "types/zset/zset_walk.h"
 
@@ -480,7 +481,8 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kZsetOps = {duplicate,   destroy,   free_effort, bytes,       mix,
-                                walk_effort, open_walk, walked,      table_stats, prefetch_member};
+const CollectionOps kZsetOps = {duplicate,   destroy,     free_effort,    bytes,
+                                mix,         walk_effort, open_walk,      walked,
+                                zset_defrag, table_stats, prefetch_member};
 
 }  // namespace kvasir

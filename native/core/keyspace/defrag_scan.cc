@@ -1,0 +1,98 @@
+#include "keyspace/defrag_scan.h"
+
+#include "base/clock.h"
+#include "keyspace/value.h"
+
+namespace kvasir {
+
+void DefragScan::restart() {
+  db_ = slot_ = 0;
+  dict_ = KeyIndex::kAll;
+  index_ = 0;
+  skipped_ = false;
+  unfinished_.clear();
+}
+
+bool DefragScan::step(uint64_t until_us) {
+  if (db_ == keyspace_.databases()) return false;
+  Database& db = keyspace_.db(db_);
+  while (slot_ < db.slot_count() && db.slot(slot_) == nullptr) slot_++;
+  if (!unfinished_.empty()) {
+    step_unfinished(db, until_us);
+  } else if (slot_ < db.slot_count()) {
+    step_slot(db, *db.mutable_slot(slot_), until_us);
+  } else if (!db.hash_deadlines_.defrag(&index_, relocator)) {
+    db_++;
+    slot_ = 0;
+  }
+  return true;
+}
+
+void DefragScan::step_slot(Database& db, SlotDicts& dicts, uint64_t until_us) {
+  if (dict_ == KeyIndex::kAll) {
+    const auto visit_entry = [&](Entry* e) { return visit(db, dicts, e, until_us); };
+    if (!dicts.keys.defrag(&index_, relocator, visit_entry)) dict_ = KeyIndex::kExpiring;
+  } else if (!dicts.expires.defrag(&index_, relocator)) {
+    dict_ = KeyIndex::kAll;
+    slot_++;
+  }
+}
+
+void DefragScan::step_unfinished(Database& db, uint64_t until_us) {
+  UnfinishedKey& key = unfinished_.back();
+  const EntrySlot slot = db.find_slot(keyspace_.ref(key.name));
+  const uint64_t hits = relocator.hits;
+  const bool more =
+      slot && may_scan_collection(*slot.get()) && scan_collection(slot.get(), key.cursor, until_us);
+  key.moved = key.moved || relocator.hits != hits;
+  if (more) return;
+  count_key(key.moved);
+  unfinished_.pop_back();
+}
+
+// A move keeps the walk bits, so a snapshot that has yet to reach the entry is not affected.
+Entry* DefragScan::visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t until_us) {
+  const uint64_t hits = relocator.hits;
+  if (relocator.should_move(e)) e = move_entry(db, dicts, e);
+  if (e->has_buffer()) {
+    e->set_buffer(relocator.relocate_buffer(e->buffer()));
+  } else if (may_scan_collection(*e)) {
+    e->set_pointer(relocator.relocate(e->pointer<void>()));
+    if (DefragCursor cursor; scan_collection(e, cursor, until_us)) {
+      unfinished_.push_back({e->key().str(), std::move(cursor), relocator.hits != hits});
+      return e;
+    }
+  }
+  count_key(relocator.hits != hits);
+  return e;
+}
+
+Entry* DefragScan::move_entry(Database& db, SlotDicts& dicts, Entry* e) {
+  EntrySlot expiring;
+  if (e->has_expiry_slot()) expiring = dicts.expires.find_slot(e->key(), hash_bytes(e->key()));
+  const bool filed = e->type() == Type::kHash && e->encoding() == Encoding::kHashtable &&
+                     FiledHash::deadline(e) != kNoExpiry;
+  if (filed) db.hash_deadlines_.remove(e, FiledHash::deadline(e));
+  e = relocator.move(e);
+  if (filed) db.hash_deadlines_.add(e);
+  if (expiring) expiring.set(e);
+  return e;
+}
+
+// A snapshot points into the collections that it has open.
+bool DefragScan::may_scan_collection(const Entry& e) {
+  if (e.type() == Type::kString) return false;
+  const bool open = value_walked(e);
+  skipped_ = skipped_ || open;
+  return !open;
+}
+
+bool DefragScan::scan_collection(Entry* e, DefragCursor& cursor, uint64_t until_us) {
+  const uint64_t before = relocator.visited();
+  while (value_ops(e->type())->defrag(e->collection(), cursor, relocator)) {
+    if (relocator.visited() - before >= max_fields || mono_us() >= until_us) return true;
+  }
+  return false;
+}
+
+}  // namespace kvasir
