@@ -6,6 +6,7 @@ import { formatAddress, parseAddress } from '../client/address.js';
 import { dial } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 import { type AccessOptions, accessOf, addTlsOptions } from './access.js';
+import { runTool } from './exit-code.js';
 import type { Terminal } from './server.js';
 
 /** The server sees this process as its client, so another address would defeat its protected mode. */
@@ -19,15 +20,9 @@ export function addConsoleCommand(program: Command, terminal: Terminal): void {
     .description('serve the web console for a Kvasir or Valkey server; sign in from the browser')
     .argument('[host:port]', 'the server, or any node of a cluster', '127.0.0.1:6379')
     .option('--http-port <port>', `port of the console on ${HOST}; 0 for any free port`, '9121')
-    .action(async (target: string, options: ConsoleOptions) => {
-      try {
-        await serveConsole(target, options, terminal);
-      } catch (error) {
-        if (!(error instanceof ToolError)) throw error;
-        terminal.err(`error: ${error.message}\n`);
-        process.exitCode = 1;
-      }
-    });
+    .action((target: string, options: ConsoleOptions) =>
+      runTool(terminal.err, () => serveConsole(target, options, terminal)),
+    );
 }
 
 async function serveConsole(target: string, options: ConsoleOptions, terminal: Terminal): Promise<void> {

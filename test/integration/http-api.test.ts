@@ -100,7 +100,7 @@ test.skipIf(!valkey)('kvasir console serves the same for Valkey, and outlasts it
 test('kvasir console refuses a malformed address', () => {
   expect(spawnSync(process.execPath, ['bin/kvasir', 'console', '6379'], { encoding: 'utf8' })).toMatchObject({
     status: 1,
-    stderr: "error: '6379' is not host:port\n",
+    stderr: "'6379' is not host:port\n",
   });
 });
 
