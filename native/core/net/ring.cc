@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bitset>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -139,17 +140,16 @@ class Buffers {
     surplus_--;
     round_--;
     spare_.push_back(id);
-    madvise(at(id), Ring::kBuffer, MADV_DONTNEED);
+    in_use_.reset(id);
+    release_page(id);
   }
   void grow(uint32_t n) {
     surplus_ = 0;
     for (; n > 0 && round_ < kMostBuffers; n--) {
-      if (spare_.empty()) {
-        add(made_++);
-      } else {
-        add(spare_.back());
-        spare_.pop_back();
-      }
+      if (spare_.empty()) spare_.push_back(made_++);
+      in_use_.set(spare_.back());
+      add(spare_.back());
+      spare_.pop_back();
       round_++;
     }
     publish();
@@ -167,6 +167,15 @@ class Buffers {
   }
 
  private:
+  // The kernel discards whole pages, and a page may hold several buffers. All of them must be unused.
+  void release_page(uint16_t id) {
+    static const size_t per_page = std::max<size_t>(1, sysconf(_SC_PAGESIZE) / Ring::kBuffer);
+    const size_t first = id - id % per_page;
+    for (size_t i = first; i < first + per_page; i++) {
+      if (in_use_[i]) return;
+    }
+    madvise(at(first), per_page * Ring::kBuffer, MADV_DONTNEED);
+  }
   void add(uint16_t id) {
     // Not the whole entry: the first one holds the tail.
     Buffer& b = *entries_.find<Buffer>((tail_++ & (kMostBuffers - 1)) * sizeof(Buffer));
@@ -181,8 +190,9 @@ class Buffers {
   uint16_t tail_ = 0;
   uint16_t made_ = 0;
   std::vector<uint16_t> spare_;
-  uint32_t round_ = 0;    // that go round
-  uint32_t surplus_ = 0;  // thereof, those that need not
+  std::bitset<kMostBuffers> in_use_;  // with the kernel or lent
+  uint32_t round_ = 0;                // that go round
+  uint32_t surplus_ = 0;              // thereof, those that need not
   uint32_t lent_ = 0, peak_ = 0;
   bool lacking_ = false;
 };
