@@ -18,17 +18,28 @@ describe.skipIf(binary === undefined)('Lua edge cases', () => {
   });
   afterAll(() => Promise.all([kvasir.kill(), valkey.stop()]));
 
+  const runOnBoth = (source: string) =>
+    Promise.all(clients.map((client) => client.send('EVAL', source, 0, ...'abcdefghijk')));
+
   async function compare(source: string): Promise<void> {
-    const [ours, theirs] = await Promise.all(
-      clients.map((client) => client.send('EVAL', source, 0, ...'abcdefghijk')),
-    );
+    const [ours, theirs] = await runOnBoth(source);
     expect(ours).toEqual(theirs);
   }
 
   const EDIT = 'table.insert(t, 0) table.remove(t, 1) table.insert(t, 2, 0)';
 
-  // has(i) goes through all patterns of holes in 11 elements. Lua reuses the hash nodes of nil values depending on their
-  // hashes, so a few percent of sparse tables differ after more edits than these (docs/scripting.md).
+  /** has(i) goes through all patterns of holes in 11 elements. */
+  const lengthsAfter = (build: string) => `
+      local lengths = {}
+      for pattern = 0, 2047 do
+        local function has(i) return bit.band(pattern, 2 ^ (i - 1)) > 0 or nil end
+        local t = {}
+        ${build}
+        assert(t[#t + 1] == nil and (#t == 0 or t[#t] ~= nil), 'not a border')
+        lengths[#lengths + 1] = pattern .. ' ' .. #t
+      end
+      return lengths`;
+
   test.each([
     "local s = '\\155' for i = 1, 11 do s = s .. (has(i) and '\\1' or '\\192') end t = cmsgpack.unpack(s)",
     'for i = 1, 11 do t[i] = has(i) end',
@@ -40,17 +51,31 @@ describe.skipIf(binary === undefined)('Lua edge cases', () => {
     `for i = 1, 11 do t[i] = i end for i = 1, 11 do t[i] = has(i) end ${EDIT}`,
     `t = cjson.decode('[1,2,3,4,5,6,7,8,9,10,11]') for i = 1, 11 do t[i] = has(i) end ${EDIT}`,
     "t = redis.call('mget', unpack(ARGV)) for i = 1, 11 do t[i] = has(i) end table.insert(t, 0)",
-  ])('the length of a table with holes: %s', (build) =>
-    compare(`
-      local lengths = {}
-      for pattern = 0, 2047 do
-        local function has(i) return bit.band(pattern, 2 ^ (i - 1)) > 0 or nil end
-        local t = {}
-        ${build}
-        lengths[#lengths + 1] = pattern .. ' ' .. #t
-      end
-      return lengths`),
-  );
+  ])('the length of a table with holes: %s', (build) => compare(lengthsAfter(build)));
+
+  // Tables that also have other keys than numbers are a known difference (docs/scripting.md).
+  test.each([
+    [
+      0,
+      "local s = '\\155' for i = 1, 11 do s = s .. (has(i) and '\\1' or '\\192') end t = cmsgpack.unpack(s)",
+    ],
+    [0, 'for i = 1, 11 do t[i] = has(i) end'],
+    [0, 'for i = 11, 1, -1 do t[i] = has(i) end'],
+    [0, 'for i = 1, 11 do if has(i) then t[i] = i end end'],
+    [0, 'for i = 11, 1, -1 do if has(i) then t[i] = i end end'],
+    [109, 't = {a = 1, b = 2, c = 3} for i = 1, 11 do if has(i) then t[i] = i end end'],
+    [
+      0,
+      't = {has(1), has(2), has(3), has(4), has(5), has(6)} for i = 7, 11 do if has(i) then t[i] = i end end',
+    ],
+    [0, "t = redis.call('mget', unpack(ARGV)) for i = 1, 11 do t[i] = has(i) end"],
+    [0, 'math.randomseed(pattern) for _ = 1, 30 do t[math.random(16)] = math.random(3) > 1 or nil end'],
+    [0, 'math.randomseed(pattern) for _ = 1, 150 do t[math.random(-3, 60)] = math.random(3) > 1 or nil end'],
+  ])('after further edits, %i of 2,048 lengths are another border: %s', async (differences, build) => {
+    const [ours, theirs] = (await runOnBoth(lengthsAfter(`${build} ${EDIT}`))) as string[][];
+    expect(ours).toHaveLength(2048);
+    expect(ours!.filter((length, i) => length !== theirs![i]).length).toBe(differences);
+  });
 
   const MUTUAL = 'local g local function f(n, ...) if n == 0 then return ... end return g(n - 1, ...) end';
 

@@ -8,6 +8,7 @@
 
 import { createHash } from 'node:crypto';
 import { outOfMemory, reserve } from './allocation.js';
+import { MAX_LAYOUT_ENTRIES, MAX_LAYOUT_RESIZES, NodeLayout } from './node-layout.js';
 import { capacityFor, IndexHistogram, isIndex, MAX_ITEMS } from './table-shape.js';
 import type { LuaValue } from './value.js';
 
@@ -42,7 +43,8 @@ export class LuaTable {
 
   /** The size of Lua's array part and the free nodes of its hash part (table-shape.ts). They only decide length(). */
   #arraySize = 0;
-  #hashRoom = 0;
+  /** A small hash part that has only ever had numeric keys is followed node by node. */
+  #hashRoom: number | NodeLayout = 0;
   /** The array may have holes, or the hash part indices. */
   #isSparse = false;
 
@@ -166,20 +168,22 @@ export class LuaTable {
 
   /** To be called before an assignment outside Lua's array part. A new key needs a free node there, even for nil. */
   #countInHashPart(key: LuaValue, old: LuaValue, value: LuaValue): void {
-    if (old !== undefined) {
-      if (value === undefined) this.#hashRoom++;
+    if (typeof this.#hashRoom !== 'number') {
+      if (typeof key !== 'number') this.#hashRoom = this.#hashRoom.freeNodes;
+      else if (old !== undefined || this.#hashRoom.place(key)) return;
+    }
+    if (typeof this.#hashRoom === 'number' && (old !== undefined || this.#hashRoom > 0)) {
+      this.#hashRoom += Number(old !== undefined) - Number(value !== undefined);
       return;
     }
-    if (this.#hashRoom === 0) {
-      this.#resizeParts(key);
-      if (isIndex(key) && key <= this.#arraySize) return;
-    }
-    if (value !== undefined) this.#hashRoom--;
+    this.#resizeParts(key);
+    if (!(isIndex(key) && key <= this.#arraySize)) this.#countInHashPart(key, old, value);
   }
 
   /** Sizes Lua's two parts for the present keys and a new one. */
   #resizeParts(key: LuaValue): void {
     const { items } = this;
+    const oldArraySize = this.#arraySize;
     let inArray = items.length + (typeof key === 'number' && key === items.length + 1 ? 1 : 0);
     this.#arraySize = capacityFor(inArray);
     if (this.#isSparse || (isIndex(key) && key > inArray)) {
@@ -188,8 +192,30 @@ export class LuaTable {
       ({ size: this.#arraySize, used: inArray } = indices.arrayPart());
     }
     const hashed = this.count() + 1 - inArray;
+    if (typeof key === 'number' && hashed > 0 && this.#layOut(capacityFor(hashed), oldArraySize)) return;
     // The caller counts the new key.
     this.#hashRoom = capacityFor(hashed) - hashed + (isIndex(key) && key <= this.#arraySize ? 0 : 1);
+  }
+
+  #hasNoHashedKeys(arraySize: number): boolean {
+    const inArray = ({ key, value }: Slot): boolean =>
+      value === undefined || (isIndex(key) && key <= arraySize);
+    return this.items.length <= arraySize && (this.#order?.every(inArray) ?? true);
+  }
+
+  /** Makes the layout of the resized hash part. False if the old layout is unknown, or too expensive to follow. */
+  #layOut(size: number, oldArraySize: number): boolean {
+    if (Math.max(oldArraySize, this.items.length + this.places) > MAX_LAYOUT_ENTRIES) return false;
+    const old = typeof this.#hashRoom === 'number' ? undefined : this.#hashRoom;
+    if (old === undefined ? !this.#hasNoHashedKeys(oldArraySize) : old.resizes === MAX_LAYOUT_RESIZES)
+      return false;
+    const layout = new NodeLayout(size, this, (old?.resizes ?? 0) + 1);
+    // Keys that have left the array part get their nodes first.
+    for (let key = this.#arraySize + 1; key <= oldArraySize; key++)
+      if (this.get(key) !== undefined) layout.place(key);
+    for (const key of old?.liveKeys() ?? []) if (!isIndex(key) || key > this.#arraySize) layout.place(key);
+    this.#hashRoom = layout;
+    return true;
   }
 
   #countIndices(): IndexHistogram {
@@ -205,8 +231,8 @@ export class LuaTable {
     if (this.#status !== undefined) this.#complete();
     const slot = this.#find(key);
     if (slot === undefined || slot.value === undefined) return false;
+    if (value === undefined) this.#countInHashPart(key, slot.value, value);
     slot.value = value;
-    if (value === undefined) this.#hashRoom++;
     return true;
   }
 
