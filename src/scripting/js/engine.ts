@@ -7,6 +7,7 @@ import { createContext, Script } from 'node:vm';
 import { openAddon } from '../../native/addon.js';
 import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
+import { isRangeError } from '../range-error.js';
 import { instrument, RESERVED } from './instrument.js';
 import { type Border, type Callback, type Packed, type Program, type Realm, realm } from './realm.js';
 
@@ -136,7 +137,7 @@ class Library {
           return true;
         } catch (cause) {
           // The library hears of that, and may catch it.
-          if (cause instanceof RangeError && cause.message.includes('call stack')) throw cause;
+          if (isRangeError(cause) && cause.message.includes('call stack')) throw cause;
           this.#stop = { cause };
           return false;
         }

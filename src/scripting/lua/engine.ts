@@ -11,6 +11,7 @@ import {
   LibraryError,
   type RegisteredFunction,
 } from '../program.js';
+import { isRangeError } from '../range-error.js';
 import { useMemoryCheck } from './allocation.js';
 import type { CallFrames } from './call-frames.js';
 import { protect } from './globals.js';
@@ -181,7 +182,7 @@ export class LuaEngine implements FunctionEngine {
       const [value] = this.#scripts.run(fn, args);
       return new ResultWriter(resp, this.#api.resp).write(value);
     } catch (error) {
-      return uncaught(error instanceof RangeError ? caught(error) : error);
+      return uncaught(isRangeError(error) ? caught(error) : error);
     } finally {
       this.#keys.value = undefined;
       this.#argv.value = undefined;

@@ -3,7 +3,7 @@
  * and only when an error is made. The script of a chunk has, as its name, the table for that; so it lives as long as the script.
  */
 
-import { isNativeError } from 'node:util/types';
+import { isRangeError } from '../range-error.js';
 import { displayName } from './lexer.js';
 import { numberText } from './number-text.js';
 import { LuaError, type LuaValue, type Position } from './value.js';
@@ -199,8 +199,7 @@ export const where = (): string => callSite().position;
  */
 export function caught(thrown: unknown): LuaError {
   if (thrown instanceof LuaError) return thrown;
-  // Not instanceof: under Jest this module and the compiled script live in different contexts.
-  if (isNativeError(thrown) && thrown.name === 'RangeError') {
+  if (isRangeError(thrown)) {
     if (thrown.message.startsWith('Maximum call stack')) return stackOverflow(thrown);
     // Strings, arrays and maps have a largest size.
     if (/^(Invalid|Map) /.test(thrown.message)) return new LuaError('not enough memory');

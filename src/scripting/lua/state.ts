@@ -1,6 +1,7 @@
 /** A Lua 5.1 as Valkey's scripts have it: its globals, and programs that see them. */
 
 import { compileFunction } from 'node:vm';
+import { isRangeError } from '../range-error.js';
 import { checked, reserve, useMemoryCheck } from './allocation.js';
 import type { CallFrames } from './call-frames.js';
 import { compile, type IMPORTS } from './compiler.js';
@@ -124,7 +125,7 @@ export class LuaState {
     try {
       return this.#evaluate(source, chunkName, env, coroutines, frames);
     } catch (error) {
-      if (!(error instanceof RangeError)) throw error;
+      if (!isRangeError(error)) throw error;
       throw new LuaError(`${displayName(chunkName)}: function or expression too complex`);
     }
   }
