@@ -4,11 +4,10 @@
  * Invariant: the data plane has every user as it is here; whoever changes one pushes it.
  */
 
-import { readFileSync } from 'node:fs';
-import { toPath } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
+import { readTextFile } from '../base/text-file.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
@@ -133,7 +132,7 @@ export class Acl {
     const file = this.#options.config.str('aclfile');
     let text: string;
     try {
-      text = readFileSync(toPath(this.#path(file)), 'latin1');
+      text = readTextFile(this.#path(file));
     } catch (error) {
       return `Error loading ACLs, opening file '${file}': ${strerror(error)}`;
     }

@@ -1,11 +1,8 @@
 /** ACL files: a user a line, as ACL LIST shows it. */
 
 import { randomBytes } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { toPath } from '../base/bytes.js';
-import { strerror } from '../base/errno.js';
-import { syncDirectory } from '../base/sync-directory.js';
+import { trimBytes } from '../base/bytes.js';
+import { type ReplaceStep, replaceTextFile } from '../base/text-file.js';
 import { joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
 import { User } from './user.js';
@@ -17,7 +14,7 @@ export function parseAclFile(text: string, file: string, context: RuleContext): 
   const users = new Map<string, User>();
   let errors = '';
   for (const [i, raw] of text.split('\n').entries()) {
-    const line = raw.replace(/^[ \t\r]+|[ \t\r]+$/g, '');
+    const line = trimBytes(raw, ' \t\r');
     if (line === '') continue;
     const place = `${file}:${i + 1}`;
     const [keyword, name, ...args] = line.split(' ');
@@ -40,7 +37,7 @@ function applyLine(user: User, args: readonly string[], place: string): string {
   let errors = '';
   let first = true;
   for (const raw of rules) {
-    const rule = raw.replace(/^[\t\r]+|[\t\r]+$/g, '');
+    const rule = trimBytes(raw, '\t\r');
     const error = user.apply(rule);
     if (error === 'unknown') {
       // It cannot be a secret.
@@ -54,27 +51,17 @@ function applyLine(user: User, args: readonly string[], place: string): string {
   return errors;
 }
 
+const FAILURES: Record<ReplaceStep, string> = {
+  open: 'Opening temp ACL file',
+  write: 'Writing ACL file',
+  sync: 'Syncing ACL file',
+  rename: 'Renaming ACL file',
+  syncDirectory: 'Syncing ACL directory',
+};
+
 /** Puts the text in place of the file, whole or not at all. Returns what failed and why, or null. */
 export function writeAclFile(path: string, text: string): string | null {
-  const temporary = toPath(`${path}.tmp-${process.pid}-${randomBytes(4).toString('hex')}`);
-  let step = 'Opening temp ACL file';
-  try {
-    const fd = openSync(temporary, 'wx', 0o644);
-    try {
-      step = 'Writing ACL file';
-      writeFileSync(fd, text, 'latin1');
-      step = 'Syncing ACL file';
-      fsyncSync(fd);
-    } finally {
-      closeSync(fd);
-    }
-    step = 'Renaming ACL file';
-    renameSync(temporary, toPath(path));
-    step = 'Syncing ACL directory';
-    syncDirectory(toPath(dirname(path)));
-    return null;
-  } catch (error) {
-    rmSync(temporary, { force: true });
-    return `${step} for ACL SAVE: ${strerror(error)}`;
-  }
+  const temporary = `${path}.tmp-${process.pid}-${randomBytes(4).toString('hex')}`;
+  const failure = replaceTextFile(path, text, { temporary, exclusive: true });
+  return failure && `${FAILURES[failure.step]} for ACL SAVE: ${failure.reason}`;
 }

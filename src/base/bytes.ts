@@ -64,3 +64,12 @@ export function asciiUpper(bytes: string): string {
 export function oneLine(bytes: string): string {
   return TO_ONE_LINE.apply(bytes);
 }
+
+/** Removes `characters` from both ends. A regular expression for the end takes quadratic time. */
+export function trimBytes(bytes: string, characters: string): string {
+  let from = 0;
+  let to = bytes.length;
+  while (from < to && characters.includes(bytes[from]!)) from++;
+  while (from < to && characters.includes(bytes[to - 1]!)) to--;
+  return bytes.slice(from, to);
+}

@@ -139,7 +139,11 @@ export function appendLine(logfile: string, line: Uint8Array): void {
       }
     }
   } finally {
-    if (fd !== 1) closeSync(fd);
+    try {
+      if (fd !== 1) closeSync(fd);
+    } catch {
+      // A network file system reports a failed write here.
+    }
   }
 }
 

@@ -3,11 +3,17 @@
  * one; and it is ours alone as long as the server runs. The lock is on the file, not on its name: what is to take its
  * place is locked before it does.
  */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, unlinkSync, writeSync } from 'node:fs';
-import { toPath } from '../base/bytes.js';
-import { errorCode, strerror } from '../base/errno.js';
-import { syncDirectory } from '../base/sync-directory.js';
+import { strerror } from '../base/errno.js';
+import { type ReplaceStep, readTextFile, replaceTextFile } from '../base/text-file.js';
 import { joinPath } from '../config/directory.js';
+
+const FAILURES: Record<ReplaceStep, string> = {
+  open: 'Could not open temp cluster config file',
+  write: 'Failed to write tmp cluster config file',
+  sync: 'Could not sync tmp cluster config file',
+  rename: 'Could not rename tmp cluster config file',
+  syncDirectory: 'Could not sync cluster config file dir',
+};
 
 /** Why the file cannot be had, in the words of the log. */
 export class NodesFileError extends Error {}
@@ -23,7 +29,7 @@ export class NodesFile {
 
   /** Paths are latin1 bytes; directory is absolute. */
   constructor(
-    private readonly directory: string,
+    directory: string,
     readonly name: string,
     private readonly around: NodesFileSurroundings,
   ) {
@@ -45,47 +51,24 @@ export class NodesFile {
     }
     if (error !== '') throw new NodesFileError(`Can't open ${name} in order to acquire a lock: ${error}`);
     try {
-      return readFileSync(toPath(this.#path), 'latin1') || null;
+      return readTextFile(this.#path) || null;
     } catch (failure) {
       throw new NodesFileError(`Loading the cluster node config from ${name}: ${strerror(failure)}`);
     }
   }
 
-  /** null, or the text of errno; then the old file is in its place still, and the log tells what failed. */
+  /** null, or the text of errno; the log tells what failed. */
   save(text: string, fsync: boolean): string | null {
     const temporary = `${this.#path}.tmp-${process.pid}-${Date.now()}`;
-    const bytes = Buffer.from(text, 'latin1');
-    let doing = 'Could not open temp cluster config file';
-    let fd = -1;
-    try {
-      fd = openSync(toPath(temporary), 'w', 0o644);
-      doing = 'Failed to write tmp cluster config file';
-      for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at);
-      doing = 'Could not sync tmp cluster config file';
-      if (fsync) fsyncSync(fd);
-      const locked = this.around.lock(temporary);
-      if (locked !== '') throw new Error(locked);
-      doing = 'Could not rename tmp cluster config file';
-      renameSync(toPath(temporary), toPath(this.#path));
-      doing = 'Could not sync cluster config file dir';
-      if (fsync) syncDirectory(toPath(this.directory));
-      return null;
-    } catch (error) {
-      const reason = strerror(error);
-      this.around.warn(`${doing}: ${reason}`);
-      remove(temporary);
-      return reason;
-    } finally {
-      if (fd >= 0) closeSync(fd);
-    }
-  }
-}
-
-function remove(path: string): void {
-  try {
-    unlinkSync(toPath(path));
-  } catch (error) {
-    // It may never have come to be, or is in its place already.
-    if (errorCode(error) !== 'ENOENT') throw error;
+    const beforeRename = (): void => {
+      const error = this.around.lock(temporary);
+      if (error !== '') throw new Error(error);
+    };
+    const failure = replaceTextFile(this.#path, text, { temporary, sync: fsync, beforeRename });
+    if (failure === null) return null;
+    // The lock has moved to the temporary file.
+    if (failure.step === 'rename') this.around.lock(this.#path);
+    this.around.warn(`${FAILURES[failure.step]}: ${failure.reason}`);
+    return failure.reason;
   }
 }

@@ -4,7 +4,7 @@
 // refused, or a hook that applies one fails, every parameter of the call has its old value again, and the hooks that
 // belong to the call have run once more on the old values. Listeners of onChange hear only of changes that hold.
 
-import { asciiLower, cString } from '../base/bytes.js';
+import { asciiLower, cString, oneLine, trimBytes } from '../base/bytes.js';
 import { globMatch, hasWildcard } from '../base/glob.js';
 import { ProcessDirectory, type WorkingDirectory } from './directory.js';
 import { notApplicableNotices } from './not-applicable.js';
@@ -83,7 +83,7 @@ const LOADING = 'LOADING Valkey is loading the dataset in memory';
 
 /** Error texts are one line, whatever the client put into them. */
 function errorLine(text: string): string {
-  return text.replace(/^[\r\n]+|[\r\n]+$/g, '').replace(/[\r\n]/g, ' ');
+  return oneLine(trimBytes(text, '\r\n'));
 }
 
 function setFailed(name: string, reason: string): string {

@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { fromUtf8, toPath, toUtf8, trimBytes } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
 
 export interface WorkingDirectory {
@@ -112,7 +112,7 @@ export function joinPath(directory: string, path: string): string {
 
 /** An absolute form of the path of a configuration file: trimmed, and leading `../` resolved. */
 export function absolutePath(directory: string, path: string): string {
-  let rest = path.replace(/^[ \r\n\t]+|[ \r\n\t]+$/g, '');
+  let rest = trimBytes(path, ' \r\n\t');
   let base = directory.endsWith('/') ? directory : `${directory}/`;
   if (rest.startsWith('/')) return rest;
   while (rest.startsWith('../')) {

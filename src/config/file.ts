@@ -5,8 +5,9 @@
 // back, since a server does not start from half a configuration.
 
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { asciiLower, cString, fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
+import { asciiLower, cString, fromUtf8, toPath, toUtf8, trimBytes } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
+import { normalizeText, readTextFile } from '../base/text-file.js';
 import { type Config, findParameter } from './config.js';
 import { absolutePath, joinPath } from './directory.js';
 import { expandWildcard, isWildcard } from './include.js';
@@ -139,7 +140,7 @@ export function loadConfig(config: Config, sources: Sources, directives: Directi
   if (config.file !== null) text.addFiles(config, config.file);
   if (stdin) {
     config.log('notice', 'Reading config from stdin');
-    text.add('standard input', (sources.readStdin ?? readStandardInput)());
+    text.add('standard input', normalizeText((sources.readStdin ?? readStandardInput)()));
   }
   text.add('the command line', `\n${options}`);
   new Loader(config, directives).load(text, 0);
@@ -193,7 +194,7 @@ class SourceText {
       number++;
       const start = this.#starts.findLast((each) => each.offset <= offset)!;
       // The line break in front of the options is the file's, so that its last line has one.
-      yield { source: start.source, line: number, text: raw.replace(/^[ \t\r]+|[ \t\r]+$/g, '') };
+      yield { source: start.source, line: number, text: trimBytes(raw, ' \t\r') };
       offset += raw.length + 1;
     }
   }
@@ -201,7 +202,7 @@ class SourceText {
 
 function readConfigFile(path: string, shown: string): string {
   try {
-    return readFileSync(toPath(cString(path)), 'latin1');
+    return readTextFile(cString(path));
   } catch (error) {
     // C opens a directory and reads nothing from it.
     if (errorCode(error) === 'EISDIR') return '';

@@ -18,7 +18,7 @@ const units: Readonly<Record<string, bigint>> = {
 
 /** Digits and an optional unit, case-insensitive. The product wraps at 64 bits. Null where it is no memory value. */
 export function parseMemory(text: string): bigint | null {
-  const match = /^([0-9]*)([a-z]*)$/i.exec(text);
+  const match = /^([0-9]*)([a-z]{0,2})$/i.exec(text);
   if (!match) return null;
   const digits = match[1]!;
   const unit = units[match[2]!.toLowerCase()];
@@ -45,7 +45,9 @@ export function parseLoose(text: string, base: 8 | 10 = 10): { value: bigint; ov
     text,
   );
   if (!match) return null;
-  const magnitude = BigInt(base === 8 ? `0o${match[2]}` : match[2]!);
+  // BigInt() is slow on long input, and 24 digits overflow in either base.
+  const digits = `0${match[2]!.replace(/^0+/, '').slice(0, 24)}`;
+  const magnitude = BigInt(base === 8 ? `0o${digits}` : digits);
   const value = match[1] === '-' ? -magnitude : magnitude;
   if (value > INT64_MAX) return { value: INT64_MAX, overflow: true };
   if (value < INT64_MIN) return { value: INT64_MIN, overflow: true };
@@ -56,7 +58,7 @@ export function parseLoose(text: string, base: 8 | 10 = 10): { value: bigint; ov
 export function parseDouble(text: string): number | null {
   const infinity = /^([+-]?)inf(inity)?$/i.exec(text);
   if (infinity) return infinity[1] === '-' ? -Infinity : Infinity;
-  if (!/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)(e[+-]?[0-9]+)?$/i.test(text)) return null;
+  if (!/^[+-]?([0-9]+(\.[0-9]*)?|\.[0-9]+)(e[+-]?[0-9]+)?$/i.test(text)) return null;
   const value = Number(text);
   if (!Number.isFinite(value)) return null;
   if (value === 0 && /[1-9]/.test(text.replace(/e.*$/i, ''))) return null;

@@ -11,6 +11,9 @@ const printed: Readonly<Record<string, string>> = {
   '\x07': '\\a',
   '\b': '\\b',
 };
+/** replace() keeps a list of all its matches. */
+const QUOTED_AT_ONCE = 1 << 16;
+const PLAIN_RUN = /[^\0\t\n\r "'\\]+/y;
 
 /**
  * Splits a line into words. Double quotes know \n \r \t \b \a \xHH and \<char>, single quotes only \'. A quoted part
@@ -29,6 +32,13 @@ export function splitWords(line: string): string[] | null {
       if (at >= end) {
         if (quote !== '') return null;
         break;
+      }
+      // V8 spends 32 bytes on every piece that is appended.
+      PLAIN_RUN.lastIndex = at;
+      if (PLAIN_RUN.test(line)) {
+        word += line.slice(at, PLAIN_RUN.lastIndex);
+        at = PLAIN_RUN.lastIndex;
+        continue;
       }
       const c = line[at]!;
       if (quote === '"' && c === '\\' && at + 1 < end) {
@@ -64,12 +74,10 @@ export function splitWords(line: string): string[] | null {
 
 /** The double-quoted form that splitWords reads back to the same bytes. */
 export function quote(bytes: string): string {
+  const escapeByte = (c: string): string =>
+    printed[c] ?? `\\x${c.charCodeAt(0).toString(16).padStart(2, '0')}`;
   let out = '"';
-  for (const c of bytes) {
-    const code = c.charCodeAt(0);
-    if (printed[c] !== undefined) out += printed[c];
-    else if (code >= 0x20 && code < 0x7f) out += c;
-    else out += `\\x${code.toString(16).padStart(2, '0')}`;
-  }
+  for (let at = 0; at < bytes.length; at += QUOTED_AT_ONCE)
+    out += bytes.slice(at, at + QUOTED_AT_ONCE).replace(/[^ -~]|["\\]/g, escapeByte);
   return `${out}"`;
 }

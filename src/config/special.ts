@@ -177,19 +177,17 @@ export const ALL_KEYSPACE_EVENTS = [...'g$lshzxetd'].reduce(
   0,
 );
 
+const UNKNOWN_EVENT_CLASS = new RegExp(`[^A${Object.keys(keyspaceEventBits).join('')}]`);
+
 export const keyspaceEvents: Codec<number> = {
   multiple: false,
   default: 0,
   parse(words): Parsed<number> {
-    let bits = 0;
-    for (const letter of cString(words[0]!)) {
-      const bit =
-        letter === 'A'
-          ? ALL_KEYSPACE_EVENTS
-          : Object.entries(keyspaceEventBits).find(([l]) => l === letter)?.[1];
-      if (bit === undefined) return { error: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'." };
-      bits |= bit;
-    }
+    const letters = cString(words[0]!);
+    if (UNKNOWN_EVENT_CLASS.test(letters))
+      return { error: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'." };
+    let bits = letters.includes('A') ? ALL_KEYSPACE_EVENTS : 0;
+    for (const [letter, bit] of Object.entries(keyspaceEventBits)) if (letters.includes(letter)) bits |= bit;
     return { value: bits };
   },
   format(bits) {

@@ -1,7 +1,7 @@
 // Validity of single values beyond their type. Null: valid.
 
 import { isIPv4, isIPv6 } from 'node:net';
-import { cString } from '../base/bytes.js';
+import { cString, trimBytes } from '../base/bytes.js';
 import type { Surroundings, Verdict } from './parameter.js';
 
 const MAX_IP_LENGTH = 45;
@@ -97,7 +97,7 @@ export function expandTitle(template: string, variables: Readonly<Record<string,
     out += variables[name]!;
     at = close + 1;
   }
-  return out.replace(/^ +| +$/g, '');
+  return trimBytes(out, ' ');
 }
 
 export function titleTemplate(value: string, around: Surroundings): Verdict {

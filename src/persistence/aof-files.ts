@@ -4,23 +4,12 @@
  *
  * Paths are latin1 bytes. Those that are logged are as the configuration has them; `root` makes them absolute.
  */
-import {
-  closeSync,
-  constants,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  statSync,
-  truncateSync,
-  writeSync,
-} from 'node:fs';
+import { constants, mkdirSync, readFileSync, renameSync, type Stats, statSync, truncateSync } from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
-import { syncDirectory } from '../base/sync-directory.js';
+import { type ReplaceStep, replaceTextFile } from '../base/text-file.js';
 import { joinPath } from '../config/directory.js';
 import { openForCore } from '../native/descriptors.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
@@ -40,9 +29,13 @@ export class AofFatal extends ServerError {
   }
 }
 
+/** It is unknown whether a file exists. */
+export class AofInaccessible extends AofFatal {}
+
 export class AofFiles {
   readonly #place: AofPlace;
   readonly #log: Log;
+  #manifestSynced = true;
 
   constructor(place: AofPlace, log: Log) {
     this.#place = place;
@@ -72,20 +65,21 @@ export class AofFiles {
   }
 
   get directoryExists(): boolean {
-    try {
-      return statSync(this.absolute(this.#place.appenddirname)).isDirectory();
-    } catch {
-      return false;
-    }
+    return this.#stat(this.#place.appenddirname)?.isDirectory() ?? false;
+  }
+
+  /** If false, a power loss may bring the previous manifest back, so its files must stay. */
+  get manifestSynced(): boolean {
+    return this.#manifestSynced;
   }
 
   makeDirectory(): boolean {
     const { appenddirname } = this.#place;
     try {
-      mkdirSync(this.absolute(appenddirname), { mode: 0o755 });
+      const path = this.absolute(appenddirname);
+      if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) mkdirSync(path, { mode: 0o755 });
       return true;
     } catch (error) {
-      if (errorCode(error) === 'EEXIST' && this.directoryExists) return true;
       const reason = errorCode(error) === 'EEXIST' ? 'Not a directory' : strerror(error);
       this.#log.warning(`Can't open or create append-only dir ${appenddirname}: ${reason}`);
       return false;
@@ -122,29 +116,28 @@ export class AofFiles {
     }
   }
 
-  /** Replaces the manifest on disk, which is either the old or the new one whatever happens. */
+  /** Replaces the manifest atomically. Returns whether the new one is in place: its files must then be kept. */
   writeManifest(manifest: Manifest): boolean {
     const name = `${this.#place.appendfilename}.manifest`;
     const temporary = `temp-${name}`;
-    let step = `Can't open the AOF manifest file ${temporary}`;
-    let fd = -1;
-    try {
-      fd = openSync(this.absolute(this.inside(temporary)), 'w', 0o666);
-      step = `Error trying to write the temporary AOF manifest file ${temporary}`;
-      writeAll(fd, Buffer.from(manifest.format(), 'latin1'));
-      step = `Fail to fsync the temp AOF file ${temporary}`;
-      fsyncSync(fd);
-      step = `Error trying to rename the temporary AOF manifest file ${temporary} into ${name}`;
-      renameSync(this.absolute(this.inside(temporary)), this.absolute(this.inside(name)));
-      step = `Fail to fsync AOF directory ${this.inside(name)}`;
-      syncDirectory(this.absolute(this.#place.appenddirname));
-      return true;
-    } catch (error) {
-      this.#log.warning(`${step}: ${strerror(error)}`);
-      return false;
-    } finally {
-      if (fd >= 0) closeSync(fd);
+    const pathOf = (file: string): string => joinPath(this.#place.root(), this.inside(file));
+    const failure = replaceTextFile(pathOf(name), manifest.format(), {
+      temporary: pathOf(temporary),
+      mode: 0o666,
+    });
+    if (failure !== null) {
+      const messages: Record<ReplaceStep, string> = {
+        open: `Can't open the AOF manifest file ${temporary}`,
+        write: `Error trying to write the temporary AOF manifest file ${temporary}`,
+        sync: `Fail to fsync the temp AOF file ${temporary}`,
+        rename: `Error trying to rename the temporary AOF manifest file ${temporary} into ${name}`,
+        syncDirectory: `Fail to fsync AOF directory ${this.inside(name)}`,
+      };
+      this.#log.warning(`${messages[failure.step]}: ${failure.reason}`);
+      if (failure.step !== 'syncDirectory') return false;
     }
+    this.#manifestSynced = failure === null;
+    return true;
   }
 
   /** A descriptor for appending; null: logged. fresh: whatever the file holds is thrown away. */
@@ -214,10 +207,17 @@ export class AofFiles {
   }
 
   #isFile(path: string): boolean {
+    return this.#stat(path)?.isFile() ?? false;
+  }
+
+  /** @throws AofInaccessible. A server that took such a file for missing would start empty and overwrite it. */
+  #stat(path: string): Stats | null {
     try {
-      return statSync(this.absolute(path)).isFile();
-    } catch {
-      return false;
+      return statSync(this.absolute(path));
+    } catch (error) {
+      if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR') return null;
+      this.#log.warning(`Can't access the AOF path ${path}: ${strerror(error)}`);
+      throw new AofInaccessible();
     }
   }
 }
@@ -229,8 +229,4 @@ export function manifestErrorLines(error: ManifestError): string[] {
       ? []
       : [`Reading the manifest file, at line ${error.line.number}\n`, `>>> '${error.line.text}'\n`];
   return ['\n*** FATAL AOF MANIFEST FILE ERROR ***\n', ...where, `${error.message}\n`];
-}
-
-function writeAll(fd: number, bytes: Buffer): void {
-  for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at);
 }

@@ -14,7 +14,7 @@ import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AofWriterState } from '../native/aof.js';
 import { closeUnused } from '../native/descriptors.js';
-import { AofFatal, AofFiles } from './aof-files.js';
+import { AofFatal, AofFiles, AofInaccessible } from './aof-files.js';
 import { type AofLoadResult, loadAof, loadAofNow, type RdbPart } from './aof-load.js';
 import { Manifest } from './aof-manifest.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
@@ -155,7 +155,11 @@ export class AppendOnlyFile {
    */
   async start(): Promise<void> {
     const { config, log } = this.#around;
-    this.#manifest = this.#files.readManifest();
+    try {
+      this.#manifest = this.#files.readManifest();
+    } catch (error) {
+      if (config.bool('appendonly') || !(error instanceof AofInaccessible)) throw error;
+    }
     if (!config.bool('appendonly')) return;
     const began = performance.now();
     const loaded = await this.#load();
@@ -553,7 +557,12 @@ export class AppendOnlyFile {
 
   #deleteHistory(): void {
     const { history } = this.#manifest;
-    if (history.length === 0 || this.#around.config.bool('aof-disable-auto-gc')) return;
+    if (
+      history.length === 0 ||
+      !this.#files.manifestSynced ||
+      this.#around.config.bool('aof-disable-auto-gc')
+    )
+      return;
     for (const { name } of history) {
       this.#around.log.notice(`Removing the history file ${name} in the background`);
       this.#files.remove(this.#files.inside(name));

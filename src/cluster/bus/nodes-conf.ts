@@ -145,7 +145,7 @@ export function parseNodesConf(text: string, tls: boolean): ParsedNodes {
   const parser = new Parser(tls);
   let line = '';
   try {
-    for (line of text.split('\n')) if (line !== '') parser.line(line);
+    for (line of text.split('\n')) if (/[^ \t\r]/.test(line)) parser.line(line);
     line = '';
     return { ok: true, saved: parser.finish(), log: parser.log };
   } catch (error) {

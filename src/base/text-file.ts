@@ -1,0 +1,68 @@
+/** The server's small text files: configuration, ACL, nodes.conf and the AOF manifest. Paths and contents are latin1 bytes. */
+import { closeSync, fsyncSync, openSync, readFileSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { fromUtf8, toPath } from './bytes.js';
+import { strerror } from './errno.js';
+import { syncDirectory } from './sync-directory.js';
+
+/** Undoes what editors add: a byte-order mark, UTF-16 (which becomes UTF-8), and lines that all end with a lone CR. */
+export function normalizeText(bytes: string): string {
+  let text = bytes;
+  if (/^(\xff\xfe|\xfe\xff)/.test(bytes) && bytes.length % 2 === 0) {
+    const units = Buffer.from(bytes, 'latin1');
+    text = fromUtf8((bytes[0] === '\xfe' ? units.swap16() : units).toString('utf16le'));
+  }
+  if (!text.includes('\n')) text = text.replaceAll('\r', '\n');
+  // Concatenated files have marks at the start of later lines too.
+  return text.replace(/(^|\n)(?:\xef\xbb\xbf)+/g, '$1');
+}
+
+export function readTextFile(path: string): string {
+  return normalizeText(readFileSync(toPath(path), 'latin1'));
+}
+
+/** After a failure of `syncDirectory` the new file is in place. After the others, the old one is. */
+export type ReplaceStep = 'open' | 'write' | 'sync' | 'rename' | 'syncDirectory';
+
+export interface ReplaceOptions {
+  /** In the same directory as the file. */
+  readonly temporary: string;
+  /** Fail if the temporary file exists. */
+  readonly exclusive?: boolean;
+  readonly mode?: number;
+  readonly sync?: boolean;
+  readonly beforeRename?: () => void;
+}
+
+/** Replaces a file atomically. Returns the step that failed and the text of errno, or null. Never throws. */
+export function replaceTextFile(
+  path: string,
+  text: string,
+  { temporary, exclusive = false, mode = 0o644, sync = true, beforeRename }: ReplaceOptions,
+): { step: ReplaceStep; reason: string } | null {
+  let step: ReplaceStep = 'open';
+  try {
+    const fd = openSync(toPath(temporary), exclusive ? 'wx' : 'w', mode);
+    try {
+      step = 'write';
+      writeFileSync(fd, text, 'latin1');
+      step = 'sync';
+      if (sync) fsyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+    step = 'rename';
+    beforeRename?.();
+    renameSync(toPath(temporary), toPath(path));
+    step = 'syncDirectory';
+    if (sync) syncDirectory(toPath(dirname(path)));
+    return null;
+  } catch (error) {
+    try {
+      if (step !== 'open') unlinkSync(toPath(temporary));
+    } catch {
+      // The first error is the one to report.
+    }
+    return { step, reason: strerror(error) };
+  }
+}
