@@ -82,6 +82,8 @@ void BIO_clear_flags(BIO* bio, int flags);
 
 // Certificates
 X509* SSL_get1_peer_certificate(const SSL* ssl);
+X509* d2i_X509(X509** into, const unsigned char** der, long size);
+unsigned long X509_subject_name_hash(X509* certificate);
 void X509_free(X509* certificate);
 X509_NAME* X509_get_subject_name(const X509* certificate);
 int X509_NAME_get_index_by_NID(const X509_NAME* name, int nid, int after);

@@ -3,9 +3,7 @@
  * long the certificates hold, and reads them again when they change (`tls-auto-reload-interval`).
  */
 
-import { X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
 import {
   createSecureContext,
   DEFAULT_CIPHERS,
@@ -20,7 +18,8 @@ import type { Config } from '../config/config.js';
 import type { ParameterName } from '../config/parameters.js';
 import type { NativeServer } from '../native/addon.js';
 import type { TlsIdentity, TlsOptions } from '../native/tls.js';
-import type { CertificateFacts, TlsCertificates } from '../observability/source.js';
+import type { TlsCertificates } from '../observability/source.js';
+import { certificatesIn, filesIn, firstToExpire, leaf, mark, trustedIn } from './certificate-files.js';
 
 const NO_CERTIFICATES: TlsCertificates = { server: null, client: null, ca: null };
 
@@ -58,64 +57,13 @@ const FILES = [
 
 const VERSIONS: readonly SecureVersion[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
 
-const PEM =
-  /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]*-----END (?:TRUSTED |X509 )?CERTIFICATE-----/g;
-
-function factsOf(pem: string): CertificateFacts | null {
-  try {
-    const certificate = new X509Certificate(pem);
-    return { serial: certificate.serialNumber, expires: Date.parse(certificate.validTo) };
-  } catch {
-    return null;
-  }
-}
-
-/** The certificates in some files; what cannot be read has none. */
-function certificatesIn(files: readonly string[]): string[] {
-  return files.flatMap((file) => {
-    try {
-      return readFileSync(toPath(file), 'latin1').match(PEM) ?? [];
-    } catch {
-      return [];
-    }
-  });
-}
-
-function firstToExpire(certificates: readonly string[]): CertificateFacts | null {
-  let first: CertificateFacts | null = null;
-  for (const facts of certificates.map(factsOf)) {
-    if (facts !== null && (first === null || facts.expires < first.expires)) first = facts;
-  }
-  return first;
-}
-
-/** Of the first certificate in a file: the others only lead to an authority. */
-function leaf(file: string): CertificateFacts | null {
-  const [certificate] = certificatesIn([file]);
-  return certificate === undefined ? null : factsOf(certificate);
-}
-
-function filesIn(directory: string): string[] {
-  try {
-    return readdirSync(toPath(directory), 'latin1').map((name) => join(directory, name));
-  } catch {
-    return [];
-  }
-}
-
-/** Changes whenever the file does. */
-function mark(file: string): string {
-  const found = statSync(toPath(file), { throwIfNoEntry: false });
-  return found === undefined ? '-' : `${found.ino} ${found.size} ${found.mtimeMs}`;
-}
-
 export class Tls {
   readonly #config: Config;
   readonly #log: Log;
   readonly #native: NativeServer;
   #configured = false;
   #certificates = NO_CERTIFICATES;
-  #peer: PeerTls | null = null;
+  #peer: (() => PeerTls) | null = null;
   /** What marked the files when they were read, and when that was compared last. */
   #seen = '';
   #compared = Number.NEGATIVE_INFINITY;
@@ -152,16 +100,25 @@ export class Tls {
   /** Reads everything. What fails leaves all as it was; the log says why. */
   configure(): string | undefined {
     this.#log.debug('Reconfiguring TLS');
-    const seen = this.#marks();
-    const error = this.#missing() ?? this.#native.tls.configure(this.#options());
-    if (error !== '') {
-      this.#log.warning(error);
-      return 'Unable to update TLS configuration. Check server logs.';
+    const error = this.#missing() ?? this.#load();
+    if (error === '') return undefined;
+    this.#log.warning(error);
+    return 'Unable to update TLS configuration. Check server logs.';
+  }
+
+  /** Returns '' or an error. The core goes first, because its errors name the file. */
+  #load(): string {
+    try {
+      const seen = this.#marks();
+      const error = this.#native.tls.configure(this.#options());
+      if (error !== '') return error;
+      this.#readFiles();
+      this.#configured = true;
+      this.#seen = seen;
+      return '';
+    } catch (error) {
+      return `Failed to read the TLS files: ${(error as Error).message}`;
     }
-    this.#configured = true;
-    this.#seen = seen;
-    this.#readFiles();
-    return undefined;
   }
 
   /** Called often; looks at the files as often as `tls-auto-reload-interval` says. */
@@ -228,11 +185,13 @@ export class Tls {
 
   /** What the connections between servers use. null: they are plain (`tls-cluster no`). */
   get peer(): PeerTls | null {
-    return this.#config.bool('tls-cluster') ? this.#peer : null;
+    return this.#config.bool('tls-cluster') ? this.#peer!() : null;
   }
 
-  #readPeer(authorities: string[]): PeerTls {
-    const { server, client, protocols, ciphers, ciphersuites, preferServerCiphers } = this.#options();
+  /** The result follows changes of the CA folder without a reload, as OpenSSL does in the core. */
+  #readPeer(): () => PeerTls {
+    const { server, client, caFile, caDirectory, protocols, ciphers, ciphersuites, preferServerCiphers } =
+      this.#options();
     const words = protocols.toLowerCase().split(/\s+/);
     const versions = VERSIONS.filter((version) => words.includes(version.toLowerCase()));
     // Node takes those of TLS 1.3 and the others in one list.
@@ -245,20 +204,31 @@ export class Tls {
       cert: readFileSync(toPath(certificate)),
       key: readFileSync(toPath(key)),
       passphrase: toUtf8(password),
-      ca: authorities,
       minVersion: versions[0] ?? 'TLSv1.2',
       maxVersion: versions.at(-1) ?? 'TLSv1.3',
       honorCipherOrder: preferServerCiphers,
       ciphers: lists.join(':'),
     });
     const own = client.certificate !== '' && client.key !== '';
-    return {
-      server: side(server),
-      client: {
-        secureContext: createSecureContext(side(own ? client : server)),
-        // Certificates of servers say nothing of their addresses.
-        checkServerIdentity: () => undefined,
-      },
+    const accepting = side(server);
+    const connecting = own ? side(client) : accepting;
+    const fromFile = certificatesIn([caFile]);
+    const create = (): PeerTls => {
+      const ca = [...fromFile, ...trustedIn(caDirectory, this.#native.tls)];
+      return {
+        server: { ...accepting, ca },
+        client: {
+          secureContext: createSecureContext({ ...connecting, ca }),
+          // Certificates of servers say nothing of their addresses.
+          checkServerIdentity: () => undefined,
+        },
+      };
+    };
+    let cached = { folder: mark(caDirectory), peer: create() };
+    return () => {
+      const folder = mark(caDirectory);
+      if (folder !== cached.folder) cached = { folder, peer: create() };
+      return cached.peer;
     };
   }
 
@@ -273,12 +243,12 @@ export class Tls {
       client: leaf(this.#path('tls-client-cert-file')),
       ca: firstToExpire(authorities),
     };
-    this.#peer = this.#usedByNode ? this.#readPeer(authorities) : null;
+    if (this.#usedByNode) this.#peer = this.#readPeer();
   }
 
   /** For `http-tls`. */
   get serverOptions(): SecureContextOptions {
-    return this.#peer!.server;
+    return this.#peer!().server;
   }
 
   get certificates(): TlsCertificates {

@@ -1867,6 +1867,7 @@ constexpr Method<BindingContext> kStatsBinding[] = {
 
 constexpr Method<BindingContext> kTlsBinding[] = {
   {"configure", invoke_method<&TlsBinding::configure>},
+  {"subjectHash", invoke_method<&TlsBinding::subject_hash>},
   {"setClientAuth", invoke_method<&TlsBinding::set_client_auth>},
 };
 

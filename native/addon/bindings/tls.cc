@@ -1,4 +1,6 @@
 // Implements src/native/tls.ts.
+#include <cstdio>
+
 #include "generated.h"
 
 namespace kvasir::js {
@@ -18,6 +20,16 @@ std::string TlsBinding::configure(const TlsOptions& options) {
       .session_cache_size = options.session_cache_size,
       .session_cache_timeout_s = options.session_cache_timeout,
   });
+}
+
+std::string TlsBinding::subject_hash(const std::string& certificate) {
+  const auto* der = reinterpret_cast<const unsigned char*>(certificate.data());
+  X509* const parsed = d2i_X509(nullptr, &der, static_cast<long>(certificate.size()));
+  char name[24] = "";
+  if (parsed != nullptr) snprintf(name, sizeof name, "%08lx", X509_subject_name_hash(parsed));
+  X509_free(parsed);
+  ERR_clear_error();
+  return name;
 }
 
 void TlsBinding::set_client_auth(const TlsAuthClients& certificate, const TlsAuthClientsUser& user) {
