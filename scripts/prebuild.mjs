@@ -106,7 +106,8 @@ async function prebuild(target) {
       String(availableParallelism()),
     ]);
     const built = join(build, 'Release/kvasir.node');
-    await must([strip, '--strip-unneeded', built]);
+    // Crash reports take function names from the symbol table.
+    await must([strip, '--strip-debug', built]);
     const file = readFileSync(built);
     const before = summary(file);
     const left = lowerVersions(file, FLOORS);

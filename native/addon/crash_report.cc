@@ -18,6 +18,7 @@
 #include <string>
 
 #include "base/stack_trace.h"
+#include "keyspace/memory.h"
 #include "state/client_info.h"
 #include "state/core.h"
 
@@ -31,8 +32,9 @@ constexpr unsigned kPatience = 3;
 constexpr size_t kShownArg = 128;
 
 char logfile[PATH_MAX];  // empty: standard output
-char version[32];
-std::atomic<const Core*> subject{nullptr};
+char version[128];
+std::atomic<bool> reports_enabled{false};
+std::atomic<Core*> subject{nullptr};
 std::atomic<bool> reporting{false};
 
 // Node handles faults in WebAssembly code by itself: V8 tells which those are.
@@ -73,6 +75,11 @@ class Report {
     text[n] = '\n';
     raw(text, static_cast<size_t>(n) + 1);
   }
+  void field(const char* name, size_t value) const {
+    char text[128];
+    snprintf(text, sizeof text, "%s:%zu\n", name, value);
+    raw(text);
+  }
   void stack() const {
     raw("\n------ STACK TRACE ------\nBacktrace:\n");
     write_stack_trace(fd_);
@@ -111,6 +118,48 @@ void write_client(const Report& report, const Core& core) {
   }
 }
 
+// The part of INFO that the core knows. The rest needs JavaScript, which cannot run in a signal handler.
+void write_info(const Report& report, Core& core) {
+  const size_t replicas = core.replication.replicas().size();
+  report.raw("\n------ INFO OUTPUT ------\n");
+  report.raw(core.replica ? "role:slave\n" : "role:master\n");
+  report.field("connected_slaves", replicas);
+  report.field("connected_clients", core.clients.size() - replicas);
+  report.field("blocked_clients", core.blocked_clients);
+  report.field("used_memory", used_memory());
+  report.field("maxmemory", core.settings.maxmemory);
+  report.field("loading", core.loading ? 1 : 0);
+  report.field("total_connections_received", core.counters.connections_received);
+  report.field("total_commands_processed", core.counters.commands_processed);
+  report.field("total_error_replies", core.counters.total_error_replies);
+  report.field("expired_keys", core.keyspace.stats.expired);
+  report.field("evicted_keys", core.keyspace.stats.evicted);
+  char text[256];
+  for (const auto& command : core.table.all()) {
+    if (command->calls == 0) continue;
+    snprintf(text, sizeof text, "cmdstat_%s:calls=%zu,usec=%zu\n", command->fullname.c_str(),
+             static_cast<size_t>(command->calls), static_cast<size_t>(command->nsec / 1000));
+    report.raw(text);
+  }
+  for (int i = 0; i < core.keyspace.databases(); i++) {
+    const Database& db = core.keyspace.db(i);
+    if (db.size() == 0) continue;
+    snprintf(text, sizeof text, "db%d:keys=%zu,expires=%zu\n", i, db.size(), db.expires_size());
+    report.raw(text);
+  }
+}
+
+// Lets the handler run after this thread's stack has overflowed.
+void install_signal_stack() {
+  static char memory[128 << 10];
+  stack_t stack{};
+  if (sigaltstack(nullptr, &stack) != 0 || (stack.ss_flags & SS_DISABLE) == 0) return;
+  stack = {};
+  stack.ss_sp = memory;
+  stack.ss_size = sizeof memory;
+  sigaltstack(&stack, nullptr);
+}
+
 void die_of(int sig) {
   signal(sig, SIG_DFL);
   sigset_t set;
@@ -122,14 +171,15 @@ void die_of(int sig) {
 
 void fatal_signal(int sig, siginfo_t* info, void* context) {
   if (sig == SIGSEGV && wasm_trap != nullptr && wasm_trap(sig, info, context)) return;
+  if (!reports_enabled) return die_of(sig);
   if (reporting.exchange(true)) {
     Report().line("Crashed running signal handler. The report ends here.");
     die_of(sig);
     return;
   }
   const Report report;
-  report.raw("\n\n=== VALKEY BUG REPORT START: Cut & paste starting from here ===\n");
-  report.line("Valkey %s crashed by signal: %d, si_code: %d", version, sig, info->si_code);
+  report.raw("\n\n=== KVASIR BUG REPORT START: Cut & paste starting from here ===\n");
+  report.line("Kvasir %s crashed by signal: %d, si_code: %d", version, sig, info->si_code);
   if (sig == SIGSEGV || sig == SIGBUS) report.line("Accessing address: %p", info->si_addr);
   if (info->si_code == SI_USER) {
     report.line("Killed by PID: %ld, UID: %u", static_cast<long>(info->si_pid), info->si_uid);
@@ -138,9 +188,12 @@ void fatal_signal(int sig, siginfo_t* info, void* context) {
   report.stack();
   signal(SIGALRM, SIG_DFL);
   alarm(kPatience);
-  if (const Core* core = subject.load()) write_client(report, *core);
+  if (Core* core = subject.load()) {
+    write_info(report, *core);
+    write_client(report, *core);
+  }
   alarm(0);
-  report.raw("\n=== VALKEY BUG REPORT END. Make sure to include from START to END. ===\n\n");
+  report.raw("\n=== KVASIR BUG REPORT END. Make sure to include from START to END. ===\n\n");
   die_of(sig);
 }
 
@@ -170,8 +223,9 @@ void install_crash_report(const std::string& log_path, const std::string& versio
   wasm_trap =
       reinterpret_cast<WasmTrap>(dlsym(RTLD_DEFAULT, "_ZN2v829TryHandleWebAssemblyTrapPosixEiP9siginfo_tPv"));
   handle(SIGALRM, alarm_signal, SA_RESTART);
+  reports_enabled = fatal;
   if (fatal) {
-    // On the stack that Node gives its threads for that, should it be the stack that is exhausted.
+    install_signal_stack();
     for (const int sig : kFatal) handle(sig, fatal_signal, SA_NODEFER | SA_ONSTACK);
   }
 }
@@ -183,7 +237,7 @@ void set_watchdog(int64_t ms) {
   setitimer(ITIMER_REAL, &timer, nullptr);
 }
 
-void set_crash_subject(const Core* core) { subject.store(core); }
-const Core* crash_subject() { return subject.load(); }
+void set_crash_subject(Core* core) { subject.store(core); }
+Core* crash_subject() { return subject.load(); }
 
 }  // namespace kvasir
