@@ -10,6 +10,15 @@
 
 namespace kvasir {
 
+[[noreturn, gnu::cold, gnu::noinline]] inline void throw_last_error(napi_env env) {
+  throw Napi::Error::New(env);
+}
+
+// Throws Napi::Error if an N-API call has failed.
+inline void check_status(napi_env env, napi_status status) {
+  if (status != napi_ok) throw_last_error(env);
+}
+
 inline Napi::String latin1(Napi::Env env, Slice s) {
   napi_value v = nullptr;
   if (napi_create_string_latin1(env, s.data, s.size, &v) != napi_ok) {
@@ -20,9 +29,9 @@ inline Napi::String latin1(Napi::Env env, Slice s) {
 
 inline std::string latin1_bytes(const Napi::Value& v) {
   size_t n = 0;
-  napi_get_value_string_latin1(v.Env(), v, nullptr, 0, &n);
+  check_status(v.Env(), napi_get_value_string_latin1(v.Env(), v, nullptr, 0, &n));
   std::string s(n, '\0');
-  napi_get_value_string_latin1(v.Env(), v, s.data(), n + 1, &n);
+  check_status(v.Env(), napi_get_value_string_latin1(v.Env(), v, s.data(), n + 1, &n));
   return s;
 }
 

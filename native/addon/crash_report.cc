@@ -17,6 +17,7 @@
 #include <ctime>
 #include <string>
 
+#include "base/memory_account.h"
 #include "base/stack_trace.h"
 #include "keyspace/memory.h"
 #include "state/client_info.h"
@@ -35,6 +36,7 @@ char logfile[PATH_MAX];  // empty: standard output
 char version[128];
 std::atomic<bool> reports_enabled{false};
 std::atomic<Core*> subject{nullptr};
+std::atomic<MemoryAccount*> subject_account{nullptr};
 std::atomic<bool> reporting{false};
 
 // Node handles faults in WebAssembly code by itself: V8 tells which those are.
@@ -189,6 +191,7 @@ void fatal_signal(int sig, siginfo_t* info, void* context) {
   signal(SIGALRM, SIG_DFL);
   alarm(kPatience);
   if (Core* core = subject.load()) {
+    const AccountScope account(*subject_account.load(), AccountScope::Thread::kOther);
     write_info(report, *core);
     write_client(report, *core);
   }
@@ -237,7 +240,10 @@ void set_watchdog(int64_t ms) {
   setitimer(ITIMER_REAL, &timer, nullptr);
 }
 
-void set_crash_subject(Core* core) { subject.store(core); }
+void set_crash_subject(Core* core) {
+  subject_account.store(&MemoryAccount::current());
+  subject.store(core);
+}
 Core* crash_subject() { return subject.load(); }
 
 }  // namespace kvasir

@@ -78,24 +78,24 @@ class ReplyReader {
   }
   napi_value null() {
     napi_value v;
-    napi_get_null(env_, &v);
+    check_status(env_, napi_get_null(env_, &v));
     return v;
   }
   napi_value text(Slice s) { return program_string(env_, s, text_); }
   napi_value integer() {
     napi_value v;
-    napi_create_int64(env_, count(), &v);
+    check_status(env_, napi_create_int64(env_, count(), &v));
     return v;
   }
   napi_value boolean(Slice s) {
     napi_value v;
-    napi_get_boolean(env_, s[0] == 't', &v);
+    check_status(env_, napi_get_boolean(env_, s[0] == 't', &v));
     return v;
   }
   napi_value real(Slice s) {
     napi_value v;
     const std::string digits = s.str();
-    napi_create_double(env_, strtod(digits.c_str(), nullptr), &v);
+    check_status(env_, napi_create_double(env_, strtod(digits.c_str(), nullptr), &v));
     return v;
   }
   napi_value bulk() {
@@ -104,9 +104,10 @@ class ReplyReader {
     const Slice s(p_, static_cast<size_t>(n));
     p_ += n + 2;
     if (n <= kMaxString) return text(s);
-    // See src/scripting/lua/huge-string.ts. A failure leaves an exception pending.
+    // See src/scripting/lua/huge-string.ts.
     napi_value buffer = nullptr;
-    return napi_create_buffer_copy(env_, s.size, s.data, nullptr, &buffer) == napi_ok ? buffer : null();
+    check_status(env_, napi_create_buffer_copy(env_, s.size, s.data, nullptr, &buffer));
+    return buffer;
   }
   napi_value status() {
     const Slice s = line();
@@ -118,20 +119,22 @@ class ReplyReader {
     const Slice format(p_, 3), s(p_ + 4, static_cast<size_t>(n) - 4);
     p_ += n + 2;
     napi_value v = named("verbatim", text(s));
-    napi_set_named_property(env_, v, "format", text(format));
+    check_status(env_, napi_set_named_property(env_, v, "format", text(format)));
     return v;
   }
   napi_value named(const char* name, napi_value value) {
     napi_value v;
-    napi_create_object(env_, &v);
-    napi_set_named_property(env_, v, name, value);
+    check_status(env_, napi_create_object(env_, &v));
+    check_status(env_, napi_set_named_property(env_, v, name, value));
     return v;
   }
   napi_value array(int64_t n) {
     if (n < 0) return null();
     napi_value v;
-    napi_create_array_with_length(env_, static_cast<size_t>(n), &v);
-    for (int64_t i = 0; i < n; i++) napi_set_element(env_, v, static_cast<uint32_t>(i), value());
+    check_status(env_, napi_create_array_with_length(env_, static_cast<size_t>(n), &v));
+    for (int64_t i = 0; i < n; i++) {
+      check_status(env_, napi_set_element(env_, v, static_cast<uint32_t>(i), value()));
+    }
     return v;
   }
 
@@ -147,11 +150,11 @@ class ReplyReader {
 napi_value program_string(napi_env env, Slice bytes, bool text) {
   napi_value v = nullptr;
   if (!text || is_ascii(bytes)) {
-    napi_create_string_latin1(env, bytes.data, bytes.size, &v);
+    check_status(env, napi_create_string_latin1(env, bytes.data, bytes.size, &v));
   } else {
     std::u16string units;
     decode_text(bytes, &units);
-    napi_create_string_utf16(env, units.data(), units.size(), &v);
+    check_status(env, napi_create_string_utf16(env, units.data(), units.size(), &v));
   }
   return v;
 }
@@ -187,7 +190,8 @@ void define_text_functions(Napi::Env env, Napi::Object exports) {
               }));
   exports.Set("bytesOf", Napi::Function::New(env, [](const Napi::CallbackInfo& info) {
                 ProgramStrings strings;
-                strings.add(info.Env(), info[0], true);
+                if (!strings.add(info.Env(), info[0], true))
+                  throw Napi::TypeError::New(info.Env(), "a string was expected");
                 return latin1(info.Env(), strings.all()[0]);
               }));
 }
@@ -205,8 +209,8 @@ bool ProgramStrings::add_bytes(napi_env env, napi_value value) {
   if (napi_get_value_string_latin1(env, value, at, room, &n) != napi_ok) return false;
   if (n + 1 >= room) {
     // It may have been cut.
-    napi_get_value_string_latin1(env, value, nullptr, 0, &n);
-    napi_get_value_string_latin1(env, value, reserve(n + 1), n + 1, &n);
+    check_status(env, napi_get_value_string_latin1(env, value, nullptr, 0, &n));
+    check_status(env, napi_get_value_string_latin1(env, value, reserve(n + 1), n + 1, &n));
   }
   added(n);
   return true;
@@ -217,9 +221,9 @@ bool ProgramStrings::add_text(napi_env env, napi_value value) {
   size_t n = 0;
   if (napi_get_value_string_utf16(env, value, units_.data(), units_.size(), &n) != napi_ok) return false;
   if (n + 1 >= units_.size()) {
-    napi_get_value_string_utf16(env, value, nullptr, 0, &n);
+    check_status(env, napi_get_value_string_utf16(env, value, nullptr, 0, &n));
     units_.resize(n + 2);
-    napi_get_value_string_utf16(env, value, units_.data(), units_.size(), &n);
+    check_status(env, napi_get_value_string_utf16(env, value, units_.data(), units_.size(), &n));
   }
   const std::u16string_view units(units_.data(), n);
   if (!encode_ascii(units, reserve(n))) n = encode_text(units, reserve(n * kMostBytesPerUnit));
@@ -229,12 +233,12 @@ bool ProgramStrings::add_text(napi_env env, napi_value value) {
 
 bool ProgramStrings::add_array(napi_env env, napi_value value) {
   bool is_array = false;
-  napi_is_typedarray(env, value, &is_array);
+  check_status(env, napi_is_typedarray(env, value, &is_array));
   if (!is_array) return false;
   napi_typedarray_type type;
   size_t n = 0;
   void* data = nullptr;
-  napi_get_typedarray_info(env, value, &type, &n, &data, nullptr, nullptr);
+  check_status(env, napi_get_typedarray_info(env, value, &type, &n, &data, nullptr, nullptr));
   if (type != napi_uint8_array) return false;
   char* at = reserve(n);
   if (n > 0) memcpy(at, data, n);

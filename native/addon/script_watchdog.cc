@@ -1,7 +1,10 @@
 #include "script_watchdog.h"
 
 #include <chrono>
+#include <tuple>
 #include <vector>
+
+#include "addon_values.h"
 
 namespace kvasir {
 
@@ -22,7 +25,7 @@ uintptr_t stack_address() { return reinterpret_cast<uintptr_t>(__builtin_frame_a
 
 void discard_exception(napi_env env) {
   napi_value ignored = nullptr;
-  napi_get_and_clear_last_exception(env, &ignored);
+  check_status(env, napi_get_and_clear_last_exception(env, &ignored));
 }
 
 }  // namespace
@@ -64,7 +67,8 @@ std::optional<napi_value> ScriptWatchdog::watch(napi_value function, std::span<c
 bool ScriptWatchdog::ServerCall::may_proceed() const {
   const Napi::Env env = watchdog_.env_;
   if (watchdog_.terminating_) {
-    napi_throw_error(env, nullptr, "the script is being terminated");
+    // This fails only if an exception is pending already or the thread is ending. Either stops the script.
+    std::ignore = napi_throw_error(env, nullptr, "the script is being terminated");
     return false;
   }
   if (watchdog_.stack_base_ - stack_address() < kShallowStack) return true;

@@ -49,7 +49,7 @@ ServerObject::ServerObject(const Napi::CallbackInfo& info)
   engine_ = std::make_unique<Engine>(options.Get("databases").ToNumber().Int32Value(),
                                      options.Get("clustered").ToBoolean().Value(), this);
   uv_loop_t* loop = nullptr;
-  napi_get_uv_event_loop(env, &loop);
+  check_status(env, napi_get_uv_event_loop(env, &loop));
   poller_ =
       std::make_unique<EpollPoller>(loop, options.Get("ownsThread").ToBoolean().Value(), [this] { turn(); });
   reactor_ = std::make_unique<Reactor>(engine_.get(), poller_.get());
@@ -141,19 +141,19 @@ void ServerObject::enter_handler(Call& call) {
   const Napi::Env env = Env();
   const Napi::HandleScope inner(env);
   napi_value args[8];
-  napi_create_int32(env, call.command.id, &args[0]);
-  napi_create_int64(env, static_cast<int64_t>(call.client.id), &args[1]);
-  napi_create_int32(env, call.client.reply.resp, &args[2]);
-  napi_create_int32(env, call.client.db, &args[3]);
-  napi_get_boolean(env, call.client.peer_is_loopback(), &args[4]);
-  napi_get_boolean(env, call.may_block(), &args[5]);
-  napi_create_int32(env, call.argc(), &args[6]);
+  check_status(env, napi_create_int32(env, call.command.id, &args[0]));
+  check_status(env, napi_create_int64(env, static_cast<int64_t>(call.client.id), &args[1]));
+  check_status(env, napi_create_int32(env, call.client.reply.resp, &args[2]));
+  check_status(env, napi_create_int32(env, call.client.db, &args[3]));
+  check_status(env, napi_get_boolean(env, call.client.peer_is_loopback(), &args[4]));
+  check_status(env, napi_get_boolean(env, call.may_block(), &args[5]));
+  check_status(env, napi_create_int32(env, call.argc(), &args[6]));
   args[7] = join_arguments(call, 0, false);
   if (args[7] == nullptr) return;
   const napi_value result = enter(on_upcall_, args, call);
   if (result == nullptr) return;
   napi_valuetype type;
-  napi_typeof(env, result, &type);
+  check_status(env, napi_typeof(env, result, &type));
   // Nothing: the reply comes later, as the answer to a task.
   if (type != napi_string) return await_reply(call);
   write_reply(call.reply(), latin1_bytes(Napi::Value(env, result)));

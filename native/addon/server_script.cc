@@ -2,6 +2,8 @@
 //
 // A script's calls are as frequent as clients' commands, so this path is plain N-API: one function, a string
 // an argument, and a reply that is a JavaScript value as src/native/scripts.ts describes it.
+#include <algorithm>
+
 #include "addon_values.h"
 #include "program_values.h"
 #include "server_object.h"
@@ -15,11 +17,23 @@ constexpr size_t kFewArguments = 8;
 constexpr size_t kMaxCommandBytes = 1 << 30;
 // Smaller replies are converted without a look at the heap.
 constexpr size_t kLargeReply = 256 << 10;
-// TypeScript handlers split and copy their arguments. V8 aborts on an array of 2^27 pieces.
-constexpr size_t kMaxHandlerBytes = 64 << 20;
-// Heap for a handler's work and reply, as a multiple of the heap for its arguments.
-constexpr size_t kHandlerFactor = 16;
-constexpr size_t kBytesPerArgument = 40;
+// Heap for one argument apart from its bytes. For a handler that includes its part of the reply.
+constexpr size_t kBytesPerArgument = 40, kBytesPerHandlerArgument = 400;
+// A handler's arguments are joined, cut apart, changed in case and quoted in a reply.
+constexpr size_t kHandlerCopies = 4;
+// Handlers cut lists, templates and quoted text into pieces. V8 aborts when an array grows beyond 2^26
+// elements.
+constexpr size_t kBytesPerWord = 24, kMaxWords = 1 << 26;
+
+size_t count_separators(std::span<const Slice> argv) {
+  size_t count = 0;
+  for (const Slice& argument : argv) {
+    count += std::count_if(argument.data, argument.end(), [](char c) {
+      return c == ' ' || c == ',' || c == '{' || c == '\\' || (c >= '\t' && c <= '\r');
+    });
+  }
+  return count;
+}
 
 // Returns the reply of a script's command, or an error in its place if the script cannot hold it.
 Slice checked_reply(Slice reply, bool text, const ScriptWatchdog& watchdog) {
@@ -65,15 +79,14 @@ bool ServerObject::add_by_number(napi_env env, napi_value value, bool is_name) {
 
 // Returned by script_caller(): runs a command for the running program.
 template <bool kText>
-napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info) {
+napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info) try {
   napi_value few[kFewArguments];
   size_t argc = kFewArguments;
   void* data = nullptr;
-  napi_get_cb_info(env, info, &argc, few, nullptr, &data);
+  check_status(env, napi_get_cb_info(env, info, &argc, few, nullptr, &data));
   auto& self = *static_cast<ServerObject*>(data);
   if (self.engine_ == nullptr || !self.engine_->scripts.running()) {
-    napi_throw_error(env, nullptr, "no script is running");
-    return nullptr;
+    throw Napi::Error::New(env, "no script is running");
   }
   const ScriptWatchdog::ServerCall server_call(self.watchdog_.get());
   if (!server_call.may_proceed()) return nullptr;
@@ -82,7 +95,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   if (argc > kFewArguments) {
     many.resize(argc);
     args = many.data();
-    napi_get_cb_info(env, info, &argc, args, nullptr, nullptr);
+    check_status(env, napi_get_cb_info(env, info, &argc, args, nullptr, nullptr));
   }
   ProgramStrings& strings = self.program_strings_;
   strings.clear();
@@ -92,11 +105,13 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
     }
     if (kText && self.add_by_number(env, args[i], i == 0)) continue;
     if (strings.add(env, args[i], kText)) continue;
-    napi_throw_type_error(env, nullptr, "command arguments must be strings");
-    return nullptr;
+    throw Napi::TypeError::New(env, "command arguments must be strings");
   }
   const Slice reply = self.engine_->scripts.call(strings.all());
   return program_reply(env, checked_reply(reply, kText, *self.watchdog_), kText, self.ok_);
+} catch (const Napi::Error& error) {
+  error.ThrowAsJavaScriptException();
+  return nullptr;
 }
 
 // Returns the function above. It must not be called after this object is gone.
@@ -109,8 +124,8 @@ Napi::Value ServerObject::script_caller(bool text) {
     ok_ = Napi::Persistent(ok);
   }
   napi_value f;
-  napi_create_function(env, "call", NAPI_AUTO_LENGTH, text ? call_from_script<true> : call_from_script<false>,
-                       this, &f);
+  check_status(env, napi_create_function(env, "call", NAPI_AUTO_LENGTH,
+                                         text ? call_from_script<true> : call_from_script<false>, this, &f));
   return {env, f};
 }
 
@@ -118,13 +133,12 @@ bool ServerObject::check_argument_size(Call& call) {
   size_t bytes = 0;
   for (const Slice& argument : call.argv) bytes += argument.size;
   const bool is_handler = call.command.program == Program::kNone;
-  const size_t needed = (bytes + call.argv.size() * kBytesPerArgument) * (is_handler ? kHandlerFactor : 1);
+  const size_t words = is_handler ? count_separators(call.argv) : 0;
+  const size_t needed = is_handler ? bytes * kHandlerCopies + words * kBytesPerWord +
+                                         call.argv.size() * kBytesPerHandlerArgument
+                                   : bytes + call.argv.size() * kBytesPerArgument;
   if (needed < ScriptWatchdog::kUncheckedBytes || call.must_obey()) return true;
-  if (is_handler && bytes > kMaxHandlerBytes) {
-    call.reply().error("ERR the arguments of this command must not exceed 64 MB");
-    return false;
-  }
-  if (watchdog_->has_room(needed)) return true;
+  if (words <= kMaxWords && watchdog_->has_room(needed)) return true;
   call.reply().error("ERR not enough memory for the arguments in the JavaScript heap");
   return false;
 }
@@ -137,11 +151,11 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   // A source comes along.
   const int first = program.number < 0 ? 1 : 3;
   napi_value args[6];
-  napi_create_int32(env, program.number, &args[0]);
-  napi_create_int64(env, static_cast<int64_t>(call.client.id), &args[1]);
-  napi_create_int32(env, call.client.reply.resp, &args[2]);
-  napi_create_uint32(env, program.keys, &args[3]);
-  napi_create_int32(env, call.argc() - first, &args[4]);
+  check_status(env, napi_create_int32(env, program.number, &args[0]));
+  check_status(env, napi_create_int64(env, static_cast<int64_t>(call.client.id), &args[1]));
+  check_status(env, napi_create_int32(env, call.client.reply.resp, &args[2]));
+  check_status(env, napi_create_uint32(env, program.keys, &args[3]));
+  check_status(env, napi_create_int32(env, call.argc() - first, &args[4]));
   args[5] = join_arguments(call, first, program.text);
   if (args[5] == nullptr) return;
   const std::optional<napi_value> returned = watchdog_->watch(on_program_.Value(), args);
@@ -149,14 +163,15 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   program_strings_.clear();
   if (result == nullptr) throw Napi::Error::New(env);
   napi_valuetype type;
-  napi_typeof(env, result, &type);
+  check_status(env, napi_typeof(env, result, &type));
   if (type == napi_string || (type == napi_object && Napi::Value(env, result).IsBuffer())) {
-    program_strings_.add(env, result, program.text);
+    if (!program_strings_.add(env, result, program.text))
+      throw Napi::TypeError::New(env, "the result is not a byte string");
     call.reply().bulk(program_strings_.all()[0]);
     program_strings_.clear();
   } else if (type == napi_number) {
     int64_t n = 0;
-    napi_get_value_int64(env, result, &n);
+    check_status(env, napi_get_value_int64(env, result, &n));
     call.reply().integer(n);
   } else {
     const std::string reply = latin1_bytes(Napi::Object(env, result).Get("encoded"));

@@ -96,6 +96,21 @@ export class MapReply extends SpecialReply {
   }
 }
 
+/** A map of `size` entries, which `parts` hold already encoded. */
+export class EncodedMap extends SpecialReply {
+  constructor(
+    readonly size: number,
+    readonly parts: readonly string[],
+  ) {
+    super();
+  }
+
+  encode(resp: RespVersion): string {
+    // join() would copy the parts.
+    return this.parts.reduce((out, part) => out + part, mapHeader(this.size, resp));
+  }
+}
+
 /** `~n`; an array in RESP2. */
 export class SetReply extends SpecialReply {
   constructor(readonly members: readonly Reply[]) {

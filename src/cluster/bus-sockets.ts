@@ -2,7 +2,9 @@
  * The connections of the cluster bus: sockets of Node for the links of the core (bus/core.ts). What the core sends in a
  * turn is kept until `flush`: a vote must be on disk before anybody hears of it.
  */
-import { connect, createServer, type Server, type Socket } from 'node:net';
+
+import { lookup } from 'node:dns';
+import { connect, createServer, isIP, type Server, type Socket, type TcpNetConnectOpts } from 'node:net';
 import {
   type ConnectionOptions,
   createServer as createTlsServer,
@@ -10,9 +12,12 @@ import {
   type Server as TlsServer,
   connect as tlsConnect,
 } from 'node:tls';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import { Framer } from './bus/framer.js';
 import type { Link } from './bus/node.js';
 import { Handshakes } from './handshakes.js';
+
+const TASK = 'a cluster bus link';
 
 /** What the sockets tell. */
 export interface BusLinks {
@@ -26,6 +31,7 @@ export interface BusLinks {
 
 export class BusSockets {
   readonly #links: BusLinks;
+  readonly #boundary: ErrorBoundary;
   readonly #settleSoon: () => void;
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
@@ -40,7 +46,8 @@ export class BusSockets {
   #secured: { server: TlsServer; tls: PeerTls } | null = null;
 
   /** settleSoon: the core has been told something. tls: what connections are made with from now on. */
-  constructor(links: BusLinks, settleSoon: () => void, tls: () => PeerTls | null) {
+  constructor(links: BusLinks, settleSoon: () => void, tls: () => PeerTls | null, boundary: ErrorBoundary) {
+    this.#boundary = boundary;
     this.#links = links;
     this.#settleSoon = settleSoon;
     this.#tls = tls;
@@ -48,11 +55,17 @@ export class BusSockets {
 
   /** Resolves to the text of an error, or null. */
   listen(host: string, port: number): Promise<NodeJS.ErrnoException | null> {
-    const server = createServer({ noDelay: true }, (socket) => {
-      const tls = this.#tls();
-      if (tls === null) this.#accepted(socket);
-      else this.#securedBy(tls).emit('connection', socket);
-    });
+    const server = createServer({ noDelay: true }, (socket) =>
+      this.#boundary.run(
+        TASK,
+        () => socket.destroy(),
+        () => {
+          const tls = this.#tls();
+          if (tls === null) this.#accepted(socket);
+          else this.#securedBy(tls).emit('connection', socket.unref());
+        },
+      ),
+    );
     return new Promise((resolve) => {
       server.once('error', resolve);
       server.listen({ host, port, ipv6Only: host.includes(':'), backlog: 511 }, () => {
@@ -72,65 +85,110 @@ export class BusSockets {
 
   #securedBy(tls: PeerTls): TlsServer {
     if (this.#secured?.tls !== tls) {
-      const server = createTlsServer({ ...tls.server, requestCert: true }, (socket) =>
-        this.#accepted(socket),
+      const server = createTlsServer(
+        { ...tls.server, requestCert: true, rejectUnauthorized: true },
+        (socket) =>
+          this.#boundary.run(
+            TASK,
+            () => socket.destroy(),
+            () => this.#accepted(socket),
+          ),
+      );
+      // Node leaves the socket open after a handshake has timed out.
+      server.on(
+        'tlsClientError',
+        this.#boundary.wrap(TASK, 'continue', (_: Error, socket: Socket) => socket.destroy()),
       );
       this.#secured = { server, tls };
     }
     return this.#secured.server;
   }
 
-  /** `source`: the address to come from; '': any. */
+  /** `source`: the address or host name to come from; '': any. */
   connect(link: Link, host: string, port: number, source: string): void {
-    const tls = this.#tls();
-    const to = { host, port, noDelay: true, ...(source === '' ? {} : { localAddress: source }) };
-    if (tls === null) {
-      this.#opened(link, connect(to), 'connect');
-      return;
-    }
+    const to = { host, port, noDelay: true };
     this.#early.set(link, []);
-    this.#handshakes.add(() => {
-      const early = this.#early.get(link);
-      this.#early.delete(link);
-      if (early === undefined) return null;
-      const socket = tlsConnect({ ...to, ...tls.client });
-      this.#opened(link, socket, 'secureConnect');
-      for (const bytes of early) socket.write(bytes);
-      return socket;
+    this.#guard(link, () => {
+      if (source === '') return this.#open(link, to);
+      if (isIP(source) !== 0) return this.#open(link, { ...to, localAddress: source });
+      lookup(source, { family: isIP(host) }, (error, localAddress) =>
+        this.#guard(link, () => {
+          if (error === null) this.#open(link, { ...to, localAddress });
+          else this.#fail(link, `bind-source-addr: ${error.message}`);
+        }),
+      );
     });
   }
 
-  #opened(link: Link, socket: Socket, established: 'connect' | 'secureConnect'): void {
-    socket.once(established, () => {
-      link.localIp = socket.localAddress ?? '';
-      this.#links.linkUp(link);
-      this.#settleSoon();
-    });
+  /** An exception costs the link. The bus reconnects, and gossip repeats what was lost. */
+  #guard<Result>(link: Link, work: () => Result): Result | undefined {
+    return this.#boundary.run(TASK, () => this.#fail(link, 'internal error'), work);
+  }
+
+  /** Tells the bus later, because it may be the caller. */
+  #fail(link: Link, reason: string): void {
+    this.close(link);
+    setImmediate(
+      this.#boundary.wrap(TASK, 'continue', () => {
+        this.#links.linkFailed(link, reason);
+        this.#settleSoon();
+      }),
+    );
+  }
+
+  #open(link: Link, to: TcpNetConnectOpts): void {
+    const tls = this.#tls();
+    if (tls === null) this.#openSocket(link, to, null);
+    else this.#handshakes.add(() => this.#guard(link, () => this.#openSocket(link, to, tls)) ?? null);
+  }
+
+  /** Returns null if the link was closed while it waited. */
+  #openSocket(link: Link, to: TcpNetConnectOpts, tls: PeerTls | null): Socket | null {
+    const early = this.#early.get(link);
+    if (early === undefined) return null;
+    this.#early.delete(link);
+        const socket =
+      tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client });
     this.#serve(link, socket);
+    socket.once(tls === null ? 'connect' : 'secureConnect', () =>
+      this.#guard(link, () => {
+        link.localIp = socket.localAddress ?? '';
+        this.#links.linkUp(link);
+        this.#settleSoon();
+      }),
+    );
+    for (const bytes of early) socket.write(bytes);
+    return socket;
   }
 
   #serve(link: Link, socket: Socket): void {
     const links = this.#links;
-    const framer = new Framer();
+    const framer = new Framer(() => link.node !== null);
     this.#sockets.add(socket.unref());
     link.handle = socket;
-    socket.on('data', (chunk) => {
-      const sound = framer.push(chunk, (bytes) => {
-        links.received(link, bytes);
-        return !link.closed;
-      });
-      if (!sound && !link.closed) links.garbled(link);
-      this.#settleSoon();
-    });
-    socket.on('error', (error: NodeJS.ErrnoException) => {
-      if (!link.inbound && socket.connecting) links.linkFailed(link, error.message);
-    });
-    socket.on('close', () => {
-      this.#sockets.delete(socket);
-      this.#waiting.delete(link);
-      links.linkDown(link);
-      this.#settleSoon();
-    });
+    socket.on('data', (chunk) =>
+      this.#guard(link, () => {
+        const sound = framer.push(chunk, (bytes) => {
+          links.received(link, bytes);
+          return !link.closed;
+        });
+        if (!sound && !link.closed) links.garbled(link);
+        this.#settleSoon();
+      }),
+    );
+    socket.on('error', (error) =>
+      this.#guard(link, () => {
+        if (!link.inbound && socket.connecting) links.linkFailed(link, error.message);
+      }),
+    );
+    socket.on('close', () =>
+      this.#guard(link, () => {
+        this.#sockets.delete(socket);
+        this.#waiting.delete(link);
+        links.linkDown(link);
+        this.#settleSoon();
+      }),
+    );
   }
 
   send(link: Link, bytes: Buffer): void {
@@ -146,7 +204,7 @@ export class BusSockets {
     for (const [link, bytes] of outgoing) {
       const socket = link.handle as Socket | null;
       if (socket === null) this.#early.get(link)?.push(bytes);
-      else if (!socket.destroyed) socket.write(bytes);
+      else if (!socket.destroyed) this.#guard(link, () => socket.write(bytes));
     }
   }
 
@@ -188,5 +246,5 @@ export class BusSockets {
 export interface PeerTls {
   server: SecureContextOptions;
   /** One context for all connections: reading the certificates takes milliseconds. */
-  client: Pick<ConnectionOptions, 'secureContext' | 'checkServerIdentity'>;
+  client: Pick<ConnectionOptions, 'secureContext' | 'checkServerIdentity' | 'rejectUnauthorized'>;
 }

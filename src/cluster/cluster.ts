@@ -4,6 +4,7 @@
  * which judges requests by it.
  */
 import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { parseBindAddress } from '../config/bind-address.js';
@@ -47,6 +48,7 @@ export class ClusterFatal extends ServerError {
 export interface ClusterSurroundings {
   config: Config;
   log: Log;
+  boundary: ErrorBoundary;
   native: NativeServer;
   rdb: Rdb;
   replication: Replication;
@@ -101,11 +103,13 @@ export class Cluster {
       },
       () => this.#settleSoon(),
       around.tls,
+      around.boundary,
     );
     this.bus = new ClusterBus(this.#world(), this.settings(), saved);
     this.#wasPrimary = this.bus.myself.isPrimary;
     this.migrations = new Migrations(
       migrationWorld({
+        boundary: around.boundary,
         config,
         log,
         native,
@@ -183,11 +187,13 @@ export class Cluster {
     this.migrations.restored();
     this.bus.loaded();
     this.settle();
-    this.#timer = setInterval(() => {
-      this.bus.tick();
+    const { boundary } = this.#around;
+    const tick = (): void => {
+      boundary.run('the cluster cron', 'continue', () => this.bus.tick());
       this.settle();
       this.migrations.tick();
-    }, TICK).unref();
+    };
+    this.#timer = setInterval(boundary.wrap('the slot migration cron', 'stop', tick), TICK).unref();
   }
 
   /** What a file is to say of slots that are changing hands. forReplicas: it is a data set for replicas. */
@@ -269,8 +275,13 @@ export class Cluster {
     if (!this.#closed) this.#sockets.flush();
   }
 
+  /** After a failure here, the slot map or nodes.conf might contradict what the bus tells other nodes. */
   #decide(): void {
-    if (this.#closed) return;
+    if (!this.#closed)
+      this.#around.boundary.run('a cluster state change', 'stop', () => this.#applyChanges());
+  }
+
+  #applyChanges(): void {
     this.bus.settle();
     if (this.#mapChanged) {
       this.#mapChanged = false;
@@ -290,10 +301,12 @@ export class Cluster {
   #settleSoon(): void {
     if (this.#settling || this.#closed) return;
     this.#settling = true;
-    setImmediate(() => {
-      this.#settling = false;
-      this.settle();
-    });
+    setImmediate(
+      this.#around.boundary.wrap('the cluster bus', 'continue', () => {
+        this.#settling = false;
+        this.settle();
+      }),
+    );
   }
 
   // ------------------------------------------------------------------ events of the core
@@ -428,7 +441,8 @@ export class Cluster {
     const { log } = this.#around;
     for (const slot of slots.slice(0, LINES_A_SLICE)) log.notice(line(slot));
     const rest = slots.slice(LINES_A_SLICE);
-    if (rest.length > 0) setImmediate(() => this.#sayInSlices(rest, line));
+    if (rest.length > 0)
+      setImmediate(this.#around.boundary.wrap('the log', 'continue', () => this.#sayInSlices(rest, line)));
   }
 
   #save(fsync: boolean): void {

@@ -19,7 +19,7 @@ export class Handshakes {
   readonly #waiting: (() => Socket | null)[] = [];
   #running = 0;
 
-  /** `begin` opens a connection when it is its turn. null: nobody wants it any more. */
+  /** `begin` opens a connection when it is its turn. It must not throw. null: there is no connection. */
   add(begin: () => Socket | null): void {
     this.#waiting.push(begin);
     this.#next();

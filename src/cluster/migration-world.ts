@@ -1,6 +1,7 @@
 /** Slot migrations among the other parts of a server: what migration/world.ts asks for. */
 import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
@@ -13,6 +14,7 @@ import type { MigrationWorld, Peer } from './migration/world.js';
 export interface MigrationSurroundings {
   config: Config;
   log: Log;
+  boundary: ErrorBoundary;
   native: NativeServer;
   bus: ClusterBus;
   /** Does what has become due on the bus. */
@@ -119,7 +121,7 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     hide: (slots, hidden) => native.cluster.setHidden(slots, hidden),
     deleteKeys: (slots) => {
       if (slots.length > 0) native.cluster.sweep(slots);
-      else setImmediate(swept);
+      else setImmediate(around.boundary.wrap('a slot migration', 'stop', swept));
     },
     finishSweeps: () => native.cluster.finishSweeps(),
     propagateCommand: () => native.cluster.propagateCommand(),

@@ -138,7 +138,7 @@ export class CommandTable {
 
   /** The command of exactly this name, `get` or `client|list`, in any case. */
   lookup(name: string): Command | undefined {
-    const parts = name.split('|');
+    const parts = name.split('|', 3);
     if (parts.length > 2) return undefined;
     const base = this.byName.get(parts[0]!.toLowerCase());
     return parts.length === 1 ? base : base && subcommandOf(base, parts[1]!);

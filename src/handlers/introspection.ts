@@ -73,14 +73,9 @@ export function commandCount({ server }: TableCall): Reply {
   return server.commands.size;
 }
 
-/** Each name adds kilobytes to a reply that is built in the JavaScript heap. */
-export const MAX_NAMES = 1024;
-export const TOO_MANY_NAMES = new ErrorReply(`ERR at most ${MAX_NAMES} command names are allowed`);
-
 /** COMMAND INFO [name ...] */
 export function commandInfo(call: TableCall, args: string[]): Reply {
   if (args.length === 2) return describeAll(call);
-  if (args.length - 2 > MAX_NAMES) return TOO_MANY_NAMES;
   return args.slice(2).map((name) => {
     const command = call.server.commands.lookup(name);
     return command === undefined ? null : info.of(command, call.client.resp);
@@ -90,7 +85,6 @@ export function commandInfo(call: TableCall, args: string[]): Reply {
 /** COMMAND DOCS [name ...]; unknown names are left out. */
 export function commandDocs({ server, client }: TableCall, args: string[]): Reply {
   if (args.length === 2) return docsByName(server.commands.topLevel(), client.resp);
-  if (args.length - 2 > MAX_NAMES) return TOO_MANY_NAMES;
   const commands = args.slice(2).map((name) => server.commands.lookup(name));
   return docsByName(
     commands.filter((command) => command !== undefined),

@@ -1,7 +1,17 @@
 /** INFO, COMMANDLOG, SLOWLOG, LATENCY, MEMORY and LOLWUT, as handlers of the command table. */
 import { asciiLower } from '../base/bytes.js';
-import { Double, ErrorReply, MapReply, OK, type Reply, Verbatim } from '../base/reply.js';
+import {
+  Double,
+  EncodedMap,
+  ErrorReply,
+  encodeReply,
+  MapReply,
+  OK,
+  type Reply,
+  Verbatim,
+} from '../base/reply.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
+import type { Command } from '../commands/registry.js';
 import { parseDouble, parseInteger } from '../config/numbers.js';
 import { pour } from '../observability/art.js';
 import { infoText } from '../observability/info.js';
@@ -9,7 +19,6 @@ import { latencyGraph, latencyReport } from '../observability/latency.js';
 import { memoryFigures, memoryReport } from '../observability/memory.js';
 import { notApplicable } from '../observability/not-applicable.js';
 import type { CommandCall } from './context.js';
-import { MAX_NAMES, TOO_MANY_NAMES } from './introspection.js';
 
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');
 const NOT_A_FLOAT = new ErrorReply('ERR value is not a valid float');
@@ -139,32 +148,35 @@ export function latencyReset({ server }: CommandCall, args: string[]): Reply {
 }
 
 /** LATENCY HISTOGRAM [command ...]: a container stands for its subcommands as well; unknown names are left out. */
-export function latencyHistogram({ server }: CommandCall, args: string[]): Reply {
-  if (args.length - 2 > MAX_NAMES) return TOO_MANY_NAMES;
-  const recorded = new Map(server.native.stats.histograms().map((row) => [row[0], row]));
-  const names =
-    args.length === 2
-      ? [...recorded.keys()]
-      : args.slice(2).flatMap((name) => {
-          const command = server.commands.lookup(name);
-          if (command === undefined) return [];
-          return [command, ...command.subcommands.values()].map(({ fullName }) => fullName);
-        });
-  const entries = names.flatMap((name): [Reply, Reply][] => {
-    const row = recorded.get(name);
-    if (row === undefined) return [];
-    const [, calls, powers] = row;
-    return [
-      [
-        name,
-        new MapReply([
-          ['calls', calls],
-          ['histogram_usec', new MapReply(powers)],
-        ]),
-      ],
-    ];
-  });
-  return new MapReply(entries);
+export function latencyHistogram({ server, client }: CommandCall, args: string[]): Reply {
+  const entries = new Map<string, string>();
+  for (const [name, calls, powers] of server.native.stats.histograms()) {
+    const histogram = new MapReply([
+      ['calls', calls],
+      ['histogram_usec', new MapReply(powers)],
+    ]);
+    entries.set(name, encodeReply(name, client.resp) + encodeReply(histogram, client.resp));
+  }
+  if (args.length === 2) return new EncodedMap(entries.size, [...entries.values()]);
+  // A repeated name shares its text, so the reply takes little memory until its size has been checked.
+  const groups = new Map<Command, { size: number; text: string }>();
+  const parts: string[] = [];
+  let size = 0;
+  for (const name of args.slice(2)) {
+    const command = server.commands.lookup(name);
+    if (command === undefined) continue;
+    let group = groups.get(command);
+    if (group === undefined) {
+      const found = [command, ...command.subcommands.values()].flatMap(
+        ({ fullName }) => entries.get(fullName) ?? [],
+      );
+      group = { size: found.length, text: found.join('') };
+      groups.set(command, group);
+    }
+    size += group.size;
+    parts.push(group.text);
+  }
+  return new EncodedMap(size, parts);
 }
 
 // ------------------------------------------------------------------ MEMORY

@@ -31,7 +31,7 @@ export class AckWaits {
     const reached = await new Promise<boolean>((done) => {
       wait = { offset, replicas, done };
       this.#waits.add(wait);
-      if (timeout > 0) timer = setTimeout(() => done(false), timeout);
+      if (timeout > 0) timer = setTimeout(done, timeout, false).unref();
     });
     clearTimeout(timer);
     this.#waits.delete(wait!);

@@ -1,13 +1,14 @@
 /** Runs the state machine of a primary's replicas (primary-core.ts) on the core's connections and saves. */
 import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFileOptions } from '../native/rdb.js';
 import type { ReplicaFigures } from '../native/replication.js';
 import type { Rdb } from '../persistence/rdb.js';
-import type { RunningWrite, SnapshotFiles } from '../persistence/snapshot-files.js';
+import type { RunningWrite, SnapshotFiles, WriteFailure } from '../persistence/snapshot-files.js';
 import { AckWaits } from './ack-waits.js';
 import type { DebugPause } from './debug-pause.js';
 import type { History } from './history.js';
@@ -26,10 +27,12 @@ export const RDB_VERSION = 80;
 /** What replicas before 9.0 read. */
 const OLD_RDB_VERSION = 11;
 const FIRST_VERSION_OF_80 = 0x090000;
+const LOGGED_KEY_BYTES = 128;
 
 export interface PrimarySurroundings {
   config: Config;
   log: Log;
+  boundary: ErrorBoundary;
   native: NativeServer;
   history: History;
   rdb: Rdb;
@@ -406,10 +409,12 @@ export class PrimarySide {
     if (!this.#stops) return;
     this.#stops = false;
     // What has been read is sent at the end of this turn.
-    setImmediate(() => {
-      this.#around.pause.here();
-      this.#around.native.replication.unpause('client');
-    });
+    setImmediate(
+      this.#around.boundary.wrap('DEBUG PAUSE-AFTER-FORK', 'continue', () => {
+        this.#around.pause.here();
+        this.#around.native.replication.unpause('client');
+      }),
+    );
   }
 
   /** Tells the replica where its data set belongs, and its stream begins. */
@@ -450,7 +455,10 @@ export class PrimarySide {
       log.warning(`Can't store slot migrations in RDB version ${version}`);
       return false;
     }
-    const write = files.beginSync(order.clients, options, (failure) => this.#transferEnded(failure === null));
+    const write = files.beginSync(order.clients, options, (failure) => {
+      if (failure !== null) log.warning(Buffer.from(this.#describeFailure(failure, version), 'latin1'));
+      this.#transferEnded(failure === null);
+    });
     if ('operation' in write) {
       log.warning(`Can't save in background: ${write.operation}: ${write.error}`);
       return false;
@@ -460,6 +468,15 @@ export class PrimarySide {
     log.notice(`Background RDB transfer started on ${how}${skipping}`);
     this.#transfer = { write, mark: randomBytes(20).toString('hex'), read: false, ended: false };
     return true;
+  }
+
+  #describeFailure({ operation, error }: WriteFailure, version: number): string {
+    if (operation !== 'unstorable') return `Can't send the RDB: ${operation}: ${error}`;
+    const space = error.indexOf(' ');
+    const key = this.#around.config.bool('hide-user-data-from-log')
+      ? '*redacted*'
+      : error.slice(space + 1, space + 1 + LOGGED_KEY_BYTES);
+    return `Can't store key '${key}' (db ${error.slice(0, space)}) in RDB version ${version}. The receiver must announce version 9.0 or later.`;
   }
 
   #transferEnded(ok: boolean): void {

@@ -1,12 +1,13 @@
 /** Runs the state machine of a replica (replica-core.ts) on the core's link to the primary, on files and on loads. */
 
 import { randomBytes } from 'node:crypto';
-import { lookup } from 'node:dns';
+import { type LookupAddress, lookup } from 'node:dns';
 import { constants } from 'node:fs';
 import { isIP } from 'node:net';
 import { toPath } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
 import { strerror } from '../base/errno.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
 import type { Reply } from '../base/reply.js';
@@ -38,6 +39,7 @@ import type {
 export interface ReplicaSurroundings {
   config: Config;
   log: Log;
+  boundary: ErrorBoundary;
   native: NativeServer;
   history: History;
   aof: AppendOnlyFile;
@@ -300,7 +302,7 @@ export class ReplicaSide implements ReplicaWorld {
         this.#install();
         break;
       case 'load':
-        void this.#load();
+        this.#around.boundary.watch('a full sync', 'stop', this.#load());
         break;
       case 'take-aside':
         native.links.swapInLoaded();
@@ -355,7 +357,7 @@ export class ReplicaSide implements ReplicaWorld {
         this.#changeRole(effect.primary);
         break;
       case 'restart-aof':
-        void aof.restartAfterSync(effect.reuse);
+        this.#around.boundary.watch('the AOF restart', 'stop', aof.restartAfterSync(effect.reuse));
         break;
     }
   }
@@ -381,7 +383,7 @@ export class ReplicaSide implements ReplicaWorld {
       return;
     }
     const attempt = ++this.#attempt;
-    lookup(host, { all: true, verbatim: true }, (error, found) => {
+    const onResolved = (error: Error | null, found: LookupAddress[]): void => {
       if (this.#closed || attempt !== this.#attempt) return;
       if (error !== null) this.#event({ type: 'refused', channel, error: error.message });
       else
@@ -390,7 +392,12 @@ export class ReplicaSide implements ReplicaWorld {
           port,
           channel,
         );
-    });
+    };
+    const retry = (): void => this.#event({ type: 'refused', channel, error: 'internal error' });
+    const { boundary } = this.#around;
+    boundary.run('a host lookup', retry, () =>
+      lookup(host, { all: true, verbatim: true }, boundary.wrap('a host lookup', retry, onResolved)),
+    );
   }
 
   #open(addresses: readonly string[], port: number, channel: Channel): void {
@@ -480,7 +487,12 @@ export class ReplicaSide implements ReplicaWorld {
       length,
       mark,
     );
-    if (begun) void this.#report(this.#around.rdb.awaitPushed(mode === 'aside'));
+    if (begun)
+      this.#around.boundary.watch(
+        'a full sync',
+        'stop',
+        this.#report(this.#around.rdb.awaitPushed(mode === 'aside')),
+      );
     else this.#event({ type: 'loaded', outcome: 'refused' });
   }
 

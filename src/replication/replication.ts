@@ -3,6 +3,7 @@
  * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
  */
 import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
 import { ErrorReply, NO_REPLY, type Reply, Status } from '../base/reply.js';
@@ -29,6 +30,7 @@ import { ReplicaSide } from './replica-side.js';
 export interface ReplicationSurroundings {
   config: Config;
   log: Log;
+  boundary: ErrorBoundary;
   native: NativeServer;
   aof: AppendOnlyFile;
   rdb: Rdb;
@@ -82,6 +84,7 @@ export class Replication {
     this.history = new History(native, log);
     this.pause = new DebugPause(log);
     this.primarySide = new PrimarySide({
+      boundary: around.boundary,
       config,
       log,
       native,
@@ -94,6 +97,7 @@ export class Replication {
       pausing: () => this.#failover.phase !== 'none',
     });
     this.replicaSide = new ReplicaSide({
+      boundary: around.boundary,
       config,
       log,
       native,

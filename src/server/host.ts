@@ -20,6 +20,8 @@ export interface ServerHost {
   finalSaveInterrupt?(): SignalLine | undefined;
   /** The data are saved and the shutdown can no longer fail. Clients are still connected. */
   onShutdownCommitted?(): void;
+  /** An internal error is about to end the server. onFatal() follows. */
+  onCrash?(error: unknown): void;
   /** Called at the point of a fatal error, after it was logged. It need not return. */
   onFatal?(): void;
 }

@@ -8,8 +8,9 @@
  */
 
 import { monotonicMs } from '../base/clock.js';
+import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log, LogLevel } from '../base/log.js';
-import { ErrorReply, encodeReply } from '../base/reply.js';
+import { ErrorReply, encodeReply, type Reply, type RespVersion } from '../base/reply.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { ClientContext, CommandCall, TsHandler } from '../handlers/context.js';
 import { bindHandlers } from '../handlers/index.js';
@@ -28,6 +29,9 @@ const CALM_HZ = 2;
 const CALM_AFTER_MS = 1000;
 /** As many arguments as a program or a TypeScript command may have. Memory is only taken for as many as one had. */
 const MOST_ARGUMENTS = 1024 * 1024;
+/** Smaller replies are sent without a look at the heap. */
+const LARGE_REPLY = 4 * 1024 * 1024;
+const REPLY_TOO_LARGE = new ErrorReply('ERR not enough memory for the reply in the JavaScript heap');
 
 export interface LoopOptions {
   databases: number;
@@ -38,14 +42,14 @@ export interface LoopOptions {
   log: Log;
   /** The server that handlers see; called once per upcall, so that the loop can be made before the server. */
   context: () => CommandCall['server'];
+  /** Must not throw. */
   onEvent: (event: NativeEvent) => void;
   /**
    * Periodic work of TypeScript; changes: as of ReactorBinding.changes. True: something is under way, and the next round
    * has to follow in 1/hz seconds.
    */
   onCron: (changes: number | null) => boolean;
-  /** onEvent or onCron threw. */
-  onError: (error: Error) => void;
+  boundary: ErrorBoundary;
 }
 
 export class Loop {
@@ -60,7 +64,6 @@ export class Loop {
   /** Something has happened since the last round. */
   #stirred = false;
   #calmSince = 0;
-  #stopped = false;
   /** What the last upcall promised. */
   #promised: Promise<string> | undefined;
 
@@ -86,7 +89,7 @@ export class Loop {
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
         event: (event) => {
           this.stir();
-          this.#guard(() => options.onEvent(event));
+          options.onEvent(event);
         },
         offsets: this.#offsets,
       },
@@ -116,17 +119,7 @@ export class Loop {
   /** Runs a round as soon as the current turn is over. */
   roundSoon(): void {
     this.stir();
-    setImmediate(() => this.#guard(() => this.#round()));
-  }
-
-  /** Keeps an exception from reaching the core, or the application that embeds the server. */
-  #guard(work: () => void): void {
-    if (this.#stopped) return;
-    try {
-      work();
-    } catch (error) {
-      this.#options.onError(error as Error);
-    }
+    setImmediate(this.#options.boundary.wrap('the cron', 'continue', () => this.#round()));
   }
 
   /** Something begins that a round has to look after. */
@@ -139,7 +132,10 @@ export class Loop {
     this.#rounds = rounds;
     this.#calmSince = monotonicMs();
     clearInterval(this.#timer);
-    this.#timer = setInterval(() => this.#guard(() => this.#round()), 1000 / rounds);
+    this.#timer = setInterval(
+      this.#options.boundary.wrap('the cron', 'continue', () => this.#round()),
+      1000 / rounds,
+    );
     if (!this.#options.ownsThread) this.#timer.unref();
   }
 
@@ -161,7 +157,6 @@ export class Loop {
   stop(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
-    this.#stopped = true;
     this.native.stop();
   }
 
@@ -169,9 +164,11 @@ export class Loop {
   #replyLater(clientId: number, taskId: number): void {
     const promised = this.#promised!;
     this.#promised = undefined;
-    void promised.then((reply) => {
-      if (!this.#stopped) this.native.commands.answerTask(clientId, taskId, reply);
-    });
+    this.#options.boundary.watch(
+      'a deferred reply',
+      () => this.native.replication.close(clientId),
+      promised.then((reply) => this.native.commands.answerTask(clientId, taskId, reply)),
+    );
   }
 
   #upcall(commandId: number, client: ClientContext, args: string[]): string | undefined {
@@ -182,10 +179,25 @@ export class Loop {
       return encodeReply(new ErrorReply(`ERR command ${commandId} has no handler`), client.resp);
     }
     const reply = handler({ server: this.#options.context(), client }, args);
-    if (!(reply instanceof Promise)) return encodeReply(reply, client.resp);
+    if (!(reply instanceof Promise)) return this.#encode(reply, client.resp);
     this.#promised = reply
-      .catch((error: unknown) => new ErrorReply(`ERR internal error: ${String(error)}`))
-      .then((later) => encodeReply(later, client.resp));
+      .then((later) => this.#encode(later, client.resp))
+      .catch((error: unknown) => {
+        this.#options.boundary.report('a command', 'continue', error);
+        return encodeReply(new ErrorReply(`ERR internal error: ${String(error)}`), client.resp);
+      });
     return undefined;
+  }
+
+  /** The encoded reply only refers to its pieces. V8 allocates all its bytes when the core reads it. */
+  #encode(reply: Reply, resp: RespVersion): string {
+    try {
+      const encoded = encodeReply(reply, resp);
+      if (encoded.length < LARGE_REPLY || this.#options.context().programs.execution.hasRoom(encoded.length))
+        return encoded;
+    } catch (error) {
+      if ((error as Error).message !== 'Invalid string length') throw error;
+    }
+    return encodeReply(REPLY_TOO_LARGE, resp);
   }
 }

@@ -10,6 +10,7 @@
 import { randomBytes } from 'node:crypto';
 import { Acl } from '../acl/acl.js';
 import { monotonicMs } from '../base/clock.js';
+import { ErrorBoundary, type Outcome } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
 import { nextIteration, sleep } from '../base/timers.js';
@@ -19,7 +20,7 @@ import type { Config } from '../config/config.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { ServerContext } from '../handlers/context.js';
 import type { NativeServer } from '../native/addon.js';
-import { dispatchEvent, type EventHandlers } from '../native/events.js';
+import { dispatchEvent, type EventHandlers, type NativeEvent } from '../native/events.js';
 import { AppendOnlyFile } from '../persistence/aof.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
@@ -48,6 +49,7 @@ export interface StartOptions {
 export class Server implements ServerContext {
   readonly config: Config;
   readonly log: Log;
+  readonly boundary: ErrorBoundary;
   readonly commands: CommandTable;
   readonly runId: string = randomBytes(20).toString('hex');
   readonly executable: string;
@@ -78,6 +80,10 @@ export class Server implements ServerContext {
   constructor({ config, log, commands, users }: ServerSetup, host: ServerHost) {
     this.config = config;
     this.log = log;
+    this.boundary = new ErrorBoundary(log, (error) => {
+      if (!this.ended) this.boundary.run('the crash report', 'continue', () => host.onCrash?.(error));
+      this.#fail('ERR_KVASIR_FATAL', 'The server stopped after an internal error.');
+    });
     this.commands = commands;
     this.#host = host;
     this.executable = host.executable ?? '';
@@ -109,6 +115,7 @@ export class Server implements ServerContext {
       this.acl.start(users);
       if (config.bool('cluster-enabled')) this.cluster = this.#createCluster();
     } catch (error) {
+      this.boundary.close();
       this.#loop.stop();
       throw error;
     }
@@ -226,10 +233,10 @@ export class Server implements ServerContext {
   #end(error: Error | null): void {
     if (this.ended) return;
     this.#state = 'ended';
+    this.#resolveStopped(this.#release().then(() => error));
     this.native.reactor.halt();
     if (this.programs.execution.running !== null) this.#abandonScript();
     if (error !== null) this.cluster?.close();
-    this.#resolveStopped(this.#release().then(() => error));
   }
 
   /** The script stops halfway, so its writes must reach neither a replica nor the append-only file. */
@@ -244,12 +251,14 @@ export class Server implements ServerContext {
     await nextIteration();
     // start() reports a failure to listen.
     const stopHttp = await this.#http?.catch(() => undefined);
-    stopHttp?.();
-    this.cluster?.close();
-    this.replication.replicaSide.close();
-    this.rdb.dropTemporary();
-    this.aof.close();
-    this.#loop.stop();
+    const release = (step: () => void): void => this.boundary.run('the shutdown', 'continue', step);
+    release(() => stopHttp?.());
+    release(() => this.cluster?.close());
+    release(() => this.replication.replicaSide.close());
+    release(() => this.rdb.dropTemporary());
+    release(() => this.aof.close());
+    release(() => this.#loop.stop());
+    this.boundary.close();
     // libuv frees closed handles at the end of this iteration.
     await nextIteration();
   }
@@ -285,14 +294,41 @@ export class Server implements ServerContext {
     flushed: ({ slot }) => this.cluster?.migrations.flushed(slot),
   };
 
+  #eventOutcome(event: NativeEvent): Outcome {
+    switch (event.type) {
+      case 'acl-denied':
+      case 'publish':
+      case 'saved':
+      case 'save-failed':
+      case 'flushall':
+      case 'replica-ack':
+      case 'replica-gone':
+        return 'continue';
+      case 'replica-sync-ack':
+      case 'replica-file-sent':
+        return () => this.native.replication.close(event.client);
+      case 'dataset-read':
+        return () => this.replication.primarySide.dropReplicas();
+      default:
+        // The others replace the data set or move slots, which must not stay half done.
+        return 'stop';
+    }
+  }
+
   #onCron(changes: number | null): boolean {
     if (this.ended) return false;
-    this.aof.tick();
-    this.rdb.tick(changes);
-    const replicating = this.replication.tick();
-    this.tls.tick();
-    this.programs.retained.tick();
-    this.shutdown.tick();
+    const { boundary } = this;
+    boundary.run('the AOF cron', 'continue', () => this.aof.tick());
+    boundary.run('the RDB cron', 'continue', () => this.rdb.tick(changes));
+    const replicating =
+      boundary.run('the replication cron', 'continue', () => this.replication.tick()) ?? true;
+    boundary.run('the TLS reload', 'continue', () => this.tls.tick());
+    boundary.run('script memory accounting', 'continue', () => this.programs.retained.tick());
+    boundary.run(
+      'the shutdown',
+      () => this.shutdown.abort(),
+      () => this.shutdown.tick(),
+    );
     return this.#host.onCron?.() || this.shutdown.draining || replicating;
   }
 
@@ -308,12 +344,12 @@ export class Server implements ServerContext {
       commands,
       log,
       context: () => this,
-      onEvent: (event) => dispatchEvent(this.#eventHandlers, event),
+      onEvent: (event) =>
+        this.boundary.run(`the ${event.type} event`, this.#eventOutcome(event), () =>
+          dispatchEvent(this.#eventHandlers, event),
+        ),
       onCron: (changes) => this.#onCron(changes),
-      onError: (error) => {
-        if (!this.ended) log.warning(`Internal error: ${error.stack}`);
-        this.#fail('ERR_KVASIR_FATAL', 'The server stopped after an internal error.');
-      },
+      boundary: this.boundary,
     });
   }
 
@@ -353,6 +389,7 @@ export class Server implements ServerContext {
   #createReplication(): Replication {
     const { config, log, native, aof, rdb } = this;
     return new Replication({
+      boundary: this.boundary,
       config,
       log,
       native,
@@ -374,6 +411,7 @@ export class Server implements ServerContext {
   #createCluster(): Cluster {
     const { config, log, native, rdb, replication } = this;
     return new Cluster({
+      boundary: this.boundary,
       config,
       log,
       native,

@@ -219,7 +219,9 @@ export class Tls {
         server: { ...accepting, ca },
         client: {
           secureContext: createSecureContext({ ...connecting, ca }),
-          // Certificates of servers say nothing of their addresses.
+          // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
+rejectUnauthorized: true,
+// Certificates of servers say nothing of their addresses.
           checkServerIdentity: () => undefined,
         },
       };

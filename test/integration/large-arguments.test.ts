@@ -1,12 +1,16 @@
 /** With a heap of 256 MB, every Lua library function and TypeScript handler survives very large and very many arguments. */
 
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CommandTable } from '../../src/commands/registry.js';
+import { IMMUTABLE, type Parameter } from '../../src/config/parameter.js';
+import { parameters } from '../../src/config/parameters.js';
 import { bindHandlers } from '../../src/handlers/index.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { encodeCommand, type RespClient } from '../support/resp-client.js';
 
 const MB = 1 << 20;
+/** For the sweeps over DEBUG and the parameters. */
+const SWEEP_BYTES = Number(process.env.KVASIR_SWEEP_MB ?? 0.25) * MB;
 let server: RunningKvasir;
 let client: RespClient;
 
@@ -111,11 +115,11 @@ describe('TypeScript handlers', () => {
     'EVAL return(ARGV) 0',
   ].map((line) => line.split(' '));
 
-  // The smaller size is just below what the heap admits, and the larger one is refused.
+  // The heap admits about 32 MB of the first and 8 MB of the second, and refuses the last.
   test.each([
-    ['x', 8],
+    ['x', Math.max(8, (8 * SWEEP_BYTES) / MB)],
     ['1 ', 8],
-    ['x', 32],
+    [' ', 8],
   ])('%j repeated to %i MB', async (unit, megabytes) => {
     const argument = (count: number) => bulk(unit.repeat((megabytes * MB) / unit.length / count));
     for (const { fullName, spec } of handlers) {
@@ -131,6 +135,30 @@ describe('TypeScript handlers', () => {
     const variadic = handlers.filter(({ spec, fullName }) => spec.arity < 0 && fullName !== 'psync');
     for (const words of [...variadic.map(({ fullName }) => fullName.split('|')), ...PREFIXES])
       await send(words, bulk(word), 200_000);
+  });
+
+  test('DEBUG subcommands', async () => {
+    const ending = /^(SEGFAULT|PANIC|OOM|ASSERT|RESTART|CRASH-AND-RECOVER)$/;
+    const help = (await client.send('DEBUG', 'HELP')) as string[];
+    const names = help
+      .flatMap((line) => /^[A-Z][A-Z-]+/.exec(line) ?? [])
+      .filter((name) => !ending.test(name));
+    expect(names.length).toBeGreaterThan(30);
+    const long = bulk('x'.repeat(SWEEP_BYTES));
+    for (const name of new Set(names)) {
+      await send(['DEBUG', name], long, 1);
+      await send(['DEBUG', name], bulk('x'), SWEEP_BYTES / 64);
+    }
+  });
+
+  test('a long reply is refused only if it does not fit', async () => {
+    for (const command of ['COMMAND INFO', 'COMMAND DOCS', 'LATENCY HISTOGRAM']) {
+      await client.send('PING');
+      const reply = await client.send(...command.split(' '), ...Array<string>(2000).fill('ping'));
+      expect(reply).toHaveLength(command === 'COMMAND INFO' ? 2000 : 4000);
+    }
+    client.write(encodeCommand(['COMMAND', 'DOCS', ...Array<string>(30_000).fill('cluster')]));
+    expect(`${await client.readRaw()}`).toContain('not enough memory for the reply');
   });
 
   test('PSYNC', async () => {
@@ -153,4 +181,37 @@ describe('TypeScript handlers', () => {
     expect(`${await client.readRaw()}`).toContain('must not exceed 511 MB');
     expect(await client.send('PING')).toBe('PONG');
   });
+});
+
+describe('CONFIG SET', () => {
+  useServer();
+
+  // Parameters of these types share their parser. Addresses are left out, because they would be looked up.
+  const parserOf = (parameter: Parameter) =>
+    parameter.type === 'int'
+      ? parameter.unit
+      : ['bool', 'enum'].includes(parameter.type)
+        ? parameter.type
+        : parameter.name;
+  const settable = (parameters as readonly Parameter[]).filter(
+    ({ name, flags }) => !(flags & IMMUTABLE) && !name.includes('bind'),
+  );
+  const names = [...new Map(settable.map((parameter) => [parserOf(parameter), parameter.name])).values()];
+
+  test.each(['1', ' ', '\n', '{'])('of every kind of parameter to many %j', async (unit) => {
+    const value = `1${unit.repeat(SWEEP_BYTES)}x`;
+    await expectSurvival('a name', encodeCommand(['CONFIG', 'SET', value, '']));
+    for (const name of names) {
+      const [, before] = (await client.send('CONFIG', 'GET', name)) as string[];
+      await expectSurvival(name, encodeCommand(['CONFIG', 'SET', name, value]));
+      await client.send('CONFIG', 'SET', name, before!);
+    }
+  });
+});
+
+test('a larger heap takes larger arguments', async () => {
+  const large = await startKvasir();
+  onTestFinished(() => large.kill());
+  const connection = await large.connect();
+  expect(await connection.send('COMMAND', 'GETKEYS', 'SET', 'k', Buffer.alloc(80 * MB))).toEqual(['k']);
 });

@@ -352,7 +352,9 @@ describe.skipIf(!python)('supervised by systemd', () => {
         received += chunk;
       });
       await expect.poll(() => received, { interval: 10 }).toContain('bound\n');
-      server = await startKvasir(['--supervised', mode], { env: { NOTIFY_SOCKET: socket } });
+      server = await startKvasir(['--supervised', mode, '--daemonize', 'yes'], {
+        env: { NOTIFY_SOCKET: socket },
+      });
       await expect.poll(() => received).toContain('READY=1\n');
       expect(received).toContain(`MAINPID=${server.pid}\n`);
       expect(received).not.toContain('STOPPING=1');

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { ErrorBoundary } from '../../src/base/error-boundary.js';
 import { Log } from '../../src/base/log.js';
 import { CommandTable } from '../../src/commands/registry.js';
 import { Loop } from '../../src/server/loop.js';
@@ -17,9 +18,7 @@ beforeEach(() => {
     databases: 16,
     clustered: false,
     ownsThread: false,
-    onError: (error) => {
-      throw error;
-    },
+    boundary: new ErrorBoundary(new Log(), () => {}),
     commands: new CommandTable(),
     log: new Log({ level: 'warning' }, { write: () => {} }),
     context: () => {

@@ -1,4 +1,5 @@
 // Implements src/native/process.ts.
+#include <fcntl.h>
 #include <malloc.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -155,6 +156,8 @@ std::string ProcessBinding::execute(const Utf8& path, const std::vector<Utf8>& w
   argv.push_back(nullptr);
   // Nothing but the standard streams is inherited.
   for (int fd = 3; fd < 65536; fd++) ::close(fd);
+  // Node has marked them close-on-exec.
+  for (int fd = 0; fd < 3; fd++) fcntl(fd, F_SETFD, 0);
   execv(path.text.c_str(), argv.data());
   return strerror(errno);
 }

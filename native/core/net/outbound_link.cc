@@ -25,11 +25,11 @@ constexpr size_t kReadAtOnce = 1 << 20;
 
 using Addresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
 
-Addresses parse_address(const std::string& address, int port) {
+Addresses find_address(const std::string& address, int port, int family, int flags) {
   addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
+  hints.ai_family = family;
   hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  hints.ai_flags = flags | AI_NUMERICSERV;
   addrinfo* found = nullptr;
   if (getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &found) != 0) found = nullptr;
   return {found, freeaddrinfo};
@@ -72,7 +72,7 @@ bool OutboundLink::connect_next() {
 
 // -1: errno.
 int OutboundLink::connect_to(const std::string& address) {
-  const Addresses to = parse_address(address, target_.port);
+  const Addresses to = find_address(address, target_.port, AF_UNSPEC, AI_NUMERICHOST);
   if (to == nullptr) {
     errno = EINVAL;
     return -1;
@@ -82,7 +82,9 @@ int OutboundLink::connect_to(const std::string& address) {
   if (fd < 0) return -1;
   bool bound = true;
   if (!target_.source.empty()) {
-    const Addresses from = parse_address(target_.source, 0);
+    // A name blocks while it is resolved, as with `bind`. It names this machine, so it is usually in
+    // /etc/hosts.
+    const Addresses from = find_address(target_.source, 0, to->ai_family, 0);
     if (from == nullptr) errno = EINVAL;
     bound = from != nullptr && bind(fd, from->ai_addr, from->ai_addrlen) == 0;
   }

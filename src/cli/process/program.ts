@@ -3,7 +3,6 @@ import { resolve } from 'node:path';
 import { fromUtf8 } from '../../base/bytes.js';
 import type { Log } from '../../base/log.js';
 import { ServerError } from '../../base/server-error.js';
-import { VALKEY_VERSION } from '../../base/version.js';
 import type { Config } from '../../config/config.js';
 import { ProcessDirectory } from '../../config/directory.js';
 import { ConfigError, loadConfig } from '../../config/file.js';
@@ -13,6 +12,7 @@ import { ListenError } from '../../server/listen.js';
 import { Server } from '../../server/server.js';
 import type { ServerStart } from '../server.js';
 import { applyCpuLists } from './cpu-affinity.js';
+import { logCrashReport, reportFatalSignals } from './crash-report.js';
 import { DaemonSide, startDaemon } from './daemon.js';
 import { INSISTED, takeSignals } from './signals.js';
 import {
@@ -35,17 +35,18 @@ export async function serve(start: ServerStart): Promise<void> {
   const { config, log } = setup;
 
   const daemon = DaemonSide.detect();
-  if (config.bool('daemonize') && daemon === null) {
-    process.exit(await startDaemon({ args: start.command, cwd: start.cwd, stdin: start.stdin ?? undefined }));
-  }
-
-  logSystemWarnings(log, config.bool('disable-thp') ? addon.disableTransparentHugePages : null);
-  const supervisor = new Supervisor(log, config.choice('supervised'), {
+  const supervisor = new Supervisor(log, daemon === null ? config.choice('supervised') : 'no', {
     env: process.env,
     send: addon.unixDatagramSend,
     stop: () => process.kill(process.pid, 'SIGSTOP'),
   });
-  addon.installCrashReport(config.str('logfile'), VALKEY_VERSION, config.bool('crash-log-enabled'));
+  // A supervisor watches the process that it started.
+  if (config.bool('daemonize') && daemon === null && supervisor.active === 'none') {
+    process.exit(await startDaemon({ args: start.command, cwd: start.cwd, stdin: start.stdin ?? undefined }));
+  }
+
+  logSystemWarnings(log, config.bool('disable-thp') ? addon.disableTransparentHugePages : null);
+  reportFatalSignals(config);
   logStarting(log);
   logConfigured(log, start.bare, start.program);
   followOpenFilesLimit(setup);
@@ -129,13 +130,16 @@ function hostServer(
     onShutdownCommitted: () => {
       pidFile.remove();
       log.warning('Valkey is now ready to exit, bye bye...');
-      void server.stopped.then(() => {
+      const restarted = server.stopped.then(() => {
         if (restartDelayMs !== null) executeAgain(start, log, restartDelayMs);
-        process.exit(0);
       });
+      void restarted.finally(() => process.exit(0));
     },
+    onCrash: (error) => logCrashReport(server, error),
     onFatal: () => process.exit(1),
   });
+  // Signal handlers, Node itself and preloaded modules run outside the boundary. Their errors must not cost the data.
+  process.on('uncaughtException', (error) => server.boundary.report('the process', 'continue', error));
   takeSignals(server, () => {
     server.rdb.dropTemporary();
     process.exit(1);
@@ -147,7 +151,9 @@ function hostServer(
 function executeAgain(start: ServerStart, log: Log, delayMs: number): void {
   process.chdir(start.cwd);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
-  log.warning(`Can't restart: ${openAddon().execute(start.command[0]!, start.command)}`);
+  log.warning(
+    `Can't restart: ${openAddon().execute(process.execPath, [process.execPath, ...start.command])}`,
+  );
 }
 
 function armWatchdog(config: Config): void {

@@ -9,7 +9,7 @@ const ignore = (): void => {};
 
 /**
  * SIGTERM and SIGINT schedule a shutdown. Node runs the handlers from the event loop, so a signal that arrives during a long
- * command is seen after it. SIGHUP is ignored as in Valkey, and SIGUSR1 because Node would open its inspector port.
+ * command is seen after it. SIGHUP and SIGUSR2 are ignored as in Valkey, and SIGUSR1 because Node would open its inspector port.
  *
  * @param exitNow Called for a second SIGINT: exit without saving or waiting for replicas.
  */
@@ -38,4 +38,5 @@ export function takeSignals(
   target.on('SIGINT', () => onSignal('SIGINT'));
   target.on('SIGHUP', ignore);
   target.on('SIGUSR1', ignore);
+  target.on('SIGUSR2', ignore);
 }

@@ -1,7 +1,12 @@
-import { Field, FULL_HEADER, LIGHT, LIGHT_HEADER, PREFIX } from './wire.js';
+import { Field, FULL_HEADER, LIGHT, LIGHT_HEADER, MessageType, PREFIX } from './wire.js';
 
 /** 'RCmb' */
 const SIGNATURE = 0x52436d62;
+/** Holds the 65,535 gossip entries that a header can announce, and their extensions. */
+export const MAX_CONTROL_MESSAGE = 16 * 2 ** 20;
+/** For messages that carry a client's data: the default of client-query-buffer-limit. */
+export const MAX_DATA_MESSAGE = 2 ** 30;
+const DATA_TYPES: readonly number[] = [MessageType.publish, MessageType.publishshard, MessageType.module];
 
 /**
  * Cuts the bytes of one connection into messages. A message is a Buffer of its own, or a part of a chunk that was
@@ -13,6 +18,9 @@ export class Framer {
   /** Of the message that has begun; 0: its prefix is not complete. */
   #length = 0;
   #broken = false;
+
+  /** Only a known node may send more than MAX_CONTROL_MESSAGE. */
+  constructor(private readonly isFromKnownNode: () => boolean = () => false) {}
 
   /** Bytes that wait for the rest of a message. */
   get held(): number {
@@ -49,8 +57,11 @@ export class Framer {
     if (this.#held + rest.length < PREFIX) return false;
     const prefix = this.#held === 0 ? rest : this.#join(rest.subarray(0, PREFIX));
     const length = prefix.readUInt32BE(Field.length);
-    const least = (prefix.readUInt16BE(Field.type) & LIGHT) !== 0 ? LIGHT_HEADER : FULL_HEADER;
-    if (prefix.readUInt32BE(0) !== SIGNATURE || length < least) {
+    const type = prefix.readUInt16BE(Field.type);
+    const most =
+      DATA_TYPES.includes(type & ~LIGHT) && this.isFromKnownNode() ? MAX_DATA_MESSAGE : MAX_CONTROL_MESSAGE;
+    const least = (type & LIGHT) !== 0 ? LIGHT_HEADER : FULL_HEADER;
+    if (prefix.readUInt32BE(0) !== SIGNATURE || length < least || length > most) {
       this.#broken = true;
       return false;
     }

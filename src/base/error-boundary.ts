@@ -1,0 +1,69 @@
+/**
+ * Every timer, socket callback, native event and detached promise of a server runs inside its ErrorBoundary, so no exception
+ * reaches Node or an embedding application. Expected failures, such as a full disk, are handled where they occur.
+ */
+import { monotonicMs } from './clock.js';
+import type { Log } from './log.js';
+
+/**
+ * What follows an exception, after it is logged.
+ * - `continue`: the task runs again later, or nothing depends on it.
+ * - `stop`: the server ends, because it might otherwise serve wrong data.
+ * - A function discards the affected part, such as one connection. If it throws too, the server ends.
+ */
+export type Outcome = 'continue' | 'stop' | (() => void);
+
+/** A task that keeps failing is logged once in this time. */
+const LOG_INTERVAL_MS = 10_000;
+
+export class ErrorBoundary {
+  readonly #log: Log;
+  readonly #stop: (error: unknown) => void;
+  readonly #loggedAt = new Map<string, number>();
+  #closed = false;
+
+  constructor(log: Log, stop: (error: unknown) => void) {
+    this.#log = log;
+    this.#stop = stop;
+  }
+
+  /** Returns undefined if `work` threw. `task` is a constant that names it in the log. */
+  run<Result>(task: string, outcome: Outcome, work: () => Result): Result | undefined {
+    if (this.#closed) return undefined;
+    try {
+      return work();
+    } catch (error) {
+      this.report(task, outcome, error);
+      return undefined;
+    }
+  }
+
+  wrap<Args extends unknown[]>(
+    task: string,
+    outcome: Outcome,
+    callback: (...args: Args) => void,
+  ): (...args: Args) => void {
+    return (...args) => this.run(task, outcome, () => callback(...args));
+  }
+
+  /** For a promise that nothing awaits. */
+  watch(task: string, outcome: Outcome, promise: Promise<unknown>): void {
+    promise.catch((error: unknown) => this.report(task, outcome, error));
+  }
+
+  report(task: string, outcome: Outcome, error: unknown): void {
+    if (this.#closed) return;
+    const now = monotonicMs();
+    if (outcome === 'stop' || now - (this.#loggedAt.get(task) ?? -Infinity) >= LOG_INTERVAL_MS) {
+      this.#loggedAt.set(task, now);
+      this.#log.warning(`Internal error in ${task}: ${(error as Error | undefined)?.stack ?? String(error)}`);
+    }
+    if (outcome === 'stop') this.run('the emergency stop', 'continue', () => this.#stop(error));
+    else if (outcome !== 'continue') this.run(task, 'stop', outcome);
+  }
+
+  /** The server is released. Callbacks that are still pending do nothing. */
+  close(): void {
+    this.#closed = true;
+  }
+}
