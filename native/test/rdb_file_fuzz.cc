@@ -4,8 +4,10 @@
 
 #include <cstdlib>
 
+#include "persist/dump_payload.h"
 #include "persist/rdb_check.h"
 #include "persist/rdb_load.h"
+#include "persist/rdb_reader.h"
 #include "rdb_fixture.h"
 
 using namespace kvasir;
@@ -27,6 +29,23 @@ RdbCheck::Verdict checked(Slice bytes) {
   return verdict;
 }
 
+// Returns the number of records. The payload of every key must load.
+size_t read_records(Slice bytes, size_t piece) {
+  RdbReader reader(true);
+  size_t count = 0;
+  for (size_t at = 0; at < bytes.size; at += piece) {
+    for (const RdbRecord& record : reader.push({bytes.data + at, std::min(piece, bytes.size - at)})) {
+      count++;
+      if (record.kind != RdbRecord::Kind::kKey) continue;
+      RdbInput in({record.data.data(), record.data.size() - kPayloadFooterBytes});
+      Entry* e = nullptr;
+      require(load_payload(in, record.key, kNoExpiry, {}, &e) == RdbLoaded::kOk);
+      value_destroy(e);
+    }
+  }
+  return count;
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -46,6 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Loaded second = load_pushed(pieces, bytes, 1 + how % 7, options);
   require(first.result == second.result);
   require(whole.digest() == pieces.digest());
+  require(read_records(bytes, bytes.size) == read_records(bytes, 1 + how % 7));
   const RdbCheck::Verdict verdict = checked(bytes);
   if (first.result != RdbLoadResult::kOk) return 0;
   // The check does not pass over empty keys, and looks at the checksum always.

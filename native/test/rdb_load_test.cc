@@ -236,7 +236,9 @@ TEST(versions) {
     CHECK(result("REDIS0011", strict) == yes);
     CHECK(result("REDIS0001", strict) == yes);
     CHECK(result("VALKEY080", strict) == yes);
-    CHECK(result("REDIS0012", strict) == (strict ? no : yes));
+    CHECK(result("REDIS0012", strict) == yes);
+    CHECK(result("REDIS0014", strict) == yes);
+    CHECK(result("REDIS0015", strict) == (strict ? no : yes));
     CHECK(result("REDIS0079", strict) == (strict ? no : yes));
     CHECK(result("REDIS0080", strict) == no);
     CHECK(result("REDIS0000", strict) == no);
@@ -375,11 +377,10 @@ TEST(what_is_refused) {
   fails("\xf6", RdbLoadResult::kUnreadable, "Pre-release function format not supported.");
   // The id of a module "ABCDEFGHI" version 0, in nine times six bits.
   const std::string id("\x81\x00\x10\x83\x10\x51\x87\x20\x00", 9);
-  fails("\xf7" + id + "\x02\x02", RdbLoadResult::kExit,
+  fails("\xf7" + id + "\x02\x02", RdbLoadResult::kUnsupported,
         "The RDB file contains AUX module data I can't load: no matching module 'ABCDEFGHI'");
   fails("\xf7" + id + "\x03\x02", RdbLoadResult::kUnreadable, "bad when_opcode");
-  fails("\x07\x01k" + id, RdbLoadResult::kUnreadable,
-        "The RDB file contains module data I can't load: no matching module type 'ABCDEFGHI'");
+  fails("\x07\x01k" + id + '\0', RdbLoadResult::kUnsupported, "holds a module value (type 'ABCDEFGHI')");
   fails("\x06\x01k", RdbLoadResult::kUnreadable, "Pre-release module format not supported");
   fails(std::string("\xf3\x03") + "abc", RdbLoadResult::kUnreadable,
         "Invalid slot import job name length in RDB");

@@ -1,9 +1,10 @@
 // Values from outside: whatever bytes claim to be an RDB object are refused or become a value that can be
-// written, read back, copied, digested and freed.
+// written, read back, copied, digested and freed. The input is an RDB version byte and a payload without
+// footer.
 #include <cstdlib>
 
 #include "keyspace/value.h"
-#include "persist/rdb_object.h"
+#include "persist/dump_payload.h"
 
 using namespace kvasir;
 
@@ -32,8 +33,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const EncodingLimits limits;
   RdbInput in({reinterpret_cast<const char*>(data) + 1, size - 1});
+  in.version = data[0];
   Entry* e = nullptr;
-  if (rdb_load_value(in, data[0], "key", kNoExpiry, limits, &e) != RdbLoaded::kOk) return 0;
+  if (load_payload(in, "key", kNoExpiry, limits, &e) != RdbLoaded::kOk) return 0;
   const std::string bytes = written(*e);
   RdbInput again(bytes);
   Entry* other = nullptr;

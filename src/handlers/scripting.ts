@@ -183,6 +183,10 @@ export const functionRestore: TsHandler = (call, args) =>
     const sources = call.server.native.scripts.parseDump(args[2]!);
     if (typeof sources === 'string') return new ErrorReply(`ERR ${sources}`);
     call.server.programs.functions.restore(sources, policy satisfies RestorePolicy);
-    propagate(call);
+    // Valkey refuses the RDB versions of other products, so replicas get the result in our format.
+    const { native, replication } = call.server;
+    const version = Buffer.from(args[2]!.slice(-10), 'latin1').readUInt16LE();
+    if (version < 12 || version >= 80 || replication.following) propagate(call);
+    else native.cluster.propagate(['FUNCTION', 'RESTORE', native.scripts.dump(), 'FLUSH']);
     return OK;
   });

@@ -12,6 +12,7 @@ import type { DebugBinding } from './debug.js';
 import type { DebuggerBinding } from './debugger.js';
 import type { NativeEvent } from './events.js';
 import type { FilesBinding } from './files.js';
+import type { ImportBinding } from './import.js';
 import type { LatencyBinding } from './latency.js';
 import type { LinksBinding } from './links.js';
 import { loadAddon } from './load.js';
@@ -97,7 +98,7 @@ export interface NativeServer extends ServerBindings {
   stop(): void;
 }
 
-export interface Addon extends FilesBinding, ProcessBinding {
+export interface Addon extends FilesBinding, ImportBinding, ProcessBinding {
   NativeServer: new (options: NativeOptions, callbacks: NativeCallbacks) => NativeServer;
   /** Bytes (latin1) as text, and back (native/core/base/text.h). */
   textOf(bytes: string): string;

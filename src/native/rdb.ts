@@ -25,11 +25,11 @@ export interface LoadOptions {
 }
 
 /**
- * `incompatible`: nothing was changed. `failed`: part of it is loaded. `unreadable`: the same, and the process has to
- * end; `exit`: at once.
+ * `incompatible`: nothing was changed. `failed`: part of it is loaded. `unsupported`: the same, because of valid data that
+ * cannot be held. `unreadable` and `exit`: the same, and the process has to end unless a primary sent the file.
  * @cpp RdbLoadResult
  */
-export type LoadResult = 'ok' | 'incompatible' | 'failed' | 'unreadable' | 'exit';
+export type LoadResult = 'ok' | 'incompatible' | 'failed' | 'unsupported' | 'unreadable' | 'exit';
 
 /** The text of errno, or '' if the file does not exist. */
 export interface OpenFailure {
@@ -54,6 +54,8 @@ export interface LoadFigures {
   replicationId: string;
   replicationOffset: number;
   streamDb: number;
+  /** Why the result is `unsupported`. It names the key, so it is not for the log. */
+  refusal: string;
 }
 
 /** A line of the log that is written from inside a signal handler; `logfile` is empty for standard output. */

@@ -58,6 +58,8 @@ export interface HistoryFigures {
   held: number;
   /** -1: the stream names it before the next command. */
   streamDb: number;
+  /** Commands from the primary that could not be applied. */
+  failedCommands: number;
 }
 
 export interface ReplicationBinding {
@@ -92,6 +94,7 @@ export interface ReplicationBinding {
   ping(): void;
   /** The number of replicas that count for min-replicas-to-write. */
   setGoodReplicas: Setter<number, 'core.good_replicas'>;
+  setFailedCommands: Setter<number, 'core.replication.failed_commands'>;
   /** Puts a SELECT before the next command in the log, for a replica that joins. */
   forceSelect(): void;
   setRole(replica: boolean, primaryAddress: string): void;

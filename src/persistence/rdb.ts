@@ -59,6 +59,8 @@ export interface RdbSurroundings {
   rewriting: () => boolean;
   /** What the file holds leaves nothing but to end: never returns in a server of its own. */
   fatal: () => void;
+  /** As fatal(), for a file with data that cannot be held. */
+  unsupported: (refusal: string) => void;
 }
 
 /** What is loaded: all data; a part, which commands follow; or what does not take the place of our data yet. */
@@ -93,6 +95,7 @@ export class Rdb {
   readonly #around: RdbSurroundings;
   #loaded: ((result: RdbLoaded) => void) | null = null;
   #kind: LoadKind = 'all';
+  #fromPrimary = false;
 
   constructor(around: RdbSurroundings) {
     this.#around = around;
@@ -402,6 +405,7 @@ export class Rdb {
   /** How a load ends whose bytes are pushed into the core, and which has begun already; aside: see tookAside(). */
   awaitPushed(aside: boolean): Promise<RdbLoaded> {
     this.#kind = aside ? 'aside' : 'all';
+    this.#fromPrimary = true;
     if (!aside) this.#around.slots.loadBegins();
     return new Promise((resolve) => {
       this.#loaded = resolve;
@@ -502,6 +506,7 @@ export class Rdb {
   #begin(file: { name: string; path: string }, options: Partial<LoadOptions>): RdbLoaded | '' {
     const { config, native, slots } = this.#around;
     this.#kind = options.aofBase ? 'base' : 'all';
+    this.#fromPrimary = options.fromPrimary ?? false;
     if (this.#kind === 'all') slots.loadBegins();
     const answer = native.rdb.load(file.path, {
       empty: false,
@@ -520,6 +525,9 @@ export class Rdb {
   }
 
   #judge(result: RdbLoaded): RdbLoaded {
+    // A failed sync is retried.
+    if (this.#fromPrimary) return result;
+    if (result === 'unsupported') this.#around.unsupported(this.#around.native.rdb.loading().refusal);
     if (result === 'unreadable') this.#warn('Terminating server after rdb file reading failure.');
     if (result === 'unreadable' || result === 'exit') this.#around.fatal();
     return result;

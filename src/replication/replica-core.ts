@@ -41,6 +41,7 @@ export const NOT_A_REPLICA: ReplicaState = {
   downSince: 0,
   second: -Infinity,
   retriedAt: -Infinity,
+  backoff: 0,
   aofStopped: false,
   data: null,
 };
@@ -113,6 +114,9 @@ class Step extends DataSetStep {
       case 'installed':
         this.installed(event.ok);
         break;
+      case 'unloadable':
+        this.backOff();
+        break;
       case 'loaded':
         this.loaded(event.outcome);
         break;
@@ -128,6 +132,7 @@ class Step extends DataSetStep {
     const wasPrimary = this.state.primary === null;
     this.#leave();
     this.state.primary = primary;
+    this.state.backoff = 0;
     if (unrelated) this.discardCached();
     else if (wasPrimary) this.#cacheMyself();
     this.do({ type: 'role', primary });
@@ -381,7 +386,7 @@ class Step extends DataSetStep {
     if ((phase === 'connecting' || phase === 'handshake') && late(this.state.lastHeard)) {
       this.warn('Timeout connecting to the PRIMARY...');
       this.giveUp();
-    } else if (phase === 'transfer' && stage === 'loading') {
+    } else if (phase === 'transfer' && (stage === 'installing' || stage === 'loading')) {
       // The primary may take us for dead while we are busy.
       this.send('\n');
     } else if (phase === 'transfer') {
@@ -401,7 +406,7 @@ class Step extends DataSetStep {
       } else if (this.state.start !== null) {
         this.do({ type: 'acknowledge' });
       }
-    } else if (phase === 'connect') {
+    } else if (phase === 'connect' && this.now - this.state.retriedAt >= this.state.backoff) {
       this.state.retriedAt = this.now;
       const { host, port } = this.state.primary!;
       this.log(`Connecting to PRIMARY ${host}:${port}`);

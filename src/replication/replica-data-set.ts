@@ -98,6 +98,7 @@ export class DataSetStep extends LinkStep {
     this.log('Replica main thread detected RDB download completion in Bio thread');
     this.log('Loading the RDB and finalizing primary-replica sync...');
     this.prepareLoad();
+    this.state.stage = 'installing';
     this.do({ type: 'install' });
   }
 

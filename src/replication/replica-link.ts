@@ -29,7 +29,7 @@ export interface ReplicaState {
   readonly cached: boolean;
   readonly questions: readonly Question[];
   /** In `transfer`. header: how the data set comes is still to be said. */
-  readonly stage: 'header' | 'receiving' | 'loading';
+  readonly stage: 'header' | 'receiving' | 'installing' | 'loading';
   readonly mode: LoadMode;
   /** Where the stream begins that we get, or are to get; null: the primary knows no offsets. */
   readonly start: Place | null;
@@ -41,6 +41,8 @@ export interface ReplicaState {
   readonly second: number;
   /** ms; when the last automatic attempt to connect began. */
   readonly retriedAt: number;
+  /** ms; the wait after `retriedAt`, while the primary sends data that cannot be loaded. */
+  readonly backoff: number;
   /** The append-only file was stopped for a data set that has not arrived yet. */
   readonly aofStopped: boolean;
   /** The second connection, on which a data set comes; null: there is none. */
@@ -114,6 +116,8 @@ export type ReplicaEvent =
   | { readonly type: 'unwritable'; readonly error: string }
   /** It has, or could not get, the name under which it is loaded; why not has been logged. */
   | { readonly type: 'installed'; readonly ok: boolean }
+  /** Another sync would probably fail in the same way. Precedes a failed `installed` or `loaded`. */
+  | { readonly type: 'unloadable' }
   | { readonly type: 'loaded'; readonly outcome: LoadOutcome }
   /** The connection of the stream. broken: what came made no sense. */
   | { readonly type: 'gone'; readonly broken: boolean };

@@ -23,6 +23,7 @@ import type { Rdb, RdbLoaded } from '../persistence/rdb.js';
 import { removeFile } from '../persistence/replace-file.js';
 import type { DebugPause } from './debug-pause.js';
 import type { History } from './history.js';
+import { findRefusal, hasRedisMagic, withoutKeyName } from './received-file.js';
 import { NOT_A_REPLICA, replicaStep, tickIsDue } from './replica-core.js';
 import type {
   Address,
@@ -88,6 +89,8 @@ export class ReplicaSide implements ReplicaWorld {
   #db = 0;
   /** The most bytes of the stream that were kept while a data set was loaded. */
   #bufferPeak = 0;
+  /** Why the data of the last full sync could not be loaded. */
+  #syncError: string | null = null;
 
   constructor(around: ReplicaSurroundings) {
     this.#around = around;
@@ -299,7 +302,7 @@ export class ReplicaSide implements ReplicaWorld {
         this.#makeWay();
         break;
       case 'install':
-        this.#install();
+        this.#checkAndInstall();
         break;
       case 'load':
         this.#around.boundary.watch('a full sync', 'stop', this.#load());
@@ -318,6 +321,7 @@ export class ReplicaSide implements ReplicaWorld {
         this.#around.forgetHistory();
         break;
       case 'adopt':
+        native.replication.setFailedCommands(0);
         history.adopt(
           effect.place?.id ?? randomBytes(20).toString('hex'),
           Math.max(0, effect.place?.offset ?? 0),
@@ -367,6 +371,8 @@ export class ReplicaSide implements ReplicaWorld {
     const [host, port] = primary === null ? ['no', 'one'] : [primary.host, String(primary.port)];
     config.assign('replicaof', host, port);
     native.replication.setRole(primary !== null, primary === null ? '' : `${host}:${port}`);
+    this.#syncError = null;
+    if (primary === null) native.replication.setFailedCommands(0);
     roleChanged(primary !== null);
   }
 
@@ -445,6 +451,7 @@ export class ReplicaSide implements ReplicaWorld {
     this.#noteBufferPeak();
     const link = this.#links.main!;
     this.#links.main = null;
+    this.#syncError = null;
     this.#transfer = null;
     if (db === 'file') this.#db = Math.max(0, native.rdb.loading().streamDb);
     else if (db !== 'kept') this.#db = db;
@@ -523,6 +530,31 @@ export class ReplicaSide implements ReplicaWorld {
     rdb.giveWay();
   }
 
+  /** Redis has types that we lack, so its file is read once before it may replace any keys. */
+  #checkAndInstall(): void {
+    const { native, config, log } = this.#around;
+    const path = this.#path(this.#transfer!.file!);
+    if (native.stats.keyspace().length === 0 || !hasRedisMagic(path)) {
+      this.#install();
+      return;
+    }
+    const attempt = this.#attempt;
+    const cancelled = (): boolean => attempt !== this.#attempt;
+    const databases = config.int(config.bool('cluster-enabled') ? 'cluster-databases' : 'databases');
+    void findRefusal(path, databases, cancelled).then((refusal) => {
+      if (cancelled()) return;
+      if (refusal === null) return this.#install();
+      log.warning(config.bool('hide-user-data-from-log') ? withoutKeyName(refusal) : refusal);
+      this.#refuseSync(refusal);
+      this.#event({ type: 'installed', ok: false });
+    });
+  }
+
+  #refuseSync(reason: string): void {
+    this.#syncError = reason;
+    this.#event({ type: 'unloadable' });
+  }
+
   #install(): void {
     const { rdb, log } = this.#around;
     const { file } = this.#transfer!;
@@ -549,6 +581,12 @@ export class ReplicaSide implements ReplicaWorld {
     // Given up meanwhile.
     if (attempt !== this.#attempt) return;
     this.#loading = false;
+    if (result !== 'ok' && result !== 'failed' && result !== 'missing') {
+      const { native, rdb } = this.#around;
+      // The next start would fail on the received file.
+      if (this.#state.mode === 'file') rdb.removeFile();
+      this.#refuseSync(native.rdb.loading().refusal || 'The RDB cannot be read. The log has the reason.');
+    }
     const outcome: LoadOutcome =
       result === 'ok' ? 'ok' : result === 'incompatible' || result === 'missing' ? 'refused' : 'failed';
     this.#event({ type: 'loaded', outcome });
@@ -609,7 +647,9 @@ export class ReplicaSide implements ReplicaWorld {
       ['slave_priority', config.int('replica-priority')],
       ['slave_read_only', config.bool('replica-read-only') ? 1 : 0],
       ['replica_announced', config.bool('replica-announced') ? 1 : 0],
+      ['replica_failed_commands', native.replication.state().failedCommands],
     );
+    if (this.#syncError !== null) fields.push(['replica_sync_error', this.#syncError]);
     return fields;
   }
 

@@ -2,6 +2,7 @@
 import type { Channel, Question, ReplicaEffect, ReplicaState, ReplicaWorld } from './replica-link.js';
 
 const RETRY_INTERVAL_MS = 1000;
+const MAX_BACKOFF_MS = 60_000;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -71,6 +72,7 @@ export class LinkStep {
   protected online(db: number | 'file' | 'kept'): void {
     this.state.phase = 'connected';
     this.state.downSince = 0;
+    this.state.backoff = 0;
     this.do({ type: 'obey', db });
   }
 
@@ -78,6 +80,15 @@ export class LinkStep {
   protected retryLater(): void {
     this.disconnect();
     this.state.phase = 'connect';
+  }
+
+  /** Every attempt costs the primary a snapshot, so the wait doubles. */
+  protected backOff(): void {
+    this.state.retriedAt = this.now;
+    this.state.backoff = Math.min(MAX_BACKOFF_MS, Math.max(RETRY_INTERVAL_MS, 2 * this.state.backoff));
+    this.warn(
+      `The PRIMARY's data cannot be loaded (see replica_sync_error in INFO). Next attempt in ${this.state.backoff / 1000} s.`,
+    );
   }
 
   /** Abandons the synchronization and starts again. */

@@ -2,6 +2,7 @@
  * Replication of a server: its place in a history of changes, those who follow it, and whom it follows. This joins the
  * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
  */
+import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
@@ -154,11 +155,13 @@ export class Replication {
 
   /** What files of data say of their place in the history; null: nobody else knows of it. */
   fields(): ReplicationFields | null {
-    const { recording, offset, streamDb } = this.#around.native.replication.state();
+    const { recording, offset, streamDb, failedCommands } = this.#around.native.replication.state();
     if (!recording) return null;
     const away = this.following && this.#around.native.links.primary() === undefined;
     const db = away ? this.replicaSide.streamDb : streamDb;
-    return { replicationId: this.history.id, replicationOffset: offset, streamDb: Math.max(0, db) };
+    // Data with a gap gets an ID that no primary knows, so that a restart leads to a full sync.
+    const replicationId = failedCommands > 0 ? randomBytes(20).toString('hex') : this.history.id;
+    return { replicationId, replicationOffset: offset, streamDb: Math.max(0, db) };
   }
 
   /** At least once a second. True: the next one is awaited. */

@@ -24,4 +24,6 @@ export interface ServerHost {
   onCrash?(error: unknown): void;
   /** Called at the point of a fatal error, after it was logged. It need not return. */
   onFatal?(): void;
+  /** Precedes onFatal() if a file holds unsupported data. Unlike the log, the message always names the key. */
+  onUnsupportedData?(message: string): void;
 }

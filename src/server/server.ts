@@ -383,6 +383,10 @@ export class Server implements ServerContext {
       librariesLoaded: () => this.programs.functions.adopt(),
       ended: (ok) => this.replication.primarySide.saved(ok),
       fatal: () => this.#fail('ERR_KVASIR_LOAD', 'The RDB file cannot be loaded.'),
+      unsupported: (refusal) => {
+        this.#host.onUnsupportedData?.(refusal);
+        this.#fail('ERR_KVASIR_LOAD', refusal);
+      },
     });
   }
 

@@ -98,7 +98,8 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
   }
 
   const old = existsSync(assets) ? readdirSync(assets).filter((name) => name.endsWith('.rdb')) : [];
-  test.each(old)('%s', (name) => {
+  // Valkey's program calls version 12 foreign; redis-rdb.test.ts covers it.
+  test.each(old.filter((name) => name !== 'encodings-rdb12.rdb'))('%s', (name) => {
     same(join(assets, name));
     if (same(join(assets, name), '--stats').code !== 0) return;
     same(join(assets, name), '--stats', '--format', 'csv');

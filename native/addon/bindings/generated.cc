@@ -13,6 +13,7 @@ Napi::Value to_js(Napi::Env env, const RdbLoadResult& value) {
     case RdbLoadResult::kOk: return latin1(env, "ok");
     case RdbLoadResult::kIncompatible: return latin1(env, "incompatible");
     case RdbLoadResult::kFailed: return latin1(env, "failed");
+    case RdbLoadResult::kUnsupported: return latin1(env, "unsupported");
     case RdbLoadResult::kUnreadable: return latin1(env, "unreadable");
     case RdbLoadResult::kExit: return latin1(env, "exit");
   }
@@ -797,6 +798,7 @@ Napi::Value to_js(Napi::Env env, const LoadFigures& value) {
     "_replication_id,"
     "_replication_offset,"
     "_stream_db,"
+    "_refusal,"
   ") => ({"
     "'active': _active,"
     "'startTime': _start_time,"
@@ -809,6 +811,7 @@ Napi::Value to_js(Napi::Env env, const LoadFigures& value) {
     "'replicationId': _replication_id,"
     "'replicationOffset': _replication_offset,"
     "'streamDb': _stream_db,"
+    "'refusal': _refusal,"
   "})", {
     field_to_js(env, value.active),
     field_to_js(env, value.start_time),
@@ -821,6 +824,7 @@ Napi::Value to_js(Napi::Env env, const LoadFigures& value) {
     field_to_js(env, value.replication_id),
     field_to_js(env, value.replication_offset),
     field_to_js(env, value.stream_db),
+    field_to_js(env, value.refusal),
   });
 }
 
@@ -865,6 +869,7 @@ Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
     "_length,"
     "_held,"
     "_stream_db,"
+    "_failed_commands,"
   ") => ({"
     "'recording': _recording,"
     "'offset': _offset,"
@@ -872,6 +877,7 @@ Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
     "'length': _length,"
     "'held': _held,"
     "'streamDb': _stream_db,"
+    "'failedCommands': _failed_commands,"
   "})", {
     field_to_js(env, value.recording),
     field_to_js(env, value.offset),
@@ -879,6 +885,7 @@ Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
     field_to_js(env, value.length),
     field_to_js(env, value.held),
     field_to_js(env, value.stream_db),
+    field_to_js(env, value.failed_commands),
   });
 }
 
@@ -1536,6 +1543,61 @@ Napi::Value to_js(Napi::Env env, const RdbFindings& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const RdbRecord::Kind& value) {
+  switch (value) {
+    case RdbRecord::Kind::kKey: return latin1(env, "key");
+    case RdbRecord::Kind::kLibrary: return latin1(env, "library");
+    case RdbRecord::Kind::kStreamDb: return latin1(env, "stream-db");
+    case RdbRecord::Kind::kUnsupportedKey: return latin1(env, "unsupported-key");
+    case RdbRecord::Kind::kUnsupportedData: return latin1(env, "unsupported-data");
+  }
+  throw Napi::TypeError::New(env, "invalid RecordKind");
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const DataRecord& value) {
+  return make_object(env, "("
+    "_kind,"
+    "_db,"
+    "_key,"
+    "_deadline,"
+    "_data,"
+  ") => ({"
+    "'kind': _kind,"
+    "'db': _db,"
+    "'key': _key,"
+    "'deadline': _deadline,"
+    "'data': _data,"
+  "})", {
+    field_to_js(env, value.kind),
+    field_to_js(env, value.db),
+    field_to_js(env, value.key),
+    field_to_js(env, value.deadline),
+    field_to_js(env, value.data),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const RdbChunk& value) {
+  return make_object(env, "("
+    "_records,"
+    "_done,"
+    "_error,"
+    "_surplus,"
+  ") => ({"
+    "'records': _records,"
+    "'done': _done,"
+    "'error': _error,"
+    "'surplus': _surplus,"
+  "})", {
+    field_to_js(env, value.records),
+    field_to_js(env, value.done),
+    field_to_js(env, value.error),
+    field_to_js(env, value.surplus),
+  });
+}
+
+template <>
 ThreadKind from_js(const Napi::Value& value) {
   const std::string name = latin1_bytes(value);
   if (name == "main") return ThreadKind::kMain;
@@ -1810,6 +1872,7 @@ constexpr Method<BindingContext> kReplicationBinding[] = {
   {"closeDatasetPipe", invoke_method<&ReplicationBinding::close_dataset_pipe>},
   {"ping", invoke_method<&ReplicationBinding::ping>},
   {"setGoodReplicas", invoke_method<&ReplicationBinding::set_good_replicas>},
+  {"setFailedCommands", invoke_method<&ReplicationBinding::set_failed_commands>},
   {"forceSelect", invoke_method<&ReplicationBinding::force_select>},
   {"setRole", invoke_method<&ReplicationBinding::set_role>},
   {"pause", invoke_method<&ReplicationBinding::pause>},
@@ -1877,6 +1940,15 @@ constexpr Method<ModuleContext> kFilesBinding[] = {
   {"checkRdb", invoke_method<&FilesBinding::check_rdb>},
 };
 
+constexpr Method<ModuleContext> kImportBinding[] = {
+  {"createRdbReader", invoke_method<&ImportBinding::create_rdb_reader>},
+  {"pushRdb", invoke_method<&ImportBinding::push_rdb>},
+  {"convertPayload", invoke_method<&ImportBinding::convert_payload>},
+  {"payloadCommands", invoke_method<&ImportBinding::payload_commands>},
+  {"payloadDigest", invoke_method<&ImportBinding::payload_digest>},
+  {"keySlot", invoke_method<&ImportBinding::key_slot>},
+};
+
 constexpr Method<ModuleContext> kProcessBinding[] = {
   {"unixDatagramSend", invoke_method<&ProcessBinding::unix_datagram_send>},
   {"setOpenFilesLimit", invoke_method<&ProcessBinding::set_open_files_limit>},
@@ -1921,6 +1993,7 @@ std::vector<ServerBinding> server_bindings() {
 std::vector<MethodTable<ModuleContext>> module_bindings() {
   return {
     kFilesBinding,
+    kImportBinding,
     kProcessBinding,
   };
 }

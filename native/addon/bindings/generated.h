@@ -443,6 +443,7 @@ struct LoadFigures {
   std::string replication_id;
   Number replication_offset;
   Number stream_db;
+  std::string refusal;
 };
 
 struct RdbBinding : BindingContext {
@@ -483,6 +484,7 @@ struct HistoryFigures {
   Number length;
   Number held;
   Number stream_db;
+  Number failed_commands;
 };
 
 struct ReplicaFigures {
@@ -531,6 +533,7 @@ struct ReplicationBinding : BindingContext {
   void close_dataset_pipe();
   void ping();
   void set_good_replicas(int64_t value) { assign(core.good_replicas, value); }
+  void set_failed_commands(int64_t value) { assign(core.replication.failed_commands, value); }
   void force_select();
   void set_role(bool replica, const std::string& primary_address);
   void pause(const PauseReason& reason);
@@ -786,6 +789,30 @@ struct FilesBinding : ModuleContext {
   int open_descriptor(const std::string& path, int flags);
   void close_descriptor(int fd);
   std::optional<RdbFindings> check_rdb(const std::string& path, bool profiled);
+};
+
+struct DataRecord {
+  RdbRecord::Kind kind;
+  Number db;
+  std::string key;
+  std::string deadline;
+  Napi::Buffer<char> data;
+};
+
+struct RdbChunk {
+  std::vector<DataRecord> records;
+  bool done;
+  std::string error;
+  Number surplus;
+};
+
+struct ImportBinding : ModuleContext {
+  Napi::Value create_rdb_reader(bool payloads);
+  RdbChunk push_rdb(const Napi::Value& reader, const Napi::Buffer<char>& bytes);
+  std::variant<Napi::Buffer<char>, std::string> convert_payload(const Napi::Buffer<char>& payload, const std::string& key, uint64_t db);
+  std::optional<Napi::Buffer<char>> payload_commands(const Napi::Buffer<char>& payload, const std::string& key);
+  std::optional<std::string> payload_digest(const Napi::Buffer<char>& payload, int64_t now_ms);
+  Number key_slot(const std::string& key);
 };
 
 enum class ThreadKind : uint8_t { kMain, kBackground };

@@ -180,7 +180,8 @@ LoadFigures RdbBinding::loading() {
           .aside = core.loading_aside,
           .replication_id = r.id,
           .replication_offset = r.offset,
-          .stream_db = r.stream_db};
+          .stream_db = r.stream_db,
+          .refusal = p.refusal};
 }
 
 }  // namespace kvasir::js

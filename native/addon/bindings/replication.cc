@@ -50,7 +50,8 @@ HistoryFigures ReplicationBinding::state() {
           .first_offset = r.recording() ? r.first_offset() : 0,
           .length = r.length(),
           .held = engine.stream.held_bytes(),
-          .stream_db = db};
+          .stream_db = db,
+          .failed_commands = r.failed_commands};
 }
 
 std::vector<ReplicaFigures> ReplicationBinding::replicas() {

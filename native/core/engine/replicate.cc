@@ -92,6 +92,7 @@ void Engine::report_unexpected_error(Client& c, Slice error) {
            "== CRITICAL == This %s is sending an error to its %s: '%.*s' after processing the command '%.*s'",
            from, to, static_cast<int>(error.size), error.data, static_cast<int>(name.size), name.data);
   core.counters.unexpected_errors++;
+  if (primary) core.replication.failed_commands++;
   const bool panic =
       (primary && core.keyspace.replica_read_only && core.settings.panic_on_replication_error) ||
       (!primary && !replica && core.settings.panic_on_aof_error);

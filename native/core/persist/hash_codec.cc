@@ -162,7 +162,72 @@ RdbLoaded load_fields(RdbInput& in, uint64_t n, bool deadlines, const EncodingLi
   return RdbLoaded::kOk;
 }
 
+// Redis keeps field deadlines in 48 bits, with 0 for none.
+constexpr uint64_t kMaxRedisDeadline = uint64_t{1} << 48;
+constexpr const char* kBadRedisDeadline = "Invalid hash field expiration time";
+
+bool add_redis_field(RdbInput& in, const EncodingLimits& limits, Slice field, Slice value, uint64_t deadline,
+                     Collection* c) {
+  if (deadline > kMaxRedisDeadline) return in.refuse(kBadRedisDeadline);
+  const int64_t expire_ms = deadline == 0 ? kNoExpiry : static_cast<int64_t>(deadline);
+  return hash_set(c, limits, field, {value}, expire_ms, false, {}) == HashStored::kAdded ||
+         in.refuse("Duplicate hash fields detected");
+}
+
+// A count, then time, field and value of each. Time 0 means no deadline, and time 1 means `earliest`.
+bool load_redis_table(RdbInput& in, uint64_t earliest, const EncodingLimits& limits, Collection* c) {
+  constexpr size_t kLeastBytes = 3;
+  uint64_t n, time;
+  if (!in.length(&n)) return false;
+  *c = hash_make_big(in.believed(n, kLeastBytes));
+  std::string field, scratch;
+  for (Slice bytes; n > 0; n--) {
+    if (!in.length(&time) || !in.string(&bytes, &scratch)) return false;
+    if (std::max(time, earliest) > kMaxRedisDeadline) return in.refuse(kBadRedisDeadline);
+    field.assign(bytes.data, bytes.size);
+    if (!in.string(&bytes, &scratch)) return false;
+    if (!add_redis_field(in, limits, field, bytes, time == 0 ? 0 : earliest + time - 1, c)) return false;
+  }
+  return true;
+}
+
+// A listpack with field, value and deadline of each.
+bool load_redis_listpack(RdbInput& in, const EncodingLimits& limits, Collection* c) {
+  Slice bytes;
+  std::string scratch;
+  if (!in.string(&bytes, &scratch)) return false;
+  const ListpackView lp(bytes.data);
+  if (!Listpack::valid(bytes) || lp.size() % 3 != 0)
+    return in.refuse("Hash listpack integrity check failed.");
+  *c = hash_make(limits, lp.size() / 3, 0);
+  char field_digits[kInt64Chars + 1], value_digits[kInt64Chars + 1];
+  for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(at)) {
+    const Slice field = lp.get(at).str(field_digits);
+    at = lp.next(at);
+    const Slice value = lp.get(at).str(value_digits);
+    at = lp.next(at);
+    const ListpackItem deadline = lp.get(at);
+    if (!deadline.is_int) return in.refuse(kBadRedisDeadline);
+    if (!add_redis_field(in, limits, field, value, static_cast<uint64_t>(deadline.number), c)) return false;
+  }
+  return true;
+}
+
+RdbLoaded load_redis_hash(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
+  uint64_t earliest = 1;  // the pre-release types have absolute times
+  if (type >= RdbType::kRedisHash && !in.le64(&earliest)) return RdbLoaded::kCorrupt;
+  const bool table = type == RdbType::kRedisHash || type == RdbType::kRedisHashPreRelease;
+  c->data = nullptr;
+  const bool read = table ? load_redis_table(in, earliest, limits, c) : load_redis_listpack(in, limits, c);
+  if (read && hash_size(*c) > 0) return RdbLoaded::kOk;
+  if (c->data != nullptr) kHashOps.destroy(*c);
+  return read ? RdbLoaded::kEmpty : RdbLoaded::kCorrupt;
+}
+
 RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) {
+  if (type >= RdbType::kRedisHashPreRelease && is_redis_version(in.version)) {
+    return load_redis_hash(in, type, limits, c);
+  }
   const bool dated = type == RdbType::kHash2;
   if (!dated && type != RdbType::kHash) return load_pack(in, type, limits, c);
   uint64_t n;
@@ -177,8 +242,10 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   return result;
 }
 
-constexpr RdbType kRdbTypes[] = {RdbType::kHash, RdbType::kHashZipmap, RdbType::kHashZiplist,
-                                 RdbType::kHashListpack, RdbType::kHash2};
+constexpr RdbType kRdbTypes[] = {RdbType::kHash,        RdbType::kHashZipmap,
+                                 RdbType::kHashZiplist, RdbType::kHashListpack,
+                                 RdbType::kHash2,       RdbType::kRedisHashListpackPreRelease,
+                                 RdbType::kRedisHash,   RdbType::kRedisHashListpack};
 constexpr AofAddCommand kAddCommand = {"HMSET", 2};
 
 void write_hash(AofCommands& out, Slice key, CollectionView c) {

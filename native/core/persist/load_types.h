@@ -39,8 +39,9 @@ enum class RdbLoadResult : uint8_t {
   kOk,
   kIncompatible,  // not an RDB, or of another version: nothing was changed
   kFailed,        // part of it is loaded
-  kUnreadable,    // the same, because of what the file holds: the process is to end
-  kExit,          // the process is to end at once
+  kUnsupported,   // the same, because of valid data that cannot be held: see LoadProgress::refusal
+  kUnreadable,    // the same, because the file is damaged: ends the process, unless a primary sent it
+  kExit,          // the same, without a closing log line
 };
 
 struct LoadProgress {
@@ -48,6 +49,7 @@ struct LoadProgress {
   uint64_t total_bytes = 0;  // 0: not known
   uint64_t used_memory = 0;  // of who wrote the file; 0: not known
   uint64_t keys_loaded = 0, keys_expired = 0;
+  std::string refusal;  // of kUnsupported; names the key, so it is not for the log
 };
 
 // Slots that another node of the cluster is sending here; both ends of a range belong to it.

@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 #include "keyspace/value.h"
+#include "persist/dump_payload.h"
+#include "persist/rdb_unsupported.h"
 
 namespace kvasir {
 
@@ -15,17 +17,31 @@ RdbCheck::RdbCheck(int fd, uint64_t size, bool profiled)
   source_.keep_checksum();
 }
 
-bool RdbCheck::strange_version() const {
-  return version_ > kRdbVersion || (version_ >= kFirstForeignVersion && version_ <= kLastForeignVersion);
+RdbCheck::RdbCheck(RdbSource::Pacer* pacer, std::vector<RdbRecord>* records, bool payloads)
+    : source_(pacer), profiled_(false), now_ms_(wall_ms()), records_(records), payloads_(payloads) {
+  source_.keep_checksum();
+}
+
+void RdbCheck::record(RdbRecord::Kind kind, std::string data) {
+  if (records_ != nullptr)
+    records_->push_back({kind, db_, has_key_ ? key_ : "", expire_ms_, std::move(data)});
+}
+
+void RdbCheck::report_unsupported(RdbRecord::Kind kind, const std::string& message) {
+  constexpr uint64_t kMaxListed = 1000;
+  if (records_ != nullptr) return record(kind, message);
+  // Valkey's own versions get the verdict of valkey-check-rdb, which accepts module data.
+  if (is_redis_version(version()) && unsupported_++ < kMaxListed) say(message);
 }
 
 void RdbCheck::say(const std::string& what) {
+  if (records_ != nullptr) return;
   text_.append("[offset ").append(std::to_string(offset())).append("] ").append(what).append("\n");
 }
 
 RdbCheck::Verdict RdbCheck::fail(const std::string& error) {
   for (const std::string& line :
-       rdb_error_lines({offset(), doing_, has_key_ ? &key_ : nullptr, type_}, error)) {
+       rdb_error_lines({offset(), doing_, has_key_ ? &key_ : nullptr, type_, version()}, error)) {
     text_.append(line).append("\n");
   }
   return Verdict::kBad;
@@ -44,13 +60,13 @@ RdbCheck::Verdict RdbCheck::run() {
   if (!redis && memcmp(magic.data, "VALKEY", 6) != 0) {
     return fail("Wrong signature trying to load DB from file");
   }
-  version_ = atoi(magic.str().c_str() + 6);  // NOLINT(cert-err34-c): what is no number is version 0
-  if (version_ < 1 || (version_ < kFirstForeignVersion && !redis) ||
-      (version_ > kLastForeignVersion && redis)) {
-    return fail("Can't handle RDB format version " + std::to_string(version_));
+  source_.version = atoi(magic.str().c_str() + 6);  // NOLINT(cert-err34-c): what is no number is version 0
+  if (version() < 1 || (version() < kFirstForeignVersion && !redis) ||
+      (version() > kLastForeignVersion && redis)) {
+    return fail("Can't handle RDB format version " + std::to_string(version()));
   }
   if (strange_version()) {
-    say((version_ > kRdbVersion ? "Future" : "Foreign") + (" RDB version " + std::to_string(version_)) +
+    say((version() > kRdbVersion ? "Future" : "Foreign") + (" RDB version " + std::to_string(version())) +
         " detected");
   }
   for (;;) {
@@ -71,30 +87,34 @@ RdbCheck::Verdict RdbCheck::run() {
 }
 
 RdbCheck::Verdict RdbCheck::check_sum() {
-  if (version_ < 5) return Verdict::kSound;
+  if (version() < 5) return Verdict::kSound;
   doing_ = "check-sum";
   const uint64_t expected = source_.checksum();
   uint64_t stored;
   if (!source_.le64(&stored)) return stop();
   if (stored != 0 && stored != expected) return fail("RDB CRC error");
   say(stored == 0 ? "RDB file was saved with checksum disabled: no check performed." : "Checksum OK");
-  return Verdict::kSound;
+  if (unsupported_ == 0) return Verdict::kSound;
+  say("The file is intact but cannot be loaded. Unsupported items: " + std::to_string(unsupported_) +
+      ". 'kvasir import --skip-unsupported' copies the rest.");
+  return Verdict::kBad;
 }
 
 RdbCheck::Step RdbCheck::read_part(uint8_t type) {
   constexpr auto kFirstOpcode = static_cast<uint8_t>(RdbOpcode::kSlotImport);
-  if (type >= kFirstOpcode) return read_opcode(static_cast<RdbOpcode>(type));
-  const bool module = type == kRdbModule || type == kRdbModulePreRelease;
-  const bool foreign = version_ >= kFirstForeignVersion && version_ <= kLastForeignVersion;
-  const std::string number = std::to_string(type);
-  if (foreign && type >= kFirstForeignType) {
-    return failed("Unknown object type " + number + " in RDB file with foreign version " +
-                  std::to_string(version_));
+  if (type == kRdbKeyMetadata && is_redis_version(version())) {
+    return rdb_skip_key_metadata(source_) ? Step::kNext : Step::kShort;
   }
-  if (rdb_type_known(type) || module) return read_entry(type);
-  if (version_ > kRdbVersion) {
+  if (type >= kFirstOpcode) return read_opcode(static_cast<RdbOpcode>(type));
+  const std::string number = std::to_string(type);
+  if (is_foreign_version(version()) && type >= kFirstForeignType) {
+    return failed("Unknown object type " + number + " in RDB file with foreign version " +
+                  std::to_string(version()));
+  }
+  if (rdb_type_known(type, version()) || type == kRdbModulePreRelease) return read_entry(type);
+  if (version() > kRdbVersion) {
     return failed("Unknown object type " + number + " in RDB file with future version " +
-                  std::to_string(version_));
+                  std::to_string(version()));
   }
   return failed("Invalid object type: " + number);
 }
@@ -134,13 +154,14 @@ RdbCheck::Step RdbCheck::read_opcode(RdbOpcode code) {
       doing_ = "read-module-aux";
       return read_module_field();
     case RdbOpcode::kFunctionPreRelease:
-      return failed("Pre-release function format not supported " + std::to_string(version_));
+      return failed("Pre-release function format not supported " + std::to_string(version()));
     case RdbOpcode::kFunction:
       doing_ = "read-functions";
       if (!in.string(&bytes, &scratch_)) {
         return in.refused() ? Step::kShort : failed("Failed loading library, Failed loading library payload");
       }
       counts_.functions++;
+      record(RdbRecord::Kind::kLibrary, bytes.str());
       return Step::kNext;
     case RdbOpcode::kEnd:
       return Step::kEnd;
@@ -154,6 +175,7 @@ RdbCheck::Step RdbCheck::read_field() {
   const std::string name = bytes.str();
   if (!source_.string(&bytes, &scratch_)) return Step::kShort;
   if (equals_nocase(name, "lua")) counts_.scripts++;
+  if (equals_nocase(name, "repl-stream-db")) record(RdbRecord::Kind::kStreamDb, bytes.str());
   // As text: either ends at its first NUL.
   const std::string value = bytes.str();
   say(std::string("AUX FIELD ") + name.c_str() + " = '" + value.c_str() + "'");
@@ -169,6 +191,8 @@ RdbCheck::Step RdbCheck::read_slot_import() {
   for (; ranges > 0; ranges--) {
     if (!source_.length(&first) || !source_.length(&last)) return Step::kShort;
   }
+  if (records_ != nullptr)
+    return failed("The RDB holds an unfinished slot migration. Save it again afterwards.");
   return Step::kNext;
 }
 
@@ -177,34 +201,8 @@ RdbCheck::Step RdbCheck::read_module_field() {
   if (!source_.length(&id) || !source_.length(&kind) || !source_.length(&when)) return Step::kShort;
   if (kind != static_cast<uint64_t>(RdbModulePart::kUnsigned)) return failed("bad when_opcode");
   say("MODULE AUX for: " + rdb_module_name(id));
-  return skip_module_value() ? Step::kNext : Step::kShort;
-}
-
-bool RdbCheck::skip_module_value() {
-  uint64_t part, n;
-  Slice bytes;
-  for (;;) {
-    if (!source_.length(&part)) return false;
-    bool read = true;
-    switch (static_cast<RdbModulePart>(std::min<uint64_t>(part, 255))) {
-      case RdbModulePart::kEnd:
-        return true;
-      case RdbModulePart::kSigned:
-      case RdbModulePart::kUnsigned:
-        read = source_.length(&n);
-        break;
-      case RdbModulePart::kFloat:
-        read = source_.bytes(4, &bytes);
-        break;
-      case RdbModulePart::kDouble:
-        read = source_.bytes(8, &bytes);
-        break;
-      case RdbModulePart::kString:
-        read = source_.string(&bytes, &scratch_);
-        break;
-    }
-    if (!read) return false;
-  }
+  report_unsupported(RdbRecord::Kind::kUnsupportedData, rdb_module_aux_message(id));
+  return rdb_skip_module_parts(source_) ? Step::kNext : Step::kShort;
 }
 
 RdbCheck::Step RdbCheck::read_entry(uint8_t type) {
@@ -222,16 +220,24 @@ RdbCheck::Step RdbCheck::read_entry(uint8_t type) {
     source_.refuse("Pre-release module format not supported");
     return Step::kShort;
   }
-  if (type == kRdbModule) {
-    uint64_t id;
-    if (!source_.length(&id) || !skip_module_value()) return Step::kShort;
-    note(nullptr);
-  } else {
-    Entry* e = nullptr;
-    // What is empty has no name of its own here: Valkey's program takes it for the end of the file.
-    if (rdb_load_value(source_, type, key_, expire_ms_, limits_, &e) != RdbLoaded::kOk) return Step::kShort;
-    note(e);
-    value_destroy(e);
+  Entry* e = nullptr;
+  switch (rdb_load_value(source_, type, key_, expire_ms_, limits_, &e)) {
+    case RdbLoaded::kCorrupt:
+      return Step::kShort;
+    case RdbLoaded::kEmpty:
+      // A server skips an empty collection, but valkey-check-rdb takes it for the end of the file.
+      if (records_ == nullptr) return Step::kShort;
+      break;
+    case RdbLoaded::kUnsupported:
+      report_unsupported(RdbRecord::Kind::kUnsupportedKey,
+                         rdb_unsupported_message(&key_, db_, source_.unsupported));
+      source_.unsupported.clear();
+      if (type == kRdbModule) note(nullptr);
+      break;
+    case RdbLoaded::kOk:
+      record(RdbRecord::Kind::kKey, payloads_ ? portable_payload(*e) : "");
+      note(e);
+      value_destroy(e);
   }
   if (expire_ms_ != kNoExpiry) counts_.expires++;
   if (expire_ms_ != kNoExpiry && expire_ms_ < now_ms_) counts_.expired++;

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <vector>
 
 #include "persist/rdb_file.h"
 #include "persist/rdb_object.h"
@@ -16,11 +17,30 @@
 
 namespace kvasir {
 
+// One item of an RDB, for copying it to another server.
+struct RdbRecord {
+  enum class Kind : uint8_t {
+    kKey,              // data: a DUMP payload
+    kLibrary,          // data: its source
+    kStreamDb,         // data: the database in which the replication log continues
+    kUnsupportedKey,   // data: the message
+    kUnsupportedData,  // the same, outside keys
+  };
+  Kind kind;
+  uint64_t db;
+  std::string key;
+  int64_t expire_ms;
+  std::string data;
+};
+
 class RdbCheck final : private RdbSource::Pacer {
  public:
   // Reads a descriptor of so many bytes, which stays the caller's. profiled: figures of the values are
   // wanted.
   RdbCheck(int fd, uint64_t size, bool profiled);
+  // Reads what is pushed into source() and appends to `records`. text() then holds only an error.
+  RdbCheck(RdbSource::Pacer* pacer, std::vector<RdbRecord>* records, bool payloads);
+  [[nodiscard]] RdbSource& source() { return source_; }
 
   enum class Verdict : uint8_t {
     kSound,
@@ -33,9 +53,9 @@ class RdbCheck final : private RdbSource::Pacer {
   [[nodiscard]] const std::string& text() const { return text_; }
   // Where it has come to: the file's end, if it is sound and nothing follows.
   [[nodiscard]] uint64_t offset() const { return source_.offset(); }
-  [[nodiscard]] int version() const { return version_; }
+  [[nodiscard]] int version() const { return source_.version; }
   // The version is not one that a server reads unless told to (rdb-version-check).
-  [[nodiscard]] bool strange_version() const;
+  [[nodiscard]] bool strange_version() const { return is_unknown_version(version()); }
 
   struct Counts {
     uint64_t keys = 0, expires = 0, expired = 0, functions = 0, scripts = 0;
@@ -66,7 +86,8 @@ class RdbCheck final : private RdbSource::Pacer {
   Step read_slot_import();
   Step read_module_field();
   Step read_entry(uint8_t type);
-  bool skip_module_value();
+  void record(RdbRecord::Kind kind, std::string data);
+  void report_unsupported(RdbRecord::Kind kind, const std::string& message);
   void note(const Entry* e);
   Verdict check_sum();
   Step failed(const std::string& error) {
@@ -79,7 +100,9 @@ class RdbCheck final : private RdbSource::Pacer {
   const EncodingLimits limits_;
   const int64_t now_ms_;
   std::string text_;
-  int version_ = 0;
+  std::vector<RdbRecord>* const records_ = nullptr;
+  const bool payloads_ = false;
+  uint64_t unsupported_ = 0;
   Counts counts_;
   std::deque<Profiles> profiles_;
   uint64_t db_ = 0;

@@ -149,7 +149,7 @@ std::vector<std::string> rdb_error_lines(const RdbPlace& place, const std::strin
   }
   if (place.type >= 0) {
     lines.push_back("[additional info] Reading type " + std::to_string(place.type) + " (" +
-                    rdb_type_name(static_cast<uint8_t>(place.type)) + ")");
+                    rdb_type_name(static_cast<uint8_t>(place.type), place.version) + ")");
   }
   return lines;
 }

@@ -48,6 +48,9 @@ enum class RdbOpcode : uint8_t {
   kEnd = 255,
 };
 
+// In Redis's versions this number is not kSlotImport: it precedes a key that has module metadata.
+inline constexpr uint8_t kRdbKeyMetadata = 243;
+
 // Types of values that modules have written.
 inline constexpr uint8_t kRdbModulePreRelease = 6, kRdbModule = 7;
 // What such a value, or a module's field of the file, is made of: pairs of one of these and what it
@@ -104,6 +107,7 @@ struct RdbPlace {
   const char* doing;
   const std::string* key;  // nullptr: none is being read, or it is nobody's business
   int type;                // of the value that is being read; -1: none is
+  int version;
 };
 // What Valkey says where a file goes wrong, line by line.
 std::vector<std::string> rdb_error_lines(const RdbPlace& place, const std::string& error);

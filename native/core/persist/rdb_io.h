@@ -17,6 +17,14 @@
 namespace kvasir {
 
 inline constexpr uint16_t kRdbVersion = 80;
+// The versions of Redis 7.4 to 8.8, which are read but never written.
+constexpr bool is_redis_version(int version) { return version >= 12 && version <= 14; }
+// The rest of the range that Valkey leaves to other products.
+constexpr bool is_foreign_version(int version) { return version > 14 && version < kRdbVersion; }
+// Loading it takes rdb-version-check relaxed.
+constexpr bool is_unknown_version(int version) {
+  return version > kRdbVersion || is_foreign_version(version);
+}
 
 class RdbWriter {
  public:
@@ -113,6 +121,15 @@ class RdbInput {
   [[nodiscard]] bool corrupt() const { return corrupt_; }
   // For the log, with no full stop added or taken: operators and tests know these texts.
   [[nodiscard]] const char* refusal() const { return refused() ? why_.c_str() : "Short read"; }
+
+  void set_unsupported(const std::string& what, const char* remedy) {
+    unsupported = what + ", which Kvasir does not support. " + remedy + ".";
+  }
+
+  // Decides what the types from 22 on mean.
+  int version = kRdbVersion;
+  // Set if the current key is valid but cannot be held: what it holds, and the remedy.
+  std::string unsupported;
 
  protected:
   // Has at least n bytes in the window, or returns false.

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "keyspace/value.h"
+#include "persist/rdb_unsupported.h"
 #include "types/hash/hash.h"
 
 namespace kvasir {
@@ -100,7 +101,8 @@ void RdbLoader::log(LogLevel level, const char* format, ...) {
 // Valkey has its check read the file again and say where it gives up: we know that already.
 void RdbLoader::describe(const char* error) {
   const std::string* key = type_ >= 0 && !options_.hide_user_data ? &key_ : nullptr;
-  for (std::string& line : rdb_error_lines({source_->offset(), doing_, key, type_}, error)) {
+  for (std::string& line :
+       rdb_error_lines({source_->offset(), doing_, key, type_, source_->version}, error)) {
     lines_.push_back({LogLevel::kWarning, std::move(line)});
   }
   log(LogLevel::kWarning, "[info] %" PRIu64 " keys read", keys_read_);
@@ -141,11 +143,11 @@ RdbLoadResult RdbLoader::load() {
     log(LogLevel::kWarning, "Wrong signature trying to load DB from file: %.9s", magic.str().c_str());
     return RdbLoadResult::kIncompatible;
   }
-  version_ = atoi(magic.str().c_str() + 6);  // NOLINT(cert-err34-c): what is no number is version 0
-  const bool foreign = version_ >= kFirstForeignVersion && version_ <= kLastForeignVersion;
-  if (version_ < 1 || redis != (version_ <= kLastForeignVersion) ||
-      (options_.strict_version && (version_ > kRdbVersion || foreign))) {
-    log(LogLevel::kWarning, "Can't handle RDB format version %d", version_);
+  const int version = atoi(magic.str().c_str() + 6);  // NOLINT(cert-err34-c): what is no number is version 0
+  source_->version = version;
+  if (version < 1 || redis != (version <= kLastForeignVersion) ||
+      (options_.strict_version && is_unknown_version(version))) {
+    log(LogLevel::kWarning, "Can't handle RDB format version %d", version);
     return RdbLoadResult::kIncompatible;
   }
   if (options_.empty_first) {
@@ -173,7 +175,7 @@ RdbLoadResult RdbLoader::load() {
 }
 
 RdbLoadResult RdbLoader::check_sum() {
-  if (version_ >= 5) {
+  if (source_->version >= 5) {
     doing_ = "check-sum";
     const uint64_t expected = source_->checksum();
     uint64_t stored;
@@ -190,6 +192,9 @@ RdbLoadResult RdbLoader::check_sum() {
           stored);
       return report("RDB CRC error", true);
     }
+  }
+  if (keys_with_metadata_ > 0) {
+    log(LogLevel::kWarning, "Dropped the optional module metadata of %" PRIu64 " keys", keys_with_metadata_);
   }
   const LoadProgress& p = progress_;
   if (empty_keys_ > 0) {
@@ -208,8 +213,14 @@ RdbLoadResult RdbLoader::check_sum() {
 
 RdbLoader::Step RdbLoader::read_part(uint8_t type, bool redis) {
   constexpr auto kLastForeignType = static_cast<uint8_t>(RdbOpcode::kSlotImport);
-  if (redis && type >= kFirstForeignType && type <= kLastForeignType) {
-    log(LogLevel::kWarning, "Can't handle foreign type or opcode %d in RDB with version %d", type, version_);
+  const int version = source_->version;
+  if (is_redis_version(version)) {
+    if (type == kRdbKeyMetadata) {
+      keys_with_metadata_++;
+      return rdb_skip_key_metadata(*source_) ? Step::kNext : Step::kShort;
+    }
+  } else if (redis && type >= kFirstForeignType && type <= kLastForeignType) {
+    log(LogLevel::kWarning, "Can't handle foreign type or opcode %d in RDB with version %d", type, version);
     return end_with(RdbLoadResult::kFailed);
   }
   if (type >= static_cast<uint8_t>(RdbOpcode::kSlotImport)) return read_opcode(static_cast<RdbOpcode>(type));
@@ -241,6 +252,12 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
       doing_ = "read-len";
       if (!in.length(&n)) return Step::kShort;
       if (n >= static_cast<uint64_t>(ks_.databases())) {
+        if (options_.from_primary) {
+          progress_.refusal =
+              "The primary uses database " + std::to_string(n) + ". Restart with more databases.";
+          log(LogLevel::kWarning, "%s", progress_.refusal.c_str());
+          return end_with(RdbLoadResult::kUnsupported);
+        }
         log(LogLevel::kWarning,
             "FATAL: Data file was created with a Valkey server configured to handle more than %d databases. "
             "Exiting\n",
@@ -331,9 +348,24 @@ RdbLoader::Step RdbLoader::refuse_module_field() {
   if (!source_->length(&id) || !source_->length(&kind) || !source_->length(&when)) return Step::kShort;
   if (kind != static_cast<uint64_t>(RdbModulePart::kUnsigned))
     return end_with(report("bad when_opcode", false));
-  log(LogLevel::kWarning, "The RDB file contains AUX module data I can't load: no matching module '%s'",
-      rdb_module_name(id).c_str());
-  return end_with(RdbLoadResult::kExit);
+  const std::string message = rdb_module_aux_message(id);
+  return end_unsupported(message, message);
+}
+
+RdbLoader::Step RdbLoader::refuse_key() {
+  const auto db = static_cast<uint64_t>(db_->id());
+  const std::string message = rdb_unsupported_message(&key_, db, source_->unsupported);
+  if (!options_.hide_user_data) return end_unsupported(message, message);
+  return end_unsupported(message, rdb_unsupported_message(nullptr, db, source_->unsupported) +
+                                      " Its name is hidden by hide-user-data-from-log.");
+}
+
+RdbLoader::Step RdbLoader::end_unsupported(const std::string& message, const std::string& log_line) {
+  progress_.refusal = message;
+  log(LogLevel::kWarning, "%s", log_line.c_str());
+  log(LogLevel::kWarning,
+      "'kvasir import --check' lists all unsupported data, and --skip-unsupported copies the rest.");
+  return end_with(RdbLoadResult::kUnsupported);
 }
 
 RdbLoader::Step RdbLoader::read_field() {
@@ -402,14 +434,6 @@ void RdbLoader::make_room() {
 RdbLoader::Step RdbLoader::refuse_value(uint8_t type) {
   char text[128];
   if (type == kRdbModulePreRelease) return end_with(report("Pre-release module format not supported", true));
-  if (type == kRdbModule) {
-    uint64_t id;
-    if (!source_->length(&id)) return end_with(report("Short read module id", false));
-    snprintf(text, sizeof text,
-             "The RDB file contains module data I can't load: no matching module type '%s'",
-             rdb_module_name(id).c_str());
-    return end_with(report(text, true));
-  }
   if (options_.strict_version) {
     snprintf(text, sizeof text, "Unknown RDB encoding type %d", type);
     return end_with(report(text, false));
@@ -428,13 +452,15 @@ RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
   doing_ = "read-object-value";
   type_ = type;
   keys_read_++;
-  if (!rdb_type_known(type)) return refuse_value(type);
+  if (!rdb_type_known(type, in.version)) return refuse_value(type);
   const KeyRef k = ks_.ref(key_);
   db_->prefetch_bucket(k);
   Entry* e = nullptr;
   switch (rdb_load_value(in, type, key_, attributes_.expire_ms, limits_, &e)) {
     case RdbLoaded::kCorrupt:
       return Step::kShort;
+    case RdbLoaded::kUnsupported:
+      return refuse_key();
     case RdbLoaded::kEmpty:
       // A bug of old versions left such keys behind.
       if (empty_keys_++ >= kEmptyKeysNamed) break;

@@ -87,6 +87,8 @@ class RdbLoader final : private RdbSource::Pacer {
   Step refuse_module_field();
   Step read_entry(uint8_t type);
   Step refuse_value(uint8_t type);
+  Step refuse_key();
+  Step end_unsupported(const std::string& message, const std::string& log_line);
   void make_room();
   // False: nothing of it is to be kept, and the entry is gone.
   bool drop_due_fields(Entry* e);
@@ -119,13 +121,12 @@ class RdbLoader final : private RdbSource::Pacer {
   std::bitset<kSlotCount> importing_;  // those of slots_
   std::vector<Line> lines_;
 
-  int version_ = 0;
   int64_t began_ms_ = 0;
   Database* db_ = nullptr;
   Attributes attributes_;
   // What RESIZEDB said, until there is something to put into it.
   uint64_t room_keys_ = 0, room_expires_ = 0;
-  uint64_t empty_keys_ = 0, emptied_hashes_ = 0;
+  uint64_t empty_keys_ = 0, emptied_hashes_ = 0, keys_with_metadata_ = 0;
   std::string key_, name_, scratch_;
   // For who has to find out what is wrong with a file; the type of the key at hand, -1 between keys.
   const char* doing_ = "start";

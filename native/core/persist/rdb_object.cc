@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
+#include "keyspace/value.h"
+#include "persist/rdb_file.h"
+#include "persist/rdb_unsupported.h"
 #include "persist/type_descriptor.h"
 
 namespace kvasir {
@@ -10,7 +14,9 @@ namespace kvasir {
 namespace {
 
 // Finds the type that values of an RDB type load as.
-bool type_from(uint8_t byte, Type* type) {
+bool type_from(uint8_t byte, int version, Type* type) {
+  if (byte >= kFirstForeignType && is_foreign_version(version)) return false;
+  if (byte > static_cast<uint8_t>(RdbType::kHash2) && !is_redis_version(version)) return false;
   const auto rdb_type = static_cast<RdbType>(byte);
   *type = Type::kString;
   if (rdb_type == RdbType::kString) return true;
@@ -22,14 +28,18 @@ bool type_from(uint8_t byte, Type* type) {
   return false;
 }
 
-}  // namespace
-
-bool rdb_type_known(uint8_t type) {
-  Type unused;
-  return type_from(type, &unused);
+bool is_array_type(uint8_t type, int version) {
+  return type == static_cast<uint8_t>(RdbType::kRedisArray) && is_redis_version(version);
 }
 
-const char* rdb_type_name(uint8_t type) {
+}  // namespace
+
+bool rdb_type_known(uint8_t type, int version) {
+  Type unused;
+  return type_from(type, version, &unused) || type == kRdbModule || is_array_type(type, version);
+}
+
+const char* rdb_type_name(uint8_t type, int version) {
   static constexpr const char* kNames[] = {
       "string",
       "list-linked",
@@ -53,8 +63,17 @@ const char* rdb_type_name(uint8_t type) {
       "stream-v2",
       "set-listpack",
       "stream-v3",
-      "hash-volatile-items",
+      "hash-hashtable-md-pre-release",
+      "hash-listpack-md-pre-release",
+      "hash-hashtable-md",
+      "hash-listpack-md",
+      "stream-v4",
+      "stream-v5",
+      "array",
   };
+  if (type >= kFirstForeignType && !is_redis_version(version)) {
+    return type == static_cast<uint8_t>(RdbType::kHash2) ? "hash-volatile-items" : "unknown";
+  }
   return type < std::size(kNames) ? kNames[type] : "unknown";
 }
 
@@ -79,7 +98,11 @@ void rdb_save_value(RdbWriter& out, const Entry& e) {
 RdbLoaded rdb_load_value(RdbInput& in, uint8_t rdb_type, Slice key, int64_t expire_ms,
                          const EncodingLimits& limits, Entry** out) {
   Type type;
-  if (!type_from(rdb_type, &type)) return RdbLoaded::kCorrupt;
+  if (!type_from(rdb_type, in.version, &type)) {
+    const bool skipped = rdb_type == kRdbModule ? rdb_skip_module_value(in)
+                                                : is_array_type(rdb_type, in.version) && rdb_skip_array(in);
+    return skipped ? RdbLoaded::kUnsupported : RdbLoaded::kCorrupt;
+  }
   if (type == Type::kString) {
     Slice value;
     std::string scratch;
@@ -87,12 +110,16 @@ RdbLoaded rdb_load_value(RdbInput& in, uint8_t rdb_type, Slice key, int64_t expi
     if (!in.string(Entry::kMaxEmbedded, &value, &scratch, &buffer)) return RdbLoaded::kCorrupt;
     *out = buffer ? Entry::make_buffer(key, buffer.take(), expire_ms)
                   : Entry::make_string(key, value, expire_ms);
-    return RdbLoaded::kOk;
+  } else {
+    Collection c{};
+    const RdbLoaded loaded = descriptor_of(type)->rdb_load(in, static_cast<RdbType>(rdb_type), limits, &c);
+    if (loaded == RdbLoaded::kEmpty) in.unsupported.clear();
+    if (loaded != RdbLoaded::kOk) return loaded;
+    *out = Entry::make_collection(key, type, c, expire_ms);
   }
-  Collection c{};
-  const RdbLoaded loaded = descriptor_of(type)->rdb_load(in, static_cast<RdbType>(rdb_type), limits, &c);
-  if (loaded == RdbLoaded::kOk) *out = Entry::make_collection(key, type, c, expire_ms);
-  return loaded;
+  if (in.unsupported.empty()) return RdbLoaded::kOk;
+  value_destroy(std::exchange(*out, nullptr));
+  return RdbLoaded::kUnsupported;
 }
 
 }  // namespace kvasir

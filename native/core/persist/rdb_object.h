@@ -30,22 +30,30 @@ enum class RdbType : uint8_t {
   kSetListpack = 20,
   kStreamListpacks3 = 21,
   kHash2 = 22,
+  // Only in Redis's versions.
+  kRedisHashPreRelease = 22,
+  kRedisHashListpackPreRelease = 23,
+  kRedisHash = 24,
+  kRedisHashListpack = 25,
+  kRedisStream4 = 26,
+  kRedisStream5 = 27,
+  kRedisArray = 28,
 };
-// Files and payloads of a foreign version (12 to 79) may not use types from here on: they meant something
-// else there.
+// From here on, the meaning of a type depends on the product that wrote it.
 inline constexpr uint8_t kFirstForeignType = 22;
 
-// Whether values of that type can be read here: those of modules cannot.
-[[nodiscard]] bool rdb_type_known(uint8_t type);
+// Whether rdb_load_value() can parse the type, if only to report it as unsupported.
+[[nodiscard]] bool rdb_type_known(uint8_t type, int version);
 // What the check of a file calls a type.
-[[nodiscard]] const char* rdb_type_name(uint8_t type);
+[[nodiscard]] const char* rdb_type_name(uint8_t type, int version);
 [[nodiscard]] RdbType rdb_type_of(const Entry& e);
 void rdb_save_value(RdbWriter& out, const Entry& e);
 
 enum class RdbLoaded : uint8_t {
   kOk,
   kCorrupt,
-  kEmpty,  // a collection without elements: not a value
+  kEmpty,        // a collection without elements: not a value
+  kUnsupported,  // skipped; RdbInput::unsupported says why
 };
 // Reads a value of that type and makes an entry of it under the key, with the deadline.
 RdbLoaded rdb_load_value(RdbInput& in, uint8_t type, Slice key, int64_t expire_ms,

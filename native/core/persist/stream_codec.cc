@@ -4,6 +4,8 @@
 //         consumers: number, (name, seen, [active], pending: number, raw id ...) ...) ...
 //
 // Ids are two lengths, except where said otherwise. What is in brackets came with type 19; `active` with 21.
+// Redis's type 26 appends the state of idempotent producers. Its type 27 also ends each group with the
+// entries that XNACK has released.
 #include "persist/stream_codec.h"
 
 #include <algorithm>
@@ -97,7 +99,7 @@ bool load_consumer(RdbInput& in, RdbType type, StreamGroup* g) {
   if (c == nullptr) return in.refuse("Duplicate stream consumer detected.");
   if (!load_signed(in, &c->seen_ms)) return in.miss("Stream short read reading seen time.");
   c->active_ms = c->seen_ms;
-  if (type == RdbType::kStreamListpacks3 && !load_signed(in, &c->active_ms)) {
+  if (type >= RdbType::kStreamListpacks3 && !load_signed(in, &c->active_ms)) {
     return in.miss("Stream short read reading active time.");
   }
   uint64_t pending;
@@ -157,7 +159,34 @@ bool load_group(RdbInput& in, RdbType type, Stream* s) {
   for (; consumers > 0; consumers--) {
     if (!load_consumer(in, type, g)) return false;
   }
-  return g->owned() || in.refuse("Stream CG PEL entry without consumer");
+  uint64_t released = 0;
+  if (type == RdbType::kRedisStream5 && !in.length(&released)) return false;
+  if (released == 0) return g->owned() || in.refuse("Stream CG PEL entry without consumer");
+  in.set_unsupported("a stream with entries released by XNACK",
+                     "Claim them (XAUTOCLAIM) or acknowledge them on the source");
+  for (StreamId id; released > 0; released--) {
+    if (!load_raw_id(in, &id)) return false;
+  }
+  return true;
+}
+
+// The two limits and the two counters have no effect without XADD IDMP, so only tracked IDs are unsupported.
+bool skip_producers(RdbInput& in) {
+  uint64_t duration, max_size, producers, tracked, added, duplicates;
+  Slice name;
+  std::string scratch;
+  if (!in.length(&duration) || !in.length(&max_size) || !in.length(&producers)) return false;
+  for (; producers > 0; producers--) {
+    if (!in.string(&name, &scratch) || !in.length(&tracked)) return false;
+    if (tracked > 0) {
+      in.set_unsupported("a stream with idempotent producers (XADD IDMP)",
+                         "Stop using IDMP on the source and wait for the stream's IDMP-DURATION");
+    }
+    for (StreamId id; tracked > 0; tracked--) {
+      if (!in.string(&name, &scratch) || !load_id(in, &id)) return false;
+    }
+  }
+  return in.length(&added) && in.length(&duplicates);
 }
 
 bool load_stream(RdbInput& in, RdbType type, Stream* s) {
@@ -180,7 +209,7 @@ bool load_stream(RdbInput& in, RdbType type, Stream* s) {
   for (; groups > 0; groups--) {
     if (!load_group(in, type, s)) return false;
   }
-  return true;
+  return type < RdbType::kRedisStream4 || skip_producers(in);
 }
 
 RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits&, Collection* c) {
@@ -191,7 +220,7 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits&, Collection* c)
 }
 
 constexpr RdbType kRdbTypes[] = {RdbType::kStreamListpacks, RdbType::kStreamListpacks2,
-                                 RdbType::kStreamListpacks3};
+                                 RdbType::kStreamListpacks3, RdbType::kRedisStream4, RdbType::kRedisStream5};
 // Not batched: each entry is a command of its own (aof_write_node).
 constexpr AofAddCommand kAddCommand = {"XADD", 0};
 

@@ -88,7 +88,8 @@ class Replication {
   }
 
   // --- the primary of this server ---
-  Client* primary = nullptr;  // its connection, once we are synchronised
+  Client* primary = nullptr;     // its connection, once we are synchronised
+  uint64_t failed_commands = 0;  // of the primary, since the last full sync
   // It sent a command, which has been executed and goes on to our own replicas byte by byte; `db` is the one
   // it is in now. Returns where in the stream the command begins.
   uint64_t pass_on(Slice bytes, int db) {

@@ -137,6 +137,7 @@ function hostServer(
     },
     onCrash: (error) => logCrashReport(server, error),
     onFatal: () => process.exit(1),
+    onUnsupportedData: (message) => process.stderr.write(`${message}\n`),
   });
   // Signal handlers, Node itself and preloaded modules run outside the boundary. Their errors must not cost the data.
   process.on('uncaughtException', (error) => server.boundary.report('the process', 'continue', error));

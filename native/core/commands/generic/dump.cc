@@ -1,24 +1,17 @@
-// DUMP and RESTORE: a value as bytes.
-//
-//   payload   type byte, value as in an RDB file, version u16 LE, CRC-64 u64 LE of all before
+// DUMP and RESTORE. persist/dump_payload.h has the format.
 #include "commands/generic/dump.h"
 
-#include "base/crc64.h"
 #include "base/numbers.h"
 #include "commands/expire_args.h"
 #include "commands/handlers.h"
+#include "persist/dump_payload.h"
 #include "persist/rdb_file.h"
-#include "persist/rdb_object.h"
+#include "persist/rdb_unsupported.h"
 #include "state/core.h"
 
 namespace kvasir {
 
 namespace {
-
-constexpr size_t kFooter = 10;
-constexpr uint16_t kLastOldVersion = 11;  // versions between this and ours belong to other products
-
-bool foreign_version(uint16_t v) { return v > kLastOldVersion && v < kRdbVersion; }
 
 void dump_command(Call& call) {
   const Entry* e = call.ks().lookup_read(call.db(), call.key(1));
@@ -29,21 +22,8 @@ void dump_command(Call& call) {
 }
 
 bool payload_valid(const Core& core, Slice payload, uint16_t* version) {
-  if (payload.size < kFooter) return false;
-  const char* footer = payload.end() - kFooter;
-  memcpy(version, footer, 2);
-  const bool strict = core.settings.rdb_version_check_strict;
-  if (*version < 1 || (strict && (*version > kRdbVersion || foreign_version(*version)))) return false;
-  if (core.debug.skip_checksum_validation) return true;
-  uint64_t crc;
-  memcpy(&crc, footer + 2, 8);
-  return crc64({payload.data, payload.size - 8}) == crc;
-}
-
-// Behind what stands in the payload from `start` on.
-void append_footer(RdbWriter& out, std::string* payload, size_t start) {
-  payload->append(reinterpret_cast<const char*>(&kRdbVersion), 2);
-  out.le64(crc64({payload->data() + start, payload->size() - start}));
+  *version = payload_version(payload, !core.debug.skip_checksum_validation).value_or(0);
+  return *version != 0 && !(core.settings.rdb_version_check_strict && is_unknown_version(*version));
 }
 
 struct RestoreOptions {
@@ -99,18 +79,26 @@ void restore_command(Call& call) {
     // As in Valkey, a sum that overflows wraps to a time in the past.
     deadline_ms = static_cast<int64_t>(static_cast<uint64_t>(deadline_ms) + static_cast<uint64_t>(ks.now_ms));
   }
-  RdbInput in({payload.data, payload.size - kFooter});
-  uint8_t type;
-  if (!in.byte(&type)) return reply.error("ERR Bad data format");
-  if (foreign_version(version) && type >= kFirstForeignType) {
+  RdbInput in({payload.data, payload.size - kPayloadFooterBytes});
+  in.version = version;
+  if (in.left() == 0) return reply.error("ERR Bad data format");
+  const auto type = static_cast<uint8_t>(payload[0]);
+  if (is_foreign_version(version) && type >= kFirstForeignType) {
     return reply.errorf("ERR Unsupported foreign data type: %d", type);
   }
   call.core.counters.payloads_validated++;
   Entry* e = nullptr;
-  if (rdb_load_value(in, type, k.key, expires ? deadline_ms : kNoExpiry, call.core.settings.encodings, &e) !=
-      RdbLoaded::kOk) {
+  const RdbLoaded loaded =
+      load_payload(in, k.key, expires ? deadline_ms : kNoExpiry, call.core.settings.encodings, &e);
+  // A payload of Valkey's own versions gets Valkey's reply.
+  if (loaded == RdbLoaded::kUnsupported && is_redis_version(version)) {
+    const std::string key = k.key.str();
+    return reply.error("ERR " +
+                       rdb_unsupported_message(&key, static_cast<uint64_t>(db.id()), in.unsupported));
+  }
+  if (loaded != RdbLoaded::kOk) {
     call.core.log(LogLevel::kVerbose, "Internal error in RDB reading offset %zu -> %s",
-                  payload.size - kFooter - in.left(), in.refusal());
+                  payload.size - kPayloadFooterBytes - in.left(), in.refusal());
     return reply.error("ERR Bad data format");
   }
   const bool deleted = options.replace && ks.remove(db, k, ks.lazyfree_server_del);
@@ -124,13 +112,19 @@ void restore_command(Call& call) {
     }
     return reply.ok();
   }
+  // Replicas and the AOF get Valkey's formats only.
+  const std::string converted = is_redis_version(version) && call.propagating()
+                                    ? portable_payload(*e, call.core.settings.rdb_compression)
+                                    : "";
   ks.add(db, k, e);
   ks.set_access(e, options.freq, options.idle_s);
-  if (expires && !options.absttl && call.propagating()) {
+  const bool relative = expires && !options.absttl;
+  if ((relative || !converted.empty()) && call.propagating()) {
     char digits[kInt64Chars];
     std::vector<Slice> argv(call.argv.begin(), call.argv.end());
     argv[2] = {digits, format_i64(digits, deadline_ms)};
-    argv.emplace_back("ABSTTL");
+    if (!converted.empty()) argv[3] = converted;
+    if (relative) argv.emplace_back("ABSTTL");
     call.propagation().rewrite(std::span<const Slice>(argv));
   }
   ks.modified(db, k.key);
@@ -142,11 +136,7 @@ void restore_command(Call& call) {
 }  // namespace
 
 void append_dump(const Core& core, const Entry& e, std::string* payload) {
-  const size_t start = payload->size();
-  RdbWriter out(payload, core.settings.rdb_compression);
-  out.byte(static_cast<uint8_t>(rdb_type_of(e)));
-  rdb_save_value(out, e);
-  append_footer(out, payload, start);
+  append_payload(payload, e, core.settings.rdb_compression, kRdbVersion);
 }
 
 std::string dump_libraries(const Core& core) {
@@ -156,14 +146,14 @@ std::string dump_libraries(const Core& core) {
     out.byte(static_cast<uint8_t>(RdbOpcode::kFunction));
     out.string(source);
   }
-  append_footer(out, &payload, 0);
+  append_payload_footer(&payload, 0, kRdbVersion);
   return payload;
 }
 
 std::string undump_libraries(const Core& core, Slice payload, std::vector<std::string>* sources) {
   uint16_t version;
   if (!payload_valid(core, payload, &version)) return "DUMP payload version or checksum are wrong";
-  RdbInput in({payload.data, payload.size - kFooter});
+  RdbInput in({payload.data, payload.size - kPayloadFooterBytes});
   std::string scratch;
   while (in.left() > 0) {
     uint8_t opcode = 0;

@@ -1,0 +1,128 @@
+// Implements src/native/import.ts.
+#include "base/crc16.h"
+#include "generated.h"
+#include "keyspace/value.h"
+#include "persist/aof_object.h"
+#include "persist/dump_payload.h"
+#include "persist/rdb_reader.h"
+#include "persist/rdb_unsupported.h"
+#include "types/hash/hash.h"
+#include "types/stream/stream.h"
+
+namespace kvasir::js {
+
+namespace {
+
+using Bytes = Napi::Buffer<char>;
+
+Bytes copy_to_buffer(Napi::Env env, const std::string& bytes) {
+  return Bytes::Copy(env, bytes.data(), bytes.size());
+}
+
+struct DecodedPayload {
+  std::unique_ptr<Entry, void (*)(Entry*)> entry{nullptr, value_destroy};
+  std::string problem;  // without an entry: completes "The key holds"
+};
+
+DecodedPayload decode_payload(const Bytes& payload, Slice key) {
+  DecodedPayload decoded;
+  const std::optional<uint16_t> version = payload_version({payload.Data(), payload.Length()}, true);
+  if (!version) {
+    decoded.problem = "a value whose DUMP payload has a wrong checksum.";
+    return decoded;
+  }
+  RdbInput in({payload.Data(), payload.Length() - kPayloadFooterBytes});
+  in.version = *version;
+  Entry* e = nullptr;
+  const RdbLoaded loaded = load_payload(in, key, kNoExpiry, {}, &e);
+  if (loaded == RdbLoaded::kOk) {
+    decoded.entry.reset(e);
+  } else if (loaded == RdbLoaded::kUnsupported) {
+    decoded.problem = in.unsupported;
+  } else {
+    decoded.problem = "a value of type " + std::to_string(static_cast<uint8_t>(payload.Data()[0])) +
+                      " in RDB version " + std::to_string(*version) + ", which Kvasir cannot decode.";
+  }
+  return decoded;
+}
+
+// Returns false if every field has expired.
+bool mix_field_deadlines(CollectionView hash, int64_t now_ms, Sha1::Digest* digest) {
+  FieldClock clock;
+  clock.hidden_before = now_ms;
+  bool any = false;
+  hash_for_each(hash, clock, [&](const Slice& field, const HashValue& value) {
+    any = true;
+    if (value.deadline != kNoExpiry) digest_xor(digest, std::to_string(value.deadline) + ":" + field.str());
+  });
+  return any;
+}
+
+// Leaves out what a primary changes without telling its replicas: delivery times and counts, read counters,
+// and consumers that have nothing pending.
+void mix_stream_groups(const Stream& stream, Sha1::Digest* digest) {
+  digest_mix(digest, StreamIdText(stream.last_id).slice());
+  for (StreamGroups::Place g = stream.first_group(); g; g.next()) {
+    digest_mix(digest, g.key()->name());
+    digest_mix(digest, StreamIdText(g.key()->last_id).slice());
+    for (PendingEntries::Place p = g.key()->pending().first(); p; p.next()) {
+      digest_mix(digest, StreamIdText(p.key()).slice());
+      digest_mix(digest, p.value().consumer->name());
+    }
+  }
+}
+
+}  // namespace
+
+Napi::Value ImportBinding::create_rdb_reader(bool payloads) {
+  return Napi::External<RdbReader>::New(env, new RdbReader(payloads),
+                                        [](Napi::Env, RdbReader* reader) { delete reader; });
+}
+
+RdbChunk ImportBinding::push_rdb(const Napi::Value& handle, const Bytes& bytes) {
+  RdbReader& reader = *handle.As<Napi::External<RdbReader>>().Data();
+  const Bytes no_data = Bytes::New(env, 0);
+  std::vector<DataRecord> records;
+  for (RdbRecord& record : reader.push({bytes.Data(), bytes.Length()})) {
+    records.push_back({.kind = record.kind,
+                       .db = record.db,
+                       .key = std::move(record.key),
+                       .deadline = std::to_string(record.expire_ms),
+                       .data = record.data.empty() ? no_data : copy_to_buffer(env, record.data)});
+  }
+  return {.records = std::move(records),
+          .done = reader.done(),
+          .error = reader.error(),
+          .surplus = reader.surplus()};
+}
+
+std::variant<Bytes, std::string> ImportBinding::convert_payload(const Bytes& payload, const std::string& key,
+                                                                uint64_t db) {
+  const auto [entry, problem] = decode_payload(payload, key);
+  if (!entry) return rdb_unsupported_message(&key, db, problem);
+  return copy_to_buffer(env, portable_payload(*entry));
+}
+
+std::optional<Bytes> ImportBinding::payload_commands(const Bytes& payload, const std::string& key) {
+  const auto entry = decode_payload(payload, key).entry;
+  if (!entry) return std::nullopt;
+  std::string commands;
+  AofCommands out(&commands);
+  aof_write_entry(out, *entry);
+  return copy_to_buffer(env, commands);
+}
+
+std::optional<std::string> ImportBinding::payload_digest(const Bytes& payload, int64_t now_ms) {
+  const auto entry = decode_payload(payload, "").entry;
+  if (!entry) return std::nullopt;
+  Sha1::Digest digest{};
+  digest_mix(&digest, type_name(entry->type()));
+  value_mix(*entry, &digest, now_ms);
+  if (entry->type() == Type::kStream) mix_stream_groups(Stream::of(entry->collection()), &digest);
+  if (entry->type() == Type::kHash && !mix_field_deadlines(entry->collection(), now_ms, &digest)) return "";
+  return std::string(digest.begin(), digest.end());
+}
+
+Number ImportBinding::key_slot(const std::string& key) { return kvasir::key_slot(key); }
+
+}  // namespace kvasir::js

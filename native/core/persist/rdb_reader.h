@@ -1,0 +1,46 @@
+// Splits an RDB into records as its bytes arrive, holding one value at a time. It runs RdbCheck on a fiber.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "base/fiber.h"
+#include "persist/rdb_check.h"
+
+namespace kvasir {
+
+class RdbReader final : private RdbSource::Pacer {
+ public:
+  // Without `payloads`, the records of keys have no data.
+  explicit RdbReader(bool payloads)
+      : check_(static_cast<Pacer*>(this), &records_, payloads),
+        fiber_([this](Fiber&) { failed_ = check_.run() != RdbCheck::Verdict::kSound; }) {}
+  ~RdbReader() override { push({}); }
+
+  // Returns the records that these bytes complete. An empty slice ends the input.
+  std::vector<RdbRecord> push(Slice bytes) {
+    if (done()) return {};
+    if (bytes.empty() || !check_.source().push(bytes)) check_.source().push_end();
+    fiber_.resume();
+    return std::exchange(records_, {});
+  }
+
+  [[nodiscard]] bool done() const { return fiber_.done(); }
+  // Empty unless the RDB is damaged.
+  [[nodiscard]] std::string error() const { return failed_ ? check_.text() : ""; }
+  // When done: how many of the pushed bytes lie after the RDB.
+  [[nodiscard]] size_t surplus() { return check_.source().buffered(); }
+
+ private:
+  bool pause(bool /*starving*/) override {
+    fiber_.yield();
+    return true;
+  }
+
+  std::vector<RdbRecord> records_;
+  RdbCheck check_;
+  Fiber fiber_;
+  bool failed_ = false;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,25 @@
+// RDB content that this server cannot hold. It is parsed far enough to name it and to find its end, so that a
+// check can list all of it and an import can skip it. The functions set RdbInput::unsupported, and return
+// false if the input is damaged or ends early.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "persist/rdb_io.h"
+
+namespace kvasir {
+
+// The typed parts that a module has written, up to their end marker. Sets nothing.
+bool rdb_skip_module_parts(RdbInput& in);
+bool rdb_skip_module_value(RdbInput& in);
+bool rdb_skip_array(RdbInput& in);
+// What follows kRdbKeyMetadata. Metadata that its module has declared dispensable is not unsupported.
+bool rdb_skip_key_metadata(RdbInput& in);
+
+// The complete message for a module's data outside keys.
+std::string rdb_module_aux_message(uint64_t module_id);
+// The complete message for a key, on one line. `key` is nullptr if the name must stay hidden.
+std::string rdb_unsupported_message(const std::string* key, uint64_t db, const std::string& unsupported);
+
+}  // namespace kvasir

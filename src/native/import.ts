@@ -1,0 +1,41 @@
+/** RDB files and DUMP payloads of other servers, decoded without a server. */
+import type { Opaque, Uint64 } from './types.js';
+
+/** @cpp RdbRecord::Kind */
+export type RecordKind = 'key' | 'library' | 'stream-db' | 'unsupported-key' | 'unsupported-data';
+
+/** RdbRecord in native/core/persist/rdb_check.h. */
+export interface DataRecord {
+  kind: RecordKind;
+  db: number;
+  key: string;
+  /** Unix time in milliseconds, or '-1'. It is text because it can exceed 2^53. */
+  deadline: string;
+  data: Buffer;
+}
+
+export interface RdbChunk {
+  records: DataRecord[];
+  done: boolean;
+  /** Empty unless the RDB is damaged. */
+  error: string;
+  /** When done: how many of the pushed bytes lie after the RDB. */
+  surplus: number;
+}
+
+export interface ImportBinding {
+  /** Without `payloads`, the records of keys have no data. */
+  createRdbReader(payloads: boolean): Opaque<object>;
+  /** An empty buffer ends the input. */
+  pushRdb(reader: Opaque<object>, bytes: Buffer): RdbChunk;
+  /** Returns the payload in Valkey's format, or a message that says why the key cannot be held. */
+  convertPayload(payload: Buffer, key: string, db: Uint64): Buffer | string;
+  /** The commands that build the value, in RESP. Undefined for a payload that cannot be converted. */
+  payloadCommands(payload: Buffer, key: string): Buffer | undefined;
+  /**
+   * A hash of the value that does not depend on its encoding. Hash fields that expired before `nowMs` are left out, and ''
+   * means that none remains. Undefined for a payload that cannot be converted.
+   */
+  payloadDigest(payload: Buffer, nowMs: number): string | undefined;
+  keySlot(key: string): number;
+}

@@ -1,0 +1,52 @@
+/** Reads an RDB as a sequence of records without loading it. */
+import { createReadStream, type PathLike } from 'node:fs';
+import { openAddon } from '../native/addon.js';
+import type { DataRecord } from '../native/import.js';
+
+/** The RDB is damaged or incomplete. The message has several lines and may name a key. */
+export class RdbFormatError extends Error {}
+
+export interface ByteInput {
+  /** Null at the end. */
+  read(): Promise<Buffer | null>;
+  /** Takes back bytes that follow the RDB. */
+  unread(bytes: Buffer): void;
+}
+
+const END = Buffer.alloc(0);
+
+/** Without `payloads`, the records of keys have no data. @throws RdbFormatError */
+export async function* readRdb(input: ByteInput, payloads: boolean): AsyncGenerator<DataRecord[]> {
+  const addon = openAddon();
+  const reader = addon.createRdbReader(payloads);
+  try {
+    for (;;) {
+      const bytes = (await input.read()) ?? END;
+      const { records, done, error, surplus } = addon.pushRdb(reader, bytes);
+      if (error !== '') throw new RdbFormatError(error.trim());
+      if (done && surplus > 0) input.unread(bytes.subarray(-surplus));
+      yield records;
+      if (done) return;
+    }
+  } finally {
+    addon.pushRdb(reader, END); // frees a partly decoded value
+  }
+}
+
+/** As readRdb(), for a file that holds nothing else. */
+export async function* readRdbFile(path: PathLike, payloads: boolean): AsyncGenerator<DataRecord[]> {
+  const stream = createReadStream(path);
+  const chunks = stream[Symbol.asyncIterator]();
+  const read = async (): Promise<Buffer | null> => (await chunks.next()).value ?? null;
+  const unread = (): never => {
+    throw new RdbFormatError(
+      'More data follows the RDB. If this is an append-only file, start a server on it.',
+    );
+  };
+  try {
+    yield* readRdb({ read, unread }, payloads);
+    if ((await read()) !== null) unread();
+  } finally {
+    stream.destroy();
+  }
+}

@@ -1,0 +1,43 @@
+/** Checks the RDB of a full sync before it replaces the replica's own data and file. */
+import { closeSync, openSync, readSync } from 'node:fs';
+import { readRdbFile } from '../persistence/rdb-records.js';
+
+/** False also if the file cannot be read, which the load then reports. */
+export function hasRedisMagic(path: Buffer): boolean {
+  const magic = Buffer.alloc(5);
+  let fd: number | undefined;
+  try {
+    fd = openSync(path, 'r');
+    readSync(fd, magic);
+    return magic.toString('latin1') === 'REDIS';
+  } catch {
+    return false;
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
+}
+
+/** Returns why the file cannot be loaded, or null. The reason may name a key. */
+export async function findRefusal(
+  path: Buffer,
+  databases: number,
+  cancelled: () => boolean,
+): Promise<string | null> {
+  try {
+    for await (const records of readRdbFile(path, false)) {
+      if (cancelled()) break;
+      for (const { kind, db, data } of records) {
+        if (kind === 'unsupported-key' || kind === 'unsupported-data') return data.toString('latin1');
+        if (db >= databases) return `The primary uses database ${db}. Restart with more databases.`;
+      }
+    }
+    return null;
+  } catch (error) {
+    // The first two lines hold the offset and the reason; later ones name the key.
+    return (error as Error).message.split('\n', 2).join(' ');
+  }
+}
+
+/** The reason as hide-user-data-from-log allows it. */
+export const withoutKeyName = (refusal: string): string =>
+  refusal.replace(/^Key '.*' in database/, 'A key in database');
