@@ -9,6 +9,7 @@ import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
 import { addFunctionsCommand } from './functions/command.js';
+import { addImportCommand } from './import/command.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
 import { addShellCommand } from './shell/command.js';
 
@@ -64,6 +65,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
   addClusterCommand(kvasir);
   addConsoleCommand(kvasir, terminal);
   addFunctionsCommand(kvasir);
+  addImportCommand(kvasir);
 
   return kvasir;
 }

@@ -32,6 +32,7 @@ const ALLOWED: Record<string, string> = {
   'observability.ts': 'age of latency timestamps',
   'info-fields.ts': 'certificate expiry, age of loading_start_time',
   'log.ts': 'log timestamp',
+  'key-state.ts': 'key expiry',
   'effects.ts': 'definition',
   'rdb.ts': 'LASTSAVE',
   'replica-side.ts': 'temporary file name',

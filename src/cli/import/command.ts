@@ -1,0 +1,122 @@
+/** `kvasir import`: copies an RDB file, a server or a cluster into a server or a cluster. */
+import { existsSync, statSync } from 'node:fs';
+import { type Command, InvalidArgumentError } from 'commander';
+import { ToolError } from '../../client/errors.js';
+import { processScreen, Report } from '../cluster/screen.js';
+import { checkConfigFile } from './config-check.js';
+import { Deployment } from './deployment.js';
+import { type EndpointOptions, parseEndpoint } from './endpoint.js';
+import { preflight } from './preflight.js';
+import type { Source } from './source.js';
+import { Transfer, type TransferOptions } from './transfer.js';
+
+interface ImportOptions extends TransferOptions, EndpointOptions {
+  readonly config?: string;
+}
+
+const HELP = `
+A server is host:port or redis[s]://[user:password@]host[:port]; for a cluster, name any node.
+Passwords can also be set in KVASIR_SOURCE_PASSWORD and KVASIR_TARGET_PASSWORD.
+
+Examples:
+  kvasir import --check --config redis.conf 10.0.0.1:6379
+  kvasir import dump.rdb 127.0.0.1:6379
+  kvasir import 10.0.0.1:7000 10.0.1.1:7000
+`;
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+export function addImportCommand(program: Command): void {
+  const command = program
+    .command('import')
+    .description('copy the data of Redis or Valkey, verify it, and follow changes until Ctrl-C')
+    .argument('<source>', 'RDB file, server or cluster; with --check also a .conf file')
+    .argument('[target]', 'server or cluster; optional with --check')
+    .option('--check', 'only list what would not carry over')
+    .option('--config <file>', 'with --check: also check this redis.conf')
+    .option('--replace', 'overwrite keys and function libraries that the target already has')
+    .option('--flush', 'delete all keys of the target first')
+    .option('--skip-unsupported', 'leave out data that Kvasir cannot hold')
+    .option('--no-follow', 'exit as soon as the copy is verified')
+    .option('--scan', 'copy by SCAN, which needs no snapshot but cannot follow changes')
+    .option('--timeout <ms>', 'timeout for connecting and for each reply', parseTimeout, 60_000)
+    .addHelpText('after', HELP);
+  for (const side of ['source', 'target']) {
+    command
+      .option(`--${side}-cacert <file>`, `CA certificate to verify the ${side} with`)
+      .option(`--${side}-cert <file>`, `client certificate for the ${side}`)
+      .option(`--${side}-key <file>`, 'its private key');
+  }
+  command.action(async (source: string, target: string | undefined, options: ImportOptions) => {
+    // A closed terminal or pipe must not end the process while the target is in import-mode.
+    process.stdout.on('error', () => {});
+    try {
+      await runImport(source, target, options, new Report(processScreen));
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error;
+      processScreen.err(`${error.message}\n`);
+      process.exitCode = 1;
+    }
+  });
+}
+
+async function runImport(
+  from: string,
+  to: string | undefined,
+  options: ImportOptions,
+  report: Report,
+): Promise<void> {
+  const configOnly = from.endsWith('.conf');
+  for (const file of [configOnly ? from : undefined, options.config]) {
+    if (file === undefined) continue;
+    if (!options.check)
+      throw new ToolError('Settings are not imported. Add --check to check a configuration file.');
+    reportConfig(file, report);
+  }
+  if (configOnly) return;
+  if (to === undefined) {
+    if (!options.check) throw new ToolError('Name a target, or add --check.');
+    await useSource(from, options, (source) => preflight(source, null, options, report));
+    return;
+  }
+  const endpoint = parseEndpoint('target', to, options);
+  await useSource(from, options, (source) =>
+    Deployment.use(endpoint, async (target) => {
+      const keys = await preflight(source, target, options, report);
+      if (!options.check) await new Transfer(source, target, keys, options, report).run(stopSignal());
+    }),
+  );
+}
+
+function useSource<T>(
+  name: string,
+  options: ImportOptions,
+  work: (source: Source) => Promise<T>,
+): Promise<T> {
+  if (existsSync(name)) {
+    if (!statSync(name).isFile()) throw new ToolError(`${name} is not a regular file.`);
+    return work(name);
+  }
+  if (!name.includes(':')) throw new ToolError(`There is no file ${name}. For a server, give host:port.`);
+  return Deployment.use(parseEndpoint('source', name, options), work);
+}
+
+function reportConfig(file: string, report: Report): void {
+  report.step(`Checking ${file}`);
+  const problems = checkConfigFile(file);
+  for (const problem of problems) report.error(problem);
+  if (problems.length > 0) process.exitCode = 1;
+  else report.ok('Kvasir accepts every line.');
+}
+
+/** Repeated signals are ignored: npx and sudo pass on a Ctrl-C that the process has also received itself. */
+function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort());
+  return stop.signal;
+}
+
+function parseTimeout(text: string): number {
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a positive number of milliseconds.');
+}

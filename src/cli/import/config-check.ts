@@ -1,0 +1,57 @@
+/** Lists every line of a redis.conf that Kvasir would refuse. Starting a server reports only the first. */
+import { readFileSync } from 'node:fs';
+import { asciiLower, fromUtf8, toPath, toUtf8 } from '../../base/bytes.js';
+import { strerror } from '../../base/errno.js';
+import { PrivateDirectory } from '../../config/directory.js';
+import { ConfigError, isDirective, loadDirectives } from '../../config/file.js';
+import { expandWildcard, isWildcard } from '../../config/include.js';
+import { splitWords } from '../../config/quoting.js';
+import { configure } from '../../server/configure.js';
+
+/** Applying these would touch files or the system log of this machine, which need not be the server's. */
+const NOT_APPLIED = new Set(['dir', 'logfile', 'syslog-enabled']);
+
+/** The messages leave out the values, which may be passwords. */
+export function checkConfigFile(file: string): string[] {
+  const problems: string[] = [];
+  const visited = new Set<string>();
+  configure(new PrivateDirectory(), (config, directives) => {
+    const checkLine = (line: string): string | null => {
+      const words = splitWords(line);
+      if (words === null) return 'unbalanced quotes';
+      const name = asciiLower(words[0] ?? '');
+      if (name === '' || NOT_APPLIED.has(name)) return null;
+      if (name === 'loadmodule') return 'loadmodule: Kvasir does not load modules. Remove the line.';
+      if (!isDirective(name)) return `${name}: Kvasir has no such setting. Remove the line.`;
+      if (name === 'include' && words.length === 2) {
+        const pattern = words[1]!;
+        for (const path of isWildcard(pattern) ? expandWildcard(pattern, config.directory.path) : [pattern])
+          checkFile(path);
+        return null;
+      }
+      try {
+        loadDirectives(config, [words], directives);
+        return null;
+      } catch (error) {
+        if (!(error instanceof ConfigError)) throw error;
+        return `${name}: ${error.reason}`;
+      }
+    };
+    const checkFile = (path: string): void => {
+      if (visited.has(path)) return;
+      visited.add(path);
+      let content = '';
+      try {
+        content = readFileSync(toPath(path), 'latin1');
+      } catch (error) {
+        problems.push(`${path}: ${strerror(error)}`);
+      }
+      for (const [i, line] of content.split('\n').entries()) {
+        const problem = /^\s*#/.test(line) ? null : checkLine(line);
+        if (problem !== null) problems.push(`${path}:${i + 1}: ${problem}`);
+      }
+    };
+    checkFile(fromUtf8(file));
+  });
+  return problems.map(toUtf8);
+}

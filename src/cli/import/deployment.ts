@@ -1,0 +1,191 @@
+/** A standalone server or the primaries of a cluster, as the source or the target of an import. */
+import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
+import { type Address, formatAddress } from '../../client/address.js';
+import { type Access, type Argument, Connection } from '../../client/connection.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { openAddon } from '../../native/addon.js';
+
+export type Reply = CommandReply<Buffer>;
+
+export interface Endpoint {
+  readonly address: Address;
+  readonly access: Access;
+}
+
+export interface KeyName {
+  readonly db: number;
+  readonly key: string;
+}
+
+const KEEPALIVE_MS = 1000;
+const MAX_SCAN_COUNT = 500;
+const SCAN_BATCH_BYTES = 1 << 20;
+
+export const text = (reply: Reply | undefined): string =>
+  Buffer.isBuffer(reply) ? reply.toString('latin1') : String(reply);
+
+export function parseInfo(reply: Reply | undefined): Map<string, string> {
+  return new Map(
+    Array.from(text(reply).matchAll(/^([^#:\r\n]+):(.*)$/gm), ([, name, value]) => [name!, value!]),
+  );
+}
+
+/** A pipelined connection to one primary. Requests go out in call order, those of one tick in one write. */
+export class Shard {
+  readonly name: string;
+  #db = 0;
+
+  private constructor(readonly connection: Connection<Reply>) {
+    this.name = connection.name;
+    // Keeps the server's `timeout` from closing the connection. The next request reports a failure.
+    const keepalive = setInterval(() => this.request(['PING']).catch(() => {}), KEEPALIVE_MS);
+    connection.onClose = () => clearInterval(keepalive);
+  }
+
+  static async open(address: Address, access: Access): Promise<Shard> {
+    return new Shard(await Connection.openWith(address, access, BUFFER_REPLIES));
+  }
+
+  /** Resolves with error replies too. The database must exist. */
+  request(args: readonly Argument[], db: number = this.#db): Promise<Reply> {
+    const { socket } = this.connection;
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    if (db === this.#db) return this.connection.request(args);
+    this.#db = db;
+    const replies = [this.connection.ask(['SELECT', db]), this.connection.request(args)] as const;
+    return Promise.all(replies).then(([, reply]) => reply);
+  }
+
+  /** @throws NodeError for an error reply */
+  async ask(args: readonly Argument[], db?: number): Promise<Reply> {
+    const reply = await this.request(args, db);
+    if (reply instanceof ReplyError) throw new NodeError(this.name, `${args[0]} failed: ${reply.message}`);
+    return reply;
+  }
+
+  /** The items of an array reply; none if the server lacks or forbids the command. */
+  async list(args: readonly Argument[]): Promise<Reply[]> {
+    const reply = await this.request(args);
+    return Array.isArray(reply) ? reply : [];
+  }
+
+  async info(section: string): Promise<Map<string, string>> {
+    return parseInfo(await this.ask(['INFO', section]));
+  }
+
+  async hasDatabase(db: number): Promise<boolean> {
+    const [reply] = await Promise.all([this.request(['SELECT', db]), this.request(['SELECT', this.#db])]);
+    return !(reply instanceof ReplyError);
+  }
+
+  /** The number of keys in each database that has any. */
+  async databases(): Promise<[db: number, keys: number][]> {
+    const lines = text(await this.ask(['INFO', 'keyspace'])).matchAll(/^db(\d+):keys=(\d+)/gm);
+    return Array.from(lines, ([, db, keys]) => [Number(db), Number(keys)]);
+  }
+
+  /** A key can come more than once. Batches shrink when the caller reads large values, which bounds its memory. */
+  async *scan(): AsyncGenerator<KeyName[]> {
+    const { socket } = this.connection;
+    for (const [db] of await this.databases()) {
+      let count = 4;
+      let cursor = '0';
+      do {
+        const [next, keys] = (await this.ask(['SCAN', cursor, 'COUNT', count], db)) as [Reply, Reply[]];
+        cursor = text(next);
+        const before = socket.bytesRead;
+        yield keys.map((key) => ({ db, key: text(key) }));
+        const bytesPerKey = (socket.bytesRead - before) / Math.max(1, keys.length);
+        count = Math.min(MAX_SCAN_COUNT, 2 * count, Math.ceil(SCAN_BATCH_BYTES / bytesPerKey));
+      } while (cursor !== '0');
+    }
+  }
+}
+
+export class Deployment {
+  readonly shards: Shard[] = [];
+  /** INFO of the server that the user named. */
+  info = new Map<string, string>();
+  /** By slot; null for a standalone server. */
+  #owners: (Shard | undefined)[] | null = null;
+  readonly #databases = new Map<number, boolean>([[0, true]]);
+
+  private constructor(readonly endpoint: Endpoint) {}
+
+  /** Connects, runs `work` and disconnects. */
+  static async use<T>(endpoint: Endpoint, work: (deployment: Deployment) => Promise<T>): Promise<T> {
+    const deployment = new Deployment(endpoint);
+    const seed = await Shard.open(endpoint.address, endpoint.access);
+    try {
+      deployment.info = parseInfo(await seed.ask(['INFO']));
+      if (deployment.info.get('cluster_enabled') === '1') await deployment.#discover(seed);
+      else deployment.shards.push(seed);
+      return await work(deployment);
+    } finally {
+      for (const shard of [seed, ...deployment.shards]) shard.connection.close();
+    }
+  }
+
+  async #discover(seed: Shard): Promise<void> {
+    this.#owners = new Array(16384).fill(undefined);
+    const ranges = (await seed.ask(['CLUSTER', 'SLOTS'])) as [number, number, [Buffer | null, number]][];
+    if (ranges.length === 0) throw new NodeError(seed.name, 'the cluster has no slots assigned');
+    for (const [first, last, [host, port]] of ranges) {
+      const address = { host: host?.toString() || this.endpoint.address.host, port };
+      let shard = this.shards.find(({ name }) => name === formatAddress(address));
+      if (shard === undefined) {
+        shard = await Shard.open(address, this.endpoint.access);
+        this.shards.push(shard);
+      }
+      this.#owners.fill(shard, first, last + 1);
+    }
+  }
+
+  get clustered(): boolean {
+    return this.#owners !== null;
+  }
+
+  hasSameSlots(other: Deployment): boolean {
+    return this.#owners?.every((owner, slot) => owner?.name === other.#owners?.[slot]?.name) ?? true;
+  }
+
+  shardOf(key: string): Shard {
+    if (this.#owners === null) return this.shards[0]!;
+    const slot = openAddon().keySlot(key);
+    const shard = this.#owners[slot];
+    if (shard === undefined)
+      throw new ToolError(
+        `No node in the cluster of ${formatAddress(this.endpoint.address)} serves slot ${slot}.`,
+      );
+    return shard;
+  }
+
+  each<T>(work: (shard: Shard) => Promise<T>): Promise<T[]> {
+    return Promise.all(this.shards.map(work));
+  }
+
+  async exists({ db, key }: KeyName): Promise<boolean> {
+    return (await this.shardOf(key).ask(['EXISTS', key], db)) === 1;
+  }
+
+  async hasDatabase(db: number): Promise<boolean> {
+    if (!this.#databases.has(db))
+      this.#databases.set(db, (await this.each((shard) => shard.hasDatabase(db))).every(Boolean));
+    return this.#databases.get(db)!;
+  }
+
+  async keyCount(): Promise<number> {
+    return (await this.each((shard) => shard.databases())).flat().reduce((sum, [, keys]) => sum + keys, 0);
+  }
+
+  /** The sources of the function libraries on any shard. */
+  async libraries(): Promise<Set<string>> {
+    const libraries = (
+      await this.each((shard) => shard.list(['FUNCTION', 'LIST', 'WITHCODE']))
+    ).flat() as Reply[][];
+    return new Set(libraries.map((fields) => text(fields.at(-1))));
+  }
+}

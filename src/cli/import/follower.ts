@@ -1,0 +1,122 @@
+/** Acts as a replica of one source shard: copies its snapshot, then keeps the target at a known offset of its log. */
+import { EventEmitter, once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ReplyReader } from '../../base/reply-reader.js';
+import { NodeError } from '../../client/errors.js';
+import type { Shard } from './deployment.js';
+import { PsyncLink } from './psync-link.js';
+import { type ReplayContext, Replayer } from './replayer.js';
+
+const ACK_INTERVAL_MS = 100;
+const RECONNECT_DELAYS_MS = [0, 500, 1500, 3000];
+
+export class Follower {
+  readonly replayer: Replayer;
+  #id: string;
+  /** The commands up to this offset have been sent to the target. */
+  #sent: number;
+  /** The target has executed the commands up to this offset; -1 until it has the snapshot. */
+  #applied = -1;
+  /** No command beyond this offset is sent. */
+  #limit = Infinity;
+  #closed = false;
+  readonly #events = new EventEmitter<{ applied: []; limit: [] }>();
+  readonly #acks: NodeJS.Timeout;
+
+  /** `link` has been answered with FULLRESYNC. */
+  constructor(
+    private readonly context: ReplayContext,
+    readonly shard: Shard,
+    private link: PsyncLink,
+  ) {
+    this.replayer = new Replayer(context, shard);
+    this.#id = link.reply[1]!;
+    this.#sent = Number(link.reply[2]);
+    // These also make the source start its log while the snapshot is still being copied from the spool.
+    this.#acks = setInterval(() => this.link.acknowledge(Math.max(0, this.#applied)), ACK_INTERVAL_MS);
+  }
+
+  /** Rejects after a failure or close(). */
+  async run(onCopied: (keys: number) => void): Promise<never> {
+    for await (const records of this.link.snapshot()) {
+      const streamDb = records.find(({ kind }) => kind === 'stream-db');
+      if (streamDb !== undefined) this.replayer.db = Math.max(0, Number(streamDb.data.toString()));
+      onCopied(await this.context.writer.write(records));
+    }
+    await this.#drain();
+    for (;;) {
+      await this.#replay();
+      await this.#reconnect();
+    }
+  }
+
+  /** Waits until the target has the log up to `offset`; with 0, until it has the snapshot. */
+  async reach(offset: number): Promise<void> {
+    while (this.#applied < offset) await once(this.#events, 'applied');
+  }
+
+  /** Stops the target at `offset`, or at once if it is beyond that. Infinity lets it continue. */
+  stopAt(offset: number): void {
+    this.#limit = offset;
+    this.#events.emit('limit');
+  }
+
+  close(): void {
+    this.#closed = true;
+    clearInterval(this.#acks);
+    this.link.input.close();
+  }
+
+  /** Returns when the connection has ended and every complete command is applied. */
+  async #replay(): Promise<void> {
+    const commands: Buffer[][] = [];
+    const parser = new ReplyReader((args) => commands.push(args as Buffer[]));
+    const { input } = this.link;
+    for (let bytes = await input.read(); bytes !== null; bytes = await input.read()) {
+      parser.push(bytes);
+      for (const args of commands.splice(0)) {
+        const end = this.#sent + encodedLength(args);
+        if (end > this.#limit) await this.#drain();
+        while (end > this.#limit) await once(this.#events, 'limit');
+        await this.replayer.apply(args);
+        this.#sent = end;
+      }
+      await this.#drain();
+    }
+    input.close();
+  }
+
+  async #drain(): Promise<void> {
+    await this.replayer.drain();
+    this.#applied = this.#sent;
+    this.#events.emit('applied');
+  }
+
+  async #reconnect(): Promise<void> {
+    let reason = '';
+    for (const delay of RECONNECT_DELAYS_MS) {
+      await sleep(delay);
+      if (this.#closed) break;
+      try {
+        this.link = await PsyncLink.open(this.shard.connection, this.#id, this.#sent + 1);
+      } catch (error) {
+        if (!(error instanceof NodeError)) throw error;
+        reason = error.said;
+        continue;
+      }
+      if (this.link.reply[0] === 'CONTINUE' && !this.#closed) {
+        this.#id = this.link.reply[1] ?? this.#id;
+        return;
+      }
+      this.link.input.close();
+      reason = 'its backlog no longer holds the missing changes (see repl-backlog-size)';
+      break;
+    }
+    throw new NodeError(this.shard.name, `the replication connection was lost and cannot resume: ${reason}`);
+  }
+}
+
+function encodedLength(args: readonly Buffer[]): number {
+  const header = (count: number): number => `*${count}\r\n`.length;
+  return args.reduce((sum, { length }) => sum + header(length) + length + 2, header(args.length));
+}

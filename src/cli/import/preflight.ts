@@ -1,0 +1,133 @@
+/** Finds what would not carry over, without writing anything. */
+import { ReplyError } from '../../base/reply-reader.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { CommandTable } from '../../commands/registry.js';
+import type { DataRecord } from '../../native/import.js';
+import type { Report } from '../cluster/screen.js';
+import { type Deployment, parseInfo, type Reply, type Shard, text } from './deployment.js';
+import { Findings } from './findings.js';
+import { describeKey, hasExpired } from './key-state.js';
+import { readRecords, type Source } from './source.js';
+import { missingDatabase, type WritePolicy } from './writer.js';
+
+export interface PreflightOptions extends WritePolicy {
+  readonly check?: boolean;
+  readonly flush?: boolean;
+}
+
+/** Applications notice when these differ. */
+const COMPARED_SETTINGS = ['appendonly', 'maxmemory', 'maxmemory-policy', 'notify-keyspace-events'];
+
+/** Returns the number of keys to copy. @throws ToolError if the import cannot succeed with these options */
+export async function preflight(
+  source: Source,
+  target: Deployment | null,
+  options: PreflightOptions,
+  report: Report,
+): Promise<number> {
+  report.step('Checking the source');
+  if (target !== null) await checkTarget(source, target);
+  if (typeof source !== 'string') {
+    for await (const warning of serverWarnings(source, target)) report.warning(warning);
+  }
+  const limit = options.check ? Infinity : undefined;
+  const conflicts = new Findings((line) => report.error(line), limit);
+  const unsupported = new Findings((line) => {
+    if (!options.skipUnsupported) report.error(line);
+    else if (options.check) report.warning(`Would be skipped: ${line}`);
+  }, limit);
+  const findConflict = target === null || options.replace ? null : await conflictFinder(target, options);
+  const databases = new Set<number>();
+  let keys = 0;
+  for await (const records of readRecords(source, false)) {
+    for (const { kind, db, data } of records) {
+      if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
+      if (kind !== 'key') continue;
+      keys++;
+      databases.add(db);
+    }
+    if (findConflict === null) continue;
+    for (const conflict of await Promise.all(records.map(findConflict)))
+      if (conflict !== null) conflicts.add(conflict);
+  }
+  const obstacles: string[] = [];
+  for (const db of databases)
+    if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
+  if (unsupported.count > 0 && !options.skipUnsupported)
+    obstacles.push(`Unsupported items: ${unsupported.count}. --skip-unsupported leaves them out.`);
+  if (conflicts.count > 0)
+    obstacles.push(`Already on the target: ${conflicts.count}. --replace overwrites them.`);
+  if (obstacles.length > 0) throw new ToolError([...obstacles, 'Nothing was written.'].join('\n'));
+  report.ok(`${keys} keys can be copied.`);
+  return keys;
+}
+
+async function checkTarget(source: Source, target: Deployment): Promise<void> {
+  const sources = typeof source === 'string' ? [] : await source.each((shard) => shard.info('replication'));
+  await target.each(async (shard) => {
+    const info = await shard.info('replication');
+    if (info.get('role') !== 'master') throw new NodeError(shard.name, 'the target is a replica');
+    if (sources.some((other) => other.get('master_replid') === info.get('master_replid')))
+      throw new NodeError(shard.name, 'the target is the source, or its primary');
+  });
+}
+
+async function conflictFinder(
+  target: Deployment,
+  { flush }: PreflightOptions,
+): Promise<(record: DataRecord) => Promise<string | null>> {
+  const nameOf = (library: string): string | undefined => /\sname=["']?(\w+)/i.exec(library)?.[1];
+  const libraries = [...(await target.libraries())];
+  const occupied = new Map(flush ? [] : (await target.each((shard) => shard.databases())).flat());
+  return async (record) => {
+    if (record.kind === 'library') {
+      const library = record.data.toString('latin1');
+      const taken = libraries.some((other) => other !== library && nameOf(other) === nameOf(library));
+      return taken ? `Another function library '${nameOf(library)}' exists on the target.` : null;
+    }
+    if (record.kind !== 'key' || !occupied.has(record.db) || hasExpired(record.deadline)) return null;
+    return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
+  };
+}
+
+/** Hosted servers forbid some of these commands, so none of them is required. */
+async function* serverWarnings(source: Deployment, target: Deployment | null): AsyncGenerator<string> {
+  const from = source.shards[0]!;
+  const to = target?.shards[0];
+  const commands = new CommandTable();
+  const stats = await source.each(async (shard) => [
+    ...parseInfo(await shard.request(['INFO', 'commandstats'])).keys(),
+  ]);
+  const used = [...new Set(stats.flat())].flatMap((field) => /^cmdstat_(.+)/.exec(field)?.[1] ?? []);
+  const missing = used.filter((name) => commands.lookup(name) === undefined);
+  if (missing.length > 0)
+    yield `Clients of the source have used commands that Kvasir lacks: ${missing
+      .map((name) => name.toUpperCase())
+      .sort()
+      .join(', ')}.`;
+
+  // Every Redis 8 has vectorset built in, and every Valkey 9.1 has lua.
+  const modules = (await from.list(['MODULE', 'LIST']))
+    .map((fields) => text((fields as Reply[])[1]))
+    .filter((name) => name !== 'vectorset' && name !== 'lua');
+  if (modules.length > 0) yield `Modules and their indexes do not carry over: ${modules.join(', ')}.`;
+
+  const functions = await from.request(['FUNCTION', 'LIST']);
+  if (functions instanceof ReplyError)
+    yield `The source refuses FUNCTION LIST, so a copy by SCAN has no function libraries: ${functions.message}`;
+
+  const known = ['default', ...((await to?.list(['ACL', 'USERS'])) ?? []).map(text)];
+  const users = (await from.list(['ACL', 'USERS'])).map(text).filter((user) => !known.includes(user));
+  if (users.length > 0) yield `ACL users are not copied: ${users.join(', ')}. Create them on the target.`;
+
+  if (target?.clustered && !source.clustered)
+    yield 'The target is a cluster. A command such as RENAME with keys in different slots stops the import.';
+  if (to === undefined) return;
+  for (const name of COMPARED_SETTINGS) {
+    const read = async (shard: Shard): Promise<string | undefined> =>
+      (await shard.list(['CONFIG', 'GET', name])).map(text)[1];
+    const [theirs, ours] = [await read(from), await read(to)];
+    if (theirs !== undefined && ours !== undefined && theirs !== ours)
+      yield `${name} is '${theirs}' on the source and '${ours}' on the target.`;
+  }
+}

@@ -1,0 +1,85 @@
+/** A replication connection to one shard of the source. */
+import type { Socket } from 'node:net';
+import { VALKEY_VERSION } from '../../base/version.js';
+import { formatAddress } from '../../client/address.js';
+import { type Argument, dial, encodeRequest } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import type { DataRecord } from '../../native/import.js';
+import { RdbFormatError, readRdb } from '../../persistence/rdb-records.js';
+import type { Endpoint } from './deployment.js';
+import { Spool } from './spool.js';
+
+export class PsyncLink {
+  readonly input: Spool;
+  /** The words of the reply to PSYNC: FULLRESYNC with an ID and an offset, or CONTINUE. */
+  reply: string[] = [];
+
+  private constructor(
+    private readonly name: string,
+    private readonly socket: Socket,
+  ) {
+    this.input = new Spool(socket);
+  }
+
+  /** Asks for the log from `offset` on; '?' and -1 ask for a snapshot. @throws NodeError */
+  static async open({ address, access }: Endpoint, id: string, offset: number): Promise<PsyncLink> {
+    const socket = await dial(address, access);
+    const link = new PsyncLink(formatAddress(address), socket);
+    // A primary sends newlines or pings while it has nothing else to send.
+    const silence = setTimeout(() => socket.destroy(), access.timeoutMs);
+    socket.on('data', () => silence.refresh()).on('close', () => clearTimeout(silence));
+    try {
+      const { user, password } = access;
+      if (password !== null) await link.#request(['AUTH', ...(user === null ? [] : [user]), password]);
+      // Both may be refused. `eof` spares the source a file, and Valkey picks the RDB version by ours.
+      await link.#request(['REPLCONF', 'capa', 'eof', 'capa', 'psync2']);
+      await link.#request(['REPLCONF', 'version', VALKEY_VERSION]);
+      const reply = await link.#request(['PSYNC', id, offset]);
+      if (!/^\+(FULLRESYNC \w+ \d+|CONTINUE)/.test(reply)) throw new NodeError(link.name, reply.slice(1));
+      link.reply = reply.slice(1).split(' ');
+      return link;
+    } catch (error) {
+      link.input.close();
+      throw error;
+    }
+  }
+
+  /** Afterwards `input` is at the start of the replication log. */
+  async *snapshot(): AsyncGenerator<DataRecord[]> {
+    const header = await this.#readLine();
+    if (!header.startsWith('$')) throw new NodeError(this.name, `no snapshot was sent: ${header}`);
+    try {
+      yield* readRdb({ read: () => this.#read(), unread: (bytes) => this.input.unread(bytes) }, true);
+    } catch (error) {
+      throw error instanceof RdbFormatError ? new NodeError(this.name, error.message) : error;
+    }
+    if (header.startsWith('$EOF:')) await this.#readUntil(header.slice('$EOF:'.length));
+  }
+
+  acknowledge(offset: number): void {
+    if (this.socket.writable) this.socket.write(encodeRequest(['REPLCONF', 'ACK', offset]));
+  }
+
+  #request(args: readonly Argument[]): Promise<string> {
+    this.socket.write(encodeRequest(args));
+    return this.#readLine();
+  }
+
+  async #readLine(): Promise<string> {
+    return (await this.#readUntil('\r\n')).trim();
+  }
+
+  async #readUntil(delimiter: string): Promise<string> {
+    let bytes = await this.#read();
+    while (!bytes.includes(delimiter)) bytes = Buffer.concat([bytes, await this.#read()]);
+    const end = bytes.indexOf(delimiter);
+    this.input.unread(bytes.subarray(end + delimiter.length));
+    return bytes.toString('latin1', 0, end);
+  }
+
+  async #read(): Promise<Buffer> {
+    const bytes = await this.input.read();
+    if (bytes === null) throw new NodeError(this.name, 'the replication connection was lost');
+    return bytes;
+  }
+}

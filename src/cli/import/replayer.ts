@@ -1,0 +1,178 @@
+/** Applies the commands in the replication log of one source shard to the target. */
+import { monotonicMs } from '../../base/clock.js';
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Argument } from '../../client/connection.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { getKeys, type KeyReference } from '../../commands/keys.js';
+import type { CommandTable } from '../../commands/registry.js';
+import { KEY_FLAG } from '../../commands/spec.js';
+import { openAddon } from '../../native/addon.js';
+import type { Deployment, KeyName, Shard } from './deployment.js';
+import { describeKey } from './key-state.js';
+import { splitByKey, streamOptions, toClientSyntax } from './rewrite.js';
+import type { Writer } from './writer.js';
+
+export interface ReplayContext {
+  readonly source: Deployment;
+  readonly writer: Writer;
+  readonly commands: CommandTable;
+  /** The target had no keys of its own, so whole databases may be flushed or swapped. */
+  readonly targetWasEmpty: boolean;
+  /** The target has function libraries of its own, and --replace is not set. */
+  readonly protectLibraries: boolean;
+}
+
+export const SLOTS_MOVED = 'The source cluster has moved slots or failed over during the import.';
+
+/** A transaction can span shards of the target, so its commands are applied one by one. XCFGSET only affects XADD IDMP. */
+const IGNORED = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish', 'xcfgset']);
+/** Expiry sends these without a client. */
+const DELETIONS = new Set(['del', 'unlink', 'hdel']);
+/** A longer argument is a value, and may not fit into a string. */
+const MAX_WORD_BYTES = 64 << 20;
+
+export class Replayer {
+  db = 0;
+  changes = 0;
+  /** When the last change other than a deletion was applied. */
+  lastWriteMs = -Infinity;
+  readonly #pending: Promise<unknown>[] = [];
+
+  constructor(
+    private readonly context: ReplayContext,
+    private readonly shard: Shard,
+  ) {}
+
+  /** Commands on keys are only sent; drain() waits for their replies. */
+  async apply(args: Buffer[]): Promise<void> {
+    const words = args.map((arg) => arg.toString('latin1', 0, MAX_WORD_BYTES));
+    const name = words[0]!.toLowerCase();
+    if (IGNORED.has(name)) return;
+    if (name === 'select') {
+      this.db = Number(words[1]);
+      return;
+    }
+    this.changes++;
+    if (!DELETIONS.has(name)) this.lastWriteMs = monotonicMs();
+    switch (name) {
+      case 'cluster':
+      case 'trimslots':
+      case 'sflush':
+        throw new ToolError(SLOTS_MOVED);
+      case 'flushall':
+      case 'flushdb':
+      case 'swapdb':
+        return this.#applyToDatabases(name, words);
+      case 'function':
+      case 'script':
+        return this.#applyToScripts(words);
+      default:
+        await this.context.writer.requireDatabase(this.db);
+        this.#applyToKeys(name, words, args);
+    }
+  }
+
+  async drain(): Promise<void> {
+    await Promise.all(this.#pending.splice(0));
+  }
+
+  #send(key: string, args: readonly Argument[]): void {
+    const reply = this.context.writer.send({ db: this.db, key }, args);
+    reply.catch(() => {}); // drain() reports it
+    this.#pending.push(reply);
+  }
+
+  #applyToKeys(name: string, words: string[], args: Buffer[]): void {
+    const { source, writer, commands } = this.context;
+    const command = commands.resolve(words);
+    if (command === undefined || (name === 'xadd' && streamOptions(words).has('idmp'))) {
+      const what = command === undefined ? name.toUpperCase() : 'XADD IDMP';
+      this.#skipChanged(words[1] ?? '', `${what}, which Kvasir does not support`);
+      return;
+    }
+    const keys = getKeys(command, words);
+    const first = keys.length > 0 ? words[keys[0]!.position]! : '';
+    if (keys.length > 0 && source.shardOf(first) !== this.shard) throw new ToolError(SLOTS_MOVED);
+    if (name === 'restore' || name === 'restore-asking') {
+      const payload = openAddon().convertPayload(args[3]!, first, this.db);
+      if (typeof payload === 'string') {
+        this.#skip(first, payload);
+        return;
+      }
+      args[3] = payload;
+    }
+    if (writer.skipped.count > 0 && this.#dependsOnSkipped(name, words, keys)) return;
+    const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
+    if (parts === null) this.#send(first, toClientSyntax(name, words, args));
+    else for (const [i, part] of parts.entries()) this.#send(words[keys[i]!.position]!, part);
+  }
+
+  /** A skipped key that is deleted or overwritten is copied again. A key that is derived from one is skipped too. */
+  #dependsOnSkipped(name: string, words: string[], keys: KeyReference[]): boolean {
+    const skipped = this.context.writer.skippedKeys(this.db);
+    const affected = keys.filter(({ position }) => skipped.has(words[position]!));
+    if (affected.every(({ flags }) => flags & (KEY_FLAG.OW | KEY_FLAG.RM))) {
+      for (const { position } of affected) skipped.delete(words[position]!);
+      return false;
+    }
+    if (name === 'move' || (name === 'copy' && words.slice(3).some((word) => /^db$/i.test(word))))
+      throw new ToolError(
+        `Cannot follow ${name.toUpperCase()} of the skipped key ${describeKey({ db: this.db, key: words[1]! })}.`,
+      );
+    for (const { position, flags } of keys) {
+      if (!(flags & KEY_FLAG.RO))
+        this.#skipChanged(words[position]!, `${name.toUpperCase()} from a skipped key`);
+    }
+    if (name.startsWith('rename') && words[1] !== words[2]) skipped.delete(words[1]!);
+    return true;
+  }
+
+  #skipChanged(key: string, cause: string): void {
+    this.#skip(key, `Key ${describeKey({ db: this.db, key })} was changed by ${cause}.`);
+  }
+
+  /** An outdated copy must not stay on the target. */
+  #skip(key: string, reason: string): void {
+    const { writer } = this.context;
+    if (writer.isSkipped({ db: this.db, key })) return;
+    writer.skip(reason, { db: this.db, key });
+    this.#send(key, ['UNLINK', key]);
+  }
+
+  async #applyToDatabases(name: string, words: string[]): Promise<void> {
+    const { source, writer, targetWasEmpty } = this.context;
+    if (!targetWasEmpty)
+      throw new ToolError(`The source ran ${name.toUpperCase()}, which would affect the target's own keys.`);
+    if (name === 'swapdb' && writer.skipped.count > 0)
+      throw new ToolError('Cannot follow SWAPDB after keys were skipped.');
+    if (name === 'flushdb' && !(await writer.target.hasDatabase(this.db))) return;
+    const flushed = ({ db, key }: KeyName): boolean =>
+      (name === 'flushall' || db === this.db) && source.shardOf(key) === this.shard;
+    writer.forgetSkipped(flushed);
+    await writer.target.each(async (shard) => {
+      if (source.shards.length === 1) {
+        await shard.ask(words, name === 'flushdb' ? this.db : 0);
+        return;
+      }
+      // The keys of the source's other shards stay.
+      for await (const names of shard.scan())
+        await Promise.all(names.filter(flushed).map((one) => writer.send(one, ['UNLINK', one.key])));
+    });
+  }
+
+  /** Every shard of a source sends the same change, so a repetition must succeed. */
+  async #applyToScripts(words: string[]): Promise<void> {
+    const name = words.slice(0, 2).join(' ').toUpperCase();
+    if (this.context.protectLibraries && name.startsWith('FUNCTION'))
+      throw new ToolError(`The source ran ${name}, which could affect the target's own libraries.`);
+    let args = words;
+    if (name === 'FUNCTION LOAD') args = ['FUNCTION', 'LOAD', 'REPLACE', words.at(-1)!];
+    if (name === 'FUNCTION RESTORE' && words[3]?.toUpperCase() !== 'FLUSH')
+      args = [...words.slice(0, 3), 'REPLACE'];
+    await this.context.writer.target.each(async (shard) => {
+      const reply = await shard.request(args);
+      if (reply instanceof ReplyError && reply.message !== 'ERR Library not found')
+        throw new NodeError(shard.name, `${name} failed: ${reply.message}`);
+    });
+  }
+}

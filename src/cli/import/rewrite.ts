@@ -1,0 +1,54 @@
+/** Turns commands of a replication log into commands that the target accepts from a client. `words` is `args` as text. */
+import type { Argument } from '../../client/connection.js';
+import type { KeyReference } from '../../commands/keys.js';
+
+/** The positions of the options of XADD or XTRIM, by lower-case name. They end at the entry ID or at IDMP. */
+export function streamOptions(words: readonly string[]): Map<string, number> {
+  const options = new Map<string, number>();
+  for (let i = 2; i < words.length && !/^[\d*]/.test(words[i]!); i++) {
+    const option = words[i]!.toLowerCase();
+    if (option.startsWith('idmp')) return options.set('idmp', i);
+    options.set(option, i);
+    if (/^(maxlen|minid|limit)$/.test(option)) i += /^[=~]$/.test(words[i + 1] ?? '') ? 2 : 1;
+  }
+  return options;
+}
+
+export function toClientSyntax(name: string, words: readonly string[], args: Buffer[]): Buffer[] {
+  switch (name) {
+    case 'xadd':
+    case 'xtrim': {
+      // The primary has made the trim exact, which excludes LIMIT.
+      const limit = streamOptions(words).get('limit');
+      return limit === undefined ? args : args.toSpliced(limit, 2);
+    }
+    case 'hsetex':
+    case 'hpexpireat': {
+      // Redis also takes options after the fields.
+      const start = words.findIndex((word, i) => i > 1 && /^fields$/i.test(word));
+      const end = start + 2 + Number(words[start + 1]) * (name === 'hsetex' ? 2 : 1);
+      return [...args.slice(0, start), ...args.slice(end), ...args.slice(start, end)];
+    }
+    case 'set': {
+      // The conditions have been met, and Redis allows more combinations of them.
+      const kept = args.slice(0, 3);
+      for (let i = 3; i < args.length; i++) {
+        if (/^if/i.test(words[i]!)) i++;
+        else if (!/^(nx|xx|get)$/i.test(words[i]!)) kept.push(args[i]!);
+      }
+      return kept;
+    }
+    default:
+      return args;
+  }
+}
+
+/** One command per key, if the keys are independent. A propagated command has already met its NX or XX condition. */
+export function splitByKey(name: string, args: Buffer[], keys: KeyReference[]): Argument[][] | null {
+  if (name === 'del' || name === 'unlink') return keys.map(({ position }) => [name, args[position]!]);
+  if (name !== 'mset' && name !== 'msetnx' && name !== 'msetex') return null;
+  const expiry = args
+    .slice(keys.at(-1)!.position + 2)
+    .filter((option) => !/^[nx]x$/i.test(option.toString()));
+  return keys.map(({ position }) => ['SET', args[position]!, args[position + 1]!, ...expiry]);
+}

@@ -1,0 +1,52 @@
+/** The records of a source: from an RDB file, or from a server by SCAN and DUMP. */
+import { errorCode, strerror } from '../../base/errno.js';
+import { ToolError } from '../../client/errors.js';
+import { openAddon } from '../../native/addon.js';
+import type { DataRecord } from '../../native/import.js';
+import { RdbFormatError, readRdbFile } from '../../persistence/rdb-records.js';
+import type { Deployment, KeyName } from './deployment.js';
+import { NO_DEADLINE, readKey } from './key-state.js';
+
+/** The path of an RDB file, or a server. */
+export type Source = string | Deployment;
+
+/** Whether a key of another type can be held depends on its value. */
+const PLAIN_TYPES: ReadonlySet<unknown> = new Set(['string', 'list', 'set', 'zset', 'hash']);
+const NO_DATA = Buffer.alloc(0);
+
+/** Without `payloads`, the records of keys may lack data and deadline. */
+export function readRecords(source: Source, payloads: boolean): AsyncGenerator<DataRecord[]> {
+  return typeof source === 'string' ? fileRecords(source, payloads) : scanRecords(source, payloads);
+}
+
+async function* fileRecords(path: string, payloads: boolean): AsyncGenerator<DataRecord[]> {
+  try {
+    yield* readRdbFile(path, payloads);
+  } catch (error) {
+    if (error instanceof RdbFormatError) throw new ToolError(`Cannot import ${path}:\n${error.message}`);
+    throw errorCode(error) ? new ToolError(`Cannot read ${path}: ${strerror(error)}`) : error;
+  }
+}
+
+async function* scanRecords(source: Deployment, payloads: boolean): AsyncGenerator<DataRecord[]> {
+  for (const library of await source.libraries())
+    yield [{ kind: 'library', db: 0, key: '', deadline: NO_DEADLINE, data: Buffer.from(library, 'latin1') }];
+  for (const shard of source.shards) {
+    for await (const names of shard.scan()) {
+      const records = await Promise.all(names.map((name) => readRecord(source, name, payloads)));
+      yield records.filter((record) => record !== null);
+    }
+  }
+}
+
+async function readRecord(source: Deployment, name: KeyName, payload: boolean): Promise<DataRecord | null> {
+  const { db, key } = name;
+  if (!payload && PLAIN_TYPES.has(await source.shardOf(key).ask(['TYPE', key], db)))
+    return { kind: 'key', db, key, deadline: NO_DEADLINE, data: NO_DATA };
+  const { data, deadline } = await readKey(source, name);
+  if (data === null) return null;
+  const converted = openAddon().convertPayload(data, key, db);
+  return typeof converted === 'string'
+    ? { kind: 'unsupported-key', db, key, deadline, data: Buffer.from(converted, 'latin1') }
+    : { kind: 'key', db, key, deadline, data: converted };
+}

@@ -1,0 +1,130 @@
+/** Writes the records of a source to the target, and applies the rules for existing and unsupported keys. */
+import { ReplyError, ReplyReader } from '../../base/reply-reader.js';
+import type { Argument } from '../../client/connection.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { openAddon } from '../../native/addon.js';
+import type { DataRecord } from '../../native/import.js';
+import type { Deployment, KeyName } from './deployment.js';
+import type { Findings } from './findings.js';
+import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
+
+export interface WritePolicy {
+  readonly replace?: boolean;
+  readonly skipUnsupported?: boolean;
+}
+
+/** A larger value is sent as commands, because the target limits the size of one request. */
+const MAX_RESTORE_BYTES = 32 << 20;
+const COMMAND_BATCH_BYTES = 256 << 10;
+
+export const missingDatabase = (target: Deployment, db: number): string =>
+  `The target has no database ${db}. Restart it with a higher '${target.clustered ? 'cluster-databases' : 'databases'}'.`;
+
+export class Writer {
+  copied = 0;
+  expired = 0;
+  /** The names of the keys that were left out, by database. */
+  readonly #skippedKeys = new Map<number, Set<string>>();
+  readonly #targetIsValkey9: boolean;
+
+  /** @param following Changes follow the records, and may extend a deadline that has passed. */
+  constructor(
+    readonly target: Deployment,
+    private readonly policy: WritePolicy,
+    private readonly following: boolean,
+    readonly skipped: Findings,
+  ) {
+    this.#targetIsValkey9 = Number.parseInt(target.info.get('valkey_version') ?? '', 10) >= 9;
+  }
+
+  /** Returns the number of keys among the records. */
+  async write(records: readonly DataRecord[]): Promise<number> {
+    for (const record of records) {
+      const { kind, data } = record;
+      // The preflight has refused a different library of the same name, and every shard of a source repeats its libraries.
+      if (kind === 'library')
+        await this.target.each((shard) => shard.ask(['FUNCTION', 'LOAD', 'REPLACE', data]));
+      else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);
+      else if (kind === 'unsupported-data') this.skip(data.toString('latin1'));
+    }
+    const keys = records.filter(({ kind }) => kind === 'key');
+    for (const db of new Set(keys.map((record) => record.db))) await this.requireDatabase(db);
+    await Promise.all(keys.map((record) => this.#writeKey(record)));
+    return keys.length;
+  }
+
+  /** Records that something is left out. @throws ToolError unless that was allowed */
+  skip(reason: string, name?: KeyName): void {
+    if (!this.policy.skipUnsupported) throw new ToolError(`${reason} --skip-unsupported leaves it out.`);
+    if (name !== undefined) {
+      if (this.isSkipped(name)) return;
+      this.skippedKeys(name.db).add(name.key);
+    }
+    this.skipped.add(`Skipped: ${reason}`);
+  }
+
+  isSkipped({ db, key }: KeyName): boolean {
+    return this.skipped.count > 0 && this.skippedKeys(db).has(key);
+  }
+
+  skippedKeys(db: number): Set<string> {
+    if (!this.#skippedKeys.has(db)) this.#skippedKeys.set(db, new Set());
+    return this.#skippedKeys.get(db)!;
+  }
+
+  forgetSkipped(deleted: (name: KeyName) => boolean): void {
+    for (const [db, keys] of this.#skippedKeys)
+      for (const key of keys) if (deleted({ db, key })) keys.delete(key);
+  }
+
+  async requireDatabase(db: number): Promise<void> {
+    if (!(await this.target.hasDatabase(db))) throw new ToolError(missingDatabase(this.target, db));
+  }
+
+  /** Runs a command on the key's shard. Returns false for an error reply with the code `tolerated`. */
+  async send(name: KeyName, args: readonly Argument[], tolerated?: string): Promise<boolean> {
+    const shard = this.target.shardOf(name.key);
+    const reply = await shard.request(args, name.db);
+    if (!(reply instanceof ReplyError)) return true;
+    if (reply.code === tolerated) return false;
+    const hint =
+      reply.code === 'MOVED' || reply.code === 'ASK' ? ' (slots must not move during an import)' : '';
+    throw new NodeError(shard.name, `${args[0]} of key ${describeKey(name)} failed: ${reply.message}${hint}`);
+  }
+
+  async #writeKey(record: DataRecord): Promise<void> {
+    const { data, deadline } = record;
+    if (!this.following && hasExpired(deadline)) {
+      this.expired++;
+      return;
+    }
+    const restorable = data.length <= MAX_RESTORE_BYTES && (this.#targetIsValkey9 || !needsValkey9(data));
+    if (await (restorable ? this.#restore(record) : this.#build(record))) this.copied++;
+    // SCAN can repeat a key. Without changes to apply, verification decides whether the existing one is right.
+    else if (this.following)
+      throw new ToolError(`Key ${describeKey(record)} has appeared on the target during the import.`);
+  }
+
+  /** False if the key exists and must stay. */
+  #restore(record: DataRecord): Promise<boolean> {
+    const { key, data, deadline } = record;
+    const args = ['RESTORE', key, deadline === NO_DEADLINE ? 0 : deadline, data, 'ABSTTL'];
+    if (this.policy.replace) args.push('REPLACE');
+    return this.send(record, args, 'BUSYKEY');
+  }
+
+  /** As #restore(), with ordinary commands. */
+  async #build(record: DataRecord): Promise<boolean> {
+    const { key, data, deadline } = record;
+    if (this.policy.replace) await this.send(record, ['UNLINK', key]);
+    else if (await this.target.exists(record)) return false;
+    const bytes = openAddon().payloadCommands(data, key)!;
+    const replies: Promise<boolean>[] = [];
+    const parser = new ReplyReader((args) => replies.push(this.send(record, args as Buffer[])));
+    for (let at = 0; at < bytes.length; at += COMMAND_BATCH_BYTES) {
+      parser.push(bytes.subarray(at, at + COMMAND_BATCH_BYTES));
+      await Promise.all(replies.splice(0));
+    }
+    return deadline === NO_DEADLINE || this.send(record, ['PEXPIREAT', key, deadline]);
+  }
+}
