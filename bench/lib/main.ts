@@ -10,6 +10,7 @@ import { consoleBench } from './console.js';
 import { findOrBuildOwnLoad, killAllLoads, type LoadGenerator, OwnLoad, ValkeyBenchmark } from './load.js';
 import { expectedSeconds, measure, type TimeSettings } from './measure.js';
 import { migrationBench } from './migration/main.js';
+import { redisLoadBench } from './redis-load.js';
 import { markdownReport, sections, significant, textReport } from './report.js';
 import type { BenchResults, HostInfo } from './results.js';
 import { allScenarios, type Scenario, selectScenarios } from './scenarios.js';
@@ -41,6 +42,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --cluster          measure the overhead of cluster mode instead
   --access           measure TLS, ACL rules, I/O threads and functions instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
+  --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --results FOLDER   folder whose results are overwritten (bench/results)
 `;
 
@@ -116,6 +118,7 @@ async function run(argv: readonly string[], root: string): Promise<void> {
       cluster: { type: 'boolean', default: false },
       access: { type: 'boolean', default: false },
       console: { type: 'boolean', default: false },
+      redis: { type: 'boolean', default: false },
       tries: { type: 'string', default: '20' },
       kvasir: { type: 'string' },
       valkey: { type: 'string' },
@@ -156,7 +159,7 @@ async function run(argv: readonly string[], root: string): Promise<void> {
     loadSeconds: settings.seconds + settings.warmup,
     avx512: hasAvx512(),
   });
-  const others = values.console || values.migration || values.cluster || values.access;
+  const others = values.console || values.migration || values.cluster || values.access || values.redis;
   const scenarios = others ? [] : selectScenarios(all, values);
   const sides = values.valkey2 === undefined ? 2 : 3;
   if (values.list) {
@@ -202,9 +205,9 @@ async function run(argv: readonly string[], root: string): Promise<void> {
   }
 
   const benchmark = findProgram('valkey-benchmark', [dirname(valkeyPath)]);
-  if (values.cluster || values.access) {
+  if (values.cluster || values.access || values.redis) {
     if (benchmark === undefined) throw new Error('no valkey-benchmark found');
-    await (values.cluster ? clusterBench : accessBench)({
+    await (values.cluster ? clusterBench : values.redis ? redisLoadBench : accessBench)({
       ...{ programs, benchmark, cores: [settings.serverCore, settings.loadCore] },
       ...{ only: values.only?.split(',') ?? [], rounds: settings.rounds, seconds: settings.seconds },
       folder: resolve(values.results ?? join(root, 'bench', 'results')),
