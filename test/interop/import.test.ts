@@ -165,7 +165,7 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     await run(source, ...Array.from({ length: 6000 }, (_, i) => `SETRANGE k${i} 1000 x`));
     await run(target, 'FLUSHALL SYNC');
     const limit = Number(await figure(target, 'used_memory')) + 4e6;
-    await run(target, `CONFIG SET maxmemory ${limit} maxmemory-policy allkeys-random`);
+    await run(target, `CONFIG SET maxmemory ${limit} maxmemory-policy allkeys-random repl-backlog-size 16kb`);
     const output = await runImport(1, from, to, '--scan').finally(() =>
       run(target, 'CONFIG SET maxmemory 0'),
     );
