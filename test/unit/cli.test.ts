@@ -96,7 +96,16 @@ describe('kvasir', () => {
 
   test('lists only what exists', () => {
     const names = createProgram('kvasir', async () => {}).commands.map((command) => command.name());
-    expect(names).toEqual(['server', 'check-aof', 'check-rdb', 'cli', 'cluster', 'console', 'functions']);
+    expect(names).toEqual([
+      'server',
+      'check-aof',
+      'check-rdb',
+      'cli',
+      'cluster',
+      'console',
+      'functions',
+      'import',
+    ]);
   });
 });
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/fiber.h"
+#include "base/memory_account.h"
 #include "persist/rdb_check.h"
 
 namespace kvasir {
@@ -20,6 +21,8 @@ class RdbReader final : private RdbSource::Pacer {
   // Returns the records that these bytes complete. An empty slice ends the input.
   std::vector<RdbRecord> push(Slice bytes) {
     if (done()) return {};
+    // A value can span calls, and belongs to no server.
+    const AccountScope account(MemoryAccount::process_default());
     if (bytes.empty() || !check_.source().push(bytes)) check_.source().push_end();
     fiber_.resume();
     return std::exchange(records_, {});
