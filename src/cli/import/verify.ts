@@ -40,7 +40,10 @@ export class Verifier {
         const results = await Promise.all(
           names.map(async (name) => this.#compare(name, await readKey(source, name))),
         );
-        for (const name of names.filter((_, i) => results[i] !== null)) await this.#confirm(source, name);
+        for (const [i, difference] of results.entries()) {
+          if (this.followers.length === 0) this.#report(names[i]!, difference);
+          else if (difference !== null) await this.#confirm(source, names[i]!);
+        }
         this.onCompared(names.length);
       }
     });
