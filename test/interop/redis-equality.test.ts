@@ -28,7 +28,7 @@ async function fill(shards: RespClient[]) {
     expect(await shardOf(shards, keyName(n)).send('OBJECT', 'ENCODING', keyName(n))).toBe(encoding);
 }
 
-/** Rebuilds keys of every kind and changes two hot keys until the returned function is called. */
+/** Rebuilds keys of every kind and changes three hot keys until the returned function is called. */
 function keepWriting(shards: RespClient[]) {
   let stopped = false;
   const done = (async () => {
@@ -39,6 +39,12 @@ function keepWriting(shards: RespClient[]) {
         shardOf(shards, 'hot'),
         'MULTI',
         'INCR hot',
+        `SET hot ${i} IFNE x`,
+        `XADD {hot}s ${i + 1}-1 a 1`,
+        'XGROUP CREATE {hot}s g 0',
+        'XREADGROUP GROUP g c STREAMS {hot}s >',
+        `XACKDEL {hot}s g ACKED IDS 1 ${i}-1`,
+        'XGROUP DESTROY {hot}s g',
         `HSETEX {hot}h EX 9000 FIELDS 1 f${i % 9} ${i}`,
         'EXEC',
       );
@@ -87,7 +93,7 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
       redis.port,
     ]);
     await reaches(target, 'master_link_status', 'up');
-    expect(await expectEqualData([source], [target])).toBe(KEYS + 3);
+    expect(await expectEqualData([source], [target])).toBe(KEYS + 4);
   });
 
   test('from a three-shard cluster under writes by kvasir import, in bounded memory', async () => {
@@ -122,7 +128,7 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
       Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${tool.child.pid}/status`, 'utf8'))![1]) / 1024;
     console.info(`The importer's peak memory for ${KEYS} keys: ${peakMb.toFixed(0)} MB`);
     await tool.finish();
-    expect(await expectEqualData(sources, targets)).toBe(KEYS + 2);
+    expect(await expectEqualData(sources, targets)).toBe(KEYS + 3);
     expect(peakMb).toBeLessThan(IMPORTER_MB);
 
     // A flush of one shard leaves the keys of the others, and a moving slot stops the import.

@@ -1,7 +1,8 @@
 /** `kvasir import`: copies an RDB file, a server or a cluster into a server or a cluster. */
 import { existsSync, statSync } from 'node:fs';
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { ToolError } from '../../client/errors.js';
+import { positive } from '../arguments.js';
 import { processScreen, Report } from '../cluster/screen.js';
 import { checkConfigFile } from './config-check.js';
 import { Deployment } from './deployment.js';
@@ -39,7 +40,7 @@ export function addImportCommand(program: Command): void {
     .option('--skip-unsupported', 'leave out data that Kvasir cannot hold')
     .option('--no-follow', 'exit as soon as the copy is verified')
     .option('--scan', 'copy by SCAN, which needs no snapshot but cannot follow changes')
-    .option('--timeout <ms>', 'timeout for connecting and for each reply', parseTimeout, 60_000)
+    .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 60_000)
     .addHelpText('after', HELP);
   for (const side of ['source', 'target']) {
     command
@@ -114,9 +115,4 @@ function stopSignal(): AbortSignal {
   const stop = new AbortController();
   for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort());
   return stop.signal;
-}
-
-function parseTimeout(text: string): number {
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Expected a positive number of milliseconds.');
 }

@@ -1,11 +1,11 @@
 /** The address and credentials of the source or the target. Neither side ever gets the other's password. */
 import { isIP } from 'node:net';
-import { unescape as percentDecode } from 'node:querystring';
 import { checkServerIdentity } from 'node:tls';
 import { fromUtf8 } from '../../base/bytes.js';
 import { parseAddress } from '../../client/address.js';
 import { ToolError } from '../../client/errors.js';
 import { accessOf } from '../access.js';
+import { expandUrl, type ShellOptions } from '../shell/options.js';
 import type { Endpoint } from './deployment.js';
 
 export type Side = 'source' | 'target';
@@ -17,15 +17,12 @@ export type EndpointOptions = { readonly timeout: number } & {
 /** @throws ToolError, which does not repeat `text` because it may hold a password */
 export function parseEndpoint(side: Side, text: string, options: EndpointOptions): Endpoint {
   const full = parseAddress(text) === null ? text : `redis://${text}`;
-  const url = URL.canParse(full) ? new URL(full) : null;
-  if (url === null || url.hostname === '' || !/^(redis|valkey)s?:$/.test(url.protocol))
-    throw new ToolError(`The ${side} must be host:port or redis[s]://[user:password@]host[:port].`);
-  if (url.pathname.length > 1 || url.search !== '')
-    throw new ToolError(`The URL of the ${side} must end after the port: all databases are copied.`);
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const url = expandUrl({ url: full } as ShellOptions);
+  const { host = '127.0.0.1', port = 6379, tls: secure = false } = url;
+  if (url.db) throw new ToolError(`The URL of the ${side} must not name a database: all of them are copied.`);
   const variable = `KVASIR_${side.toUpperCase()}_PASSWORD`;
-  const user = fromUtf8(percentDecode(url.username)) || null;
-  const password = fromUtf8(percentDecode(url.password) || process.env[variable] || '') || null;
+  const user = fromUtf8(url.user ?? '') || null;
+  const password = fromUtf8(url.password || process.env[variable] || '') || null;
   if (user !== null && password === null)
     throw new ToolError(`The ${side} has a user but no password. Put it into the URL or ${variable}.`);
 
@@ -35,7 +32,6 @@ export function parseEndpoint(side: Side, text: string, options: EndpointOptions
     key: options[`${side}Key`],
   };
   const files = Object.fromEntries(Object.entries(given).filter(([, file]) => file !== undefined));
-  const secure = url.protocol === 'rediss:' || url.protocol === 'valkeys:';
   if (!secure && Object.keys(files).length > 0)
     throw new ToolError(`Certificates need a rediss:// URL for the ${side}.`);
   const access = accessOf({ ...files, tls: secure, timeout: options.timeout });
@@ -46,7 +42,7 @@ export function parseEndpoint(side: Side, text: string, options: EndpointOptions
     ...(files.cacert === undefined && { checkServerIdentity }),
   };
   return {
-    address: { host, port: Number(url.port || 6379) },
+    address: { host, port },
     access: { ...access, user, password, tls: secure ? tls : null },
   };
 }
