@@ -6,7 +6,8 @@
  *
  *   doomed    another node of the shard had a newer claim to the slot already, of which the one that was written to had not heard, or
  *             that one did not reach a majority of the primaries
- *   handover  a node that had taken slots over was lost before a replica of it had what the migration brought
+ *   handover  a node that had taken slots over was lost before a replica of it had what the migration brought, or a
+ *             replica was promoted that had not heard of the takeover on the bus
  *   empty     its shard came to be led by a replica that had just come from another and had no data of it yet, as none
  *             was left that had
  *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
@@ -46,6 +47,8 @@ export class Ledger {
   /** Slots that were taken over. */
   handovers = 0;
   #pending: Handover[] = [];
+  /** Replicas that do not know that their primary has taken slots. */
+  #unaware: { replica: SimNode; primary: string; epoch: number; slots: readonly number[] }[] = [];
   /** Replicas that do not know of a grant. */
   #uninformed: { readonly node: SimNode; readonly slot: number }[] = [];
 
@@ -54,6 +57,7 @@ export class Ledger {
     const look = () => {
       this.#pending = this.#pending.filter((handover) => this.#unsafe(handover));
       this.#excuseStale();
+      this.#excuseUnaware();
       simulation.clock.after(LOOK_EVERY, look);
     };
     look();
@@ -115,6 +119,22 @@ export class Ledger {
     this.handovers++;
     const { offset } = (node.data as KeyedData).keyspace;
     this.#pending.push({ node, life: node.life, slots: new Set(slots), offset });
+    const { replicas, configEpoch } = node.bus!.myself;
+    for (const { id } of replicas) {
+      const replica = this.simulation.nodes.find((one) => one.id === id)!;
+      this.#unaware.push({ replica, primary: node.id, epoch: configEpoch, slots });
+    }
+  }
+
+  #excuseUnaware(): void {
+    this.#unaware = this.#unaware.filter(({ replica: { bus }, primary, epoch, slots }) => {
+      if (bus === null) return true;
+      if ((bus.table.find(primary)?.configEpoch ?? 0) >= epoch) return false;
+      if (bus.myself.isReplica) return bus.myself.primary?.id === primary;
+      for (const entry of this.entries.values())
+        if (slots.includes(entry.slot)) this.#excuse(entry, 'handover');
+      return false;
+    });
   }
 
   /** The node leads its shard without its data. */

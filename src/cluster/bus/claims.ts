@@ -129,8 +129,10 @@ class Claim {
     const unclaimed = table.isUnclaimed(first);
     const granted = this.#granted(first);
     if (!unclaimed && owner!.configEpoch >= this.epoch && !granted) return;
-    // The primary that we have replaced comes back, and does not know that it had given the slot up.
-    if (owner === context.myself && this.#sameShard && owner.configEpoch >= this.epoch) return;
+    // A replaced primary of any shard comes back with its old claims. They must not win a slot that we hold in doubt.
+    if (owner === context.myself && owner.configEpoch >= this.epoch) {
+      if (this.#sameShard || (!granted && table.rivalEpoch(claimer) > this.epoch)) return;
+    }
     if (!unclaimed && !sameShard(owner!, claimer)) this.#extendRun(first, last, owner!);
     if (owner === context.myself) this.#given.push([first, last]);
     if (owner !== null && owner === this.#ours) this.#lost += last - first + 1;

@@ -422,8 +422,8 @@ export class Receiver {
     const { table, myself } = context;
     const newer = table.newerOwner(sender.slots.missing(header.slots), header.configEpoch);
     if (newer !== null) parts.failover.sendUpdate(sender, newer.owner);
-    // A primary that we have replaced is to see that nothing is left to it, of what we do not claim ourselves either.
-    const replaced = sameShard(sender, myself) && header.configEpoch < myself.configEpoch;
+    // A replaced primary must also give up the slots that we hold in doubt, which our pings do not claim.
+    const replaced = header.configEpoch < Math.min(myself.configEpoch, table.rivalEpoch(sender));
     if (replaced && table.unclaimedOf(myself).some((slot) => bitmapHas(header.slots, slot)))
       parts.sender.update(sender, myself, true);
   }
