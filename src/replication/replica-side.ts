@@ -541,13 +541,14 @@ export class ReplicaSide implements ReplicaWorld {
     const attempt = this.#attempt;
     const cancelled = (): boolean => attempt !== this.#attempt;
     const databases = config.int(config.bool('cluster-enabled') ? 'cluster-databases' : 'databases');
-    void findRefusal(path, databases, cancelled).then((refusal) => {
+    const checked = findRefusal(path, databases, cancelled).then((refusal) => {
       if (cancelled()) return;
       if (refusal === null) return this.#install();
       log.warning(config.bool('hide-user-data-from-log') ? withoutKeyName(refusal) : refusal);
       this.#refuseSync(refusal);
       this.#event({ type: 'installed', ok: false });
     });
+    this.#around.boundary.watch('a full sync', 'stop', checked);
   }
 
   #refuseSync(reason: string): void {
