@@ -7,6 +7,8 @@ import { accessBench } from './access.js';
 import { svgChart } from './chart.js';
 import { clusterBench } from './cluster.js';
 import { consoleBench } from './console.js';
+import { costsBench } from './costs/main.js';
+import { sweepBench } from './costs/sweep.js';
 import { findOrBuildOwnLoad, killAllLoads, type LoadGenerator, OwnLoad, ValkeyBenchmark } from './load.js';
 import { expectedSeconds, measure, type TimeSettings } from './measure.js';
 import { migrationBench } from './migration/main.js';
@@ -43,6 +45,8 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --access           measure TLS, ACL rules, I/O threads and functions instead
   --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
+  --costs            measure INFO, cluster commands, the bus and Lua instead
+  --sweep            measure the time inside each command instead
   --results FOLDER   folder whose results are overwritten (bench/results)
 `;
 
@@ -119,6 +123,8 @@ async function run(argv: readonly string[], root: string): Promise<void> {
       access: { type: 'boolean', default: false },
       console: { type: 'boolean', default: false },
       redis: { type: 'boolean', default: false },
+      costs: { type: 'boolean', default: false },
+      sweep: { type: 'boolean', default: false },
       tries: { type: 'string', default: '20' },
       kvasir: { type: 'string' },
       valkey: { type: 'string' },
@@ -159,7 +165,14 @@ async function run(argv: readonly string[], root: string): Promise<void> {
     loadSeconds: settings.seconds + settings.warmup,
     avx512: hasAvx512(),
   });
-  const others = values.console || values.migration || values.cluster || values.access || values.redis;
+  const others =
+    values.console ||
+    values.migration ||
+    values.cluster ||
+    values.access ||
+    values.costs ||
+    values.sweep ||
+    values.redis;
   const scenarios = others ? [] : selectScenarios(all, values);
   const sides = values.valkey2 === undefined ? 2 : 3;
   if (values.list) {
@@ -204,13 +217,23 @@ async function run(argv: readonly string[], root: string): Promise<void> {
     return;
   }
 
+  const comparison = {
+    programs,
+    cores: [settings.serverCore, settings.loadCore] as [number, number],
+    only: values.only?.split(',') ?? [],
+    rounds: settings.rounds,
+    seconds: settings.seconds,
+    folder: resolve(values.results ?? join(root, 'bench', 'results')),
+  };
+  if (values.costs) return costsBench(comparison);
+  if (values.sweep) return sweepBench(comparison);
+
   const benchmark = findProgram('valkey-benchmark', [dirname(valkeyPath)]);
   if (values.cluster || values.access || values.redis) {
     if (benchmark === undefined) throw new Error('no valkey-benchmark found');
     await (values.cluster ? clusterBench : values.redis ? redisLoadBench : accessBench)({
-      ...{ programs, benchmark, cores: [settings.serverCore, settings.loadCore] },
-      ...{ only: values.only?.split(',') ?? [], rounds: settings.rounds, seconds: settings.seconds },
-      folder: resolve(values.results ?? join(root, 'bench', 'results')),
+      ...comparison,
+      benchmark,
     });
     return;
   }

@@ -28,6 +28,7 @@ export async function until(
 export async function startCluster(
   program: ServerProgram,
   members: readonly { core: number; slots: SlotRange }[],
+  args: readonly string[] = [],
 ): Promise<BenchNode[]> {
   const nodes: BenchNode[] = [];
   try {
@@ -37,6 +38,7 @@ export async function startCluster(
         ...['--cluster-enabled', 'yes', '--cluster-port', `${bus}`, '--cluster-node-timeout', '15000'],
         // A node alone knows no address of its own, which is where valkey-benchmark would connect.
         ...['--cluster-announce-ip', '127.0.0.1'],
+        ...args,
       ]);
       nodes.push({ server, bus, id: await server.client.command('CLUSTER', 'MYID') });
       await server.client.command('CLUSTER', 'SET-CONFIG-EPOCH', `${i + 1}`);

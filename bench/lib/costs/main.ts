@@ -1,0 +1,55 @@
+/** The server's CPU time for work outside the usual data path, beside Valkey's. */
+import { provenance, publishTable, significant } from '../report.js';
+import { named } from '../scenarios.js';
+import { killAllServers } from '../server.js';
+import { median } from '../stats.js';
+import { controlPlaneWorkloads } from './control-plane.js';
+import { scriptingWorkloads } from './scripting.js';
+import { type CostSettings, checkNoErrors, type Fixture, type Workload } from './workload.js';
+
+/** V8 optimizes code only after it has run for a while. */
+const WARM_UP_ROUNDS = 3;
+
+/** Returns the workload's rows of the table. */
+async function compare(
+  workload: Workload,
+  { programs, cores, rounds, seconds }: CostSettings,
+): Promise<string[][]> {
+  const sides: { fixture: Fixture; samples: number[][] }[] = [];
+  for (const program of programs) {
+    const fixture = await workload.start(program, cores[0]);
+    await fixture.measure(WARM_UP_ROUNDS * seconds);
+    sides.push({ fixture, samples: [] });
+  }
+  for (let round = 0; round < rounds; round++) {
+    for (const { fixture, samples } of round % 2 === 0 ? sides : [...sides].reverse())
+      samples.push(await fixture.measure(seconds));
+  }
+  for (const { client, program } of sides.flatMap(({ fixture }) => fixture.servers)) {
+    checkNoErrors(`${workload.name} on ${program.id}`, await client.command('INFO', 'errorstats'));
+  }
+  killAllServers();
+  return workload.rows.map(({ title, target }, row) => {
+    const [ours, ...peers] = sides.map(({ samples }) => median(samples.map((sample) => sample[row]!)));
+    const theirs = Math.min(...peers);
+    return [title, significant(ours!), significant(theirs), (ours! / theirs).toFixed(2), `${target}`];
+  });
+}
+
+export async function costsBench(settings: CostSettings): Promise<void> {
+  const rows: string[][] = [];
+  for (const workload of named([...controlPlaneWorkloads, ...scriptingWorkloads], settings.only)) {
+    process.stderr.write(`${workload.name}\n`);
+    rows.push(...(await compare(workload, settings)));
+  }
+  const head = [
+    '# The cost of administrative commands, the cluster bus and scripts',
+    '',
+    `${provenance('--costs')}; CPU time of all threads of the server per operation, medians of ` +
+      `${settings.rounds} alternating rounds of ${settings.seconds} s after ${WARM_UP_ROUNDS} rounds of warm-up.`,
+    '',
+    '| operation | Kvasir, µs | Valkey, µs | ratio | target |',
+    '|---|---:|---:|---:|---:|',
+  ];
+  publishTable(settings.folder, 'costs.md', head, rows);
+}

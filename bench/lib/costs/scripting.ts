@@ -1,0 +1,107 @@
+/** Lua: compilation, errors, the libraries, and BullMQ as a whole application. */
+import { infoField } from '../resp.js';
+import { BenchServer } from '../server.js';
+import { cpuPerOperation, repeating, type Workload } from './workload.js';
+
+const DEPTH = 32;
+const JOBS_PER_STEP = 500;
+const RECORDS =
+  "local records = {} for i = 1, 20 do records[i] = {id = 1000 * i, name = 'customer ' .. i, price = i + 0.25, " +
+  "active = true, tags = {'new', 'priority'}} end";
+
+function evaluating(
+  name: string,
+  title: string,
+  target: number,
+  source: (serial: number) => string,
+): Workload {
+  return {
+    name,
+    rows: [{ title, target }],
+    async start(program, core) {
+      const server = await BenchServer.start(program, core, []);
+      await server.client.command('RPUSH', 'list', ...Array.from({ length: 1000 }, (_, i) => `element:${i}`));
+      return repeating([server], DEPTH, (serial) => ['EVAL', source(serial), '0']);
+    },
+  };
+}
+
+const bullmq: Workload = {
+  name: 'bullmq',
+  rows: [
+    { title: 'BullMQ: one job', target: 0.7 },
+    { title: 'BullMQ: p99.9 of the time inside EVALSHA', target: 2 },
+  ],
+  async start(program, core) {
+    const { Queue, Worker } = await import('bullmq');
+    const server = await BenchServer.start(program, core, []);
+    const connection = { host: '127.0.0.1', port: server.port };
+    const job = { name: 'mail', data: { to: 'user@example.com' }, opts: { removeOnComplete: 1000 } };
+    return {
+      servers: [server],
+      async measure(seconds) {
+        const queue = new Queue('jobs', { connection });
+        const worker = new Worker('jobs', async () => 'sent', { connection, concurrency: 50 });
+        const step = () =>
+          new Promise<number>((resolve, reject) => {
+            let completed = 0;
+            worker.removeAllListeners('error').on('error', reject);
+            worker.removeAllListeners('completed').on('completed', () => {
+              if (++completed === JOBS_PER_STEP) resolve(completed);
+            });
+            Promise.all(
+              Array.from({ length: JOBS_PER_STEP }, () => queue.add(job.name, job.data, job.opts)),
+            ).catch(reject);
+          });
+        try {
+          const [cpu] = await cpuPerOperation([server], seconds, step);
+          const latency = await server.client.command('INFO', 'latencystats');
+          return [cpu!, Number(infoField(latency, 'latency_percentiles_usec_evalsha')?.split('p99.9=')[1])];
+        } finally {
+          await worker.close(true);
+          await queue.close();
+        }
+      },
+    };
+  },
+};
+
+export const scriptingWorkloads: readonly Workload[] = [
+  evaluating(
+    'eval-values',
+    'EVAL of a source with new literals',
+    2,
+    (i) => `redis.call('SET', 'key:${i % 1000}', 'value ${i}') return redis.call('INCRBY', 'total', ${i})`,
+  ),
+  evaluating(
+    'eval-code',
+    'EVAL of a source with new code',
+    2,
+    (i) => `local v${i} = redis.call('GET', 'key') return v${i} or redis.call('INCR', 'total')`,
+  ),
+  evaluating(
+    'lua-error',
+    'Lua: 100 errors under pcall',
+    2,
+    () => "for i = 1, 100 do pcall(function() error('failed') end) end",
+  ),
+  evaluating(
+    'lua-cjson',
+    'Lua: cjson, 20 records encoded and decoded 5 times',
+    1,
+    () => `${RECORDS} for i = 1, 5 do cjson.decode(cjson.encode(records)) end`,
+  ),
+  evaluating(
+    'lua-cmsgpack',
+    'Lua: cmsgpack, 20 records packed and unpacked 5 times',
+    1,
+    () => `${RECORDS} for i = 1, 5 do cmsgpack.unpack(cmsgpack.pack(records)) end`,
+  ),
+  evaluating(
+    'lua-reply',
+    'Lua: returning LRANGE of 1,000 elements',
+    1,
+    () => "return redis.call('LRANGE', 'list', 0, -1)",
+  ),
+  bullmq,
+];

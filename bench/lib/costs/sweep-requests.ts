@@ -1,0 +1,188 @@
+/** The data and the requests of the command sweep. */
+import type { Command } from './workload.js';
+
+const LIBRARY =
+  "#!lua name=lib\nredis.register_function{function_name='f', callback=function() return 1 end, flags={'no-writes'}}";
+/** The SHA-1 of `return 1`. */
+const SHA = 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db';
+/** The year 2100, in seconds. */
+const FUTURE = 4_102_444_800;
+
+/** `size` is the number of keys, of elements in each collection, and of bytes in a string. */
+export function sweepData(size: number): Command[] {
+  const elements = Array.from({ length: size }, (_, i) => [
+    `SET key:${i} value`,
+    `RPUSH list m${i}`,
+    `SADD set m${i}`,
+    `SADD set2 m${2 * i}`,
+    `HSET hash m${i} ${i}`,
+    `ZADD zset ${i} m${i}`,
+    `ZADD lex 0 m${2 * i}`,
+    `XADD stream ${i + 1}-0 field value`,
+    `GEOADD geo ${i / size} ${i / size} m${i}`,
+    `PFADD hll m${i}`,
+  ]);
+  const rest = [
+    `SET string ${'x'.repeat(size)}`,
+    'SET number 1',
+    'XGROUP CREATE stream group 0',
+    `XREADGROUP GROUP group reader COUNT ${size / 2} STREAMS stream >`,
+  ];
+  return [
+    ...[...elements.flat(), ...rest].map((line) => line.split(' ')),
+    ['SCRIPT', 'LOAD', 'return 1'],
+    ['FUNCTION', 'LOAD', LIBRARY],
+  ];
+}
+
+/**
+ * Names as in COMMAND LIST, and the arguments that each of them is called with. A key that begins with `~` is restored from
+ * the key without it before every call.
+ */
+const CALLS: readonly (readonly [names: string, args: string])[] = [
+  ['get strlen bitcount exists type touch ttl pttl expiretime pexpiretime', 'string'],
+  ['object|encoding object|idletime object|refcount memory|usage dump', 'hash'],
+  ['set setnx getset append mset msetnx delifeq', '~string value'],
+  ['setex psetex setrange', '~string 50 value'],
+  ['getdel getex persist', '~string'],
+  ['getrange substr', 'string 0 -1'],
+  ['mget lcs', 'string key:1'],
+  ['incr decr', '~number'],
+  ['incrby decrby incrbyfloat', '~number 5'],
+  ['getbit bitpos', 'string 1'],
+  ['setbit', '~string 7 1'],
+  ['bitfield bitfield_ro', 'string GET u8 8'],
+  ['bitop', 'XOR out string string'],
+  ['del unlink', '~hash'],
+  ['expire pexpire expireat pexpireat', `~string ${FUTURE}000`],
+  ['rename renamenx', '~string out'],
+  ['copy', 'hash out REPLACE'],
+  ['keys', 'key:*'],
+  ['scan', '0 COUNT 100'],
+  ['sort sort_ro', 'list ALPHA'],
+
+  ['llen', 'list'],
+  ['lpush rpush lpushx rpushx', '~list new'],
+  ['lpop rpop blpop brpop', '~list 1'],
+  ['lrange', 'list 0 -1'],
+  ['lindex', 'list 50'],
+  ['lpos', 'list m99'],
+  ['lset lrem', '~list 50 m50'],
+  ['linsert', '~list BEFORE m50 new'],
+  ['ltrim', '~list 10 -10'],
+  ['rpoplpush', '~list ~list'],
+  ['brpoplpush', '~list ~list 1'],
+  ['lmove', '~list ~list LEFT RIGHT'],
+  ['blmove', '~list ~list LEFT RIGHT 1'],
+  ['lmpop', '1 ~list LEFT COUNT 10'],
+  ['blmpop', '1 1 ~list LEFT COUNT 10'],
+
+  ['scard smembers', 'set'],
+  ['sismember smismember', 'set m50'],
+  ['sadd', '~set new'],
+  ['srem', '~set m50'],
+  ['spop srandmember', '~set 10'],
+  ['smove', '~set ~set2 m51'],
+  ['sinter sunion sdiff', 'set set2'],
+  ['sinterstore sunionstore sdiffstore', 'out set set2'],
+  ['sintercard', '2 set set2'],
+  ['sscan', 'set 0 COUNT 100'],
+
+  ['hlen hkeys hvals hgetall', 'hash'],
+  ['hget hmget hexists hstrlen', 'hash m50'],
+  ['hset hmset hsetnx hincrby hincrbyfloat', '~hash m50 5'],
+  ['hdel', '~hash m50'],
+  ['hrandfield', 'hash 10'],
+  ['hscan', 'hash 0 COUNT 100'],
+  ['hexpire hpexpire hexpireat', `~hash ${FUTURE} FIELDS 1 m50`],
+  ['hpexpireat', `~hash ${FUTURE}000 FIELDS 1 m50`],
+  ['httl hpttl hexpiretime hpexpiretime hpersist hgetex', 'hash FIELDS 1 m50'],
+  ['hsetex', '~hash EX 100 FIELDS 1 m50 5'],
+
+  ['zcard', 'zset'],
+  ['zscore zmscore zrank zrevrank', 'zset m50'],
+  ['zadd zincrby', '~zset 5 m50'],
+  ['zrem', '~zset m50'],
+  ['zpopmin zpopmax bzpopmin bzpopmax zrandmember', '~zset 10'],
+  ['zmpop', '1 ~zset MIN COUNT 10'],
+  ['bzmpop', '1 1 ~zset MIN COUNT 10'],
+  ['zrange zrevrange', 'zset 0 -1 WITHSCORES'],
+  ['zrangestore', 'out zset 0 -1'],
+  ['zcount zrangebyscore', 'zset 10 +inf'],
+  ['zrevrangebyscore', 'zset +inf 10'],
+  ['zlexcount zrangebylex', 'lex [m2 +'],
+  ['zrevrangebylex', 'lex + [m2'],
+  ['zremrangebyrank zremrangebyscore', '~zset 10 50'],
+  ['zremrangebylex', '~lex [m2 [m5'],
+  ['zinter zunion zdiff zintercard', '2 zset lex'],
+  ['zinterstore zunionstore zdiffstore', 'out 2 zset lex'],
+  ['zscan', 'zset 0 COUNT 100'],
+
+  ['xlen xinfo|stream xinfo|groups', 'stream'],
+  ['xadd', '~stream * field value'],
+  ['xrange', 'stream - +'],
+  ['xrevrange', 'stream + -'],
+  ['xread', 'STREAMS stream 0'],
+  ['xreadgroup', 'GROUP group reader STREAMS ~stream >'],
+  ['xpending xinfo|consumers', 'stream group'],
+  ['xack xgroup|setid', '~stream group 5-0'],
+  ['xclaim xautoclaim', '~stream group other 0 5-0'],
+  ['xdel', '~stream 5-0'],
+  ['xtrim', '~stream MAXLEN 10'],
+  ['xsetid', `~stream ${FUTURE}-0`],
+  ['xgroup|create', '~stream other 0'],
+  ['xgroup|destroy', '~stream group'],
+  ['xgroup|createconsumer xgroup|delconsumer', '~stream group reader'],
+
+  ['geoadd', '~geo 1 1 new'],
+  ['geodist geohash geopos', 'geo m1 m50'],
+  ['georadius georadius_ro', 'geo 0 0 50 km'],
+  ['georadiusbymember georadiusbymember_ro', 'geo m1 50 km'],
+  ['geosearch', 'geo FROMMEMBER m1 BYBOX 50 50 km ASC'],
+  ['geosearchstore', 'out geo FROMMEMBER m1 BYRADIUS 50 km'],
+  ['pfadd', '~hll new'],
+  ['pfcount pfmerge', '~hll hll'],
+
+  ['eval eval_ro', 'return(1) 0'],
+  ['evalsha evalsha_ro', `${SHA} 0`],
+  ['fcall fcall_ro', 'f 0'],
+  ['script|exists script|show', SHA],
+  ['script|load', 'return(1)'],
+  ['function|list function|stats function|dump', ''],
+  ['publish spublish', 'channel message'],
+  ['pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub', ''],
+
+  ['ping time dbsize randomkey lastsave role hello unwatch module|list', ''],
+  ['select', '0'],
+  ['watch', 'string'],
+  ['wait', '0 0'],
+  ['auth', 'default password'],
+  ['client|id client|info client|list client|getname client|getredir client|trackinginfo', ''],
+  ['client|setname', 'name'],
+  ['client|setinfo', 'LIB-NAME name'],
+  ['command command|count command|list', ''],
+  ['command|info command|docs', 'set'],
+  ['command|getkeys command|getkeysandflags', 'set key value'],
+  ['config|get', 'maxmemory'],
+  ['config|get', '*'],
+  ['config|set', 'maxmemory 0'],
+  ['acl|whoami acl|users acl|list acl|cat acl|log acl|genpass', ''],
+  ['acl|getuser', 'default'],
+  ['acl|setuser', 'user on allkeys +@read'],
+  ['acl|dryrun', 'default get key'],
+  ['slowlog|reset slowlog|len slowlog|get latency|latest latency|histogram memory|stats', ''],
+  ['commandlog|reset commandlog|len', 'slow'],
+];
+
+export interface SweepRequest {
+  readonly name: string;
+  readonly restore: readonly Command[];
+  readonly command: Command;
+}
+
+export const SWEEP_REQUESTS: readonly SweepRequest[] = CALLS.flatMap(([names, text]) => {
+  const args = text === '' ? [] : text.split(' ');
+  const copies = new Set(args.filter((arg) => arg.startsWith('~')));
+  const restore = [...copies].map((key) => ['COPY', key.slice(1), key, 'REPLACE']);
+  return names.split(' ').map((name) => ({ name, restore, command: [...name.split('|'), ...args] }));
+});
