@@ -16,6 +16,7 @@ import type { ErrorBoundary } from '../base/error-boundary.js';
 import { Framer } from './bus/framer.js';
 import type { Link } from './bus/node.js';
 import { Handshakes } from './handshakes.js';
+import { SendQueue } from './send-queue.js';
 
 const TASK = 'a cluster bus link';
 
@@ -36,9 +37,7 @@ export class BusSockets {
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #handshakes = new Handshakes();
-  #outgoing: [Link, Buffer][] = [];
-  /** Bytes that wait for flush(). */
-  readonly #waiting = new Map<Link, number>();
+  readonly #outgoing = new SendQueue<Link>();
   /** What was sent to links that have no socket yet. */
   readonly #early = new Map<Link, Buffer[]>();
   readonly #tls: () => PeerTls | null;
@@ -147,8 +146,7 @@ export class BusSockets {
     const early = this.#early.get(link);
     if (early === undefined) return null;
     this.#early.delete(link);
-        const socket =
-      tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client });
+    const socket = tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client });
     this.#serve(link, socket);
     socket.once(tls === null ? 'connect' : 'secureConnect', () =>
       this.#guard(link, () => {
@@ -184,7 +182,6 @@ export class BusSockets {
     socket.on('close', () =>
       this.#guard(link, () => {
         this.#sockets.delete(socket);
-        this.#waiting.delete(link);
         links.linkDown(link);
         this.#settleSoon();
       }),
@@ -192,20 +189,15 @@ export class BusSockets {
   }
 
   send(link: Link, bytes: Buffer): void {
-    this.#outgoing.push([link, bytes]);
-    this.#waiting.set(link, (this.#waiting.get(link) ?? 0) + bytes.length);
+    this.#outgoing.add(link, bytes);
   }
 
   flush(): void {
-    if (this.#outgoing.length === 0) return;
-    const outgoing = this.#outgoing;
-    this.#outgoing = [];
-    this.#waiting.clear();
-    for (const [link, bytes] of outgoing) {
+    this.#outgoing.drain((link, bytes) => {
       const socket = link.handle as Socket | null;
       if (socket === null) this.#early.get(link)?.push(bytes);
       else if (!socket.destroyed) this.#guard(link, () => socket.write(bytes));
-    }
+    });
   }
 
   close(link: Link): void {
@@ -216,7 +208,7 @@ export class BusSockets {
   /** Bytes that are not sent. */
   buffered(link: Link): number {
     const socket = link.handle as Socket | null;
-    let bytes = this.#waiting.get(link) ?? 0;
+    let bytes = this.#outgoing.bytesFor(link);
     if (socket !== null) bytes += socket.writableLength;
     else for (const early of this.#early.get(link) ?? []) bytes += early.length;
     return bytes;
@@ -228,16 +220,15 @@ export class BusSockets {
 
   /** Of all links. */
   get memory(): number {
-    let bytes = 0;
+    let { bytes } = this.#outgoing;
     for (const socket of this.#sockets) bytes += socket.writableLength;
-    for (const waiting of this.#waiting.values()) bytes += waiting;
     return bytes;
   }
 
   end(): void {
     for (const server of this.#servers) server.close();
     for (const socket of this.#sockets) socket.destroy();
-    this.#outgoing = [];
+    this.#outgoing.clear();
     this.#early.clear();
   }
 }

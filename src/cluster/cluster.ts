@@ -24,6 +24,7 @@ import { receiveModuleMessage } from './migration/bus-world.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
+import { TopologyReplies } from './topology-replies.js';
 
 const TICK = 100;
 /** Added to the monotonic clock, because the bus takes the time 0 for long ago. */
@@ -67,6 +68,7 @@ export class Cluster {
   readonly #sockets: BusSockets;
   readonly #map: ClusterMapWriter;
   readonly bus: ClusterBus;
+  readonly topology: TopologyReplies;
   readonly migrations: Migrations;
   #wasPrimary: boolean;
   #restored = false;
@@ -106,6 +108,7 @@ export class Cluster {
       around.boundary,
     );
     this.bus = new ClusterBus(this.#world(), this.settings(), saved);
+    this.topology = new TopologyReplies(this.bus.views);
     this.#wasPrimary = this.bus.myself.isPrimary;
     this.migrations = new Migrations(
       migrationWorld({

@@ -12,7 +12,7 @@ import {
   Verbatim,
 } from '../base/reply.js';
 import type { Refusal, SetSlot } from '../cluster/bus/commands.js';
-import type { Asker, SlotsNode } from '../cluster/bus/views.js';
+import type { Asker } from '../cluster/bus/views.js';
 import { SLOTS } from '../cluster/bus/wire.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
@@ -227,25 +227,10 @@ const replicas = handler((cluster, call, args) => {
 });
 
 const slots = handler((cluster, call) =>
-  cluster.bus.views
-    .slots(askerOf(call), endpointType(call))
-    .map(({ first, last, nodes }) => [first, last, ...nodes.map(slotsNode)]),
+  cluster.topology.slots(askerOf(call), endpointType(call), call.client.resp),
 );
 
-function slotsNode({ endpoint, port, id, metadata }: SlotsNode): Reply {
-  return [endpoint, port, id, new MapReply(metadata)];
-}
-
-const shards = handler((cluster, call) =>
-  cluster.bus.views.shards(askerOf(call), endpointType(call)).map(
-    ({ slots: ranges, nodes, id }) =>
-      new MapReply([
-        ['slots', [...ranges]],
-        ['nodes', nodes.map((fields) => new MapReply(fields))],
-        ['id', id],
-      ]),
-  ),
-);
+const shards = handler((cluster, call) => cluster.topology.shards(askerOf(call), endpointType(call)));
 
 const links = handler((cluster) =>
   cluster.bus.views.links().map(

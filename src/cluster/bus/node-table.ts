@@ -225,6 +225,7 @@ export class NodeTable {
   /** Ascending. */
   unclaimedOf(node: ClusterNode): number[] {
     const found: number[] = [];
+    if (this.#unclaimed.count === 0) return found;
     for (const slot of this.#unclaimed) if (node.slots.has(slot)) found.push(slot);
     return found;
   }
@@ -289,15 +290,6 @@ export class NodeTable {
     const { count } = node.slots;
     for (const [first, last] of node.slots.ranges()) this.setOwners(first, last, null);
     return count;
-  }
-
-  /** Runs of slots with one owner, ascending. */
-  ownedRanges(): { first: number; last: number; owner: ClusterNode }[] {
-    const found = [];
-    for (const node of this.#list) {
-      for (const [first, last] of node.slots.ranges()) found.push({ first, last, owner: node });
-    }
-    return found.sort((a, b) => a.first - b.first);
   }
 
   closeSlots(): void {

@@ -17,6 +17,7 @@ export class SlotSet implements Iterable<number> {
   /** The place of #bytes in the whole bitmap. */
   #base = 0;
   #count = 0;
+  #cachedRanges: readonly SlotRange[] | undefined;
 
   get count(): number {
     return this.#count;
@@ -33,7 +34,7 @@ export class SlotSet implements Iterable<number> {
     const byte = slot >> 3;
     this.#include(byte);
     this.#bytes[byte - this.#base]! |= 1 << (slot & 7);
-    this.#count++;
+    this.#changed(1);
     return true;
   }
 
@@ -41,7 +42,7 @@ export class SlotSet implements Iterable<number> {
   delete(slot: number): boolean {
     if (!this.has(slot)) return false;
     this.#bytes[(slot >> 3) - this.#base]! &= ~(1 << (slot & 7));
-    this.#count--;
+    this.#changed(-1);
     if (this.#count === 0) this.#bytes = NOTHING;
     return true;
   }
@@ -56,7 +57,7 @@ export class SlotSet implements Iterable<number> {
       const before = bytes[at]!;
       const after = before | maskOf(byte, first, last);
       bytes[at] = after;
-      this.#count += bitsOf(after ^ before);
+      this.#changed(bitsOf(after ^ before));
     }
   }
 
@@ -69,7 +70,7 @@ export class SlotSet implements Iterable<number> {
       const before = bytes[at]!;
       const after = before & ~maskOf(byte, first, last);
       bytes[at] = after;
-      this.#count -= bitsOf(after ^ before);
+      this.#changed(-bitsOf(after ^ before));
     }
     if (this.#count === 0) this.#bytes = NOTHING;
   }
@@ -112,6 +113,17 @@ export class SlotSet implements Iterable<number> {
   /** In ascending order, each as long as it can be. */
   ranges(): SlotRange[] {
     return rangesOf(this.#bytes, this.#base);
+  }
+
+  /** ranges(), as the same array until the set changes. */
+  cachedRanges(): readonly SlotRange[] {
+    this.#cachedRanges ??= this.ranges();
+    return this.#cachedRanges;
+  }
+
+  #changed(addedSlots: number): void {
+    this.#count += addedSlots;
+    this.#cachedRanges = undefined;
   }
 
   #include(byte: number): void {

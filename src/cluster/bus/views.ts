@@ -3,6 +3,7 @@ import type { BusContext } from './context.js';
 import type { ClusterNode, Link } from './node.js';
 import { nodeState } from './nodes-conf.js';
 import type { BusStats } from './sender.js';
+import type { SlotRange } from './slot-set.js';
 import { Flag, MESSAGE_NAMES } from './wire.js';
 
 /** How the client that asks has come, which decides about what address and port it is told. */
@@ -22,16 +23,14 @@ export interface SlotsNode {
   readonly metadata: readonly (readonly [name: string, value: string])[];
 }
 
-export interface SlotsEntry {
-  readonly first: number;
-  readonly last: number;
+export interface SlotsOwner {
+  readonly ranges: readonly SlotRange[];
   /** The owner first, then its replicas that are of use. */
   readonly nodes: readonly SlotsNode[];
 }
 
 export interface Shard {
-  /** First and last of each range, one after the other. */
-  readonly slots: readonly number[];
+  readonly slots: readonly SlotRange[];
   /** Fields of each node, in their order. */
   readonly nodes: readonly (readonly (readonly [name: string, value: string | number])[])[];
   readonly id: string;
@@ -144,10 +143,10 @@ export class Views {
 
   // ------------------------------------------------------------------ SLOTS
 
-  slots(asker: Asker, endpoint: Endpoint): SlotsEntry[] {
-    return this.context.table.ownedRanges().map(({ first, last, owner }) => ({
-      first,
-      last,
+  slots(asker: Asker, endpoint: Endpoint): SlotsOwner[] {
+    const owners = this.context.table.nodes.filter((node) => node.slots.count > 0);
+    return owners.map((owner) => ({
+      ranges: owner.slots.cachedRanges(),
       nodes: [owner, ...owner.replicas.filter((replica) => this.#available(replica))].map((node) =>
         slotsNode(node, asker, endpoint),
       ),
@@ -163,7 +162,7 @@ export class Views {
 
   shards(asker: Asker, endpoint: Endpoint): Shard[] {
     return [...this.context.table.shards].map(([id, nodes]) => ({
-      slots: (nodes.find((node) => node.slots.count > 0)?.slots.ranges() ?? []).flat(),
+      slots: nodes.find((node) => node.slots.count > 0)?.slots.cachedRanges() ?? [],
       nodes: nodes.map((node) => this.#shardNode(node, asker, endpoint)),
       id,
     }));

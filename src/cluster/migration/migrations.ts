@@ -280,6 +280,7 @@ export class Migrations {
   /** Every 100 ms. */
   tick(): void {
     const second = this.#ticks++ % 10 === 0;
+    if (this.#jobs.length === 0) return;
     for (const job of [...this.#jobs]) job.tick(second);
     this.#trim(this.#world.longestLog);
   }

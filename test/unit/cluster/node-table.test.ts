@@ -75,11 +75,6 @@ describe('the table of nodes', () => {
       expect([...one.slots]).toEqual(slots);
       expect(one.slots.count).toBe(slots.length);
     }
-    const runs = table.ownedRanges();
-    for (const [i, run] of runs.entries()) {
-      expect(run.last).toBeGreaterThanOrEqual(run.first);
-      if (i > 0) expect(run.first).toBeGreaterThan(runs[i - 1]!.last);
-    }
     table.delete(nodes[0]!);
     expect(model.every((owner, slot) => table.owner(slot) === (owner === nodes[0] ? null : owner))).toBe(
       true,

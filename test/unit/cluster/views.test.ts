@@ -79,8 +79,8 @@ describe('what clients are shown', () => {
     ];
     const a = { endpoint: '10.0.0.1', port: 6379, id: id('a'), metadata: [] };
     expect(views.slots(PLAIN, 'ip')).toEqual([
-      { first: 0, last: 100, nodes: [a] },
-      { first: 101, last: 16383, nodes: [{ endpoint: '192.0.2.2', port: 5000, id: id('b'), metadata }] },
+      { ranges: [[0, 100]], nodes: [a] },
+      { ranges: [[101, 16383]], nodes: [{ endpoint: '192.0.2.2', port: 5000, id: id('b'), metadata }] },
     ]);
     made.say('r', MessageType.pong, { offset: 3 });
     const [first, second] = views.slots(PLAIN, 'hostname');
@@ -106,7 +106,7 @@ describe('what clients are shown', () => {
     const made = bench();
     made.say('b', MessageType.fail, { body: Buffer.from(id('r')) });
     const shards = made.bus.views.shards(PLAIN, 'ip');
-    expect(shards.map(({ id: shard, slots }) => [shard, slots])).toEqual([
+    expect(shards.map(({ id: shard, slots }) => [shard, slots.flat()])).toEqual([
       [id('a'), [0, 100]],
       [id('b'), [101, 16383]],
     ]);

@@ -1,0 +1,69 @@
+/**
+ * Encodes CLUSTER SLOTS and CLUSTER SHARDS. Encodings are cached under the data that they were made from, which is read
+ * afresh for each request, so no change to the cluster has to invalidate them.
+ */
+import { encodeReply, MapReply, Raw, type Reply, type RespVersion } from '../base/reply.js';
+import { detach } from '../native/joined.js';
+import type { SlotRange } from './bus/slot-set.js';
+import type { Asker, Endpoint, SlotsNode, SlotsOwner, Views } from './bus/views.js';
+
+export class TopologyReplies {
+  /** One for each kind of client, so that different kinds do not displace each other. */
+  readonly #slots: { owners: readonly SlotsOwner[]; reply: Raw }[] = [];
+  readonly #ranges = new WeakMap<readonly SlotRange[], Raw>();
+
+  constructor(private readonly views: Views) {}
+
+  slots(asker: Asker, endpoint: Endpoint, resp: RespVersion): Reply {
+    const owners = this.views.slots(asker, endpoint);
+    const kind = (resp === 3 ? 4 : 0) + (asker.tls ? 2 : 0) + (asker.ipv6 ? 1 : 0);
+    const cached = this.#slots[kind];
+    const reply =
+      cached !== undefined && isEqual(cached.owners, owners) ? cached.reply : encodeSlots(owners, resp);
+    // Equal ranges may be in a new array, which the next request can compare by identity.
+    this.#slots[kind] = { owners, reply };
+    return reply;
+  }
+
+  shards(asker: Asker, endpoint: Endpoint): Reply {
+    return this.views.shards(asker, endpoint).map(
+      ({ slots, nodes, id }) =>
+        new MapReply([
+          ['slots', this.#encodeRanges(slots)],
+          ['nodes', nodes.map((fields) => new MapReply(fields))],
+          ['id', id],
+        ]),
+    );
+  }
+
+  #encodeRanges(ranges: readonly SlotRange[]): Raw {
+    let encoded = this.#ranges.get(ranges);
+    if (encoded === undefined) {
+      // The same in both protocol versions.
+      encoded = new Raw(detach(encodeReply(ranges.flat(), 2)));
+      this.#ranges.set(ranges, encoded);
+    }
+    return encoded;
+  }
+}
+
+function encodeSlots(owners: readonly SlotsOwner[], resp: RespVersion): Raw {
+  const encodeNode = ({ endpoint, port, id, metadata }: SlotsNode): Raw =>
+    new Raw(detach(encodeReply([endpoint, port, id, new MapReply(metadata)], resp)));
+  const entries = owners.flatMap(({ ranges, nodes }) => {
+    const encoded = nodes.map(encodeNode);
+    return ranges.map(([first, last]): [number, ...Reply[]] => [first, last, ...encoded]);
+  });
+  entries.sort((a, b) => a[0] - b[0]);
+  return new Raw(encodeReply(entries, resp));
+}
+
+/** Compares plain data whose objects have the same fields. Several times as fast as isDeepStrictEqual(). */
+function isEqual(a: unknown, b: unknown): boolean {
+  if (a === b) return true;
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
+  if (Array.isArray(a))
+    return Array.isArray(b) && a.length === b.length && a.every((item, i) => isEqual(item, b[i]));
+  for (const key in a) if (!isEqual(a[key as keyof object], b[key as keyof object])) return false;
+  return true;
+}
