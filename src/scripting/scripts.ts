@@ -1,5 +1,5 @@
 /** Scripts that clients send with EVAL or SCRIPT LOAD, by their SHA-1. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { detach } from '../native/joined.js';
 import { programFlags, SILENT } from './flags.js';
 import { type CompiledScript, LibraryError, type NamedProgram } from './program.js';
@@ -18,7 +18,7 @@ interface Script extends NamedProgram {
 const MOST_EVALUATED = 500;
 const CACHE_FULL = 'not enough memory in the script cache. SCRIPT FLUSH empties it.';
 
-export const digestOf = (source: string): string => createHash('sha1').update(source, 'latin1').digest('hex');
+export const digestOf = (source: string): string => hash('sha1', Buffer.from(source, 'latin1'));
 
 export class Scripts {
   readonly #scripts = new Map<string, Script>();

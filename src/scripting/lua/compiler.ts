@@ -61,6 +61,7 @@ export const IMPORTS = [
   'trampolined',
   'trampolinedTwin',
   'checked',
+  'errorAt',
 ] as const;
 
 /** debugged: its imports have `enter` of CallFrames, too. */
@@ -442,9 +443,9 @@ class FunctionCompiler {
       case 'false':
         return expression.type;
       case 'number':
-        return numberSource(this.#constant(expression.value));
+        return expression.parameter ?? numberSource(this.#constant(expression.value));
       case 'string':
-        return quote(expression.value);
+        return expression.parameter ?? quote(expression.value);
       case 'vararg':
         return 'rest[0]';
       case 'function':
@@ -615,7 +616,7 @@ class FunctionCompiler {
     const table = this.#take();
     const items = positional.length > 0 ? this.#take() : '';
     const steps = fields.map(({ key, value, line }) => {
-      if (key?.type === 'string') return `${table}.setField(${quote(key.value)},${this.#value(value)})`;
+      if (key?.type === 'string') return `${table}.setField(${this.#value(key)},${this.#value(value)})`;
       if (key !== undefined) return `${at(line)}setIndex(${table},${this.#value(key)},${this.#value(value)})`;
       if (value !== last?.value || !isMulti(value)) return `${items}.push(${this.#value(value)})`;
       return `append(${items},${value.type === 'call' ? this.#call(value) : 'rest'})`;
@@ -642,7 +643,9 @@ class FunctionCompiler {
       } else if (callee.type === 'local' && callee.local.holds === 'function') {
         target = nameOf(callee.local);
       } else {
-        const value = this.#value(callee);
+        let value = this.#value(callee);
+        if (callee.type === 'global' && callee.name === 'error')
+          value = `errorAt(${value},chunkName,${line})`;
         const found = this.#take();
         const label = name === '' ? '' : `,${quote(name)}`;
         target = `(typeof(${found}=${value})==='function'?${found}:callable(${found}${label}))`;

@@ -17,7 +17,7 @@ import type { CallFrames } from './call-frames.js';
 import { protect } from './globals.js';
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
 import { describe, raise, toText } from './library.js';
-import { caught, raised } from './positions.js';
+import { caught, currentPosition, raised } from './positions.js';
 import { errorTable, ResultWriter } from './replies.js';
 import { type DebugFunctions, type ScriptCalls, ServerApi } from './server-api.js';
 import { type LoadedChunk, LuaState } from './state.js';
@@ -86,6 +86,7 @@ export class LuaEngine implements FunctionEngine {
   readonly #api: ServerApi;
   readonly #scripts: LuaState;
   readonly #functions: LuaState;
+  readonly #loadScript: (source: string) => LoadedChunk;
   readonly #keys;
   readonly #argv;
 
@@ -100,11 +101,12 @@ export class LuaEngine implements FunctionEngine {
         onTick();
       } catch (error) {
         if (!(error instanceof ScriptStopped)) throw error;
-        throw new ScriptStopped(error.message, raised(undefined, 1).position);
+        throw new ScriptStopped(error.message, currentPosition());
       }
     };
     this.#scripts = new LuaState({ onTick: tick });
     this.#functions = new LuaState({ onTick: tick });
+    this.#loadScript = this.#scripts.templateLoader(SCRIPT_NAME);
     const { globals } = this.#scripts;
     const server = this.#api.scripts(debugging);
     server.isReadonly = true;
@@ -132,7 +134,11 @@ export class LuaEngine implements FunctionEngine {
   compileScript(source: string, frames?: CallFrames): CompiledScript {
     let main: LoadedChunk;
     try {
-      main = this.#withMemoryCheck(() => this.#scripts.load(source, SCRIPT_NAME, undefined, frames));
+      main = this.#withMemoryCheck(() =>
+        frames === undefined
+          ? this.#loadScript(source)
+          : this.#scripts.load(source, SCRIPT_NAME, undefined, frames),
+      );
     } catch (error) {
       throw new LibraryError(`Error compiling script (new function): ${messageOf(error)}`);
     }

@@ -9,6 +9,7 @@ import type { LuaValue } from './value.js';
 
 /** Values in values that Lua's stack has room for, whatever the setting says. */
 const DEEPEST = 2000;
+const END = -1;
 
 /** What C's strtod and strtoul would read. */
 const NUMBER =
@@ -62,18 +63,20 @@ export class JsonDecoder {
   /** Throws a Mistake if the text is no JSON. */
   decode(): LuaValue {
     const value = this.#value(0);
-    if (!Number.isNaN(this.#next())) this.#fail('the end');
+    if (this.#next() !== END) this.#fail('the end');
     return value;
   }
 
-  /** The next character that is no space, which stays; NaN at the end. */
+  /** The next character that is no space, which stays; END at the end. */
   #next(): number {
     const text = this.#text;
-    for (;;) {
+    // One read past the end would make V8 stop inlining charCodeAt().
+    while (this.#at < text.length) {
       const code = text.charCodeAt(this.#at);
       if (code !== 32 && code !== 10 && code !== 13 && code !== 9) return code;
       this.#at++;
     }
+    return END;
   }
 
   #value(depth: number): LuaValue {
@@ -103,21 +106,25 @@ export class JsonDecoder {
 
   #number(first: number): LuaValue {
     const text = this.#text;
-    // Most are short and whole. A zero is not followed by more digits.
+    // Up to 15 digits and their power of ten are exact doubles, so one division rounds correctly.
     if (first >= 48 && first <= 57) {
-      let value = first - 48;
-      let at = this.#at + 1;
-      let code = text.charCodeAt(at);
-      for (
-        const end = first === 48 ? at : at + 14;
-        code >= 48 && code <= 57 && at < end;
-        code = text.charCodeAt(++at)
-      ) {
-        value = value * 10 + code - 48;
-      }
-      if (code === 44 || code === 125 || code === 93) {
-        this.#at = at;
-        return value;
+      let digits = first - 48;
+      let scale = 0;
+      const end = Math.min(text.length, this.#at + 16);
+      for (let at = this.#at + 1; at < end; at++) {
+        const code = text.charCodeAt(at);
+        if (code === 44 || code === 125 || code === 93) {
+          this.#at = at;
+          return scale === 0 ? digits : digits / scale;
+        }
+        if (code === 46 && scale === 0) {
+          scale = 1;
+          continue;
+        }
+        // JSON has no leading zeros.
+        if (code < 48 || code > 57 || (first === 48 && scale === 0)) break;
+        digits = digits * 10 + (code - 48);
+        scale *= 10;
       }
     }
     try {

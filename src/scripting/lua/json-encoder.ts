@@ -17,6 +17,9 @@ const MAX_INDEX = 0x7fffffff;
 const SPECIAL = /["\\/\x00-\x1f\x7f]/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: as above.
 const ALL_SPECIAL = /["\\/\x00-\x1f\x7f]/g;
+const IS_SPECIAL = Uint8Array.from({ length: 256 }, (_, code) =>
+  Number(SPECIAL.test(String.fromCharCode(code))),
+);
 const SHORT: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
@@ -123,5 +126,12 @@ function refuse(value: LuaValue, why: string): never {
 const escapeOf = (character: string): string =>
   SHORT[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
+function needsEscapes(text: string): boolean {
+  // Starting a regular expression costs more than reading a short string.
+  if (text.length > 12) return SPECIAL.test(text);
+  for (let i = 0; i < text.length; i++) if (IS_SPECIAL[text.charCodeAt(i)] === 1) return true;
+  return false;
+}
+
 const escaped = (text: string): string =>
-  SPECIAL.test(text) ? replaceCharacters(text, ALL_SPECIAL, escapeOf) : text;
+  needsEscapes(text) ? replaceCharacters(text, ALL_SPECIAL, escapeOf) : text;

@@ -6,7 +6,7 @@
 import type { Site } from './positions.js';
 
 export interface Compiled {
-  /** The body of a function of `imports`, `globals` and `tick`; it returns the program as a function. */
+  /** The body of a function of CHUNK_PARAMETERS (state.ts); it returns the program as a function. */
   readonly source: string;
   /** By the lines of the source. */
   readonly sites: readonly Site[];

@@ -15,7 +15,7 @@ import {
 } from './library.js';
 import { parseNumber } from './number-text.js';
 import { callable, checkWrite, field, metamethod, metatableOf } from './operations.js';
-import { caught, raised } from './positions.js';
+import { caught, protectedCalls, raised, raisedAt } from './positions.js';
 import { LuaTable } from './table.js';
 import { all, first, type LuaFunction, type LuaValue, NOTHING } from './value.js';
 
@@ -84,12 +84,15 @@ export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
   /** Valkey's own, in which an error table gives its text, and any other table is followed by what it has as `err`. */
   pcall(...args: LuaValue[]) {
     const [called, ...given] = args;
+    const depth = protectedCalls.depth++;
     try {
       // Without arguments, Valkey calls the `true` that it has ready as a result.
       const target = args.length === 0 ? callable(true) : called;
       const result = (typeof target === 'function' ? target : callable(target))(...given);
+      protectedCalls.depth = depth;
       return Array.isArray(result) ? [true, ...result] : [true, result as LuaValue];
     } catch (error) {
+      protectedCalls.depth = depth;
       const { value } = caught(error);
       if (!(value instanceof LuaTable)) return [false, value];
       const text = field(value, 'err');
@@ -176,6 +179,17 @@ export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
     }
   },
 };
+
+/** The function to call for `error(...)` at this line. Knowing the position saves a stack trace. */
+export function errorAt(callee: LuaValue, chunkName: string, line: number): LuaValue {
+  if (callee === undefined || callee !== baseFunctions.error) return callee;
+  // Made here because V8 never optimizes a function that always throws.
+  const position = { chunkName, line };
+  return (value: LuaValue, level: LuaValue) => {
+    if (level !== undefined && level !== 1) return callee(value, level);
+    throw raisedAt(value, position);
+  };
+}
 
 /** C's strtoul: an unsigned 64-bit number, of which a minus sign takes the complement. */
 function parseDigits(text: string, radix: number): number | undefined {

@@ -10,6 +10,8 @@ import type {
   Expression,
   Field,
   FunctionBody,
+  Literal,
+  LiteralMapper,
   Local,
   Statement,
 } from './syntax.js';
@@ -40,8 +42,23 @@ const MOST_UPVALUES = 60;
 const MAX_TOKENS = 2 ** 24;
 
 /** Throws a LuaError with Lua's message if it is no program. */
-export function parse(source: string, chunkName: string): FunctionBody {
-  return new Parser(new Lexer(source, chunkName)).chunk();
+export function parse(
+  source: string,
+  chunkName: string,
+  mapLiteral: LiteralMapper = (literal) => literal,
+): FunctionBody {
+  return new Parser(new Lexer(source, chunkName), mapLiteral).chunk();
+}
+
+function negated(literal: Literal): Literal {
+  if (literal.parameter === undefined) return { type: 'number', value: -literal.value };
+  return {
+    type: 'number',
+    parameter: `(-${literal.parameter})`,
+    get value() {
+      return -literal.value;
+    },
+  };
 }
 
 class Parser {
@@ -59,7 +76,10 @@ class Parser {
   /** All of the program. */
   readonly #locals: Local[] = [];
 
-  constructor(private readonly lexer: Lexer) {
+  constructor(
+    private readonly lexer: Lexer,
+    private readonly mapLiteral: LiteralMapper,
+  ) {
     this.#token = lexer.next();
   }
 
@@ -445,7 +465,7 @@ class Parser {
     this.#advance();
     const operand = this.#expression(UNARY_BINDING);
     if (kind === 'not') return { type: 'not', operand };
-    if (kind === '-' && operand.type === 'number') return { type: 'number', value: -operand.value };
+    if (kind === '-' && operand.type === 'number') return negated(operand);
     return { type: 'unary', operator: kind as '-' | '#', operand, line: this.#lastLine };
   }
 
@@ -454,10 +474,10 @@ class Parser {
     switch (token.kind) {
       case '<number>':
         this.#advance();
-        return { type: 'number', value: token.number };
+        return this.mapLiteral({ type: 'number', value: token.number });
       case '<string>':
         this.#advance();
-        return { type: 'string', value: token.text };
+        return this.mapLiteral({ type: 'string', value: token.text });
       case 'nil':
       case 'true':
       case 'false':
@@ -539,7 +559,7 @@ class Parser {
       args = [this.#table()];
     } else if (kind === '<string>') {
       this.#advance();
-      args = [{ type: 'string', value: text }];
+      args = [this.mapLiteral({ type: 'string', value: text })];
     } else {
       this.#fail('function arguments expected');
     }

@@ -164,17 +164,30 @@ function stackOverflow(thrown: RangeError): LuaError {
   return new LuaError(`${prefix(frame)}stack overflow`, positionOf(frame === undefined ? [] : [frame]));
 }
 
+/** The number of running calls of pcall. Only an uncaught error needs its `position`. */
+export const protectedCalls = { depth: 0 };
+
+/** Where the running Lua function is. */
+export const currentPosition = (): Position | undefined => positionOf(frames(2));
+
+/** What error(value) throws at a known position. */
+export function raisedAt(value: LuaValue, position: Position): LuaError {
+  const message = typeof value === 'number' ? numberText(value) : value;
+  if (typeof message !== 'string') return new LuaError(value, position);
+  return new LuaError(`${displayName(position.chunkName)}:${position.line}: ${message}`, position);
+}
+
 /** What error(value, level) throws; called from there. */
 export function raised(value: LuaValue, level: number): LuaError {
-  const found = frames(level + 1);
-  const position = positionOf(found);
   const message = typeof value === 'number' ? numberText(value) : value;
-  if (typeof message !== 'string' || level < 1) return new LuaError(value, position);
+  if (typeof message !== 'string' || level < 1)
+    return new LuaError(value, protectedCalls.depth > 0 ? undefined : positionOf(frames(level + 1)));
+  const found = frames(level + 1);
   const frame = found[level];
   // A function that was called in place of its caller has none; those of libraries are never.
   const called = found[level - 1];
   const replaced = frame && 'site' in frame && frame.site.isTail && called && 'site' in called;
-  return new LuaError((replaced ? '' : prefix(frame)) + message, position);
+  return new LuaError((replaced ? '' : prefix(frame)) + message, positionOf(found));
 }
 
 /** Where the innermost call of a library's function was made, for library.ts. */

@@ -56,7 +56,11 @@ export function luaOf(reply: ReplyValue, resp: RespVersion): LuaValue {
 /** How deep tables may be nested: as deep as Valkey's stack of values reaches. */
 const MOST_LEVELS = 1990;
 
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+const bulkHeader = (length: number): string => `$${length}\r\n`;
+const SHORT_HEADERS = Array.from({ length: 256 }, (_, length) => bulkHeader(length));
+
+const bulk = (text: string): string =>
+  `${text.length < SHORT_HEADERS.length ? SHORT_HEADERS[text.length] : bulkHeader(text.length)}${text}\r\n`;
 
 /** Encodes the results of programs for one client. */
 export class ResultWriter {

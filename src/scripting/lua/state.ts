@@ -8,7 +8,7 @@ import { compile, type IMPORTS } from './compiler.js';
 import { abandonCoroutine, coroutineLibrary } from './coroutine.js';
 import * as iteration from './iteration.js';
 import { displayName } from './lexer.js';
-import { baseFunctions } from './lib-base.js';
+import { baseFunctions, errorAt } from './lib-base.js';
 import { bitLibrary } from './lib-bit.js';
 import { cjsonLibrary } from './lib-cjson.js';
 import { cmsgpackLibrary } from './lib-cmsgpack.js';
@@ -20,9 +20,11 @@ import { tableLibrary } from './lib-table.js';
 import { checkFunction, checkString, raise, toText, useCallSites } from './library.js';
 import * as operations from './operations.js';
 import { parse } from './parser.js';
-import { callSite, caught, restoreStackTraces, scriptName } from './positions.js';
+import { callSite, caught, protectedCalls, restoreStackTraces, scriptName } from './positions.js';
+import type { LiteralMapper } from './syntax.js';
 import { LuaTable } from './table.js';
 import * as tailCalls from './tail-calls.js';
+import { type LiteralValues, Templates } from './templates.js';
 import { all, first, LuaError, type LuaFunction, type LuaResult, type LuaValue, NOTHING } from './value.js';
 
 operations.stringMetatable.set('__index', stringLibrary());
@@ -39,13 +41,17 @@ const STEPS = 10_000;
 /** loadstring names a chunk after its source, of which messages show only the start. */
 const MAX_CHUNK_NAME = 4096;
 
-type Chunk = (imports: object, globals: LuaTable, tick: () => number) => LuaFunction;
+const CHUNK_PARAMETERS = ['imports', 'globals', 'tick', 'chunkName', 'literals'];
+
+/** Compiled code that is not yet bound to globals and literals. */
+type Chunk = (globals: LuaTable, tick: () => number, literals?: LiteralValues) => LoadedChunk;
 
 const imports: Readonly<Record<(typeof IMPORTS)[number], unknown>> = {
   ...operations,
   ...iteration,
   ...tailCalls,
   checked,
+  errorAt,
   LuaTable,
   NOTHING,
   power,
@@ -64,6 +70,7 @@ const CHUNK_BYTES = 1000;
 export function recoverFromTermination(): void {
   abandonCoroutine();
   restoreStackTraces();
+  protectedCalls.depth = 0;
   useMemoryCheck(undefined);
 }
 
@@ -114,6 +121,18 @@ export class LuaState {
     return this.#compile(source, chunkName, env, source.includes('coroutine'), frames);
   }
 
+  /** Returns a load() that compiles only once for sources that differ in their literals alone. */
+  templateLoader(chunkName: string): (source: string) => LoadedChunk {
+    const templates = new Templates((source, mapLiteral) =>
+      compileChunk(source, chunkName, false, undefined, mapLiteral),
+    );
+    return (source) => {
+      if (source.includes('coroutine')) return this.load(source, chunkName);
+      const { code, literals } = templates.get(source);
+      return code(this.globals, this.#tick, literals);
+    };
+  }
+
   #compile(
     source: string,
     chunkName: string,
@@ -122,29 +141,7 @@ export class LuaState {
     frames?: CallFrames,
   ): LoadedChunk {
     if (coroutines) this.#coroutines = true;
-    try {
-      return this.#evaluate(source, chunkName, env, coroutines, frames);
-    } catch (error) {
-      if (!isRangeError(error)) throw error;
-      throw new LuaError(`${displayName(chunkName)}: function or expression too complex`);
-    }
-  }
-
-  #evaluate(
-    source: string,
-    chunkName: string,
-    env: LuaTable,
-    coroutines: boolean,
-    frames: CallFrames | undefined,
-  ): LoadedChunk {
-    // String constants are copied several times on their way into the generated code.
-    reserve(4 * source.length);
-    const compiled = compile(parse(source, chunkName), coroutines, frames !== undefined);
-    const filename = scriptName(chunkName, compiled.sites);
-    // Node 20 never frees what vm.Script has compiled.
-    const chunk = compileFunction(compiled.source, ['imports', 'globals', 'tick'], { filename }) as Chunk;
-    const main = chunk(frames === undefined ? imports : { ...imports, enter: frames.enter }, env, this.#tick);
-    return Object.assign(main, { compiledBytes: CHUNK_BYTES + compiled.source.length + filename.length });
+    return compileChunk(source, chunkName, coroutines, frames)(env, this.#tick);
   }
 
   /** Runs a function. Throws a LuaError, or ScriptStopped. */
@@ -184,6 +181,34 @@ export class LuaState {
       globals,
       this.#coroutines || source.includes('coroutine'),
     );
+  }
+}
+
+function compileChunk(
+  source: string,
+  chunkName: string,
+  coroutines: boolean,
+  frames?: CallFrames,
+  mapLiteral?: LiteralMapper,
+): Chunk {
+  try {
+    // String constants are copied several times on their way into the generated code.
+    reserve(4 * source.length);
+    const compiled = compile(parse(source, chunkName, mapLiteral), coroutines, frames !== undefined);
+    const filename = scriptName(chunkName, compiled.sites);
+    // Node 20 never frees what vm.Script has compiled.
+    const bind = compileFunction(compiled.source, CHUNK_PARAMETERS, { filename });
+    const imported = frames === undefined ? imports : { ...imports, enter: frames.enter };
+    const codeBytes = CHUNK_BYTES + compiled.source.length + filename.length;
+    return (globals, tick, literals = []) => {
+      const main = bind(imported, globals, tick, chunkName, literals);
+      main.compiledBytes = codeBytes;
+      for (const value of literals) main.compiledBytes += typeof value === 'string' ? value.length : 8;
+      return main;
+    };
+  } catch (error) {
+    if (!isRangeError(error)) throw error;
+    throw new LuaError(`${displayName(chunkName)}: function or expression too complex`);
   }
 }
 

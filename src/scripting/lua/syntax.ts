@@ -46,8 +46,7 @@ export type Block = readonly Statement[];
 /** `line` is the one that an error in the operation itself is reported with. */
 export type Expression =
   | { readonly type: 'nil' | 'true' | 'false' | 'vararg' }
-  | { readonly type: 'number'; readonly value: number }
-  | { readonly type: 'string'; readonly value: string }
+  | Literal
   | { readonly type: 'function'; readonly body: FunctionBody }
   | { readonly type: 'local'; readonly local: Local; readonly upvalue: boolean }
   | { readonly type: 'global'; readonly name: string; line: number }
@@ -65,6 +64,17 @@ export type Expression =
   | { readonly type: 'table'; readonly fields: readonly Field[] }
   /** In parentheses: one value, whatever is inside. */
   | { readonly type: 'single'; readonly operand: Expression };
+
+export type Literal = (
+  | { readonly type: 'number'; readonly value: number }
+  | { readonly type: 'string'; readonly value: string }
+) & {
+  /** JavaScript that yields the value at run time. Reading `value` instead ties the code to it (templates.ts). */
+  readonly parameter?: string;
+};
+
+/** The parser passes it each literal in source order, and uses the result. */
+export type LiteralMapper = (literal: Literal) => Literal;
 
 export interface Call {
   readonly type: 'call';
