@@ -18,6 +18,9 @@ constexpr size_t kAtLeast = 1024;
 constexpr size_t kMostDigits = 10;
 // More than that is given back.
 constexpr size_t kKept = 1 << 20;
+// Arrays of these lengths are made in one call. Its arguments fit the stack that ServerCall guarantees.
+constexpr int64_t kMinConstructedArray = 8;
+constexpr int64_t kMaxConstructedArray = 8192;
 
 // Turns one RESP value at *p into a JavaScript value. The bytes are our own reply: they are well formed.
 class ReplyReader {
@@ -128,7 +131,14 @@ class ReplyReader {
     check_status(env_, napi_set_named_property(env_, v, name, value));
     return v;
   }
+  // new Array(...items) avoids the property lookup that napi_set_element makes for each item.
+  napi_value constructed_array(int64_t n) {
+    std::vector<napi_value> items(static_cast<size_t>(n));
+    for (napi_value& item : items) item = value();
+    return Napi::Array::New(env_).Get("constructor").As<Napi::Function>().New(items);
+  }
   napi_value array(int64_t n) {
+    if (n >= kMinConstructedArray && n <= kMaxConstructedArray) return constructed_array(n);
     if (n < 0) return null();
     napi_value v;
     check_status(env_, napi_create_array_with_length(env_, static_cast<size_t>(n), &v));

@@ -46,6 +46,14 @@ async function after(client: RespClient, unwanted: string, ...argv: string[]) {
   }
 }
 
+test.each([1, 7, 8, 8192, 8193])('a script receives a reply of %i elements', async (count) => {
+  const keys = Array.from({ length: count }, (_, i) => `key${i % 3}`);
+  await a.send('MSET', 'key0', 'short', 'key1', 'x'.repeat(256));
+  await a.send('RPUSH', 'keys', ...keys);
+  const source = "return redis.call('SORT', 'keys', 'BY', 'nosort', 'GET', '*')";
+  expect(await a.send('EVAL', source, '0')).toEqual(await a.send('MGET', ...keys));
+});
+
 test('a script has keys, arguments and commands', async () => {
   const source =
     "redis.call('SET', KEYS[1], ARGV[1]) return {redis.call('GET', KEYS[1]), #KEYS, #ARGV, 3.99, true, false}";
