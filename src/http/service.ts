@@ -40,10 +40,12 @@ export class HttpService {
     const listener = tls === undefined ? createServer(LIMITS) : this.#createTlsListener(tls);
     listener.maxConnections = MAX_CONNECTIONS;
     listener.timeout = IDLE_TIMEOUT_MS;
-    listener.on('request', (request, response) => this.#router.handle(request, response).catch((error: Error) => {
-this.backend.logError(`Internal error in an HTTP response: ${error.stack}`);
-response.destroy();
-}));
+    listener.on('request', (request, response) =>
+      this.#router.handle(request, response).catch((error: Error) => {
+        this.backend.logError(`Internal error in an HTTP response: ${error.stack}`);
+        response.destroy();
+      }),
+    );
     listener.on('connection', (socket: Socket) => {
       this.#sockets.add(socket.unref());
       socket.once('close', () => this.#sockets.delete(socket));
@@ -71,9 +73,9 @@ response.destroy();
       rejectUnauthorized: false,
     });
     return listener.prependListener('connection', () => {
-try {
-      if (tls() === current) return;
-      current = tls();
+      try {
+        if (tls() === current) return;
+        current = tls();
         listener.setSecureContext(current);
       } catch (error) {
         this.backend.logError(`HTTPS keeps its previous certificate: ${(error as Error).message}`);

@@ -1,7 +1,8 @@
 /** Files that the core writes from walks over the keyspace while the loop goes on (native/core/engine/background_save.h). */
-import { monotonicSeconds } from './effects.js';
+
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
+import { monotonicSeconds } from './effects.js';
 
 /** `unstorable`: the version of the file cannot hold the value of a key, which `error` tells as "<db> <key>". */
 export type WriteFailure = SaveFailure;

@@ -220,8 +220,8 @@ export class Tls {
         client: {
           secureContext: createSecureContext({ ...connecting, ca }),
           // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
-rejectUnauthorized: true,
-// Certificates of servers say nothing of their addresses.
+          rejectUnauthorized: true,
+          // Certificates of servers say nothing of their addresses.
           checkServerIdentity: () => undefined,
         },
       };
