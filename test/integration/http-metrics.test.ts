@@ -42,13 +42,25 @@ test('metrics have the values of the server', async () => {
   });
 });
 
-test('every field of the metric table is in INFO', async () => {
+test('every field of the metric table is exported, except the constant ones', async () => {
   const { server, get } = await startHttpServer();
   await server.call('CONFIG', 'SET', 'appendonly', 'yes');
   const asPrimary = await samples(get);
   await server.call('REPLICAOF', '127.0.0.1', (await startHttpServer()).server.address!.port);
   const found = { ...asPrimary, ...(await samples(get)) };
-  expect(FIELD_METRICS.map(({ name }) => name).filter((name) => !(name in found))).toEqual([]);
+  expect(
+    FIELD_METRICS.map(({ name }) => name)
+      .filter((name) => !(name in found))
+      .sort(),
+  ).toEqual([
+    'redis_allocator_muzzy_bytes',
+    'redis_cpu_sys_children_seconds_total',
+    'redis_cpu_user_children_seconds_total',
+    'redis_module_fork_in_progress',
+    'redis_module_fork_last_cow_size',
+    'redis_reply_buffer_expands_total',
+    'redis_reply_buffer_shrinks_total',
+  ]);
 });
 
 test('stalls are counted', async () => {

@@ -1,6 +1,7 @@
 /** Collects /metrics. INFO is required; the metrics of any other command are left out if the user may not run it. */
 import type { Migration } from '../../client/atomic.js';
 import type { Value } from '../../client/connection.js';
+import { NOT_APPLICABLE_FIELDS } from '../../observability/not-applicable.js';
 import { type Fields, infoRows, parseInfo } from '../info.js';
 import { END_STATES, readMigrations } from '../migrations.js';
 import { countOf, histogramsOf, listOf, recordOf } from '../replies.js';
@@ -15,6 +16,10 @@ const INSTANCE_LABELS =
   );
 /** Empty databases are reported up to this number. */
 const MAX_EMPTY_DATABASES = 16;
+const CONSTANT_FIELDS = new Set<string>(
+  NOT_APPLICABLE_FIELDS.flatMap(({ reply, names }) => (reply === 'INFO' ? names : [])),
+);
+const KVASIR_METRICS = FIELD_METRICS.filter(({ field }) => !CONSTANT_FIELDS.has(field));
 
 function numeric(text: string | undefined): number {
   return STATUS_VALUES[text ?? ''] ?? Number(text);
@@ -36,7 +41,9 @@ export async function scrape({ home, clustered }: Session): Promise<Exposition> 
   const metrics = new Exposition();
   addInstance(metrics, info);
   metrics.gauge('redis_config_io_threads', 'The parameter io-threads.')(Number(config['io-threads']));
-  for (const { field, name, type, help, divisor } of FIELD_METRICS)
+  // `kvasir console` also serves Valkey, which measures the fields that are constant in Kvasir.
+  const isKvasir = 'mem_snapshots' in info;
+  for (const { field, name, type, help, divisor } of isKvasir ? KVASIR_METRICS : FIELD_METRICS)
     metrics.family(name, type, help)(numeric(info[field]) / divisor);
   addKeyspace(metrics, info, Number(config[databases] ?? 1));
   addCommands(metrics, info, histograms);
