@@ -7,7 +7,7 @@ import { ToolError } from '../client/errors.js';
 import { addAlias } from './arguments.js';
 import { askPassword } from './prompt.js';
 
-export const PASSWORD_VARIABLES = ['KVASIR_PASSWORD', 'VALKEYCLI_AUTH', 'REDISCLI_AUTH'];
+const PASSWORD_VARIABLES = ['KVASIR_PASSWORD', 'VALKEYCLI_AUTH', 'REDISCLI_AUTH'];
 
 export interface AccessOptions {
   readonly user?: string;
@@ -43,6 +43,12 @@ export function addTlsOptions(command: Command): Command {
     .option('--key <file>', 'with --tls: private key of the client certificate')
     .option('--sni <host>', 'with --tls: server name to send')
     .option('--insecure', 'with --tls: do not verify certificates');
+}
+
+/** Refuses to connect in plain text when other options show that TLS was meant. @throws ToolError */
+export function checkTlsOptions({ tls, cacert, cert, key, sni, insecure }: Partial<AccessOptions>): void {
+  if (!tls && [cacert, cert, key, sni, insecure].some((value) => value !== undefined))
+    throw new ToolError('--cacert, --cert, --key, --sni and --insecure need --tls.');
 }
 
 /** Applies --askpass. @throws ToolError */

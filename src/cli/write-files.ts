@@ -1,7 +1,10 @@
-import { lstat, rename, rm, writeFile } from 'node:fs/promises';
+import { renameSync, rmSync } from 'node:fs';
+import { lstat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncDirectory } from '../base/sync-directory.js';
 import { ToolError } from '../client/errors.js';
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export type FileContent = readonly [path: string, content: string | AsyncIterable<Buffer>];
 
@@ -15,6 +18,17 @@ export async function writeFiles(files: readonly FileContent[], verify?: () => P
     const existing = await lstat(path).catch(() => null);
     if (existing?.isFile() === false) throw new ToolError(`${path} is not a regular file.`);
   }
+  const cleanUp = (): void => {
+    for (const [path] of files) rmSync(temporary(path), { force: true });
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // A program that handles the signal itself keeps running, and so does the write.
+    if (process.listenerCount(signal) > 1) return;
+    cleanUp();
+    process.kill(process.pid, signal);
+  };
+  for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
   try {
     const writes = files.map(([path, content]) =>
       writeFile(temporary(path), content, { mode: 0o600, flush: true }),
@@ -23,11 +37,12 @@ export async function writeFiles(files: readonly FileContent[], verify?: () => P
     await Promise.allSettled(writes);
     await Promise.all(writes);
     await verify?.();
+    // Synchronous, so that a signal cannot leave a mix of old and new files.
     for (const [path] of files) {
-      await rename(temporary(path), path);
+      renameSync(temporary(path), path);
       syncDirectory(Buffer.from(dirname(path)));
     }
   } finally {
-    for (const [path] of files) await rm(temporary(path), { force: true });
+    cleanUp();
   }
 }

@@ -1,6 +1,6 @@
 /** `kvasir cli` as a program, in pipes and on a pseudo-terminal. */
 import { randomBytes } from 'node:crypto';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { packageRoot } from '../../src/base/package-root.js';
@@ -8,6 +8,7 @@ import { Certificates } from '../support/certificates.js';
 import { freePort, type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { KvasirProcess } from '../support/kvasir-process.js';
 import type { RespClient } from '../support/resp-client.js';
+import { WAIT_MS } from '../support/timeouts.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 
 const certificates = new Certificates();
@@ -125,6 +126,45 @@ test('a backup from --rdb is restored under the sample configuration', async () 
   onTestFinished(() => restored.kill());
   await restored.ready();
   expect(await cli('-p', restored.port).finish('hget saved f\nshutdown\n')).toEqual(success('v\n'));
+});
+
+test.each(['SIGINT', 'SIGTERM'] as const)('%s during --rdb leaves only the previous file', async (signal) => {
+  await client.send('CONFIG', 'SET', 'repl-diskless-sync-delay', '1000');
+  onTestFinished(async () => void (await client.send('CONFIG', 'SET', 'repl-diskless-sync-delay', '0')));
+  const directory = temporaryDirectory();
+  const file = join(directory, 'backup.rdb');
+  writeFileSync(file, 'previous');
+  const shell = cli('--rdb', file);
+  await expect.poll(() => readdirSync(directory), { timeout: WAIT_MS }).toHaveLength(2);
+  await shell.kill(signal);
+  expect(shell.child.signalCode).toBe(signal);
+  expect(readdirSync(directory)).toEqual(['backup.rdb']);
+  expect(readFileSync(file, 'utf8')).toBe('previous');
+});
+
+test('kvasir functions takes the TLS and password options of the shell', async () => {
+  await client.send('FUNCTION', 'LOAD', "#!lua name=secured\nserver.register_function('f', function() end)");
+  const list = [...KVASIR, 'functions', 'list', '-p', tlsPort, '--cacert', certificates.ca];
+  const identity = ['--cert', certificates.path('client.crt'), '--key', certificates.path('client.key')];
+  const tool = new ToolProcess([...list, ...identity, '--tls', '--user', 'ops', '--askpass']);
+  expect(await tool.finish('s3cret\n')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('secured'),
+  });
+  expect(await new ToolProcess(list).finish()).toMatchObject(failure('need --tls'));
+});
+
+test('cluster options may come before --cluster', async () => {
+  const shell = cli(
+    '--verbose',
+    '--cluster-replicas',
+    'x',
+    '--cluster',
+    'create',
+    `127.0.0.1:${server.port}`,
+  );
+  expect(await shell.finish()).toMatchObject(failure("argument 'x' is invalid"));
+  expect(await cli('mget', '--cluster', 'create').finish()).toEqual(success('\n\n'));
 });
 
 test('on a terminal: hints, completion, Ctrl+C, reconnecting and history', async () => {

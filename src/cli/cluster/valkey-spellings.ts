@@ -25,7 +25,7 @@ export function addValkeySpellings(command: Command): void {
     for (const alias of aliases) addAlias(command, name, `cluster-${alias}`);
   }
   // These ask for what the command does anyway.
-  command.addOption(new Option('--no-auth-warning').hideHelp());
+  for (const flag of ['--no-auth-warning', '--verbose']) command.addOption(new Option(flag).hideHelp());
   if (!names.includes('yes')) command.addOption(new Option('--cluster-yes').hideHelp());
   if (names.includes('legacy')) {
     command.addOption(new Option('--cluster-use-atomic-slot-migration').conflicts('legacy').hideHelp());

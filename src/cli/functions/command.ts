@@ -3,7 +3,13 @@ import type { Command } from 'commander';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { ClusterView } from '../../client/view.js';
-import { type AccessOptions, accessOf, PASSWORD_VARIABLES } from '../access.js';
+import {
+  type AccessOptions,
+  accessOf,
+  addAccessOptions,
+  checkTlsOptions,
+  withAskedPassword,
+} from '../access.js';
 import { port, positive } from '../arguments.js';
 import { processScreen, type Screen } from '../cluster/screen.js';
 import { runTool } from '../exit-code.js';
@@ -35,13 +41,10 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     .addHelpText('after', EXAMPLES);
 
   const add = (usage: string, description: string): Command =>
-    functions
-      .command(usage)
+    addAccessOptions(functions.command(usage))
       .description(description)
       .option('-H, --host <host>', 'server host', '127.0.0.1')
       .option('-p, --port <port>', 'server port', port, 6379)
-      .option('--user <name>', 'ACL user')
-      .option('--password <password>', `password (or set one of ${PASSWORD_VARIABLES.join(', ')})`)
       .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 10_000);
 
   add('deploy', 'bundle a TypeScript or JavaScript file with its imports and load it as a library')
@@ -88,7 +91,8 @@ async function eachPrimary(
   work: (server: Connection) => Promise<void>,
 ): Promise<void> {
   const { host, port } = options;
-  const access = accessOf(options);
+  checkTlsOptions(options);
+  const access = accessOf(await withAskedPassword(options));
   const server = await Connection.open({ host, port }, access);
   try {
     const isCluster = `${await server.ask(['INFO', 'cluster'])}`.includes('cluster_enabled:1');

@@ -19,6 +19,7 @@ export function addShellCommand(program: Command): void {
     .command('cli')
     .description('send commands to a server: one, from standard input, or interactively')
     .argument('[command...]', 'a command and its arguments')
+    .version(program.version()!, '-v, --version', 'print the version')
     .helpOption('--help', 'print help')
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError('See kvasir cli --help.')
@@ -78,9 +79,10 @@ export function addShellCommand(program: Command): void {
         (text) => process.stderr.write(text),
         async () => {
           const options = expandUrl(given);
-          if (options.cluster !== undefined) {
+          const clusterArgs = clusterArguments(options, words);
+          if (clusterArgs !== null) {
             const cluster = program.commands.find((command) => command.name() === 'cluster')!;
-            return cluster.parseAsync([options.cluster, ...accessFlags(options), ...words], { from: 'user' });
+            return cluster.parseAsync(clusterArgs, { from: 'user' });
           }
           if (words[0]?.startsWith('-') && options.eval === undefined) {
             throw new ToolError(`Unknown option '${words[0]}'. See kvasir cli --help.`);
@@ -89,6 +91,16 @@ export function addShellCommand(program: Command): void {
         },
       ),
     );
+}
+
+/** The arguments for `kvasir cluster`, or null without --cluster. */
+function clusterArguments(options: ShellOptions, words: readonly string[]): string[] | null {
+  if (options.cluster !== undefined) return [options.cluster, ...accessFlags(options), ...words];
+  // Parsing stops at an option such as --cluster-yes, which may come before --cluster.
+  const at = words.indexOf('--cluster');
+  const [command, ...rest] = words.slice(at + 1);
+  if (at < 0 || command === undefined || !/^--(cluster-|verbose$)/.test(words[0]!)) return null;
+  return [command, ...accessFlags(options), ...rest, ...words.slice(0, at)];
 }
 
 /** The connection options that came before --cluster, as `kvasir cluster` takes them. */

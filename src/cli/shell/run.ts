@@ -6,7 +6,7 @@ import { fromUtf8 } from '../../base/bytes.js';
 import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { splitWords } from '../../config/quoting.js';
-import { withAskedPassword } from '../access.js';
+import { checkTlsOptions, withAskedPassword } from '../access.js';
 import { downloadRdb } from '../rdb-download.js';
 import { writeFiles } from '../write-files.js';
 import { BatchShell } from './batch.js';
@@ -66,12 +66,9 @@ function checkOptions(options: ShellOptions, hasCommand: boolean): void {
     [given('interval') && !given('repeat', 'scan'), '-i needs -r or --scan.'],
     [given('pattern', 'count') && !options.scan, '--pattern and --count need --scan.'],
     [given('pipeTimeout') && !options.pipe, '--pipe-timeout needs --pipe.'],
-    [
-      given('cacert', 'cert', 'key', 'sni', 'insecure') && !options.tls,
-      '--cacert, --cert, --key, --sni and --insecure need --tls.',
-    ],
   ];
   for (const [violated, message] of rules) if (violated) throw new ToolError(message);
+  checkTlsOptions(options);
 }
 
 async function buildCommand(words: readonly string[], options: ShellOptions): Promise<Argument[]> {

@@ -120,10 +120,12 @@ async function announce(
   const { host, port, shards, replicas } = manifest;
   const ready = (await waitForService(context, view)) && (await waitForSync(context, view));
   const { members } = await view.refresh();
+  const httpPort = Number(parameterValue(manifest, 'http-port'));
   for (const [i, { name, replica, primaryId, slots }] of members.entries()) {
     const primary = members.find(({ id }) => id === primaryId)?.name ?? primaryId;
     const role = replica ? `replica of ${primary}` : `primary of ${counted(slots.count, 'slot')}`;
-    report.line(`${name}: ${role}, pid ${nodes[i]!.pid}`);
+    const http = httpPort > 0 ? `, HTTP port ${httpPort + i}` : '';
+    report.line(`${name}: ${role}${http}, pid ${nodes[i]!.pid}`);
   }
   if (replicas > 0 && shards < FEWEST_FOR_FAILOVER)
     report.warning(`Automatic failover needs at least ${FEWEST_FOR_FAILOVER} shards.`);
