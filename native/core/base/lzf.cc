@@ -18,10 +18,15 @@ constexpr size_t kMaxMatch = 264;
 // next, so stale entries are recognised without clearing the table.
 class TrigramIndex {
  public:
-  void start_input(Slice in) {
-    text_ = reinterpret_cast<const uint8_t*>(in.data);
-    base_ = end_;
-    end_ += in.size;
+  // Copies what it needs of the thread's table: in a shared library each thread-local access is a call.
+  explicit TrigramIndex(Slice in) : text_(reinterpret_cast<const uint8_t*>(in.data)) {
+    static thread_local struct {
+      std::unique_ptr<uint64_t[]> slots;
+      uint64_t end = 0;
+    } table;
+    if (table.slots == nullptr) table.slots = std::make_unique<uint64_t[]>(size_t{1} << kSlotBits);
+    slots_ = table.slots.get();
+    base_ = std::exchange(table.end, table.end + in.size);
   }
 
   void insert(size_t at) { slot(at) = base_ + at; }
@@ -42,9 +47,9 @@ class TrigramIndex {
   // Fibonacci hashing.
   uint64_t& slot(size_t at) { return slots_[trigram(at) * 0x9e3779b1U >> (32 - kSlotBits)]; }
 
-  std::unique_ptr<uint64_t[]> slots_ = std::make_unique<uint64_t[]>(size_t{1} << kSlotBits);
-  const uint8_t* text_ = nullptr;
-  uint64_t base_ = 0, end_ = 0;
+  const uint8_t* text_;
+  uint64_t* slots_;
+  uint64_t base_;
 };
 
 // Encodes tokens into [next, end). Both methods return false if the token does not fit.
@@ -77,9 +82,7 @@ struct LzfOutput {
 }  // namespace
 
 size_t lzf_compress(Slice in, char* out, size_t room) {
-  static thread_local TrigramIndex thread_index;
-  TrigramIndex& index = thread_index;
-  index.start_input(in);
+  TrigramIndex index(in);
   LzfOutput output{out, out + room};
   const size_t trigrams = in.size - std::min(in.size, kMinMatch - 1);
   size_t encoded = 0;  // input bytes that the output covers
