@@ -166,6 +166,13 @@ describe('memory between scripts', () => {
   });
 });
 
+test('find and gsub take a long literal whose start also occurs earlier', async () => {
+  const { send } = await start();
+  const source = `local s, p = ('a'):rep(310) .. 'b', ('a'):rep(300) .. 'b'
+    return {{s:find(p)}, {s:find(p, 12, true)}, {s:gsub(p, '!')}}`;
+  expect(await send('EVAL', source, 0)).toEqual([[11, 311], [], ['aaaaaaaaaa!', 1]]);
+});
+
 describe('KILL', () => {
   const text = `${'a'.repeat(60)}!`;
 
@@ -178,6 +185,7 @@ describe('KILL', () => {
       'local f, g f = function() return g() end g = function() return f() end f()',
       "ARGV[1]:find(('a*'):rep(30) .. '%f[b]')",
       "ARGV[1]:find(('a*'):rep(30) .. '()b')",
+      "local a = ('a'):rep(2^16) a:rep(256):find(a .. 'b' .. a, 1, true)",
     ]) {
       const reply = send('EVAL', source, 0, text);
       await expect.poll(() => admin('SCRIPT', 'KILL')).toBe('OK');

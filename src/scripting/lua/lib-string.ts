@@ -20,7 +20,7 @@ import {
 } from './library.js';
 import { AT_ONCE, LongText } from './long-text.js';
 import { index } from './operations.js';
-import { type Match, patternOf } from './pattern.js';
+import { MAX_SEARCH_LENGTH, type Match, patternOf } from './pattern.js';
 import { LuaTable } from './table.js';
 import { first, type LuaFunction, type LuaResult, type LuaValue, NOTHING } from './value.js';
 
@@ -105,6 +105,14 @@ function char(...codes: LuaValue[]): LuaResult {
   return text;
 }
 
+function indexOfLiteral(subject: string, literal: string, from: number): number {
+  if (literal.length <= MAX_SEARCH_LENGTH) return subject.indexOf(literal, from);
+  const prefix = literal.slice(0, MAX_SEARCH_LENGTH);
+  let at = subject.indexOf(prefix, from);
+  while (at >= 0 && subject.slice(at, at + literal.length) !== literal) at = subject.indexOf(prefix, at + 1);
+  return at;
+}
+
 function find(s: LuaValue, pattern: LuaValue, init?: LuaValue, plain?: LuaValue): LuaResult {
   const subject = checkString(s, 1, 'find', arguments.length);
   const source = checkString(pattern, 2, 'find', arguments.length);
@@ -112,7 +120,7 @@ function find(s: LuaValue, pattern: LuaValue, init?: LuaValue, plain?: LuaValue)
   const compiled = plain === undefined || plain === false ? patternOf(source) : undefined;
   const literal = compiled === undefined ? source : compiled.literal;
   if (literal !== undefined) {
-    const at = subject.indexOf(literal, from);
+    const at = indexOfLiteral(subject, literal, from);
     return at < 0 ? undefined : [at + 1, at + literal.length];
   }
   const match = compiled!.exec(subject, from);

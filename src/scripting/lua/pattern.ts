@@ -35,6 +35,8 @@ const MAX_STEPS = 2 ** 24;
 const MAX_REPEATS = 1000;
 /** V8 compiles what follows each other by calls within calls, too. */
 const MAX_REGEXP_STEPS = 1000;
+/** V8's search cannot be interrupted, and can take quadratic time for a longer literal than this. */
+export const MAX_SEARCH_LENGTH = 250;
 /** As strpbrk looks for what is special: not behind a zero byte. */
 const LITERAL = /^[^\0^$*+?.([%-]*(?:\0|$)/;
 
@@ -75,7 +77,7 @@ export class Pattern {
   /** Puts a text in place of every match, and says how many there were; undefined if it takes exec() to find them. */
   replaceAll(subject: string, text: string): [string, number] | undefined {
     const { literal } = this;
-    if (literal !== undefined && literal !== '' && !literal.includes('\0')) {
+    if (literal && literal.length <= MAX_SEARCH_LENGTH && !literal.includes('\0')) {
       const parts = subject.split(literal);
       return parts.length === 1 ? [subject, 0] : [parts.join(text), parts.length - 1];
     }
