@@ -20,6 +20,8 @@ function sizeFromFlags(): number {
 // Read once, because the addon raises V8's limit when it is reached.
 let size = Math.min(getHeapStatistics().heap_size_limit, sizeFromFlags());
 let standalone = false;
+/** The last reading of systemRoom(), plus the heap in use at that time. */
+let roomWithoutHeap = Infinity;
 let gc: (() => void) | undefined;
 
 /** The memory of the machine, or of the cgroup if that is less. */
@@ -29,6 +31,8 @@ const systemMemory = (): number => Math.min(totalmem(), process.constrainedMemor
 export function claimHeap(): void {
   standalone = true;
   if (sizeFromFlags() === Infinity) size = systemMemory();
+  // Takes the first reading while file descriptors are free.
+  systemRoom();
 }
 
 /** False if the heap is shared with an embedding application. */
@@ -42,15 +46,24 @@ export function heapInUse(): number {
   return used + external;
 }
 
+/** V8's heap alone. process.memoryUsage() would fail while no file descriptor is free. */
+export const heapUsed = (): number => getHeapStatistics().used_heap_size;
+
 /** Negative if the heap is over its capacity. */
-export const heapRoom = (): number => heapCapacity() - getHeapStatistics().used_heap_size;
+export const heapRoom = (): number => heapCapacity() - heapUsed();
 
 /** What the process can still allocate, less a reserve. */
 export function systemRoom(): number {
   const total = systemMemory();
   const reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
-  // process.availableMemory() would count a cgroup's page cache as used.
-  return Math.min(freemem(), total - process.memoryUsage.rss()) - reserve;
+  const heap = heapInUse();
+  try {
+    // process.availableMemory() would count a cgroup's page cache as used.
+    roomWithoutHeap = Math.min(freemem(), total - process.memoryUsage.rss()) - reserve + heap;
+  } catch {
+    // Reading /proc takes a file descriptor. Without one, the last reading stands.
+  }
+  return roomWithoutHeap - heap;
 }
 
 /** Runs a full collection. Returns its duration in ms. */

@@ -6,7 +6,7 @@
  */
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind } from '../native/scripts.js';
-import { collectGarbage, heapCapacity, heapInUse, heapRoom, MB, ownsHeap } from './heap.js';
+import { collectGarbage, heapCapacity, heapInUse, heapRoom, heapUsed, MB, ownsHeap } from './heap.js';
 
 /** The server's own code and tables stay below this, and are not counted. */
 const SERVER_HEAP = 24 * MB;
@@ -95,7 +95,7 @@ export class RetainedMemory {
     if (!ownsHeap()) return;
     this.#lastInUse = heapInUse();
     // Leaves out array buffers: they hold data in transit, for which no key should be evicted.
-    const live = process.memoryUsage().heapUsed;
+    const live = heapUsed();
     this.#measured = Math.max(
       0,
       live - SERVER_HEAP - this.#codeBytes('script') - this.#codeBytes('function'),

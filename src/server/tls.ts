@@ -236,10 +236,10 @@ export class Tls {
 
   /** What the control plane needs of what the core has just taken. */
   #readFiles(): void {
-    const authorities = certificatesIn([
-      this.#path('tls-ca-cert-file'),
-      ...filesIn(this.#path('tls-ca-cert-dir')),
-    ]);
+    const authorities = [
+      ...certificatesIn([this.#path('tls-ca-cert-file')]),
+      ...trustedIn(this.#path('tls-ca-cert-dir'), this.#native.tls),
+    ];
     this.#certificates = {
       server: leaf(this.#path('tls-cert-file')),
       client: leaf(this.#path('tls-client-cert-file')),

@@ -1,5 +1,6 @@
 /** The standalone server under signals, supervisors, crashes, unusual files and untrusted peers. */
 import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import {
   copyFileSync,
@@ -21,6 +22,7 @@ import { Framer, MAX_CONTROL_MESSAGE, MAX_DATA_MESSAGE } from '../../src/cluster
 import { LIGHT, MessageType } from '../../src/cluster/bus/wire.js';
 import { Certificates } from '../support/certificates.js';
 import { freePort, type KvasirSettings, startKvasir } from '../support/kvasir.js';
+import { figure, linked } from '../support/replication.js';
 
 let dir: string;
 beforeEach(() => {
@@ -48,6 +50,46 @@ async function startNode(options: string[] = [], settings: KvasirSettings = {}) 
     ...(await start(['--cluster-enabled', 'yes', '--cluster-port', `${bus}`, ...options], settings)),
   };
 }
+
+test('scripts and memory statistics work without a free file descriptor', async () => {
+  const { server, client } = await start();
+  const rss = async () => Number(await figure(client, 'used_memory_rss'));
+  await expect.poll(rss).toBeGreaterThan(0);
+  execFileSync('prlimit', [`--pid=${server.pid}`, '--nofile=3:']);
+  const source = `redis.call('set', 'a', ARGV[1]) collectgarbage('count')
+    return redis.call('incrby', 'b', #redis.call('get', 'a'):rep(2))`;
+  expect(await client.send('EVAL', source, 0, Buffer.alloc(20e6))).toBe(40e6);
+  // The allocator and the resident set are sampled together.
+  await expect.poll(async () => Number(await figure(client, 'allocator_allocated'))).toBeGreaterThan(20e6);
+  expect(await rss()).toBeGreaterThan(0);
+});
+
+test('repl-disable-tcp-nodelay applies to replicas that connect afterwards', async () => {
+  const library = join(dir, 'nodelay-log.so');
+  execFileSync('cc', [
+    '-shared',
+    '-fPIC',
+    join(import.meta.dirname, '../support/nodelay-log.c'),
+    '-o',
+    library,
+  ]);
+  const env = { LD_PRELOAD: `${process.env.LD_PRELOAD ?? ''} ${library}`, NODELAY_LOG: file('nodelay', '') };
+  const { server, client } = await start(['--repl-diskless-sync-delay', '0'], { env });
+  const { client: replica } = await start();
+  for (const [setting, nodelay] of [
+    ['no', '1'],
+    ['yes', '0'],
+  ] as const) {
+    await client.send('CONFIG', 'SET', 'repl-disable-tcp-nodelay', setting);
+    await replica.send('REPLICAOF', '127.0.0.1', server.port);
+    await linked(replica);
+    const [, fd] = / fd=(\d+)/.exec(`${await client.send('CLIENT', 'LIST', 'TYPE', 'replica')}`)!;
+    const calls = readFileSync(env.NODELAY_LOG, 'latin1').split('\n');
+    expect(calls.findLast((call) => call.startsWith(`${fd} `))).toBe(`${fd} ${nodelay}`);
+    await replica.send('REPLICAOF', 'NO', 'ONE');
+    await expect.poll(() => figure(client, 'connected_slaves')).toBe('0');
+  }
+});
 
 test('SIGUSR2 and an exception outside the server end nothing', async () => {
   const preload = file('preload.cjs', "process.on('SIGWINCH', () => { throw new Error('stray'); });");
@@ -199,6 +241,23 @@ describe('TLS', () => {
     rmSync(folder);
     cpSync(certificates.directory, folder, { recursive: true });
     await server.logged(/TLS materials reloaded/);
+  });
+
+  test('INFO reports only trusted authorities', async () => {
+    const folder = join(dir, 'ca');
+    // It expires before the authority in tls-ca-cert-file.
+    const early = certificates.path('client.crt');
+    const serialOf = (path: string) => new X509Certificate(readFileSync(path)).serialNumber;
+    cpSync(early, join(folder, 'early.pem'));
+    const { client } = await start([
+      ...certificates.serverOptions(await freePort()),
+      '--tls-ca-cert-dir',
+      folder,
+    ]);
+    expect(await figure(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(certificates.ca));
+    execFileSync('openssl', ['rehash', folder]);
+    await client.send('CONFIG', 'SET', 'tls-ca-cert-dir', folder);
+    expect(await figure(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(early));
   });
 
   test('all links trust the same authorities, whatever the environment says', async () => {

@@ -69,7 +69,8 @@ void LoadSamples::sample_memory() {
   const MemStats m = mem_stats();
   const size_t tables = dict::table_mapped_bytes();
   memory_.used = m.used + tables;
-  memory_.rss = resident_set();
+  // The last sample stands while no file descriptor is free.
+  if (const size_t rss = resident_set(); rss != 0) memory_.rss = rss;
   memory_.active = std::max(m.active + tables, memory_.used);
   memory_.resident =
       std::clamp(m.held + m.large + tables, memory_.active, std::max(memory_.rss, memory_.active));

@@ -2,6 +2,7 @@
 
 // biome-ignore-all lint/complexity/noArguments: messages tell how many arguments there were, and rest parameters cost an array.
 
+import { heapUsed } from '../heap.js';
 import { known } from './iteration.js';
 import {
   argumentError,
@@ -45,7 +46,7 @@ known.inext = inext;
 
 const COLLECTOR = ['stop', 'restart', 'collect', 'count', 'step', 'setpause', 'setstepmul'];
 /** V8 counts its heap as a whole, which would cost more than an answer is worth; programs only compare such numbers. */
-const kilobytes = (): number => process.memoryUsage().heapUsed / 1024;
+const kilobytes = (): number => heapUsed() / 1024;
 
 export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
   assert(...args: LuaValue[]) {
