@@ -153,6 +153,10 @@ function judge(
       return 'failed';
     case 'bad-command':
       log.warning(Buffer.from(`Error reading the append only file ${name}, error: ${step.error}`, 'latin1'));
+      if (step.error.startsWith('unknown command'))
+        log.warning(
+          'If Redis wrote this file, delete the unsupported keys there, run BGREWRITEAOF and copy the AOF again.',
+        );
       return 'failed';
     case 'bad-format':
       log.warning(

@@ -274,7 +274,7 @@ describe('loading', () => {
     [
       'an unknown command',
       [command('BLA', 'x')],
-      /error: unknown command 'BLA', with args beginning with: 'x'/,
+      /error: unknown command 'BLA', with args beginning with: 'x'.*run BGREWRITEAOF/s,
     ],
     ['an unknown subcommand', [command('CONFIG', 'NOPE')], /unknown subcommand 'NOPE'/],
     ['a wrong number of arguments', [command('GET')], /wrong number of arguments for 'get' command/],

@@ -85,6 +85,36 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     expect(await target.send('DBSIZE')).toBe(0);
   });
 
+  test('--check reads UTF-16, and finds includes and the ACL file in dir', async () => {
+    const config = join(redis.directory, 'saved.conf');
+    writeFileSync(config, `\ufeffdir "${redis.directory}"\r\ninclude more.conf\r\n`, 'utf16le');
+    writeFileSync(join(redis.directory, 'more.conf'), '\ufeffaclfile users.acl\n');
+    writeFileSync(join(redis.directory, 'users.acl'), 'user a on +get\nuser b on +vadd\n');
+    const output = await runImport(1, '--check', config);
+    expect(output.match(/\[ERR\].*/g)).toEqual([expect.stringMatching(/users.acl:2.*vadd/)]);
+  });
+
+  test('--flush deletes nothing for an AOF base, a stale replica or a library that cannot load', async () => {
+    await run(source, 'SET a 1', 'SAVE');
+    await run(target, 'SET b 1', ['FUNCTION', 'LOAD', "#!js name=j\nserver.registerFunction('j', () => 1)"]);
+    const base = join(redis.directory, 'appendonly.aof.1.base.rdb');
+    writeFileSync(base, readFileSync(file));
+    expect(await runImport(1, base, to, '--flush')).toContain('only one part of an AOF');
+    expect(await runImport(1, to, from, '--flush')).toContain("no engine for function library 'j'");
+    // A replica of itself never gets in sync.
+    await run(source, `REPLICAOF 127.0.0.1 ${redis.port}`);
+    const output = await runImport(1, from, to, '--flush').finally(() => run(source, 'REPLICAOF NO ONE'));
+    expect(output).toContain('not in sync');
+    expect([await source.send('KEYS', '*'), await target.send('KEYS', '*')]).toEqual([['a'], ['b']]);
+  });
+
+  test('fails if the connection to the target ends while the source is idle', async () => {
+    const tool = await startFollowing(from, to);
+    await run(target, 'CLIENT KILL TYPE normal');
+    expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('may no longer equal') });
+    expect(await target.send('CONFIG', 'GET', 'import-mode')).toEqual(['import-mode', 'no']);
+  });
+
   test('copies by SCAN as a read-only user without PSYNC', async () => {
     await run(
       source,

@@ -25,6 +25,10 @@ Examples:
   kvasir import 10.0.0.1:7000 10.0.1.1:7000
 `;
 
+/** A base file is a valid RDB, but lacks every write since the last rewrite. */
+const AOF_PART = /\.\d+\.(base|incr)\.(rdb|aof)$|\.manifest$/;
+const AOF_REMEDY = 'To import an AOF, start a server on its directory and import from that server.';
+
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export function addImportCommand(program: Command): void {
@@ -95,7 +99,8 @@ function useSource<T>(
   work: (source: Source) => Promise<T>,
 ): Promise<T> {
   if (existsSync(name)) {
-    if (!statSync(name).isFile()) throw new ToolError(`${name} is not a regular file.`);
+    if (!statSync(name).isFile()) throw new ToolError(`${name} is not a regular file. ${AOF_REMEDY}`);
+    if (AOF_PART.test(name)) throw new ToolError(`${name} is only one part of an AOF. ${AOF_REMEDY}`);
     return work(name);
   }
   if (!name.includes(':')) throw new ToolError(`There is no file ${name}. For a server, give host:port.`);

@@ -1,7 +1,10 @@
-/** Lists every line of a redis.conf that Kvasir would refuse. Starting a server reports only the first. */
-import { readFileSync } from 'node:fs';
-import { asciiLower, fromUtf8, toPath, toUtf8 } from '../../base/bytes.js';
+/** Lists every line of a redis.conf and its ACL file that Kvasir would refuse. Starting a server reports only the first. */
+import { resolve } from 'node:path';
+import { ruleContext } from '../../acl/acl.js';
+import { parseAclFile } from '../../acl/file.js';
+import { asciiLower, fromUtf8, toUtf8 } from '../../base/bytes.js';
 import { strerror } from '../../base/errno.js';
+import { readTextFile } from '../../base/text-file.js';
 import { PrivateDirectory } from '../../config/directory.js';
 import { ConfigError, isDirective, loadDirectives } from '../../config/file.js';
 import { expandWildcard, isWildcard } from '../../config/include.js';
@@ -15,18 +18,29 @@ const NOT_APPLIED = new Set(['dir', 'logfile', 'syslog-enabled']);
 export function checkConfigFile(file: string): string[] {
   const problems: string[] = [];
   const visited = new Set<string>();
-  configure(new PrivateDirectory(), (config, directives) => {
+  const read = (path: string): string => {
+    try {
+      return readTextFile(path);
+    } catch (error) {
+      problems.push(`${path}: ${strerror(error)}`);
+      return '';
+    }
+  };
+  /** A server resolves relative paths against the last `dir`. */
+  let directory = fromUtf8(process.cwd());
+  const setup = configure(new PrivateDirectory(), (config, directives) => {
     const checkLine = (line: string): string | null => {
       const words = splitWords(line);
       if (words === null) return 'unbalanced quotes';
       const name = asciiLower(words[0] ?? '');
+      if (name === 'dir') directory = resolve(directory, words[1] ?? '');
       if (name === '' || NOT_APPLIED.has(name)) return null;
       if (name === 'loadmodule') return 'loadmodule: Kvasir does not load modules. Remove the line.';
       if (!isDirective(name)) return `${name}: Kvasir has no such setting. Remove the line.`;
       if (name === 'include' && words.length === 2) {
         const pattern = words[1]!;
-        for (const path of isWildcard(pattern) ? expandWildcard(pattern, config.directory.path) : [pattern])
-          checkFile(path);
+        for (const path of isWildcard(pattern) ? expandWildcard(pattern, directory) : [pattern])
+          checkFile(resolve(directory, path));
         return null;
       }
       try {
@@ -40,18 +54,18 @@ export function checkConfigFile(file: string): string[] {
     const checkFile = (path: string): void => {
       if (visited.has(path)) return;
       visited.add(path);
-      let content = '';
-      try {
-        content = readFileSync(toPath(path), 'latin1');
-      } catch (error) {
-        problems.push(`${path}: ${strerror(error)}`);
-      }
-      for (const [i, line] of content.split('\n').entries()) {
+      for (const [i, line] of read(path).split('\n').entries()) {
         const problem = /^\s*#/.test(line) ? null : checkLine(line);
         if (problem !== null) problems.push(`${path}:${i + 1}: ${problem}`);
       }
     };
     checkFile(fromUtf8(file));
   });
+  const aclFile = setup.config.str('aclfile');
+  if (aclFile !== '') {
+    const context = ruleContext(setup.config, setup.commands, () => {});
+    const users = parseAclFile(read(resolve(directory, aclFile)), aclFile, context);
+    if (typeof users === 'string') problems.push(users);
+  }
   return problems.map(toUtf8);
 }

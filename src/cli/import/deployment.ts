@@ -24,6 +24,9 @@ const SCAN_BATCH_BYTES = 1 << 20;
 export const text = (reply: Reply | undefined): string =>
   Buffer.isBuffer(reply) ? reply.toString('latin1') : String(reply);
 
+export const explain = ({ code, message }: ReplyError): string =>
+  code === 'MOVED' || code === 'ASK' ? `${message} (slots must not move during an import)` : message;
+
 export function parseInfo(reply: Reply | undefined): Map<string, string> {
   return new Map(
     Array.from(text(reply).matchAll(/^([^#:\r\n]+):(.*)$/gm), ([, name, value]) => [name!, value!]),
@@ -33,13 +36,17 @@ export function parseInfo(reply: Reply | undefined): Map<string, string> {
 /** A pipelined connection to one primary. Requests go out in call order, those of one tick in one write. */
 export class Shard {
   readonly name: string;
+  /** Resolves with the reason when the connection has ended. */
+  readonly closed: Promise<NodeError>;
   #db = 0;
 
   private constructor(readonly connection: Connection<Reply>) {
     this.name = connection.name;
     // Keeps the server's `timeout` from closing the connection. The next request reports a failure.
     const keepalive = setInterval(() => this.request(['PING']).catch(() => {}), KEEPALIVE_MS);
-    connection.onClose = () => clearInterval(keepalive);
+    this.closed = new Promise<NodeError>((resolve) => {
+      connection.onClose = resolve;
+    }).finally(() => clearInterval(keepalive));
   }
 
   static async open(address: Address, access: Access): Promise<Shard> {
@@ -62,7 +69,7 @@ export class Shard {
   /** @throws NodeError for an error reply */
   async ask(args: readonly Argument[], db?: number): Promise<Reply> {
     const reply = await this.request(args, db);
-    if (reply instanceof ReplyError) throw new NodeError(this.name, `${args[0]} failed: ${reply.message}`);
+    if (reply instanceof ReplyError) throw new NodeError(this.name, `${args[0]} failed: ${explain(reply)}`);
     return reply;
   }
 

@@ -15,7 +15,7 @@ export class Follower {
   #id: string;
   /** The commands up to this offset have been sent to the target. */
   #sent: number;
-  /** The target has executed the commands up to this offset; -1 until it has the snapshot. */
+  /** The target has executed the commands up to this offset; -1 until it has the snapshot, and while reconnecting. */
   #applied = -1;
   /** No command beyond this offset is sent. */
   #limit = Infinity;
@@ -43,9 +43,11 @@ export class Follower {
       if (streamDb !== undefined) this.replayer.db = Math.max(0, Number(streamDb.data.toString()));
       onCopied(await this.context.writer.write(records));
     }
-    await this.#drain();
     for (;;) {
+      await this.#drain();
       await this.#replay();
+      // A source that has restarted counts from 0 again, so offsets mean nothing until it agrees to continue.
+      this.#applied = -1;
       await this.#reconnect();
     }
   }
@@ -109,7 +111,10 @@ export class Follower {
         return;
       }
       this.link.input.close();
-      reason = 'its backlog no longer holds the missing changes (see repl-backlog-size)';
+      reason =
+        this.link.reply[1] === this.#id
+          ? 'its backlog no longer holds the missing changes (see repl-backlog-size)'
+          : 'it has restarted or failed over. Check that it still has its data before you repeat the import.';
       break;
     }
     throw new NodeError(this.shard.name, `the replication connection was lost and cannot resume: ${reason}`);

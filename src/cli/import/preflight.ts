@@ -7,7 +7,7 @@ import type { Report } from '../cluster/screen.js';
 import { type Deployment, parseInfo, type Reply, type Shard, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
-import { readRecords, type Source } from './source.js';
+import { readRecords, type Source, sourceReplication } from './source.js';
 import { missingDatabase, type WritePolicy } from './writer.js';
 
 export interface PreflightOptions extends WritePolicy {
@@ -26,7 +26,8 @@ export async function preflight(
   report: Report,
 ): Promise<number> {
   report.step('Checking the source');
-  if (target !== null) await checkTarget(source, target);
+  const replication = typeof source === 'string' ? [] : await source.each(sourceReplication);
+  if (target !== null) await checkTarget(replication, target);
   if (typeof source !== 'string') {
     for await (const warning of serverWarnings(source, target)) report.warning(warning);
   }
@@ -38,10 +39,18 @@ export async function preflight(
   }, limit);
   const findConflict = target === null || options.replace ? null : await conflictFinder(target, options);
   const databases = new Set<number>();
+  const obstacles: string[] = [];
   let keys = 0;
   for await (const records of readRecords(source, false)) {
     for (const { kind, db, data } of records) {
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
+      if (kind === 'library' && target !== null) {
+        const library = data.toString('latin1');
+        if (await lacksEngine(target, library))
+          obstacles.push(
+            `The target has no engine for function library '${nameOf(library)}'. Delete it on the source.`,
+          );
+      }
       if (kind !== 'key') continue;
       keys++;
       databases.add(db);
@@ -50,7 +59,6 @@ export async function preflight(
     for (const conflict of await Promise.all(records.map(findConflict)))
       if (conflict !== null) conflicts.add(conflict);
   }
-  const obstacles: string[] = [];
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
   if (unsupported.count > 0 && !options.skipUnsupported)
@@ -62,8 +70,8 @@ export async function preflight(
   return keys;
 }
 
-async function checkTarget(source: Source, target: Deployment): Promise<void> {
-  const sources = typeof source === 'string' ? [] : await source.each((shard) => shard.info('replication'));
+/** @param sources INFO replication of each source shard. */
+async function checkTarget(sources: readonly Map<string, string>[], target: Deployment): Promise<void> {
   await target.each(async (shard) => {
     const info = await shard.info('replication');
     if (info.get('role') !== 'master') throw new NodeError(shard.name, 'the target is a replica');
@@ -72,11 +80,19 @@ async function checkTarget(source: Source, target: Deployment): Promise<void> {
   });
 }
 
+const nameOf = (library: string): string | undefined => /\sname=["']?(\w+)/i.exec(library)?.[1];
+
+/** False if the target does not list its engines. */
+async function lacksEngine(target: Deployment, library: string): Promise<boolean> {
+  const engines = (await target.shards[0]!.list(['FUNCTION', 'STATS'])).at(-1);
+  const needed = /^#!(\S+)/.exec(library)?.[1]?.toLowerCase();
+  return Array.isArray(engines) && !engines.some((engine) => text(engine).toLowerCase() === needed);
+}
+
 async function conflictFinder(
   target: Deployment,
   { flush }: PreflightOptions,
 ): Promise<(record: DataRecord) => Promise<string | null>> {
-  const nameOf = (library: string): string | undefined => /\sname=["']?(\w+)/i.exec(library)?.[1];
   const libraries = [...(await target.libraries())];
   const occupied = new Map(flush ? [] : (await target.each((shard) => shard.databases())).flat());
   return async (record) => {

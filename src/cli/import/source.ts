@@ -1,10 +1,10 @@
 /** The records of a source: from an RDB file, or from a server by SCAN and DUMP. */
 import { errorCode, strerror } from '../../base/errno.js';
-import { ToolError } from '../../client/errors.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { RdbFormatError, readRdbFile } from '../../persistence/rdb-records.js';
-import type { Deployment, KeyName } from './deployment.js';
+import type { Deployment, KeyName, Shard } from './deployment.js';
 import { NO_DEADLINE, readKey } from './key-state.js';
 
 /** The path of an RDB file, or a server. */
@@ -17,6 +17,17 @@ const NO_DATA = Buffer.alloc(0);
 /** Without `payloads`, the records of keys may lack data and deadline. */
 export function readRecords(source: Source, payloads: boolean): AsyncGenerator<DataRecord[]> {
   return typeof source === 'string' ? fileRecords(source, payloads) : scanRecords(source, payloads);
+}
+
+/** INFO replication of a source shard. @throws NodeError for a replica whose data may be incomplete */
+export async function sourceReplication(shard: Shard): Promise<Map<string, string>> {
+  const info = await shard.info('replication');
+  if (info.get('master_link_status') === 'down' || Number(info.get('replica_failed_commands')) > 0)
+    throw new NodeError(
+      shard.name,
+      'the source is a replica that is not in sync with its primary. Import from the primary, or run REPLICAOF NO ONE to accept its data.',
+    );
+  return info;
 }
 
 async function* fileRecords(path: string, payloads: boolean): AsyncGenerator<DataRecord[]> {

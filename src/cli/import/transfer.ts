@@ -11,7 +11,7 @@ import { Follower } from './follower.js';
 import type { PreflightOptions } from './preflight.js';
 import { PsyncLink } from './psync-link.js';
 import { SLOTS_MOVED } from './replayer.js';
-import { readRecords, type Source } from './source.js';
+import { readRecords, type Source, sourceReplication } from './source.js';
 import { Verifier } from './verify.js';
 import { Writer } from './writer.js';
 
@@ -52,10 +52,10 @@ export class Transfer {
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       const state = this.#verified
-        ? 'The copy was verified, but changes from this point on are missing.'
+        ? 'The copy was verified, but the target may no longer equal the source.'
         : 'The import is incomplete.';
       throw new ToolError(
-        `${error.message}\n${state} To repeat it, add --replace, or --flush to delete all keys of the target first.`,
+        `${error.message}\n${state} To repeat it, add --flush, which deletes all keys of the target, or --replace, which keeps those that the source has deleted since.`,
       );
     } finally {
       this.#progress?.end();
@@ -117,7 +117,11 @@ export class Transfer {
   async #replicate(source: Deployment, writer: Writer, stopped: Promise<unknown>): Promise<void> {
     for (const shard of this.target.shards) await this.#suspendExpiry(shard);
     const advance = this.#startProgress('Copying');
-    const failed = Promise.race(this.#followers.map((follower) => follower.run(advance)));
+    const failed = Promise.race([
+      ...this.#followers.map((follower) => follower.run(advance)),
+      // While the source is idle, no write would reveal that the target has restarted without its data.
+      ...this.target.shards.map(async (shard) => Promise.reject(await shard.closed)),
+    ]);
     const synchronize = async (): Promise<void> => {
       await Promise.all(this.#followers.map((follower) => follower.reach(0)));
       this.#print('ok', `Copied ${writer.copied} keys.`);
@@ -146,11 +150,12 @@ export class Transfer {
       return new Map(
         await current.each(
           async (shard) =>
-            [shard.name, Number((await shard.info('replication')).get('master_repl_offset'))] as const,
+            [shard.name, Number((await sourceReplication(shard)).get('master_repl_offset'))] as const,
         ),
       );
     });
     for (const follower of this.#followers) await follower.reach(offsets.get(follower.shard.name)!);
+    await this.target.each((shard) => shard.ask(['PING']));
   }
 
   async #verify(writer: Writer): Promise<void> {

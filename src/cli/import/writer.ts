@@ -4,7 +4,7 @@ import type { Argument } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
-import type { Deployment, KeyName } from './deployment.js';
+import { type Deployment, explain, type KeyName } from './deployment.js';
 import type { Findings } from './findings.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 
@@ -87,9 +87,7 @@ export class Writer {
     const reply = await shard.request(args, name.db);
     if (!(reply instanceof ReplyError)) return true;
     if (reply.code === tolerated) return false;
-    const hint =
-      reply.code === 'MOVED' || reply.code === 'ASK' ? ' (slots must not move during an import)' : '';
-    throw new NodeError(shard.name, `${args[0]} of key ${describeKey(name)} failed: ${reply.message}${hint}`);
+    throw new NodeError(shard.name, `${args[0]} of key ${describeKey(name)} failed: ${explain(reply)}`);
   }
 
   async #writeKey(record: DataRecord): Promise<void> {
