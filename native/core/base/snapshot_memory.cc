@@ -119,7 +119,7 @@ void SnapshotMemory::adjust(Account account, size_t from, size_t to) {
 }
 
 SnapshotCharge::SnapshotCharge(SnapshotMemory* memory, Account account, size_t bytes)
-    : memory_(memory == nullptr ? nullptr : memory->shared_from_this()), account_(account) {
+    : memory_(memory == nullptr ? nullptr : memory->weak_from_this().lock()), account_(account) {
   set(bytes);
 }
 

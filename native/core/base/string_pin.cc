@@ -160,7 +160,7 @@ void StrBuf::release_to_pins() {
   registry.orphans[{source.orphan.memory(), source.orphan_number}] = &source;
   mem_disown(this);
   if (source.orphan.memory() == nullptr) return;
-  const std::shared_ptr<SnapshotMemory> memory = source.orphan.memory()->shared_from_this();
+  const std::shared_ptr<SnapshotMemory> memory = source.orphan.memory()->weak_from_this().lock();
   const size_t due = std::min(source.orphan.bytes(), kMaxSpillShare);
   lock.unlock();
   // One loop iteration can replace any number of strings, so the writer spills twice its own share.
