@@ -96,6 +96,10 @@ export async function migrateWithFault(
     const victim = fault === 'killed source' ? source : target;
     await victim.kill();
     await victim.start();
+    // An unanswered grant leaves its slots unavailable for a while (docs/cluster.md, "Interrupted handovers").
+    await waitFor('open grants to end', async () =>
+      (await jobsOf(source)).every(({ state }) => state !== 'failover-granted'),
+    );
     await cluster.waitForAgreement();
   }
   await finishJobs(round, cluster);
