@@ -53,8 +53,8 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       data.change(what);
       return;
     }
-    // A refusal is not a command.
-    if (what.startsWith('-')) return;
+    // Replies from a node that no longer knows the job.
+    if (!what.startsWith('*')) return;
     const argv = words(what);
     const word = argv[2]!.toLowerCase();
     if (bus.myself.isReplica && word !== 'establish') return;

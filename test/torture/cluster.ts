@@ -90,6 +90,10 @@ export class Cluster {
       for (const node of [...this.nodes, ...others]) {
         const info = parseInfo(await node.call('CLUSTER', 'INFO'));
         if (info.cluster_state !== 'ok') return false;
+        for (const tag of TAGS) {
+          const reply = await node.control.send('EXISTS', tag);
+          if (reply instanceof RespError && reply.message.startsWith('CLUSTERDOWN')) return false;
+        }
         views.add(JSON.stringify([info.cluster_current_epoch, await slotMap(node)]));
       }
       return views.size === 1;
