@@ -1,6 +1,6 @@
 /** A cluster of two primaries, and a client that follows its redirections. */
 import { freePort } from '../support/kvasir-process.js';
-import type { RespError, RespValue } from '../support/resp-client.js';
+import { RespError, type RespValue } from '../support/resp-client.js';
 import { DATABASES, TAGS } from './dataset.js';
 import { errorCode, type Operation, send } from './operation.js';
 import { waitForReplica } from './replica.js';
