@@ -44,7 +44,15 @@ async function startWorkload(name: string) {
   let added = BACKLOG;
   let producing = true;
   const producer = (async () => {
-    for (; producing; added++) await queue.add('job', { n: added }, { delay: added % 5 === 0 ? 20 : 0 });
+    while (producing) {
+      try {
+        await queue.add('job', { n: added }, { delay: added % 5 === 0 ? 20 : 0 });
+        added++;
+      } catch (error) {
+        // A script cannot create the job's undeclared key in a slot that is moving key by key (docs/cluster.md).
+        if (!String(error).includes('non local key')) throw error;
+      }
+    }
   })().catch((error) => errors.push(error));
   onTestFinished(async () => {
     producing = false;
