@@ -1,6 +1,6 @@
 // Members in the order of (score, bytes): a B+-tree that counts.
 //
-// A member is one allocation, owned by whoever uses the tree, and moves only in defrag(). Leaves hold the
+// A member is one allocation, owned by the tree's caller, and moves only in defrag(). Leaves hold the
 // scores and the pointers of their members in two arrays, so that a search among scores reads the leaf and
 // nothing else; only equal scores need the members' bytes. Inner nodes hold for each child its number of
 // members, and the score and the pointer of its smallest member.
