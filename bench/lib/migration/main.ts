@@ -6,6 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { provenance } from '../report.js';
+import { alternate } from '../rounds.js';
 import { named } from '../scenarios.js';
 import type { ServerProgram } from '../server.js';
 import { median } from '../stats.js';
@@ -68,12 +69,13 @@ async function oneTry(pair: Pair, load: LoadProcess, from: 0 | 1, rate: number):
   return { ...figures, ms, wrong };
 }
 
-async function measure(
+/** Yields each try once the servers are idle again. They are not paused, which would trip failure detection. */
+async function* measure(
   program: ServerProgram,
   scenario: Scenario,
   cores: [number, number],
   say: (text: string) => void,
-): Promise<Try[]> {
+): AsyncGenerator<Try, void> {
   const pair = await Pair.start(program, cores);
   const load = new LoadProcess(cores[1]);
   try {
@@ -87,17 +89,13 @@ async function measure(
       const one = await oneTry(pair, load, from, scenario.rate);
       tries.push(one);
       say(`${program.id} ${i + 1}: ${describe(one)}`);
-      if (one.failure !== null) break;
-      if (one.ms === null) {
-        // What the target has of it is thrown away before the next try.
-        await pair.cleared(from === 0 ? 1 : 0);
-        if (tries.slice(-MOST_IN_VAIN).filter(({ ms }) => ms === null).length === MOST_IN_VAIN) break;
-        continue;
-      }
-      await pair.cleared(from);
-      from = from === 0 ? 1 : 0;
+      if (one.ms !== null) from = from === 0 ? 1 : 0;
+      // The server without the slots drops its keys: the old source, or the target of a failed move.
+      if (one.failure === null) await pair.cleared(from === 0 ? 1 : 0);
+      yield one;
+      const incomplete = tries.slice(-MOST_IN_VAIN).filter(({ ms }) => ms === null).length;
+      if (one.failure !== null || incomplete === MOST_IN_VAIN) return;
     }
-    return tries;
   } finally {
     load.end();
     pair.end();
@@ -148,8 +146,10 @@ export async function migrationBench(settings: {
   const results: { scenario: Scenario; server: string; tries: Try[] }[] = [];
   for (const scenario of chosen) {
     process.stderr.write(`${scenario.title}\n`);
-    for (const program of programs) {
-      const list = await measure(program, scenario, cores, (text) => process.stderr.write(`  ${text}\n`));
+    const say = (text: string) => process.stderr.write(`  ${text}\n`);
+    const lists = await alternate(programs.map((program) => measure(program, scenario, cores, say)));
+    for (const [i, program] of programs.entries()) {
+      const list = lists[i]!;
       results.push({ scenario, server: program.version, tries: list });
       rows.push(row(scenario, program.id, list));
     }
@@ -158,7 +158,7 @@ export async function migrationBench(settings: {
     `# ${MOVING_SLOTS} slots move while they are written to`,
     '',
     `${provenance('--migration')}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
-      `Medians (range). Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
+      `Medians (range) of tries that alternate between the servers. Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
     '',
     '| scenario | server | ms | p99 ms | longest gap ms | writes/s | completed | acknowledged writes lost |',
     '|---|---|---:|---:|---:|---:|---:|---:|',

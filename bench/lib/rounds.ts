@@ -1,0 +1,22 @@
+/** The order in which compared servers run. A shared host drifts, so none may always run first. */
+
+/** The sides in the order of a round: reversed in every other round. */
+export function inTurn<T>(sides: readonly T[], round: number): T[] {
+  return round % 2 === 0 ? [...sides] : sides.toReversed();
+}
+
+/** Takes one value from each side per round until all have ended. After an error, closes the rest. */
+export async function alternate<T>(sides: readonly AsyncGenerator<T, void>[]): Promise<T[][]> {
+  const values = sides.map((): T[] => []);
+  try {
+    for (let round = 0; values.some((list) => list.length === round); round++) {
+      for (const [i, side] of inTurn([...sides.entries()], round)) {
+        const next = await side.next();
+        if (!next.done) values[i]!.push(next.value);
+      }
+    }
+    return values;
+  } finally {
+    for (const side of sides) await side.return();
+  }
+}
