@@ -23,6 +23,7 @@ namespace {
 
 constexpr size_t kReadBytes = 256 * 1024;
 constexpr int kEvents = 1024;
+constexpr int kMptcp = 262;  // IPPROTO_MPTCP, which older C libraries lack
 constexpr int64_t kSecond = 1'000'000'000;
 constexpr int64_t kTick = 500'000;
 // A listen backlog is often 511; connecting in steps below it, each ended by an answered PING, never
@@ -81,8 +82,11 @@ int Driver::connect_one() {
   int fd = -1;
   fail("no address for " + options_.host);
   for (const addrinfo* a = list; a != nullptr; a = a->ai_next) {
-    fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, a->ai_protocol);
-    if (fd < 0) continue;
+    fd = socket(a->ai_family, a->ai_socktype | SOCK_CLOEXEC, options_.mptcp ? kMptcp : a->ai_protocol);
+    if (fd < 0) {
+      fail(errno_text("socket"));
+      continue;
+    }
     if (connect(fd, a->ai_addr, a->ai_addrlen) == 0) break;
     fail(errno_text("connect"));
     close(fd);

@@ -13,6 +13,7 @@ Loads one RESP server from one thread and prints a JSON object with throughput, 
 
   --host H --port P     TCP address (127.0.0.1, 6379)
   --socket PATH         Unix socket instead
+  --mptcp               connect with Multipath TCP
   --clients N           connections (50)
   --pipeline N          requests sent together on a connection (1); with --rate: outstanding at most
   --requests N          end after N requests
@@ -85,6 +86,10 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
     }
     if (name == "--leave-cpu") {
       out.leave_cpu = true;
+      continue;
+    }
+    if (name == "--mptcp") {
+      out.mptcp = true;
       continue;
     }
     if (name == "--") {
@@ -164,6 +169,10 @@ bool parse_options(int argc, char** argv, Options& out, std::string& error) {
   if (out.mix.empty()) out.mix = parse_mix("get");
   if (out.requests > 0 && out.warmup > 0 && out.sequential) {
     error = "a warm-up would use up keys of a sequential run of fixed length";
+    return false;
+  }
+  if (out.mptcp && !out.socket.empty()) {
+    error = "--mptcp needs a TCP address, not --socket";
     return false;
   }
   if (out.subscribers > 0 && out.mix.size() > 1) {

@@ -13,6 +13,7 @@ struct Options {
   std::string host = "127.0.0.1";
   uint16_t port = 6379;
   std::string socket;  // a Unix socket; wins over host and port
+  bool mptcp = false;
   uint32_t clients = 50;
   uint32_t pipeline = 1;
   uint64_t requests = 0;  // 0: run for `seconds`
