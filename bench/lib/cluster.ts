@@ -1,205 +1,111 @@
-/**
- * What a cluster costs. A node that looks up the slot of every key, and who has it, beside the same server without
- * cluster mode; beside such a node, one that two others talk with, as in a cluster whose nodes have cores of their own;
- * and three nodes that share a core, per request.
- */
-import { type ComparisonSettings, capture, parseBenchmarkOutput } from './load.js';
+/** Kvasir beside Valkey in cluster mode. The standalone rows show what the mode costs each of them. */
+import { comparisonTable, LEGEND } from './comparison.js';
 import { type SlotRange, startCluster } from './nodes.js';
-import { provenance, publishTable } from './report.js';
+import type { ModeSettings } from './options.js';
+import { provenance, publish, versions } from './report.js';
+import type { Sample, ScenarioResult } from './results.js';
+import { sampleRounds } from './rounds.js';
 import { named } from './scenarios.js';
-import { BenchServer, type ServerProgram } from './server.js';
-import { median } from './stats.js';
+import { BenchServer, killAllServers, type ServerProgram } from './server.js';
+import { compareRates } from './stats.js';
+import { type ValkeyBenchmark, wholeSeconds } from './valkey-benchmark.js';
 
-const ALL: SlotRange = [0, 16383];
-const THIRDS: readonly SlotRange[] = [
-  [0, 5460],
-  [5461, 10922],
-  [10923, 16383],
-];
 const CLIENTS = 48;
-const KEYS = 1_000_000;
-const VALUE_BYTES = 64;
-/** Of a slot, where keys are named by slot. */
-const KEYS_PER_SLOT = 61;
+const SLOTS = 16_384;
 
 interface Layout {
   readonly name: string;
-  /** null: not in cluster mode. */
-  readonly slots: readonly SlotRange[] | null;
-  /** The first node has the core to itself, and is what is measured. */
+  readonly title: string;
+  /** Of each node; none without cluster mode. */
+  readonly slots: readonly SlotRange[];
+  /** With {tag}, valkey-benchmark runs in its cluster mode, where each client names keys of its own node. */
+  readonly key: string;
+  /** Only the first node is measured. The others idle on the load's core. */
   readonly apart?: boolean;
 }
 
-const ALONE: Layout = { name: 'alone', slots: null };
-const ONE_NODE: Layout = { name: 'one node', slots: [ALL] };
-const ONE_OF_THREE: Layout = {
-  name: 'one of three nodes',
-  slots: [
-    [0, 16381],
-    [16382, 16382],
-    [16383, 16383],
-  ],
-  apart: true,
-};
-const THREE_NODES: Layout = { name: 'three nodes on one core', slots: THIRDS };
-
-/** `by-slot`: valkey-benchmark names them so, each client for a node of its own; it does not take a redirection. */
-type Keys = 'any' | 'of-one-slot' | 'by-slot';
-
-interface Comparison {
-  readonly name: string;
-  readonly keys: Keys;
-  readonly layouts: readonly [Layout, Layout];
-}
-
-const COMPARISONS: readonly Comparison[] = [
-  { name: 'slot-check', keys: 'any', layouts: [ALONE, ONE_NODE] },
-  { name: 'one-of-three', keys: 'of-one-slot', layouts: [ONE_NODE, ONE_OF_THREE] },
-  { name: 'three-on-one-core', keys: 'by-slot', layouts: [ONE_NODE, THREE_NODES] },
+const LAYOUTS: readonly Layout[] = [
+  { name: 'standalone', title: 'standalone', slots: [], key: 'key:__rand_int__' },
+  { name: 'slot-check', title: 'one node', slots: [[0, 16383]], key: 'key:__rand_int__' },
+  {
+    name: 'one-of-three',
+    title: 'one of three nodes',
+    slots: [
+      [0, 16381],
+      [16382, 16382],
+      [16383, 16383],
+    ],
+    key: '{key}:__rand_int__',
+    apart: true,
+  },
+  {
+    name: 'three-on-one-core',
+    title: 'three nodes on one core',
+    slots: [
+      [0, 5460],
+      [5461, 10922],
+      [10923, 16383],
+    ],
+    key: 'key:{tag}:__rand_int__',
+  },
 ];
 
-const WORK = (['SET', 'GET'] as const).flatMap((command) =>
-  [1, 32].map((pipeline) => ({ command, pipeline })),
-);
-
-interface Figures {
-  /** Server time of a request, on all nodes, in µs. */
-  cpuUs: number;
-  throughput: number;
-}
-
-class Servers {
-  private constructor(
-    private readonly servers: readonly BenchServer[],
-    private readonly measured = servers.length,
-  ) {}
-
-  static async start(program: ServerProgram, cores: [number, number], layout: Layout): Promise<Servers> {
-    const [core, other] = cores;
-    if (layout.slots === null) return new Servers([await BenchServer.start(program, core, [])]);
-    const nodes = await startCluster(
-      program,
-      layout.slots.map((slots, i) => ({ core: layout.apart && i > 0 ? other : core, slots })),
-    );
-    return new Servers(
-      nodes.map(({ server }) => server),
-      layout.apart ? 1 : nodes.length,
-    );
-  }
-
-  async run(benchmark: string, core: number, keys: Keys, words: readonly string[]): Promise<Figures> {
-    const cpu = () =>
-      this.servers.slice(0, this.measured).reduce((sum, server) => sum + server.usage().cpuUs, 0);
-    const target = [
-      '-p',
-      `${this.servers[0]!.port}`,
-      ...(keys === 'by-slot' ? ['--cluster', '--threads', '1'] : []),
-    ];
-    const before = cpu();
-    const out = await capture('taskset', ['-c', `${core}`, benchmark, ...target, ...words]);
-    const after = cpu();
-    const { requests, throughput } = parseBenchmarkOutput(out);
-    return { cpuUs: (after - before) / requests, throughput };
-  }
-
-  signal(signal: 'pause' | 'resume'): void {
-    for (const server of this.servers) server[signal]();
-  }
-
-  kill(): void {
-    for (const server of this.servers) server.kill();
-  }
-}
-
-function words(command: 'SET' | 'GET', keys: Keys, options: readonly string[]): string[] {
-  const key = {
-    any: 'key:__rand_int__',
-    'of-one-slot': '{key}:__rand_int__',
-    'by-slot': 'key:{tag}:__rand_int__',
-  }[keys];
-  const keyspace = keys === 'by-slot' ? KEYS_PER_SLOT : KEYS;
-  const fixed = ['-c', `${CLIENTS}`, '-r', `${keyspace}`, '-d', `${VALUE_BYTES}`, ...options, '--'];
-  return [...fixed, command, key, ...(command === 'SET' ? ['__data__'] : [])];
-}
-
-/** One comparison of one program: its two layouts in turn, all commands and depths. */
-async function round(
-  settings: ComparisonSettings,
+/** Returns the measured servers. They are never paused, which would trip failure detection. */
+async function start(
   program: ServerProgram,
-  { keys, layouts }: Comparison,
-  add: (row: string, layout: string, figures: Figures) => void,
-): Promise<void> {
-  const { benchmark, cores, seconds } = settings;
-  const running = new Map<string, Servers>();
-  try {
-    for (const layout of layouts) {
-      const servers = await Servers.start(program, cores, layout);
-      running.set(layout.name, servers);
-      // Random keys: three times as many SETs leave one of twenty unset.
-      await servers.run(benchmark, cores[1], keys, words('SET', keys, ['-P', '100', '-n', `${3 * KEYS}`]));
-      servers.signal('pause');
-    }
-    for (const { command, pipeline } of WORK) {
-      for (const [name, servers] of running) {
-        servers.signal('resume');
-        const options = ['-P', `${pipeline}`, '--duration', `${seconds}`];
-        const figures = await servers.run(benchmark, cores[1], keys, words(command, keys, options));
-        servers.signal('pause');
-        add(`${command}, depth ${pipeline}`, name, figures);
-      }
-    }
-  } finally {
-    for (const servers of running.values()) servers.kill();
-  }
+  cores: [number, number],
+  layout: Layout,
+): Promise<BenchServer[]> {
+  if (layout.slots.length === 0) return [await BenchServer.start(program, cores[0], [])];
+  const members = layout.slots.map((slots, i) => ({ core: cores[layout.apart && i > 0 ? 1 : 0], slots }));
+  const servers = (await startCluster(program, members)).map(({ server }) => server);
+  return layout.apart ? servers.slice(0, 1) : servers;
 }
 
-export async function clusterBench(settings: ComparisonSettings): Promise<void> {
-  const { programs, cores, only, rounds, folder } = settings;
-  const chosen = named(COMPARISONS, only);
-  const seconds = Math.max(1, Math.round(settings.seconds));
-  /** By comparison, row, program and layout. */
-  const samples = new Map<string, Figures[]>();
-  const key = (...parts: string[]) => parts.join('|');
-  for (let i = 0; i < rounds; i++) {
-    for (const comparison of chosen) {
-      for (const program of i % 2 === 0 ? programs : [...programs].reverse()) {
-        process.stderr.write(`round ${i + 1}: ${comparison.name}: ${program.id}\n`);
-        await round({ ...settings, seconds }, program, comparison, (row, layout, figures) => {
-          const at = key(comparison.name, row, program.id, layout);
-          samples.set(at, [...(samples.get(at) ?? []), figures]);
-        });
-      }
+async function measure(
+  layout: Layout,
+  settings: ModeSettings,
+  benchmark: ValkeyBenchmark,
+): Promise<ScenarioResult[]> {
+  const { programs, cores, keys, valueSize, rounds, seconds } = settings;
+  const keyspace = layout.key.includes('{tag}')
+    ? ['--cluster', '--threads', 1, '-r', Math.ceil(keys / SLOTS)]
+    : ['-r', keys];
+  const run = (servers: BenchServer[], command: string, options: (string | number)[]): Promise<Sample> =>
+    benchmark.invoke(servers, [
+      ...['-p', servers[0]!.port, '-c', CLIENTS, '-d', valueSize, ...keyspace, ...options],
+      ...['--', command, layout.key, ...(command === 'SET' ? ['__data__'] : [])],
+    ]);
+  const sides: BenchServer[][] = [];
+  for (const program of programs) {
+    const servers = await start(program, cores, layout);
+    // Random keys: three times as many SETs leave one of twenty unset.
+    await run(servers, 'SET', ['-P', 100, '-n', 3 * keys]);
+    sides.push(servers);
+  }
+  const results: ScenarioResult[] = [];
+  for (const command of ['SET', 'GET']) {
+    for (const depth of [1, 32]) {
+      const options = ['-P', depth, '--duration', wholeSeconds(seconds)];
+      const samples = await sampleRounds(sides, rounds, (servers) => run(servers, command, options));
+      results.push(compareRates(`${command}, depth ${depth}, ${layout.title}`, programs, samples));
     }
   }
-  const rows = chosen.flatMap(({ name: what, layouts }) =>
-    WORK.flatMap(({ command, pipeline }) =>
-      programs.map(({ id }) => {
-        const row = `${command}, depth ${pipeline}`;
-        const [base, cluster] = layouts.map(({ name }) => samples.get(key(what, row, id, name))!);
-        const cpu = (list: readonly Figures[]) => median(list.map(({ cpuUs }) => cpuUs));
-        const rate = (list: readonly Figures[]) => median(list.map(({ throughput }) => throughput));
-        const ratios = base!.map(({ cpuUs }, i) => cluster![i]!.cpuUs / cpuUs);
-        return [
-          `${layouts[1].name} against ${layouts[0].name}: ${row}`,
-          id,
-          cpu(base!).toFixed(3),
-          cpu(cluster!).toFixed(3),
-          `${(cpu(cluster!) / cpu(base!)).toFixed(2)} (${Math.min(...ratios).toFixed(2)}-${Math.max(...ratios).toFixed(2)})`,
-          `${Math.round(rate(base!) / 1000)} / ${Math.round(rate(cluster!) / 1000)}`,
-        ];
-      }),
-    ),
-  );
-  const head = [
-    '# The overhead of cluster mode',
-    '',
-    `${provenance('--cluster')}; the server on core ${cores[0]}, valkey-benchmark on core ${cores[1]}; ${CLIENTS} clients, ` +
-      `1 M keys, ${VALUE_BYTES} B; CPU time of the servers per request, medians of ${rounds} rounds of ${seconds} s, ` +
-      'smallest and largest ratio of a round. `alone` is without cluster mode; the other two of `one of three nodes` ' +
-      'are on the core of the load, and have nothing to do.',
-    '',
-    '| scenario | server | before, µs | after, µs | ratio (rounds) | k requests a second |',
-    '|---|---|---:|---:|---:|---:|',
-  ];
-  publishTable(folder, 'cluster.md', head, rows);
+  return results;
+}
+
+export async function clusterBench(settings: ModeSettings, benchmark: ValkeyBenchmark): Promise<void> {
+  const { programs, only, keys, valueSize, rounds, seconds, folder } = settings;
+  const results: ScenarioResult[] = [];
+  for (const layout of named(LAYOUTS, only)) {
+    process.stderr.write(`${layout.title}\n`);
+    results.push(...(await measure(layout, settings, benchmark).finally(killAllServers)));
+  }
+  publish(folder, 'cluster.md', [
+    '# Cluster mode',
+    `${provenance(`--cluster --rounds ${rounds} --seconds ${wholeSeconds(seconds)}`)}; ${versions(programs)}. ${CLIENTS} clients of valkey-benchmark, ` +
+      `${keys} keys with values of ${valueSize} B; alternating rounds. "One of three nodes" holds all keys in one slot while the other two idle.`,
+    comparisonTable(results),
+    LEGEND,
+  ]);
 }

@@ -2,8 +2,6 @@ import { type Dataset, type FillStep, numbered, oneCommandEach, strings } from '
 import type { LoadScenario, MemoryScenario, ScenarioSettings } from './scenarios.js';
 
 const DEPTHS = [1, 32] as const;
-/** Target ratios, by pipeline depth. */
-const TARGETS = { 1: 0.95, 32: 0.75 } as const;
 const CLIENTS = 50;
 const MILLION = 1_000_000;
 
@@ -30,7 +28,7 @@ function rows(section: string, dataset: Dataset, list: readonly Row[]): LoadScen
         name: `${row.name}-p${pipeline}`,
         section,
         title: `${row.title}, depth ${pipeline}`,
-        target: TARGETS[pipeline],
+        target: null,
         standard: (row.standard ?? DEPTHS).includes(pipeline),
         work: {
           send: row.send.split(' '),

@@ -6,11 +6,11 @@ const BITMAPS = [
   { label: '1m', text: '1 MB', bytes: 1 << 20, target: 0.65, calls: 10_000 },
   { label: '256m', text: '256 MB', bytes: 256 << 20, target: 0.95, calls: 50 },
 ];
-const HLLS = Array.from({ length: 10 }, (_, i) => `visitors:${i}`);
+export const HLLS = Array.from({ length: 10 }, (_, i) => `visitors:${i}`);
 /** Of a HyperLogLog: enough for the dense form, as a busy page's. */
 const VISITORS = 100_000;
 
-function dataset(): Dataset {
+export function simdDataset(): Dataset {
   const add = HLLS.flatMap((key, i) => [
     ...(i === 0 ? [] : [';']),
     'PFADD',
@@ -38,7 +38,7 @@ function dataset(): Dataset {
  * header's last byte.
  */
 export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
-  const data = dataset();
+  const data = simdDataset();
   const list = [
     ...BITMAPS.map(({ label, text, target, calls }) => ({
       name: `bitcount-${label}`,

@@ -1,27 +1,15 @@
 /** The throughput that an open console and one scrape a second cost. The console's requests are replayed, because a browser would need a third core. */
-import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { strings } from './dataset.js';
-import type { OwnLoad } from './load.js';
 import { until } from './nodes.js';
+import type { ModeSettings } from './options.js';
 import { provenance, publishTable } from './report.js';
-import { BenchServer, freePort, type ServerProgram } from './server.js';
+import { BenchServer, freePort } from './server.js';
 import { median } from './stats.js';
 
 const LIMIT_PERCENT = 2;
 /** The longest interval at which the console polls, so that a run has each request in its usual proportion. */
 const RUN_SECONDS = 20;
-
-interface ConsoleSettings {
-  program: ServerProgram;
-  load: OwnLoad;
-  keys: number;
-  valueSize: number;
-  rounds: number;
-  serverCore: number;
-  loadCore: number;
-  folder: string;
-}
 
 interface Poll {
   path: string;
@@ -51,12 +39,16 @@ async function replay(port: number, { path, everySeconds, init }: Poll): Promise
   await Promise.all(requests);
 }
 
-async function measure(settings: ConsoleSettings, clustered: boolean): Promise<string[]> {
-  const { program, load, keys, valueSize, rounds, serverCore } = settings;
+async function measure(settings: ModeSettings, clustered: boolean): Promise<string[]> {
+  const { programs, own: load, savedKeys: keys, valueSize, rounds, serverCore } = settings;
   const title = clustered ? 'cluster screen, all slots on one node' : 'overview';
   const port = await freePort();
   const clusterArgs = clustered ? ['--cluster-enabled', 'yes', '--cluster-port', `${await freePort()}`] : [];
-  const server = await BenchServer.start(program, serverCore, ['--http-port', `${port}`, ...clusterArgs]);
+  const server = await BenchServer.start(programs[0]!, serverCore, [
+    '--http-port',
+    `${port}`,
+    ...clusterArgs,
+  ]);
   try {
     if (clustered) await server.client.command('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
     await until('the server is ready', async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok);
@@ -91,9 +83,8 @@ async function measure(settings: ConsoleSettings, clustered: boolean): Promise<s
   }
 }
 
-export async function consoleBench(settings: ConsoleSettings): Promise<void> {
-  const { keys, valueSize, rounds, loadCore, folder } = settings;
-  spawnSync('taskset', ['-a', '-cp', String(loadCore), String(process.pid)]);
+export async function consoleBench(settings: ModeSettings): Promise<void> {
+  const { savedKeys: keys, valueSize, rounds, folder } = settings;
   const rows = [await measure(settings, false), await measure(settings, true)];
   const head = [
     '# An open console and one scrape a second',

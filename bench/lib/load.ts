@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:f
 import { join } from 'node:path';
 import type { FillStep } from './dataset.js';
 import { EMPTY_SAMPLE, type Sample } from './results.js';
-import type { BenchServer, ServerProgram } from './server.js';
+import type { BenchServer } from './server.js';
 
 /** What is sent. */
 export interface Work {
@@ -32,22 +32,11 @@ export interface LoadRequest {
   drain?: number;
 }
 
-/** Of what is compared with valkey-benchmark alone. */
-export interface ComparisonSettings {
-  /** Names of comparisons; none: all. */
-  only: readonly string[];
-  programs: readonly ServerProgram[];
-  /** Of valkey-benchmark. */
-  benchmark: string;
-  cores: [server: number, load: number];
-  rounds: number;
-  seconds: number;
-  folder: string;
-}
+export const GENERATORS = ['valkey-benchmark', 'kvasir-load'] as const;
+export type GeneratorName = (typeof GENERATORS)[number];
 
 export interface LoadGenerator {
-  readonly name: string;
-  supports(request: LoadRequest): boolean;
+  readonly name: GeneratorName;
   /** Rejects if any reply was an error or nil (every key asked for exists), or any request went unanswered. */
   run(server: BenchServer, request: LoadRequest): Promise<Sample>;
 }
@@ -126,7 +115,8 @@ export function sampleOf(report: OwnReport): Sample {
     ...EMPTY_SAMPLE,
     cpuUs: report.serverCpuUsPerRequest ?? null,
     throughput: report.throughput,
-    wallUs: 1e6 / report.throughput,
+    busy: report.serverCpuUs === undefined ? null : report.serverCpuUs / 1e6 / report.seconds,
+    meanUs: report.latencyUs.mean,
     p50Us: report.latencyUs.p50,
     p99Us: report.latencyUs.p99,
     p999Us: report.latencyUs.p999,
@@ -141,12 +131,14 @@ export class OwnLoad implements LoadGenerator {
   readonly name = 'kvasir-load';
 
   constructor(
-    private readonly path: string,
+    /** The program and its first arguments. */
+    private readonly command: readonly string[],
     private readonly core: number,
   ) {}
 
-  supports(): boolean {
-    return true;
+  /** The same generator, run behind a command prefix and with more options. */
+  wrapped(prefix: readonly string[], options: readonly string[]): OwnLoad {
+    return new OwnLoad([...prefix, ...this.command, ...options], this.core);
   }
 
   async run(server: BenchServer, r: LoadRequest): Promise<Sample> {
@@ -164,7 +156,8 @@ export class OwnLoad implements LoadGenerator {
       .concat(r.rate === undefined ? [] : ['--rate', r.rate])
       .concat(r.drain === undefined ? [] : ['--drain', r.drain])
       .concat(r.sharedCore === true ? ['--leave-cpu'] : []);
-    return sampleOf(await this.invoke(server, [...args.map(String), ...workArguments(r.work)]));
+    const report = await this.invoke(server, [...args.map(String), ...workArguments(r.work)]);
+    return { ...sampleOf(report), residentMb: server.residentBytes() / 2 ** 20 };
   }
 
   /** Runs every step once, the key numbers in order. */
@@ -179,94 +172,11 @@ export class OwnLoad implements LoadGenerator {
 
   async invoke(server: BenchServer, args: readonly string[]): Promise<OwnReport> {
     const fixed = ['--port', server.port, '--cpu', this.core, '--server-pid', server.pid].map(String);
-    const report = JSON.parse(await capture(this.path, [...fixed, ...args])) as OwnReport;
+    const report = JSON.parse(
+      await capture(this.command[0]!, [...this.command.slice(1), ...fixed, ...args]),
+    ) as OwnReport;
     if (report.errors > 0) throw new Error(`${report.errors} error replies, the first: ${report.firstError}`);
     return report;
-  }
-}
-
-/** What valkey-benchmark is to send for a mix, or null if it cannot. */
-export function benchmarkCommand(mix: Work['send']): string[] | null {
-  if (typeof mix !== 'string') return null;
-  const key = 'key:__rand_int__';
-  if (mix === 'get') return ['GET', key];
-  if (mix === 'set') return ['SET', key, '__data__'];
-  if (mix === 'incr') return ['INCR', 'ctr:__rand_int__'];
-  const mset = /^mset:(\d+)$/.exec(mix);
-  return mset ? ['MSET', ...Array.from({ length: Number(mset[1]) }, () => [key, '__data__']).flat()] : null;
-}
-
-/** Reads what valkey-benchmark prints at the end of a run: requests, throughput and latencies. */
-export function parseBenchmarkOutput(text: string): {
-  requests: number;
-  throughput: number;
-  p50Us: number;
-  p99Us: number;
-  p999Us: number;
-  maxUs: number;
-} {
-  const done = /(\d+) requests completed in ([\d.]+) seconds/.exec(text);
-  const rps = /throughput summary: ([\d.]+) requests per second/.exec(text);
-  const summary = /avg\s+min\s+p50\s+p95\s+p99\s+max\s+([\d.\s]+)/.exec(text);
-  const [, , p50, , p99, max] = (summary?.[1] ?? '').trim().split(/\s+/).map(Number);
-  const steps = [...text.matchAll(/^([\d.]+)% <= ([\d.]+) milliseconds/gm)].map((m) => [
-    Number(m[1]),
-    Number(m[2]),
-  ]);
-  const p999 = steps.find(([percent]) => percent! >= 99.9)?.[1];
-  if (!done || !rps || p50 === undefined || p99 === undefined || max === undefined || p999 === undefined) {
-    throw new Error(`valkey-benchmark's output is not understood:\n${text.slice(-2000)}`);
-  }
-  return {
-    requests: Number(done[1]),
-    throughput: Number(rps[1]),
-    p50Us: p50 * 1000,
-    p99Us: p99 * 1000,
-    p999Us: p999 * 1000,
-    maxUs: max * 1000,
-  };
-}
-
-/**
- * Valkey's own generator. It ends the run itself at the first error reply. The server's CPU time is taken around
- * the whole process, so connecting is included; it takes whole seconds only, so the warm-up is kvasir-load's.
- */
-export class ValkeyBenchmark implements LoadGenerator {
-  readonly name = 'valkey-benchmark';
-
-  constructor(
-    private readonly path: string,
-    private readonly core: number,
-    private readonly own: OwnLoad,
-  ) {}
-
-  supports(r: LoadRequest): boolean {
-    return r.rate === undefined && benchmarkCommand(r.work.send) !== null;
-  }
-
-  async run(server: BenchServer, r: LoadRequest): Promise<Sample> {
-    const command = benchmarkCommand(r.work.send);
-    if (!command) throw new Error('valkey-benchmark cannot send this');
-    const { clients, pipeline, work, seed, warmup } = r;
-    const seconds = Math.max(1, Math.round(r.seconds));
-    const args = ['-c', this.core, this.path, '-p', server.port, '-c', clients, '-P', pipeline]
-      .concat(['-r', work.keyspace, '-d', work.valueSize, '--seed', seed, '--duration', seconds, '--'])
-      .map(String)
-      .concat(command);
-    if (warmup > 0) await this.own.run(server, { ...r, seconds: warmup, warmup: 0 });
-    const before = server.usage();
-    const started = performance.now();
-    const out = await capture('taskset', args);
-    const wallUs = (performance.now() - started) * 1000;
-    const after = server.usage();
-    const { requests, ...figures } = parseBenchmarkOutput(out);
-    return {
-      ...EMPTY_SAMPLE,
-      ...figures,
-      wallUs: 1e6 / figures.throughput,
-      cpuUs: (after.cpuUs - before.cpuUs) / requests,
-      waited: (after.waitedUs - before.waitedUs) / wallUs,
-    };
   }
 }
 

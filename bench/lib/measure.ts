@@ -1,17 +1,20 @@
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { METRIC_LABEL } from './comparison.js';
 import { type Dataset, fillSeconds } from './dataset.js';
 import { deadlines, hashNames, lateness, setFields } from './expiry.js';
 import { measureFragmentation, RECOVERY_SECONDS } from './fragmentation.js';
 import { type LoadGenerator, type LoadRequest, type OwnLoad, sampleOf } from './load.js';
 import { loadSeconds, watchTask } from './persistence.js';
-import { METRIC_LABEL, significant } from './report.js';
+import { significant } from './report.js';
 import { commandStats } from './resp.js';
 import { EMPTY_SAMPLE, type Sample, type ScenarioResult } from './results.js';
+import { inTurn } from './rounds.js';
 import {
   type CommandTimeScenario,
   type ExpiryScenario,
   type FragmentationScenario,
+  headlineOf,
   type LatencyScenario,
   type LoadScenario,
   type MemoryScenario,
@@ -21,6 +24,7 @@ import {
 } from './scenarios.js';
 import { BenchServer, type ServerProgram } from './server.js';
 import { compare } from './stats.js';
+import { benchmarkCommand, wholeSeconds } from './valkey-benchmark.js';
 
 export interface TimeSettings {
   rounds: number;
@@ -36,7 +40,10 @@ export interface MeasureSettings extends TimeSettings {
   /** `kvasir` first, then one or more builds of Valkey. */
   programs: ServerProgram[];
   own: OwnLoad;
-  load: LoadGenerator;
+  /** valkey-benchmark, unless it is missing or not wanted. */
+  benchmark: LoadGenerator | null;
+  /** The second peer of the headlines. */
+  redis: ServerProgram | null;
   progress(text: string): void;
 }
 
@@ -70,6 +77,7 @@ const LATENCY_TIMES = 3;
 
 /** How long each side is under load in a round. */
 function secondsOf(s: Timed, { seconds }: TimeSettings): number {
+  if (headlineOf(s) === 'valkey-benchmark') return wholeSeconds(seconds);
   if (s.kind === 'command') return seconds * 0.5;
   return s.kind === 'latency' ? seconds * LATENCY_TIMES : seconds;
 }
@@ -86,7 +94,7 @@ function groupKey(s: Scenario): string {
   if (s.kind === 'memory' || s.kind === 'fragmentation') return s.name;
   if (s.kind === 'expiry') return JSON.stringify([s.kind, s.hashes, s.fields]);
   if (s.kind === 'persistence') return JSON.stringify([s.kind, s.task, s.dataset.name]);
-  return JSON.stringify([s.dataset.name, s.serverArgs]);
+  return JSON.stringify([s.dataset.name, s.serverArgs, headlineOf(s) !== undefined]);
 }
 
 function groups(scenarios: readonly Scenario[]): Scenario[][] {
@@ -104,6 +112,7 @@ export function expectedSeconds(
   scenarios: readonly Scenario[],
   settings: TimeSettings,
   sides: number,
+  withRedis: boolean,
 ): number {
   const start = 0.5;
   let sum = 0;
@@ -117,9 +126,9 @@ export function expectedSeconds(
     else if (first.kind === 'persistence') side += TASK_LEAD_S + TASK_LOAD_S;
     for (const s of group) {
       if (s.kind === 'load' || s.kind === 'latency' || s.kind === 'command')
-        side += secondsOf(s, settings) + (s.kind === 'command' ? 0.1 : settings.warmup + 0.25);
+        side += secondsOf(s, settings) + (s.kind === 'command' ? 0.1 : settings.warmup + 0.1);
     }
-    sum += side * sides * roundsOf(first, settings.rounds);
+    sum += side * (sides + (withRedis && headlineOf(first) ? 1 : 0)) * roundsOf(first, settings.rounds);
   }
   return sum;
 }
@@ -140,11 +149,6 @@ async function fill(server: BenchServer, dataset: Dataset, own: OwnLoad): Promis
   const size = Number(await server.client.command('DBSIZE'));
   if (size !== dataset.keys)
     throw new Error(`${server.program.id} holds ${size} keys instead of ${dataset.keys}`);
-}
-
-/** The order of the sides turns round by round, so that neither always runs first. */
-function turn<T>(items: readonly T[], round: number): T[] {
-  return round % 2 === 0 ? [...items] : [...items].reverse();
 }
 
 class Measurement {
@@ -180,10 +184,10 @@ class Measurement {
   add(scenario: Scenario, id: string, sample: Sample): void {
     let sides = this.samples.get(scenario);
     if (!sides) {
-      sides = new Map(this.settings.programs.map((p) => [p.id, []]));
+      sides = new Map();
       this.samples.set(scenario, sides);
     }
-    sides.get(id)!.push(sample);
+    sides.set(id, [...(sides.get(id) ?? []), sample]);
   }
 
   /**
@@ -191,11 +195,11 @@ class Measurement {
    * on one side after the other, the sides not measured being stopped.
    */
   private async round(scenarios: readonly Timed[], round: number): Promise<void> {
-    const { programs, serverCore, own, progress } = this.settings;
+    const { programs, redis, serverCore, own, progress } = this.settings;
     const first = scenarios[0]!;
     const servers: BenchServer[] = [];
     try {
-      for (const program of turn(programs, round)) {
+      for (const program of inTurn(redis && headlineOf(first) ? [...programs, redis] : programs, round)) {
         progress(`round ${round + 1}: ${program.id}: ${first.dataset.name}`);
         const server = await BenchServer.start(program, serverCore, first.serverArgs);
         servers.push(server);
@@ -227,7 +231,7 @@ class Measurement {
 
   private async fragmentation(scenario: FragmentationScenario, round: number): Promise<void> {
     const { programs, serverCore, own, progress } = this.settings;
-    for (const program of turn(programs, round)) {
+    for (const program of inTurn(programs, round)) {
       const server = await BenchServer.start(program, serverCore, []);
       try {
         const residentMb = await measureFragmentation(scenario, server, own, progress);
@@ -240,7 +244,7 @@ class Measurement {
 
   private async memory(scenario: MemoryScenario, round: number): Promise<void> {
     const { programs, serverCore, own } = this.settings;
-    for (const program of turn(programs, round)) {
+    for (const program of inTurn(programs, round)) {
       const server = await BenchServer.start(program, serverCore, []);
       try {
         // A load of misses first, so that connections, buffers and warmed-up code are not charged to the keys.
@@ -267,7 +271,7 @@ class Measurement {
     const { work, clients, hashes, fields } = first;
     const request: LoadRequest = { work, clients, pipeline: 1, seconds, warmup, seed: round + 1 };
     // Valkey first in the first round, since its peak is the measure.
-    for (const program of turn([...programs].reverse(), round)) {
+    for (const program of inTurn([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${fields} fields in ${hashes} hashes`);
       const server = await BenchServer.start(program, serverCore, []);
       try {
@@ -298,7 +302,7 @@ class Measurement {
     const first = scenarios[0]!;
     const { task, work, clients } = first;
     // Valkey first in the first round, since its peak is the measure.
-    for (const program of turn([...programs].reverse(), round)) {
+    for (const program of inTurn([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${task}, ${first.dataset.name}`);
       const aof = task === 'load-aof' ? ['--appendonly', 'yes'] : [];
       // What works beside the server, a forked child or a thread, may have the other core: on the server's own a child
@@ -405,9 +409,9 @@ class Measurement {
   }
 
   generator(scenario: Scenario): LoadGenerator {
-    const { load, own } = this.settings;
-    if (scenario.kind !== 'load') return own;
-    return load.supports(requestOf(scenario, this.settings, 0)) ? load : own;
+    const { benchmark, own } = this.settings;
+    if (scenario.kind !== 'load' || benchmark === null || scenario.headline === own.name) return own;
+    return scenario.headline || benchmarkCommand(scenario.work.send) ? benchmark : own;
   }
 
   /** Half of what the fastest Valkey of these servers does. */

@@ -69,7 +69,7 @@ export function persistenceScenarios(keys: number): PersistenceScenario[] {
   return [...underLoad, ...loads];
 }
 
-/** Throughput with an append-only file, judged by the time a request takes. */
+/** Throughput with an append-only file. */
 export function appendOnlyScenarios(keys: number, valueSize: number): LoadScenario[] {
   return (['everysec', 'always'] as const).flatMap((policy) =>
     [1, 32].map(
@@ -78,8 +78,7 @@ export function appendOnlyScenarios(keys: number, valueSize: number): LoadScenar
         name: `aof-${policy}-p${pipeline}`,
         section: 'SET with an append-only file',
         title: `appendfsync ${policy}, depth ${pipeline}`,
-        target: 1,
-        metric: 'wallUs',
+        target: null,
         standard: true,
         work: { send: 'set', keyspace: keys, valueSize },
         clients: CLIENTS,

@@ -1,12 +1,11 @@
 /** The time to load a file that Redis 8.8 wrote, beside Redis itself. */
 import { readFileSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { ComparisonSettings } from './load.js';
+import type { ModeSettings } from './options.js';
 import { loadSeconds } from './persistence.js';
 import { keyCommands, SMALL_LIMITS } from './redis-dataset.js';
 import { provenance, publishTable } from './report.js';
-import { BenchServer, describeProgram, type ServerProgram } from './server.js';
+import { BenchServer, type ServerProgram } from './server.js';
 import { median } from './stats.js';
 
 const KEYS = 1_000_000;
@@ -21,14 +20,10 @@ async function writeDump(redis: ServerProgram, core: number): Promise<string> {
   return server.keepData();
 }
 
-export async function redisLoadBench({
-  programs,
-  cores: [core],
-  rounds,
-  folder,
-}: ComparisonSettings): Promise<void> {
-  const peer = process.env.REDIS_PEER || join(homedir(), '.cache', 'redis-peer');
-  const redis = describeProgram('redis', join(peer, 'bin', 'redis-server'));
+export async function redisLoadBench(
+  { programs, cores: [core], rounds, folder }: ModeSettings,
+  redis: ServerProgram,
+): Promise<void> {
   const sides = [programs[0]!, redis].map((program) => ({ program, seconds: [] as number[] }));
   const data = await writeDump(redis, core);
   try {

@@ -29,9 +29,12 @@ export class RespClient {
     socket.on('close', () => this.fail(new Error('the server closed the connection')));
   }
 
-  static open(port: number): Promise<RespClient> {
+  /** address: a port of this host, or the path of a Unix socket. */
+  static open(address: number | string): Promise<RespClient> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ host: '127.0.0.1', port, noDelay: true });
+      const socket = connect(
+        typeof address === 'string' ? { path: address } : { host: '127.0.0.1', port: address, noDelay: true },
+      );
       socket.once('error', reject);
       socket.once('connect', () => {
         socket.off('error', reject);

@@ -5,6 +5,7 @@ export interface Sample {
   /** CPU time of the server per request. */
   cpuUs: number | null;
   throughput: number | null;
+  meanUs: number | null;
   p50Us: number | null;
   p99Us: number | null;
   p999Us: number | null;
@@ -20,8 +21,8 @@ export interface Sample {
   replyBytes: number | null;
   /** Share of the measured time that the server was runnable but had no CPU: disturbance by others. */
   waited: number | null;
-  /** Time per request: what throughput comes to. */
-  wallUs: number | null;
+  /** CPU time of the server as a share of the measured time. */
+  busy: number | null;
   /** Of a task with the whole data set: how long it took, and memory beyond the data in percent of it. */
   taskSeconds: number | null;
   extraPercent: number | null;
@@ -29,28 +30,10 @@ export interface Sample {
   loadCpuUs: number | null;
 }
 
-export const SAMPLE_FIELDS = [
-  'cpuUs',
-  'throughput',
-  'p50Us',
-  'p99Us',
-  'p999Us',
-  'maxUs',
-  'commandUs',
-  'bytesPerKey',
-  'bytesPerElement',
-  'residentMb',
-  'replyBytes',
-  'waited',
-  'wallUs',
-  'taskSeconds',
-  'extraPercent',
-  'loadCpuUs',
-] as const satisfies readonly (keyof Sample)[];
-
 export const EMPTY_SAMPLE: Sample = {
   cpuUs: null,
   throughput: null,
+  meanUs: null,
   p50Us: null,
   p99Us: null,
   p999Us: null,
@@ -61,16 +44,15 @@ export const EMPTY_SAMPLE: Sample = {
   residentMb: null,
   replyBytes: null,
   waited: null,
-  wallUs: null,
+  busy: null,
   taskSeconds: null,
   extraPercent: null,
   loadCpuUs: null,
 };
 
-/** The number a scenario is judged by: the smaller, the better. */
+/** The number a scenario is judged by: the smaller, the better, except for throughput. */
 export type Metric =
-  | 'cpuUs'
-  | 'wallUs'
+  | 'throughput'
   | 'commandUs'
   | 'p99Us'
   | 'p999Us'
@@ -94,7 +76,7 @@ export interface ScenarioResult {
   load: string;
   /** Open loop: the rate all sides were given, requests a second. */
   rate: number | null;
-  /** The ratio this scenario is to stay at or below, if one is set. */
+  /** The worst acceptable ratio, if one is set. */
   target: number | null;
   kvasir: SideResult;
   /** The faster of the Valkey builds measured, by the median of the metric. */
@@ -102,6 +84,7 @@ export interface ScenarioResult {
   valkeyId: string;
   /** The slower builds, if several were measured. */
   others: Record<string, SideResult>;
+  redis: SideResult | null;
   /** Kvasir / Valkey of the medians, and the extremes of the rounds' own ratios. */
   ratio: number;
   ratioMin: number;
@@ -134,7 +117,7 @@ export interface BenchSettings {
 }
 
 export interface BenchResults {
-  format: 1;
+  format: 2;
   date: string;
   host: HostInfo;
   servers: { id: string; path: string; version: string }[];

@@ -20,3 +20,16 @@ export async function alternate<T>(sides: readonly AsyncGenerator<T, void>[]): P
     for (const side of sides) await side.return();
   }
 }
+
+/** Measures every side once per round. Returns the samples of each side. */
+export async function sampleRounds<Side, T>(
+  sides: readonly Side[],
+  rounds: number,
+  measure: (side: Side, round: number) => Promise<T>,
+): Promise<T[][]> {
+  const samples = sides.map((): T[] => []);
+  for (let round = 0; round < rounds; round++) {
+    for (const [i, side] of inTurn([...sides.entries()], round)) samples[i]!.push(await measure(side, round));
+  }
+  return samples;
+}

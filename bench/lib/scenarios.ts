@@ -3,12 +3,13 @@ import { commandTimeScenarios } from './command-times.js';
 import type { Dataset } from './dataset.js';
 import { expiryScenarios } from './expiry.js';
 import { fragmentationScenarios } from './fragmentation.js';
-import type { OwnLoad, Work } from './load.js';
+import { headlineScenarios } from './headlines.js';
+import type { GeneratorName, OwnLoad, Work } from './load.js';
 import { appendOnlyScenarios, persistenceScenarios } from './persistence.js';
 import type { Metric } from './results.js';
 import { scriptScenarios } from './scripts.js';
 import type { BenchServer } from './server.js';
-import { keyMemoryScenarios, stringScenarios, switchScenarios } from './strings.js';
+import { keyMemoryScenarios, stringScenarios } from './strings.js';
 
 interface Common {
   name: string;
@@ -19,10 +20,11 @@ interface Common {
   standard: boolean;
 }
 
-/** A closed loop at full speed, judged by the server's CPU time per request or by the time a request takes. */
+/** A closed loop at full speed, judged by requests a second and p99. */
 export interface LoadScenario extends Common {
   kind: 'load';
-  metric?: 'cpuUs' | 'wallUs';
+  /** A headline has a fixed load generator, and Redis as a second peer. */
+  headline?: GeneratorName;
   work: Work;
   clients: number;
   pipeline: number;
@@ -108,10 +110,14 @@ export type Scenario =
   | ExpiryScenario
   | PersistenceScenario;
 
+export function headlineOf(scenario: Scenario): GeneratorName | undefined {
+  return scenario.kind === 'load' ? scenario.headline : undefined;
+}
+
 export function metricOf(scenario: Scenario): Metric {
   switch (scenario.kind) {
     case 'load':
-      return scenario.metric ?? 'cpuUs';
+      return 'throughput';
     case 'latency':
       return 'p99Us';
     case 'command':
@@ -125,7 +131,6 @@ export interface ScenarioSettings {
   /** Keys of the scenarios that do not fix their number, and the size of their values. */
   keys: number;
   valueSize: number;
-  prefetchKeys: number;
   /** Keys of the data sets that are saved and loaded. */
   savedKeys: number;
   /** Seconds under load of each measurement, warm-up included: what is consumed must last as long. */
@@ -137,6 +142,7 @@ export interface ScenarioSettings {
 export function allScenarios(settings: ScenarioSettings): Scenario[] {
   const { keys, valueSize } = settings;
   return [
+    ...headlineScenarios(keys, valueSize),
     ...stringScenarios(keys, valueSize),
     ...collectionScenarios(settings),
     ...scriptScenarios(keys, valueSize),
@@ -147,7 +153,6 @@ export function allScenarios(settings: ScenarioSettings): Scenario[] {
     ...keyMemoryScenarios(),
     ...collectionMemoryScenarios(),
     ...fragmentationScenarios(),
-    ...switchScenarios(valueSize, settings.prefetchKeys),
   ];
 }
 

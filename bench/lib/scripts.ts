@@ -22,6 +22,7 @@ export function scriptScenarios(keys: number, valueSize: number): LoadScenario[]
   const common = {
     kind: 'load' as const,
     section: 'Scripts',
+    target: null,
     standard: true,
     serverArgs: [],
     dataset: withScripts(strings(keys, valueSize), [THREE_CALLS, LOOP]),
@@ -31,7 +32,6 @@ export function scriptScenarios(keys: number, valueSize: number): LoadScenario[]
       ...common,
       name: 'evalsha-3-p32',
       title: 'EVALSHA of three calls, pipeline depth 32',
-      target: 0.6,
       clients: 50,
       pipeline: 32,
       work: {
@@ -44,7 +44,6 @@ export function scriptScenarios(keys: number, valueSize: number): LoadScenario[]
       ...common,
       name: 'evalsha-loop',
       title: 'EVALSHA of a million turns of a loop',
-      target: 0.2,
       clients: 2,
       pipeline: 1,
       work: { send: ['EVALSHA', digest(LOOP), '0'], keyspace: 1, valueSize: 0 },

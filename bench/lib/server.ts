@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,20 +46,26 @@ export class BenchServer {
     readonly client: RespClient,
   ) {}
 
-  /** core: or several, as taskset takes them. data: a folder with what it is to load, which is its own from now on. */
+  /**
+   * core: or several, as taskset takes them. data: a folder with what it is to load, which is its own from now on.
+   * namespace: a command prefix that enters a network namespace; `client` then uses a Unix socket.
+   */
   static async start(
     program: ServerProgram,
     core: number | string,
     args: readonly string[],
     data?: string,
+    namespace: readonly string[] = [],
   ): Promise<BenchServer> {
     const folder = data ?? mkdtempSync(join(tmpdir(), 'kvasir-bench-'));
     const port = await freePort();
     const log = join(folder, 'log');
+    const socket = namespace.length > 0 ? join(folder, 'socket') : null;
     const fd = openSync(log, 'w');
     const child = spawn(
       'taskset',
-      ['-c', String(core), program.path, '--port', String(port), '--bind', '127.0.0.1', '--dir', folder]
+      ['-c', String(core), ...namespace, program.path, '--port', String(port), '--dir', folder]
+        .concat(socket === null ? ['--bind', '127.0.0.1'] : ['--unixsocket', socket])
         .concat(['--save', '', '--appendonly', 'no', '--maxclients', '4000'])
         .concat(args),
       { stdio: ['ignore', fd, fd] },
@@ -76,7 +82,7 @@ export class BenchServer {
     try {
       while (true) {
         if (died !== null) throw new Error(died);
-        const client = await RespClient.open(port).catch(() => null);
+        const client = await RespClient.open(socket ?? port).catch(() => null);
         if (client && (await client.command('PING').catch(() => '')) === 'PONG') {
           const pid = Number(infoField(await client.command('INFO', 'server'), 'process_id') ?? child.pid);
           const server = new BenchServer(program, port, pid, child, folder, client);
@@ -105,6 +111,12 @@ export class BenchServer {
     process.kill(this.pid, 'SIGCONT');
   }
 
+  /** Gives the main thread one core, and all other threads another. */
+  pinThreads(mainCore: number, otherCore: number): void {
+    execFileSync('taskset', ['-a', '-cp', `${otherCore}`, `${this.pid}`]);
+    execFileSync('taskset', ['-cp', `${mainCore}`, `${this.pid}`]);
+  }
+
   /** Resident memory in bytes. */
   residentBytes(): number {
     const match = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${this.pid}/status`, 'utf8'));
@@ -124,11 +136,14 @@ export class BenchServer {
     return last;
   }
 
-  /** CPU time and time spent waiting for a CPU so far, of all live threads, in microseconds. */
-  usage(): { cpuUs: number; waitedUs: number } {
+  /** CPU time and time spent waiting for a CPU so far, by default of all live threads, in microseconds. */
+  usage(threads: readonly string[] = readdirSync(`/proc/${this.pid}/task`)): {
+    cpuUs: number;
+    waitedUs: number;
+  } {
     let cpu = 0;
     let waited = 0;
-    for (const task of readdirSync(`/proc/${this.pid}/task`)) {
+    for (const task of threads) {
       const [ran, wait] = readFileSync(`/proc/${this.pid}/task/${task}/schedstat`, 'utf8').split(' ');
       cpu += Number(ran);
       waited += Number(wait);

@@ -1,11 +1,4 @@
-import {
-  EMPTY_SAMPLE,
-  type Metric,
-  SAMPLE_FIELDS,
-  type Sample,
-  type ScenarioResult,
-  type SideResult,
-} from './results.js';
+import { EMPTY_SAMPLE, type Metric, type Sample, type ScenarioResult, type SideResult } from './results.js';
 
 /** Samples further apart than this share of their median make a scenario count as noisy. */
 export const NOISY_SPREAD = 0.15;
@@ -23,7 +16,7 @@ export function median(values: readonly number[]): number {
 /** The median of every field by itself; null where a field was not measured. */
 export function medianSample(samples: readonly Sample[]): Sample {
   const out: Sample = { ...EMPTY_SAMPLE };
-  for (const field of SAMPLE_FIELDS) {
+  for (const field of Object.keys(out) as (keyof Sample)[]) {
     const values = samples.map((s) => s[field]).filter((v) => v !== null);
     if (values.length > 0) out[field] = median(values);
   }
@@ -44,7 +37,7 @@ function spreadOf(side: SideResult, metric: Metric): number {
 
 /**
  * Judges one scenario: `samples` holds the rounds of each server, in the same order, under `kvasir` and one or
- * more other names; the other with the smallest median is what Kvasir is compared with.
+ * more other names; apart from `redis`, the one with the best median counts as Valkey.
  */
 export function compare(
   scenario: Pick<ScenarioResult, 'name' | 'section' | 'title' | 'metric' | 'load' | 'rate' | 'target'>,
@@ -56,7 +49,10 @@ export function compare(
   const kvasir = sides.get('kvasir');
   if (!kvasir) throw new Error('Kvasir was not measured');
   sides.delete('kvasir');
+  const redis = sides.get('redis') ?? null;
+  sides.delete('redis');
   const ranked = [...sides].sort((a, b) => required(a[1].median, metric) - required(b[1].median, metric));
+  if (metric === 'throughput') ranked.reverse();
   const best = ranked[0];
   if (!best) throw new Error('nothing was measured to compare with');
   const [valkeyId, valkey] = best;
@@ -68,6 +64,7 @@ export function compare(
     kvasir,
     valkey,
     valkeyId,
+    redis,
     others: Object.fromEntries(ranked.slice(1)),
     ratio: required(kvasir.median, metric) / required(valkey.median, metric),
     ratioMin: Math.min(...perRound),
@@ -75,4 +72,24 @@ export function compare(
     spread,
     noisy: spread > NOISY_SPREAD || waited > NOISY_WAIT,
   };
+}
+
+/** Judges a row of a separate benchmark by its throughput. `samples` is in the order of `programs`. */
+export function compareRates(
+  title: string,
+  programs: readonly { id: string }[],
+  samples: readonly Sample[][],
+): ScenarioResult {
+  return compare(
+    {
+      name: title,
+      section: '',
+      title,
+      metric: 'throughput',
+      load: 'valkey-benchmark',
+      rate: null,
+      target: null,
+    },
+    new Map(samples.map((list, i) => [programs[i]!.id, list])),
+  );
 }

@@ -15,12 +15,10 @@ const SIZES: { label: string; text: string; bytes: number }[] = [
 /** Large values: about this much data in all, so that it does not fit the CPU's caches. */
 const LARGE_DATASET_BYTES = 160 << 20;
 
-/** The target ratio of CPU time, if the scenario has one. */
-function loadTarget(command: CommandName, clients: number, pipeline: number): number | null {
-  if (pipeline === 1) return command === 'get' || command === 'set' ? 0.93 : null;
-  if (clients !== 50 || pipeline < 32) return null;
-  if (command === 'get') return 0.7;
-  return command === 'set' || command === 'incr' ? 0.6 : null;
+/** The standard part of the grid, which leaves out what the headlines measure. */
+function isStandard(command: CommandName, clients: number, pipeline: number): boolean {
+  if (command === 'incr') return clients === 50 && pipeline >= 32;
+  return (command === 'get' || command === 'set') && pipeline === (clients === 50 ? 64 : 1);
 }
 
 function pipelineScenarios(keys: number, valueSize: number): LoadScenario[] {
@@ -28,14 +26,13 @@ function pipelineScenarios(keys: number, valueSize: number): LoadScenario[] {
   for (const pipeline of [1, 16, 32, 64]) {
     for (const clients of [50, 1000]) {
       for (const command of Object.keys(COMMANDS) as CommandName[]) {
-        const target = loadTarget(command, clients, pipeline);
         list.push({
           kind: 'load',
           name: `${command}-c${clients}-p${pipeline}`,
           section: pipeline === 1 ? 'Without pipelining' : `Pipeline depth ${pipeline}`,
           title: `${command === 'mixed' ? '80 % GET, 20 % SET' : command === 'mset' ? 'MSET, 10 keys' : command.toUpperCase()}, ${clients} clients`,
-          target,
-          standard: target !== null,
+          target: null,
+          standard: isStandard(command, clients, pipeline),
           work: { send: COMMANDS[command], keyspace: keys, valueSize },
           clients,
           pipeline,
@@ -61,7 +58,7 @@ function sizeScenarios(keys: number): LoadScenario[] {
         name: `${command}-${label}`,
         section: 'Size of values',
         title: `${command.toUpperCase()}, values of ${text}`,
-        target: bytes < 16384 ? null : bytes < 1048576 ? 0.9 : 1,
+        target: null,
         standard: bytes >= 16384,
         work: { send: command, keyspace: count, valueSize: bytes },
         clients: 50,
@@ -71,53 +68,6 @@ function sizeScenarios(keys: number): LoadScenario[] {
       };
     }),
   );
-}
-
-/** The same load with a feature of both servers as it is by default, then switched off. */
-export function switchScenarios(valueSize: number, prefetchKeys: number): LoadScenario[] {
-  const list: LoadScenario[] = [];
-  for (const [state, serverArgs] of [
-    ['on', []],
-    ['off', ['--prefetch-batch-max-size', '0']],
-  ] as const) {
-    for (const command of ['get', 'set'] as const) {
-      list.push({
-        kind: 'load',
-        name: `prefetch-${command}-${state}`,
-        section: 'Prefetching, 10 M keys, depth 32',
-        title: `${command.toUpperCase()}, prefetch ${state}`,
-        target: null,
-        standard: false,
-        work: { send: command, keyspace: prefetchKeys, valueSize },
-        clients: 50,
-        pipeline: 32,
-        dataset: strings(prefetchKeys, valueSize),
-        serverArgs: [...serverArgs],
-      });
-    }
-  }
-  for (const { label, text, bytes } of SIZES.filter((s) => s.bytes >= 16384)) {
-    const count = sizedKeys(bytes, Number.POSITIVE_INFINITY);
-    for (const [state, serverArgs] of [
-      ['on', []],
-      ['off', ['--min-string-size-avoid-copy-reply', '0']],
-    ] as const) {
-      list.push({
-        kind: 'load',
-        name: `references-${label}-${state}`,
-        section: 'Reference replies',
-        title: `GET of ${text}, ${state === 'on' ? 'by reference' : 'copied'}`,
-        target: null,
-        standard: false,
-        work: { send: 'get', keyspace: count, valueSize: bytes },
-        clients: 50,
-        pipeline: 1,
-        dataset: strings(count, bytes),
-        serverArgs: [...serverArgs],
-      });
-    }
-  }
-  return list;
 }
 
 function latencyScenarios(keys: number, valueSize: number): LatencyScenario[] {

@@ -1,16 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { HEADLINES, svgChart } from '../../bench/lib/chart.js';
+import { svgChart } from '../../bench/lib/chart.js';
+import { comparisonTable, meets } from '../../bench/lib/comparison.js';
 import { fillSeconds, numbered } from '../../bench/lib/dataset.js';
 import { deadlines, lateness } from '../../bench/lib/expiry.js';
-import { benchmarkCommand, parseBenchmarkOutput } from '../../bench/lib/load.js';
+import { CHART_ROWS, headlineName } from '../../bench/lib/headlines.js';
 import { expectedSeconds } from '../../bench/lib/measure.js';
-import { alignedTable, markdownReport, meets, significant, textReport } from '../../bench/lib/report.js';
+import { markdownReport, textReport } from '../../bench/lib/page.js';
+import { alignedTable, significant } from '../../bench/lib/report.js';
 import { commandStats, infoField } from '../../bench/lib/resp.js';
 import { type BenchResults, EMPTY_SAMPLE, type Sample } from '../../bench/lib/results.js';
 import { allScenarios, selectScenarios } from '../../bench/lib/scenarios.js';
 import { compare, median, medianSample } from '../../bench/lib/stats.js';
+import { benchmarkCommand, parseBenchmarkOutput } from '../../bench/lib/valkey-benchmark.js';
 
-const sample = (cpuUs: number, throughput = 1000, waited = 0): Sample => ({
+const sample = (cpuUs: number, throughput = 1e6 / cpuUs, waited = 0): Sample => ({
   ...EMPTY_SAMPLE,
   cpuUs,
   throughput,
@@ -19,21 +22,25 @@ const sample = (cpuUs: number, throughput = 1000, waited = 0): Sample => ({
   p999Us: 300,
   maxUs: 400,
   waited,
+  busy: 0.9,
+  residentMb: 70,
 });
 
 const about = {
   name: 'get-c50-p1',
   section: 'Without pipelining',
   title: 'GET, 50 clients',
-  metric: 'cpuUs',
+  metric: 'throughput',
   load: 'kvasir-load',
   rate: null,
-  target: 0.93,
+  target: 2.5,
 } as const;
+
+const TITLES = ['Without pipelining', 'Memory per key'];
 
 function fixedResults(): BenchResults {
   return {
-    format: 1,
+    format: 2,
     date: '2026-01-02',
     host: { cpu: 'Test <CPU>', cores: 2, memoryGb: 8, kernel: '6.1', node: '20.0.0', loadAverage: 0.1 },
     servers: [
@@ -54,8 +61,8 @@ function fixedResults(): BenchResults {
       compare(
         about,
         new Map([
-          ['kvasir', [sample(8, 120_000), sample(8.1), sample(7.9)]],
-          ['valkey', [sample(10, 100_000), sample(10.1), sample(9.9)]],
+          ['kvasir', [sample(8), sample(8.1), sample(7.9)]],
+          ['valkey', [sample(10), sample(10.1), sample(9.9)]],
         ]),
       ),
       compare(
@@ -91,16 +98,17 @@ describe('statistics', () => {
     const result = compare(
       about,
       new Map([
-        ['kvasir', [sample(4), sample(5), sample(6)]],
+        ['kvasir', [sample(4), sample(5), sample(8)]],
+        ['redis', [sample(1), sample(1), sample(1)]],
         ['valkey', [sample(20), sample(20), sample(20)]],
         ['valkey2', [sample(10), sample(10), sample(10)]],
       ]),
     );
     expect(result.valkeyId).toBe('valkey2');
-    expect(result.ratio).toBe(0.5);
-    expect([result.ratioMin, result.ratioMax]).toEqual([0.4, 0.6]);
+    expect(result.ratio).toBe(2);
+    expect([result.ratioMin, result.ratioMax]).toEqual([1.25, 2.5]);
     expect(Object.keys(result.others)).toEqual(['valkey']);
-    expect(result.spread).toBeCloseTo(0.4);
+    expect(result.spread).toBeCloseTo(0.625);
     expect(result.noisy).toBe(true);
   });
 
@@ -118,7 +126,7 @@ describe('statistics', () => {
       ['kvasir', [EMPTY_SAMPLE]],
       ['valkey', [sample(1)]],
     ]);
-    expect(() => compare(about, sides)).toThrow('cpuUs');
+    expect(() => compare(about, sides)).toThrow('throughput');
     expect(() => compare(about, new Map([['kvasir', [sample(1)]]]))).toThrow('nothing');
   });
 });
@@ -136,46 +144,46 @@ describe('reports', () => {
   });
 
   it('judges a target by the printed ratio', () => {
-    expect(meets(1.004, 1)).toBe(true);
-    expect(meets(1.006, 1)).toBe(false);
-    expect(meets(0.93, 0.93)).toBe(true);
+    expect([1.004, 1.006].map((ratio) => meets('p99Us', ratio, 1))).toEqual([true, false]);
+    expect([0.996, 0.994].map((ratio) => meets('throughput', ratio, 1))).toEqual([true, false]);
   });
 
-  it('aligns columns under their headings, whatever the width of a heading row', () => {
-    const table = alignedTable(
-      ['a', 'number'],
-      [['one very long section heading'], ['x', '1'], ['longer', '22']],
-    );
-    expect(table.split('\n')).toEqual([
-      'a       number',
-      '──────────────',
-      'one very long section heading',
-      'x            1',
-      'longer      22',
+  it('aligns columns under their headings, and drops empty ones', () => {
+    const table = alignedTable([
+      { a: 'x', empty: '', number: '1' },
+      { a: 'longer', empty: '', number: '22' },
     ]);
+    expect(table.split('\n')).toEqual(['a       number', 'x            1', 'longer      22']);
   });
 
-  it('puts ratio, range, target and both sides into one row', () => {
+  it('leads a row with the ratios of throughput and p99', () => {
     const lines = textReport(fixedResults()).split('\n');
-    const row = lines.find((l) => l.includes('GET, 50 clients'))!;
-    expect(row.trim().split(/ {2,}/)).toEqual([
-      'GET, 50 clients',
-      '1.00 / 1.00',
-      '200 / 200',
-      'CPU µs/req',
-      '8.00',
-      '10.0',
-      '0.80',
-      '0.80..0.80',
-      '0.93 met',
-      '100 / 100',
-      '300 / 300',
+    const cells = (text: string) => lines.find((l) => l.includes(text))!.replace(/ {2,}/g, '; ');
+    expect(cells('GET, 50')).toBe(
+      'GET, 50 clients; 1.25; 1.00; 125 / 100; 200 / 200; 8.00 / 10.0; 70.0 / 70.0; 90.0 / 90.0; 1.25..1.25; 2.50 missed',
+    );
+    expect(cells('B/key')).toBe('1 M | keys; B/key; 90.0 / 60.0; ▼ 1.50; 1.50..1.50; 1.00 missed');
+  });
+
+  it('marks and lists the losses to each peer, whatever the CPU time', () => {
+    const table = (valkey: Sample, redis: Sample) =>
+      comparisonTable([
+        compare(
+          about,
+          new Map(Object.entries({ kvasir: [sample(1, 900)], valkey: [valkey], redis: [redis] })),
+        ),
+      ]);
+    const lost = table(sample(5, 1000), { ...sample(5, 450), p99Us: 100 });
+    expect(lost).toContain('| GET, 50 clients | ▼ 0.90 | 1.00 | 2.00 | ▼ 2.00 |');
+    expect(lost.split('\n').slice(-2)).toEqual([
+      '- GET, 50 clients, to Valkey: req/s 900 against 1000',
+      '- GET, 50 clients, to Redis: p99 µs 200 against 100',
     ]);
-    expect(lines.find((l) => l.includes('B/key'))).toContain('1.50..1.50  1.00 missed');
+    expect(table(sample(0.5, 900), sample(0.5, 800))).not.toMatch(/▼|loses/);
   });
 
   it('writes Markdown tables whose cells cannot break them', () => {
-    const markdown = markdownReport(fixedResults());
+    const markdown = markdownReport(fixedResults(), TITLES);
     const row = markdown.split('\n').find((l) => l.includes('B/key'))!;
     expect(row).toContain('1 M \\| keys');
     const header = markdown.split('\n').findLast((l) => l.startsWith('| Scenario'))!;
@@ -183,21 +191,25 @@ describe('reports', () => {
     expect(bars(row)).toBe(bars(header));
   });
 
-  it('replaces the sections that were measured again, and keeps the others', () => {
+  it('replaces the sections that were measured again, keeps the others, and drops retired ones', () => {
     const first = fixedResults();
-    const page = markdownReport(first);
-    expect(markdownReport(first, page)).toBe(page);
+    const page = markdownReport(first, TITLES);
+    expect(markdownReport(first, TITLES, `${page}\n## Retired\n\nold\n`)).toBe(page);
     const second = { ...first, date: '2026-03-04', scenarios: first.scenarios.slice(0, 1) };
-    expect(markdownReport(second, page)).toBe(page.replace('2026-01-02', '2026-03-04'));
+    expect(markdownReport(second, TITLES, page)).toBe(page.replace('2026-01-02', '2026-03-04'));
   });
 
   it('draws bars in proportion to throughput, for a run with all headline scenarios', () => {
     expect(svgChart(fixedResults())).toBeNull();
-    const sides = new Map(Object.entries({ kvasir: [sample(1, 3000)], valkey: [sample(1, 2000)] }));
-    const scenarios = Object.keys(HEADLINES).map((name) => compare({ ...about, name }, sides));
+    const sides = new Map(
+      Object.entries({ kvasir: [sample(1, 3000)], valkey: [sample(1, 2000)], redis: [sample(1, 1000)] }),
+    );
+    const scenarios = CHART_ROWS.map((row) =>
+      compare({ ...about, name: headlineName(row, 'kvasir-load') }, sides),
+    );
     const svg = svgChart({ ...fixedResults(), scenarios })!;
     const bars = [...svg.matchAll(/<rect x=.* width="([\d.]+)"/g)].map((m) => Number(m[1]));
-    expect(bars).toHaveLength(2 * scenarios.length);
+    expect(bars).toHaveLength(3 * scenarios.length);
     expect(bars[0]! / bars[1]!).toBeCloseTo(1.5, 2);
     expect(svg).toContain('Test &lt;CPU&gt;');
   });
@@ -207,7 +219,6 @@ describe('scenarios', () => {
   const all = allScenarios({
     keys: 1000,
     valueSize: 64,
-    prefetchKeys: 5000,
     savedKeys: 1000,
     loadSeconds: 2,
     avx512: true,
@@ -226,7 +237,7 @@ describe('scenarios', () => {
     }
   });
 
-  it('measure every command that has a target, at both depths', () => {
+  it('measure the common commands by default, at both depths', () => {
     const standard = new Map(select({}).map((s) => [s.name, s.target]));
     const commands = [
       'lpush',
@@ -242,11 +253,7 @@ describe('scenarios', () => {
       .concat(['zadd', 'zrange-100', 'zrangebyscore-100', 'zrank', 'xadd', 'xrange-100', 'xreadgroup'])
       .concat(['publish', 'multi-10']);
     for (const command of commands) {
-      expect([command, standard.get(`${command}-p1`), standard.get(`${command}-p32`)]).toEqual([
-        command,
-        0.95,
-        0.75,
-      ]);
+      for (const depth of [1, 32]) expect([...standard.keys()]).toContain(`${command}-p${depth}`);
     }
     for (const [command, target] of [
       ['bitcount-64k', 0.5],
@@ -269,7 +276,6 @@ describe('scenarios', () => {
     const plain = allScenarios({
       keys: 1,
       valueSize: 1,
-      prefetchKeys: 1,
       savedKeys: 1,
       loadSeconds: 1,
       avx512: false,
@@ -278,24 +284,29 @@ describe('scenarios', () => {
     expect(plain.find((s) => s.name === 'bitcount-64k-avx2')!.target).toBe(1);
   });
 
-  it('run by default only where a target is set, in less than 30 minutes', () => {
+  it('run by default in less than 30 minutes, and 10 more for the headlines', () => {
     const standard = select({});
-    expect(standard.every((s) => s.target !== null)).toBe(true);
     expect(standard.filter((s) => s.kind === 'memory')).toHaveLength(26);
     expect(select({ full: true })).toHaveLength(all.length);
     const defaults = { rounds: 5, seconds: 1, warmup: 0.25, expirySeconds: 60 };
     const full = allScenarios({
       keys: 1e6,
       valueSize: 64,
-      prefetchKeys: 1e7,
       savedKeys: 5e6,
       loadSeconds: 1.25,
       avx512: true,
     });
-    const seconds = expectedSeconds(selectScenarios(full, { full: false }), defaults, 2);
-    expect(seconds).toBeLessThan(30 * 60);
+    const seconds = expectedSeconds(selectScenarios(full, { full: false }), defaults, 2, true);
+    const headlines = expectedSeconds(
+      selectScenarios(full, { section: 'headlines', full: false }),
+      defaults,
+      2,
+      true,
+    );
+    expect(headlines).toBeLessThan(10 * 60);
+    expect(seconds - headlines).toBeLessThan(30 * 60);
     expect(
-      expectedSeconds(selectScenarios(full, { full: false }), { ...defaults, rounds: 10 }, 2),
+      expectedSeconds(selectScenarios(full, { full: false }), { ...defaults, rounds: 10 }, 2, true),
     ).toBeGreaterThan(seconds * 1.5);
   });
 
@@ -337,14 +348,19 @@ describe('scenarios', () => {
     }
   });
 
-  it('switch one option and nothing else', () => {
-    for (const on of all.filter((s) => s.name.endsWith('-on'))) {
-      const off = all.find((s) => s.name === on.name.replace(/-on$/, '-off'))!;
-      expect(on.kind === 'load' && on.serverArgs).toEqual([]);
-      expect(off.kind === 'load' && off.serverArgs.length).toBe(2);
-      const plain = (s: object) => ({ ...s, name: '', title: '', serverArgs: [] });
-      expect(plain(off)).toEqual(plain(on));
-    }
+  it('give both load generators the same headlines', () => {
+    const rows = (generator: string) =>
+      select({ section: `headlines with ${generator}` }).map((s) => ({
+        ...s,
+        name: '',
+        section: '',
+        headline: '',
+      }));
+    expect(rows('kvasir-load')).toHaveLength(12);
+    expect(rows('kvasir-load')).toEqual(rows('valkey-benchmark'));
+    expect(select({ only: CHART_ROWS.map((row) => headlineName(row, 'kvasir-load')).join() })).toHaveLength(
+      4,
+    );
   });
 });
 

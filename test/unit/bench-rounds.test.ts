@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { alternate } from '../../bench/lib/rounds.js';
+import { alternate, sampleRounds } from '../../bench/lib/rounds.js';
 
 async function* side(log: string[], name: string, rounds: number, fails = false) {
   try {
@@ -12,6 +12,14 @@ async function* side(log: string[], name: string, rounds: number, fails = false)
     log.push(`/${name}`);
   }
 }
+
+it('keeps samples with their side when the order turns', async () => {
+  let turn = 0;
+  expect(await sampleRounds(['a', 'b'], 2, async (name) => name + turn++)).toEqual([
+    ['a0', 'a3'],
+    ['b1', 'b2'],
+  ]);
+});
 
 it('alternates, and goes on when one side ends early', async () => {
   const log: string[] = [];

@@ -1,9 +1,12 @@
 import { connect } from 'node:net';
-import type { ComparisonSettings } from '../load.js';
+import type { ModeSettings } from '../options.js';
 import { encode } from '../resp.js';
 import type { BenchServer, ServerProgram } from '../server.js';
 
-export type CostSettings = Omit<ComparisonSettings, 'benchmark'>;
+export type CostSettings = Pick<
+  ModeSettings,
+  'programs' | 'cores' | 'only' | 'rounds' | 'seconds' | 'folder'
+>;
 export type Command = readonly string[];
 
 /** The running servers of one workload. */

@@ -5,7 +5,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { provenance } from '../report.js';
+import { ratioCell } from '../comparison.js';
+import { markdownTable, provenance } from '../report.js';
 import { alternate } from '../rounds.js';
 import { named } from '../scenarios.js';
 import type { ServerProgram } from '../server.js';
@@ -132,6 +133,26 @@ function row(scenario: Scenario, id: string, tries: readonly Try[]): string {
   return `| ${cells.join(' | ')} |`;
 }
 
+/** Kvasir's medians over those of a peer. */
+function ratios(title: string, ours: readonly Try[], theirs: readonly Try[]): Record<string, string> {
+  const ratio = (of: (one: Try) => number | null): number | null => {
+    const [a, b] = [ours.flatMap((one) => of(one) ?? []), theirs.flatMap((one) => of(one) ?? [])];
+    return a.length > 0 && b.length > 0 ? median(a) / median(b) : null;
+  };
+  return {
+    'Kvasir ÷ Valkey (▼: Kvasir loses)': title,
+    'writes/s': ratioCell('throughput', ratio(writesPerSecond)),
+    p99: ratioCell(
+      'p99Us',
+      ratio(({ p99Ms }) => p99Ms),
+    ),
+    duration: ratioCell(
+      'taskSeconds',
+      ratio(({ ms }) => ms),
+    ),
+  };
+}
+
 export async function migrationBench(settings: {
   programs: readonly ServerProgram[];
   cores: [number, number];
@@ -143,11 +164,13 @@ export async function migrationBench(settings: {
   const { programs, cores, only, tries, rounds, folder } = settings;
   const chosen = named(scenarios(tries, rounds), only);
   const rows: string[] = [];
+  const summary: Record<string, string>[] = [];
   const results: { scenario: Scenario; server: string; tries: Try[] }[] = [];
   for (const scenario of chosen) {
     process.stderr.write(`${scenario.title}\n`);
     const say = (text: string) => process.stderr.write(`  ${text}\n`);
     const lists = await alternate(programs.map((program) => measure(program, scenario, cores, say)));
+    summary.push(ratios(scenario.title, lists[0]!, lists[1]!));
     for (const [i, program] of programs.entries()) {
       const list = lists[i]!;
       results.push({ scenario, server: program.version, tries: list });
@@ -157,8 +180,10 @@ export async function migrationBench(settings: {
   const text = [
     `# ${MOVING_SLOTS} slots move while they are written to`,
     '',
-    `${provenance('--migration')}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
+    `${provenance(`--migration --rounds ${rounds} --tries ${tries}`)}; the source on core ${cores[0]}, the target and the writers on core ${cores[1]}. ` +
       `Medians (range) of tries that alternate between the servers. Writers: ${CONNECTIONS} connections, SET to keys of these slots.`,
+    '',
+    markdownTable(summary),
     '',
     '| scenario | server | ms | p99 ms | longest gap ms | writes/s | completed | acknowledged writes lost |',
     '|---|---|---:|---:|---:|---:|---:|---:|',

@@ -1,0 +1,47 @@
+/** The benchmarks that run in place of the scenarios, each with a page of its own. */
+import { accessBench } from './access.js';
+import { clusterBench } from './cluster.js';
+import { consoleBench } from './console.js';
+import { costsBench } from './costs/main.js';
+import { sweepBench } from './costs/sweep.js';
+import { featuresBench } from './features/main.js';
+import { migrationBench } from './migration/main.js';
+import type { Flags, ModeName, ModeSettings, Settings } from './options.js';
+import { requireBenchmark, secondPeer } from './programs.js';
+import { redisLoadBench } from './redis-load.js';
+import { threadsBench } from './threads.js';
+import { wholeSeconds } from './valkey-benchmark.js';
+
+interface Mode {
+  run(settings: ModeSettings, flags: Flags): Promise<void>;
+  /** A rough duration of all rows beside one peer: the set-up, and the runs of each round. */
+  seconds(settings: Settings): number;
+}
+
+export const MODES: Readonly<Record<ModeName, Mode>> = {
+  features: { run: featuresBench, seconds: (s) => 26 + s.rounds * (12 + 26 * (s.seconds + s.warmup)) },
+  threads: { run: threadsBench, seconds: (s) => 15 + s.rounds * 8 * (s.seconds + s.warmup) },
+  migration: {
+    run: migrationBench,
+    seconds: (s) => 100 + s.rounds * 130 + s.tries * 55 + Math.min(s.tries, 5) * 60,
+  },
+  cluster: {
+    run: (s) => clusterBench(s, requireBenchmark(s)),
+    seconds: (s) => 50 + s.rounds * 34 * wholeSeconds(s.seconds),
+  },
+  access: {
+    run: (s) => accessBench(s, requireBenchmark(s)),
+    seconds: (s) => 5 + s.rounds * (10 + 12 * wholeSeconds(s.seconds)),
+  },
+  console: { run: consoleBench, seconds: (s) => 55 + s.rounds * 81 },
+  redis: {
+    run(settings, flags) {
+      const redis = secondPeer(flags['redis-server']);
+      if (redis === null) throw new Error('--redis needs a Redis server');
+      return redisLoadBench(settings, redis);
+    },
+    seconds: (s) => 30 + s.rounds * 6,
+  },
+  costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
+  sweep: { run: sweepBench, seconds: (s) => 10 + s.rounds * 20 * s.seconds },
+};

@@ -1,0 +1,148 @@
+/** The benchmark's command line. */
+import { parseArgs } from 'node:util';
+import type { OwnLoad } from './load.js';
+import type { BenchSettings } from './results.js';
+import type { ServerProgram } from './server.js';
+
+export const USAGE = `Usage: npm run bench -- [options]
+
+Compares Kvasir with Valkey: the server on one core, the load on another, alternating.
+
+  --quick            build, then measure the README's chart alone, in three short rounds
+  --only NAMES       comma-separated scenario names, * for anything
+  --section NAMES    comma-separated prefixes of section titles, such as lists,sets
+  --full             every scenario, not only the standard ones
+  --list             show the scenarios and modes, how long they take, and exit
+  --kvasir PATH      Kvasir's server (bin/kvasir-server)
+  --valkey PATH      Valkey's server (from $VALKEY_PEER/bin, PATH or ~/.cache/valkey-peer/bin; installed if missing)
+  --valkey2 PATH     another build of Valkey: the faster of the two counts
+  --redis-server PATH  the headlines' second peer, or none (from $REDIS_PEER/bin or ~/.cache/redis-peer/bin; installed if missing)
+  --load NAME        valkey-benchmark (the default where there is one) or own; without this option, headlines run with both
+  --rounds N         alternating rounds (5)
+  --seconds S        measured time of each run (1); valkey-benchmark rounds it to whole seconds
+  --warmup S         unmeasured time before each run (0.25)
+  --expiry-seconds S period over which hash fields expire (60)
+  --keys N           default number of keys (1000000)
+  --saved-keys N     keys of the data sets that are saved, loaded and prefetched (5000000)
+  --value-size N     default value size in bytes (64)
+  --server-core N    CPU of the server (0)
+  --load-core N      CPU of the load generator (1)
+  --features         measure prefetch, zero-copy replies, SIMD and Multipath TCP on and off instead
+  --threads          measure the main thread's busy time with and without I/O threads instead
+  --migration        measure slot migration under load instead
+  --tries N          migrations per write rate (20)
+  --cluster          measure cluster mode instead
+  --access           measure TLS, ACL rules and functions instead
+  --console          measure the cost of an open console and of scrapes instead, with --saved-keys keys
+  --redis            measure the loading of a Redis 8.8 file beside Redis instead
+  --costs            measure INFO, cluster commands, the bus and Lua instead
+  --sweep            measure the time inside each command instead
+  --results FOLDER   folder whose results are overwritten (bench/results)
+`;
+
+const MODES = [
+  'features',
+  'threads',
+  'migration',
+  'cluster',
+  'access',
+  'console',
+  'redis',
+  'costs',
+  'sweep',
+] as const;
+export type ModeName = (typeof MODES)[number];
+
+export interface Settings extends BenchSettings {
+  savedKeys: number;
+  tries: number;
+}
+
+/** The settings with the programs and paths that they lead to. */
+export interface ModeSettings extends Settings {
+  /** Kvasir, then one or two builds of Valkey. */
+  programs: ServerProgram[];
+  own: OwnLoad;
+  cores: [server: number, load: number];
+  /** Names of rows; none for all. */
+  only: readonly string[];
+  folder: string;
+  /** The path of docs/benchmarks.md, or null if --results sends the output elsewhere. */
+  manualPage: string | null;
+}
+
+const FLAGS = {
+  only: { type: 'string' },
+  section: { type: 'string' },
+  full: { type: 'boolean', default: false },
+  list: { type: 'boolean', default: false },
+  quick: { type: 'boolean', default: false },
+  features: { type: 'boolean', default: false },
+  threads: { type: 'boolean', default: false },
+  migration: { type: 'boolean', default: false },
+  cluster: { type: 'boolean', default: false },
+  access: { type: 'boolean', default: false },
+  console: { type: 'boolean', default: false },
+  redis: { type: 'boolean', default: false },
+  costs: { type: 'boolean', default: false },
+  sweep: { type: 'boolean', default: false },
+  tries: { type: 'string', default: '20' },
+  kvasir: { type: 'string' },
+  valkey: { type: 'string' },
+  valkey2: { type: 'string' },
+  'redis-server': { type: 'string' },
+  load: { type: 'string' },
+  rounds: { type: 'string' },
+  seconds: { type: 'string' },
+  warmup: { type: 'string' },
+  'expiry-seconds': { type: 'string', default: '60' },
+  keys: { type: 'string', default: '1000000' },
+  'saved-keys': { type: 'string', default: '5000000' },
+  'value-size': { type: 'string', default: '64' },
+  'server-core': { type: 'string', default: '0' },
+  'load-core': { type: 'string', default: '1' },
+  results: { type: 'string' },
+  help: { type: 'boolean', default: false },
+} as const;
+
+export type Flags = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
+
+function numberOption(name: string, text: string, low: number, high: number, whole = true): number {
+  const value = Number(text);
+  if (!Number.isFinite(value) || value < low || value > high || (whole && !Number.isInteger(value))) {
+    throw new Error(`--${name} must be ${whole ? 'a whole number' : 'a number'} from ${low} to ${high}`);
+  }
+  return value;
+}
+
+export function parseOptions(argv: readonly string[]): {
+  flags: Flags;
+  mode: ModeName | undefined;
+  settings: Settings;
+} {
+  const { values } = parseArgs({ args: [...argv], options: FLAGS });
+  const [mode, second] = MODES.filter((name) => values[name]);
+  const conflict = second ?? (['quick', 'section', 'full', 'load'] as const).find((name) => values[name]);
+  if (mode && conflict) throw new Error(`--${mode} cannot be combined with --${conflict}`);
+  if (values.quick && (values.only || values.section || values.full))
+    throw new Error('--quick cannot be combined with --only, --section or --full');
+  if (values.load !== undefined && values.load !== 'own' && values.load !== 'valkey-benchmark') {
+    throw new Error('--load must be own or valkey-benchmark');
+  }
+  const time = values.quick
+    ? { rounds: '3', seconds: '0.5', warmup: '0.1' }
+    : { rounds: '5', seconds: '1', warmup: '0.25' };
+  const settings = {
+    rounds: numberOption('rounds', values.rounds ?? time.rounds, 1, 1000),
+    seconds: numberOption('seconds', values.seconds ?? time.seconds, 0.1, 3600, false),
+    warmup: numberOption('warmup', values.warmup ?? time.warmup, 0, 3600, false),
+    expirySeconds: numberOption('expiry-seconds', values['expiry-seconds'], 1, 3600, false),
+    tries: numberOption('tries', values.tries, 1, 1000),
+    keys: numberOption('keys', values.keys, 1, 1e9),
+    savedKeys: numberOption('saved-keys', values['saved-keys'], 1000, 1e9),
+    valueSize: numberOption('value-size', values['value-size'], 0, 2 ** 29),
+    serverCore: numberOption('server-core', values['server-core'], 0, 1023),
+    loadCore: numberOption('load-core', values['load-core'], 0, 1023),
+  };
+  return { flags: values, mode, settings };
+}
