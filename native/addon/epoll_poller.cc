@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/prefetch.h"
+#include "net/busy_poll.h"
 
 namespace kvasir {
 
@@ -17,6 +18,8 @@ namespace {
 // Ready descriptors taken at once. The kernel hands them out in turn, so that whoever is left comes first in
 // the next call.
 constexpr int kMaxEvents = 1024;
+
+}  // namespace
 
 struct Watch {
   int fd;
@@ -36,8 +39,6 @@ struct Watch {
   }
 };
 
-}  // namespace
-
 // The epoll set of a loop with the handles that tie it to that loop. Lives as long as it has pollers.
 class EpollHub : public std::enable_shared_from_this<EpollHub> {
  public:
@@ -47,15 +48,7 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   EpollHub(const EpollHub&) = delete;
   EpollHub& operator=(const EpollHub&) = delete;
 
-  void join(EpollPoller* p) {
-    // A waiter knows of its own poller only.
-    for (EpollPoller* other : pollers_) {
-      if (other == nullptr || other->waiter_ == nullptr) continue;
-      const AccountScope scope(other->account_);
-      std::exchange(other->waiter_, nullptr)->give_up();
-    }
-    pollers_.push_back(p);
-  }
+  void join(EpollPoller* p) { pollers_.push_back(p); }
   void leave(EpollPoller* p) {
     std::replace(pollers_.begin(), pollers_.end(), p, static_cast<EpollPoller*>(nullptr));
   }
@@ -65,8 +58,6 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   void ignore(Watch* w) const;
   // One poller decides how the thread waits.
   [[nodiscard]] bool alone() const { return owns_thread_ && pollers_.size() == 1; }
-  [[nodiscard]] bool waits_next() const { return waits_next_; }
-  void js_follows() { waits_next_ = false; }
   // Without waiting, and without looking after Node's loop. Not while events are being dispatched.
   void poll() { dispatch(epoll_wait(epoll_, events_, kMaxEvents, 0)); }
   [[nodiscard]] uint64_t now_ms() const { return uv_now(loop_); }
@@ -106,8 +97,8 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   int epoll_;
   Handles* handles_;
   bool owns_thread_;
-  bool readable_ = false;              // Node's loop has reported events in our set
-  bool waits_next_ = false;            // behind the turns that are running
+  bool readable_ = false;  // Node's loop has reported events in our set
+  BusyPoll busy_poll_;
   std::vector<EpollPoller*> pollers_;  // nullptr where one has left
   std::vector<Watch*> removed_;        // freed when no event of the last call can name them
   epoll_event events_[kMaxEvents];
@@ -196,19 +187,9 @@ int EpollHub::timeout_ms(int ms) {
 
 // As epoll_wait().
 int EpollHub::wait(int ms) {
-  EpollPoller* const only = alone() ? pollers_[0] : nullptr;
-  Waiter* const waiter = only != nullptr ? only->waiter_ : nullptr;
-  const uint32_t sleep_us = only != nullptr ? std::exchange(only->sleep_us_, 0) : 0;
-  if (sleep_us > 0 && ms != 0) {
-    const timespec time{0, static_cast<long>(sleep_us) * 1000};
-    nanosleep(&time, nullptr);
-  }
-  if (waiter != nullptr && waiter->takes_over()) {
-    const AccountScope scope(only->account_);
-    if (!waiter->wait(epoll_, ms)) return 0;
-    ms = 0;
-  }
-  return epoll_wait(epoll_, events_, kMaxEvents, ms);
+  const uint32_t limit_us = alone() && pollers_[0] != nullptr ? pollers_[0]->busy_poll_us_ : 0;
+  return busy_poll_.wait(ms, limit_us,
+                         [this](int timeout) { return epoll_wait(epoll_, events_, kMaxEvents, timeout); });
 }
 
 // True if Node's loop is among the ready.
@@ -287,9 +268,7 @@ void EpollHub::run_owned() {
     const int n = wait(due ? 0 : timeout_ms(uv_backend_timeout(loop_)));
     uv_update_time(loop_);
     const bool node = dispatch(n);
-    waits_next_ = !node && !due;
     run_turns(all);
-    waits_next_ = false;
     all = false;
     if (node || due) break;
   }
@@ -310,12 +289,6 @@ void EpollPoller::watch(Handle h, bool read, bool write) { hub_->watch(static_ca
 void EpollPoller::remove(Handle h) { hub_->remove(static_cast<Watch*>(h)); }
 void EpollPoller::ignore(Handle h) { hub_->ignore(static_cast<Watch*>(h)); }
 void EpollPoller::poll() { hub_->poll(); }
-bool EpollPoller::waits_next() const { return hub_->waits_next() && hub_->alone(); }
-bool EpollPoller::wait_by(Waiter* waiter) {
-  waiter_ = hub_->alone() ? waiter : nullptr;
-  return waiter_ != nullptr;
-}
-void EpollPoller::js_follows() { hub_->js_follows(); }
 // Not from uv_now(), which is as old as the turn that asks: it would wake up early by its length.
 void EpollPoller::wake_after(uint64_t ms) { due_ms_ = uv_hrtime() / 1000000 + ms; }
 

@@ -39,23 +39,18 @@ class EpollPoller final : public Poller {
   void watch(Handle h, bool read, bool write) override;
   void remove(Handle h) override;
   void ignore(Handle h) override;
-  bool wait_by(Waiter* waiter) override;
-  [[nodiscard]] bool waits_next() const override;
-  void sleep_before_wait(uint32_t us) override { sleep_us_ = us; }
+  void allow_busy_poll(uint32_t us) override { busy_poll_us_ = us; }
   void poll() override;
   void wake() override { waking_ = true; }
   void wake_after(uint64_t ms) override;
-  // JavaScript runs behind this turn: the loop does not wait at once.
-  void js_follows();
 
  private:
   friend class EpollHub;
   std::shared_ptr<EpollHub> hub_;
   std::function<void()> turn_;
   MemoryAccount& account_ = MemoryAccount::current();  // of the server that owns this poller
-  Waiter* waiter_ = nullptr;
-  bool waking_ = true;  // wants a turn without waiting
-  uint32_t sleep_us_ = 0;
+  bool waking_ = true;                                 // wants a turn without waiting
+  uint32_t busy_poll_us_ = 0;
   uint64_t due_ms_ = 0;  // or at this time of uv_now(); 0: no such wish
 };
 

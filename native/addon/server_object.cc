@@ -88,8 +88,6 @@ void ServerObject::enter_js() {
   if (!in_turn_ || scope_) return;
   handles_.emplace(Env());
   scope_.emplace(Env(), async_);
-  // What has been promised is kept when the scope ends.
-  poller_->js_follows();
 }
 
 template <class Notify>

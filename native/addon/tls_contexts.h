@@ -52,7 +52,7 @@ class TlsContexts final : public TransportSource {
   Context server_, client_;
   ClientCertificate certificate_ = ClientCertificate::kRequired;
   CertificateNames names_ = CertificateNames::kNone;
-  bool refusing_ = false;
+  std::atomic<bool> refusing_ = false;
 };
 
 }  // namespace kvasir

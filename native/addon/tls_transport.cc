@@ -117,7 +117,7 @@ long TlsTransport::control(BIO* bio, int command, long, void*) {
 
 // ------------------------------------------------------------------ the connection
 
-TlsTransport::TlsTransport(SSL* ssl, int fd, CertificateNames names, const bool* refusing)
+TlsTransport::TlsTransport(SSL* ssl, int fd, CertificateNames names, const std::atomic<bool>* refusing)
     : ssl_(ssl), fd_(fd), names_(names), refusing_(*refusing) {
   BIO* const bio = BIO_new(socket_method());
   BIO_set_data(bio, this);

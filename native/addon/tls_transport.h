@@ -3,6 +3,7 @@
 // with one system call.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,7 +23,7 @@ enum class CertificateNames : uint8_t { kNone, kCommonName, kUri };
 class TlsTransport final : public Transport {
  public:
   // Owns ssl. refusing: while it is true nothing is sent (DEBUG FORCE-TLS-WRITE-ERROR).
-  TlsTransport(SSL* ssl, int fd, CertificateNames names, const bool* refusing);
+  TlsTransport(SSL* ssl, int fd, CertificateNames names, const std::atomic<bool>* refusing);
   ~TlsTransport() override;
   TlsTransport(const TlsTransport&) = delete;
   TlsTransport& operator=(const TlsTransport&) = delete;
@@ -55,7 +56,7 @@ class TlsTransport final : public Transport {
   SSL* const ssl_;
   const int fd_;
   const CertificateNames names_;
-  const bool& refusing_;
+  const std::atomic<bool>& refusing_;
   bool established_ = false;
   bool drained_ = false;  // the socket had less than it was asked for in this call
   bool starved_ = false;  // OpenSSL was told so

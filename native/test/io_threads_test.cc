@@ -1,4 +1,4 @@
-// I/O threads by themselves and under a reactor. Of use with -DKVASIR_SANITIZE=thread as well.
+// I/O threads under a reactor. CI also runs this with ThreadSanitizer.
 #include "net/io_threads.h"
 
 #include <poll.h>
@@ -7,56 +7,35 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <random>
 #include <string>
 #include <vector>
 
 #include "check.h"
 #include "engine_fixture.h"
 #include "net/reactor.h"
+#include "state/client_info.h"
 
 using namespace kvasir;
 
 namespace {
 
-TEST(every_item_once) {
-  IoThreads threads;
-  std::vector<uint32_t> done;
-  uint64_t expected = 0, sum = 0;
-  for (const size_t size : {1, 4, 2, 5}) {
-    CHECK(threads.resize(size).empty());
-    CHECK(threads.size() == size);
-    for (uint32_t round = 1; round <= 2000; round++) {
-      const size_t n = round % 37;
-      done.assign(n, 0);
-      const auto next = round % 3 == 0 ? IoThreads::Next::kSoon : IoThreads::Next::kLater;
-      threads.share(n, round % 2 == 0, next, [&](size_t thread, size_t i) {
-        CHECK(thread < size);
-        done[i] += round;
-      });
-      for (const uint32_t d : done) sum += d;
-      expected += n * round;
-    }
-  }
-  CHECK(sum == expected);
-  // Nobody waits for a thread without a CPU: on a busy machine one may have slept through all of that.
-  for (size_t i = 1; i < 5; i++) {
-    for (int tries = 0; tries < 100'000 && threads.active_us(i) == 0; tries++) {
-      threads.share(8, true, IoThreads::Next::kSoon, [](size_t, size_t) {});
-      usleep(100);
-    }
-    CHECK(threads.active_us(i) > 0);
-  }
-}
-
-TEST(few_calls_wake_nobody) {
-  IoThreads threads;
-  CHECK(!threads.worth(1000, true));
-  CHECK(threads.resize(2).empty());
-  CHECK(threads.worth(1000, false));
-  CHECK(!threads.worth(2, false));
-  CHECK(threads.worth(2, true));
-  CHECK(!threads.worth(0, true));
-  while (threads.active()) usleep(100);
+TEST(load_needs_several_clients_and_a_busy_server) {
+  IoLoad load;
+  uint64_t now_us = 0, busy_us = 0;
+  std::vector<uint32_t> stamps(50);
+  const auto window = [&](size_t clients, uint64_t percent) {
+    for (size_t i = 0; i < 1000; i++) load.count_client(&stamps[i % clients]);
+    load.sample(now_us += 100'000, busy_us += percent * 1000);
+    return load.high();
+  };
+  CHECK(!window(1, 100));
+  CHECK(!window(50, 20));
+  CHECK(window(50, 40));
+  CHECK(window(50, 20));
+  busy_us = 0;
+  CHECK(window(50, 1));
+  CHECK(!window(50, 10));
 }
 
 // Reports what poll() says, every time.
@@ -65,18 +44,21 @@ class PollPoller final : public Poller {
   struct Watch {
     int fd;
     Pollable* target;
-    bool write;
+    int events;  // 0: ignored
   };
   Handle add(int fd, Pollable* target, bool) override {
-    return watches_.emplace_back(std::make_unique<Watch>(Watch{fd, target, false})).get();
+    return watches_.emplace_back(std::make_unique<Watch>(Watch{fd, target, POLLIN | POLLRDHUP})).get();
   }
-  void watch(Handle h, bool, bool write) override { static_cast<Watch*>(h)->write = write; }
+  void watch(Handle h, bool read, bool write) override {
+    static_cast<Watch*>(h)->events = POLLRDHUP | (read ? POLLIN : 0) | (write ? POLLOUT : 0);
+  }
+  void ignore(Handle h) override { static_cast<Watch*>(h)->events = 0; }
   void remove(Handle h) override { static_cast<Watch*>(h)->target = nullptr; }
   void poll() override {
     std::vector<pollfd> fds;
     std::erase_if(watches_, [](const auto& w) { return w->target == nullptr; });
     for (const auto& w : watches_) {
-      fds.push_back({w->fd, static_cast<short>(POLLIN | POLLRDHUP | (w->write ? POLLOUT : 0)), 0});
+      fds.push_back({w->events == 0 ? -1 : w->fd, static_cast<short>(w->events), 0});
     }
     ::poll(fds.data(), fds.size(), 0);
     for (size_t i = 0; i < fds.size(); i++) {
@@ -99,7 +81,8 @@ std::string request(const std::vector<std::string>& words) {
   return wire;
 }
 
-// Clients that send short and long values at once, some of whom leave before they are answered.
+// Clients that send short and long values at once, some of which leave before they are answered. Meanwhile
+// connections are listed and recalled at random.
 TEST(many_clients) {
   test::EngineFixture fixture;
   Core& core = fixture.engine.core;
@@ -113,9 +96,18 @@ TEST(many_clients) {
     std::string expected, got;
   };
   std::vector<Peer> peers;
-  for (int round = 0; round < 60; round++) {
+  std::mt19937 random(getpid());
+  const auto turn = [&] {
+    poller.poll();
+    reactor.turn();
+    reactor.connections().for_each([&](Connection& c) {
+      if (random() % 16 == 0) CHECK(!client_info(core, c, false).empty());
+      if (random() % 64 == 0) reactor.io_threads().recall(c);
+    });
+    if (random() % 16 == 0) reactor.cron(10);
+  };
+  for (int round = 0; round < 200; round++) {
     core.settings.io_threads = 1 + round / 5 % 4;
-    core.settings.io_uring = round % 3 != 0;
     while (peers.size() < 24) {
       sockaddr_un address{};
       address.sun_family = AF_UNIX;
@@ -133,13 +125,11 @@ TEST(many_clients) {
       peers[i].expected = "+OK\r\n" + bulk + bulk + bulk;
       peers[i].got.clear();
       for (size_t at = 0; at < wire.size();) {
-        const ssize_t n = send(peers[i].fd, wire.data() + at, wire.size() - at, MSG_NOSIGNAL);
-        if (n > 0) {
-          at += static_cast<size_t>(n);
-        } else {
-          poller.poll();
-          reactor.turn();
-        }
+        const ssize_t n =
+            send(peers[i].fd, wire.data() + at,
+                 std::min<size_t>(wire.size() - at, 1 + random() % (2 * wire.size())), MSG_NOSIGNAL);
+        if (n > 0) at += static_cast<size_t>(n);
+        if (at < wire.size()) turn();
       }
     }
     for (int i = 0; i < 3; i++) {
@@ -147,8 +137,7 @@ TEST(many_clients) {
       peers.pop_back();
     }
     for (bool all = false; !all;) {
-      poller.poll();
-      reactor.turn();
+      turn();
       all = true;
       for (Peer& p : peers) {
         char piece[65536];

@@ -28,6 +28,7 @@ class OnePoller final : public Poller {
   }
   void watch(Handle, bool, bool write) override { write_ = write; }
   void remove(Handle) override { target_ = nullptr; }
+  void ignore(Handle) override {}
   void poll() override {}
   void wake() override {}
   void wake_after(uint64_t) override {}

@@ -21,8 +21,9 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'client-output-buffer-limit':
       'Unsent output at which a client is closed: class, hard limit, soft limit, seconds.',
     'proto-max-bulk-len': 'Largest argument or string.',
-    'io-threads': 'Threads for socket calls and encryption, the main thread included.',
-    'io-uring': 'Kvasir only. Use io_uring where the kernel allows it.',
+    'io-threads': 'Threads that read, parse, encrypt and write, the main thread included.',
+    'busy-poll-us':
+      'Kvasir only. Microseconds for which a busy server polls for the next request before it sleeps; 0 saves CPU time and adds latency.',
     'prefetch-batch-max-size': 'Commands whose keys are prefetched together; 0 for none.',
     'min-string-size-avoid-copy-reply': 'Bytes from which a string is sent without copying; 0 for never.',
     'min-string-size-avoid-copy-reply-threaded': 'The same when `io-threads` is above 1.',

@@ -12,6 +12,7 @@ export const NOT_APPLICABLE_PARAMETERS: readonly { names: readonly ParameterName
     names: ['ignore-warnings'],
     reason: 'The only warning that it can name is about fork, which Kvasir does not use.',
   },
+  { names: ['io-uring'], reason: 'Kvasir always uses epoll.' },
   { names: ['jemalloc-bg-thread'], reason: 'Kvasir does not use jemalloc.' },
   {
     names: ['rdma-bind', 'rdma-completion-vector', 'rdma-port', 'rdma-rx-size'],

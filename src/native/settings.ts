@@ -53,7 +53,7 @@ export interface ParametersBinding {
   'tcp-keepalive': Setter<number, 'core.settings.tcp_keepalive_s'>;
   'io-threads': Setter<number, 'core.settings.io_threads'>;
   'io-threads-always-active': Setter<boolean, 'core.settings.io_threads_always_active'>;
-  'io-uring': Setter<boolean, 'core.settings.io_uring'>;
+  'busy-poll-us': Setter<number, 'core.settings.busy_poll_us'>;
   'prefetch-batch-max-size': Setter<number, 'core.settings.prefetch_batch_max_size'>;
   'min-string-size-avoid-copy-reply': Setter<number, 'core.settings.min_string_size_avoid_copy_reply'>;
   'min-string-size-avoid-copy-reply-threaded': Setter<

@@ -102,7 +102,6 @@ export interface NativeStats {
   io_threads_active: number;
   io_threaded_reads_processed: number;
   io_threaded_writes_processed: number;
-  uses_io_uring: boolean;
   /** [error code, count], sorted by code. */
   errors: [string, number][];
   /** The active time of each I/O thread except the main thread. */

@@ -67,7 +67,7 @@ function serverFields(server: ObservedServer, stats: NativeStats): InfoField[] {
     ['os', OS],
     ['arch_bits', ARCH_BITS],
     ['monotonic_clock', platform.clock],
-    ['multiplexing_api', stats.uses_io_uring ? 'io_uring' : 'epoll'],
+    ['multiplexing_api', 'epoll'],
     ['gcc_version', platform.compiler],
     ['process_id', process.pid],
     ['process_supervised', server.supervised],

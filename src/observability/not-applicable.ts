@@ -12,13 +12,13 @@ export const NOT_APPLICABLE_FIELDS = [
   { reply: 'INFO', names: ['current_cow_size_age'], reason: '`current_cow_size` is always up to date.' },
   {
     reply: 'INFO',
-    names: ['io_threaded_accept_processed', 'io_threaded_freed_objects', 'io_threaded_poll_processed'],
+    names: ['io_threaded_accept_processed', 'io_threaded_freed_objects'],
     reason: 'I/O threads do not do this work.',
   },
   {
     reply: 'INFO',
-    names: ['io_threaded_reads_pending', 'io_threaded_writes_pending'],
-    reason: 'I/O threads finish before commands run.',
+    names: ['io_threaded_poll_processed', 'io_threaded_reads_pending', 'io_threaded_writes_pending'],
+    reason: 'I/O threads wait for their own sockets instead of taking these jobs from a shared queue.',
   },
   {
     reply: 'INFO',

@@ -60,10 +60,9 @@ test('a parameter without effect logs a notice, at start-up and in CONFIG SET', 
   expect(server.log.match(/has no effect/g)).toHaveLength(2);
 });
 
-test('multiplexing_api is epoll without io_uring', async () => {
-  await client.send('CONFIG', 'SET', 'io-uring', 'no');
+test('multiplexing_api is epoll, and io-uring is still accepted', async () => {
+  expect(await client.send('CONFIG', 'SET', 'io-uring', 'yes')).toBe('OK');
   expect(await figure(client, 'multiplexing_api')).toBe('epoll');
-  await client.send('CONFIG', 'SET', 'io-uring', 'yes');
 });
 
 test('the thresholds for zero-copy replies follow io-threads', async () => {

@@ -266,6 +266,7 @@ const unknownToValkey = [
   'http-port',
   'http-tls',
   'io-uring',
+  'busy-poll-us',
   'snapshot-memory-limit',
   'client-default-resp',
   'js-functions-enabled',

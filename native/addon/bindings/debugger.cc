@@ -20,7 +20,8 @@ bool wait_until_ready(const Socket& socket, short event, int ms) {
 
 Connection* open_connection(Reactor& reactor, uint64_t client) {
   Connection* c = reactor.connections().find(client);
-  return c == nullptr || c->closing ? nullptr : c;
+  if (c != nullptr) reactor.io_threads().recall(*c);
+  return c;
 }
 
 }  // namespace

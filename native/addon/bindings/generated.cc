@@ -1128,7 +1128,6 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
     "_io_threads_active,"
     "_io_threaded_reads_processed,"
     "_io_threaded_writes_processed,"
-    "_uses_io_uring,"
     "_errors,"
     "_io_threads_active_us,"
     "_paused,"
@@ -1220,7 +1219,6 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
     "'io_threads_active': _io_threads_active,"
     "'io_threaded_reads_processed': _io_threaded_reads_processed,"
     "'io_threaded_writes_processed': _io_threaded_writes_processed,"
-    "'uses_io_uring': _uses_io_uring,"
     "'errors': _errors,"
     "'io_threads_active_us': _io_threads_active_us,"
     "'paused': _paused,"
@@ -1312,7 +1310,6 @@ Napi::Value to_js(Napi::Env env, const NativeStats& value) {
     field_to_js(env, value.io_threads_active),
     field_to_js(env, value.io_threaded_reads_processed),
     field_to_js(env, value.io_threaded_writes_processed),
-    field_to_js(env, value.uses_io_uring),
     field_to_js(env, value.errors),
     field_to_js(env, value.io_threads_active_us),
     field_to_js(env, value.paused),
@@ -1763,7 +1760,7 @@ constexpr Method<BindingContext> kParametersBinding[] = {
   {"tcp-keepalive", invoke_method<&ParametersBinding::tcp_keepalive>},
   {"io-threads", invoke_method<&ParametersBinding::io_threads>},
   {"io-threads-always-active", invoke_method<&ParametersBinding::io_threads_always_active>},
-  {"io-uring", invoke_method<&ParametersBinding::io_uring>},
+  {"busy-poll-us", invoke_method<&ParametersBinding::busy_poll_us>},
   {"prefetch-batch-max-size", invoke_method<&ParametersBinding::prefetch_batch_max_size>},
   {"min-string-size-avoid-copy-reply", invoke_method<&ParametersBinding::min_string_size_avoid_copy_reply>},
   {"min-string-size-avoid-copy-reply-threaded", invoke_method<&ParametersBinding::min_string_size_avoid_copy_reply_threaded>},

@@ -322,7 +322,7 @@ struct ParametersBinding : BindingContext {
   void tcp_keepalive(int64_t value) { assign(core.settings.tcp_keepalive_s, value); }
   void io_threads(int64_t value) { assign(core.settings.io_threads, value); }
   void io_threads_always_active(bool value) { assign(core.settings.io_threads_always_active, value); }
-  void io_uring(bool value) { assign(core.settings.io_uring, value); }
+  void busy_poll_us(int64_t value) { assign(core.settings.busy_poll_us, value); }
   void prefetch_batch_max_size(int64_t value) { assign(core.settings.prefetch_batch_max_size, value); }
   void min_string_size_avoid_copy_reply(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply, value); }
   void min_string_size_avoid_copy_reply_threaded(int64_t value) { assign(core.settings.min_string_size_avoid_copy_reply_threaded, value); }
@@ -680,7 +680,6 @@ struct NativeStats {
   Number io_threads_active;
   Number io_threaded_reads_processed;
   Number io_threaded_writes_processed;
-  bool uses_io_uring;
   std::vector<std::tuple<std::string, Number>> errors;
   std::vector<Number> io_threads_active_us;
   PausedClients paused;

@@ -113,7 +113,6 @@ NativeStats StatsBinding::counters() {
       .io_threads_active = threads.active() ? 1 : 0,
       .io_threaded_reads_processed = n.threaded_reads,
       .io_threaded_writes_processed = n.threaded_writes,
-      .uses_io_uring = reactor.uses_io_uring(),
       .errors = {},
       .io_threads_active_us = {},
       .paused = paused_clients(core),

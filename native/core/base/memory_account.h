@@ -1,6 +1,6 @@
 // The heap and the memory figures of one server. The allocator charges each allocation and each free to the
 // calling thread's current account. So every entry into a server opens an AccountScope, and a background job
-// inherits the account of the code that queued it. I/O threads need none: they only make system calls.
+// inherits the account of the code that queued it. So does an I/O thread.
 #pragma once
 
 #include <atomic>

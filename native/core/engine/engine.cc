@@ -52,40 +52,6 @@ void Engine::update_clock() {
   last_ticks_ = ticks();
 }
 
-void Engine::prepare(Pending* p, const Command* hint) {
-  const Request& r = p->request;
-  const Slice& name = r.argv[0];
-  Command* c;
-  if (hint != nullptr && hint->parent == nullptr &&
-      (r.alike || equals_nocase({hint->name.data(), hint->name.size()}, name))) {
-    c = const_cast<Command*>(hint);
-  } else {
-    c = core.table.find(name);
-  }
-  if (c != nullptr && c->is_container && r.argc > 1) {
-    Command* sub = CommandTable::find_sub(c, r.argv[1]);
-    // The container stays, to tell an unknown subcommand from an unknown command.
-    if (sub != nullptr) c = sub;
-  }
-  p->command = c;
-  hash_first_key(p);
-}
-
-void Engine::hash_first_key(Pending* p) const {
-  const Command* c = p->command;
-  const Request& r = p->request;
-  p->hash = 0;
-  if (c == nullptr) return;
-  int first = c->first_key;
-  // A program's first key, if it has any: EVALSHA digest numkeys key ...
-  if (c->program != Program::kNone && r.argc > 3 && !(r.argv[2] == Slice("0", 1))) [[unlikely]]
-    first = 3;
-  if (first <= 0 || static_cast<uint32_t>(first) >= r.argc) return;
-  const Slice& key = r.argv[first];
-  p->hash = hash_bytes(key);
-  if (core.keyspace.clustered()) p->slot = static_cast<int>(key_slot(key));
-}
-
 void Engine::reject(Client& c, Command* command, Slice error) {
   if (command != nullptr) command->rejected++;
   if (c.transaction != nullptr) {
@@ -513,7 +479,7 @@ void Engine::run_nested(Client& c, Pending p) {
   const bool outer_blocking = c.flags.no_blocking;
   c.flags.no_blocking = true;
   nesting_++;
-  if (p.hash == 0) hash_first_key(&p);
+  if (p.hash == 0) p.hash_first_key(core.keyspace.clustered());
   run(c, p);
   nesting_--;
   c.flags.no_blocking = outer_blocking;

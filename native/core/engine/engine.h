@@ -56,9 +56,11 @@ class Engine final : public Signals, public Executor, private AofListener {
 
   // Reads the clocks. Once at the start of a turn, and by execute() after a command that took long.
   void update_clock();
-  // Looks the command up and hashes its first key. `hint` is the client's last command: most clients repeat
-  // themselves.
-  void prepare(Pending* p, const Command* hint);
+  // Looks the command up and hashes its first key.
+  void prepare(Pending* p, const Command* hint) const {
+    p->look_up(core.table, hint);
+    p->hash_first_key(core.keyspace.clustered());
+  }
   // Sends for the bucket of the first key in database `db`.
   void prefetch_bucket(const Pending& p, int db) {
     if (p.hash != 0) core.keyspace.db(db).prefetch_bucket(KeyRef({}, p.hash, p.slot));
@@ -225,8 +227,6 @@ class Engine final : public Signals, public Executor, private AofListener {
   // AofListener
   void aof_log(bool warning, const std::string& text) override;
   void aof_latency(const char* event, uint64_t us) override;
-  // False: the command has no key, or its position is not fixed.
-  void hash_first_key(Pending* p) const;
   static void encode_as_it_came(const Request& r, std::string* out);
   // check_and_dispatch() of a command that nothing of our own stands in the way of; *error: the first that it
   // answered.

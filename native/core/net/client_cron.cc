@@ -7,12 +7,10 @@ namespace kvasir {
 namespace {
 
 constexpr int64_t kHandshakeTimeoutSeconds = 60;
+constexpr size_t kMaxLentQueryRoom = 64 * 1024;
 
 void adjust_buffers(Core& core, Connection& c) {
-  c.parser.trim(core.mono_s - c.last_interaction_s > 2);
-  if (c.turn_bytes < c.batch_read_size / 4) {
-    c.batch_read_size = std::max(Connection::kMinBatchReadSize, c.batch_read_size / 2);
-  }
+  if (!c.parser_lent) c.parser.trim(core.mono_s - c.last_interaction_s > 2);
   core.client_peaks.note(c.query_size() + c.query_free() + c.argv_memory(),
                          c.limited_output() + c.unsent_log());
 }
@@ -30,6 +28,8 @@ void ClientCron::run(int64_t hz) {
     cursor_ = it->first;
     ++it;
     if (c.closing || close_if_timed_out(c)) continue;
+    // Frees the channel's buffers, and lets the parser's be trimmed.
+    if (core.mono_s - c.last_interaction_s > 1 || c.query_free() > kMaxLentQueryRoom) io_threads_.recall(c);
     adjust_buffers(core, c);
     core.client_memory.update(c);
     engine_->enforce_output_limit(c);

@@ -15,13 +15,13 @@ void Connection::on_ready(bool readable, bool writable, bool ended) {
 }
 
 size_t Connection::postponed_size() const {
-  size_t n = parser.parsed_size();
+  size_t n = parser_sizes().parsed;
   for (const SavedRequest& s : saved) n += s.bytes();
   return n;
 }
 
 uint64_t Connection::unexecuted_bytes() const {
-  uint64_t n = parser.held() + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes;
+  uint64_t n = parser_sizes().held + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes;
   for (const SavedRequest& s : saved) n += s.wire_bytes();
   return n;
 }
@@ -58,7 +58,8 @@ std::string Connection::local_ip() const {
   return flags.unix_socket ? local_of(socket.fd()).path : local_of(socket.fd()).ip;
 }
 bool Connection::over_ipv6() const {
-  return !flags.unix_socket && peer_of(socket.fd()).ip.find(':') != std::string::npos;
+  if (ipv6_ < 0) ipv6_ = !flags.unix_socket && peer_ip().find(':') != std::string::npos ? 1 : 0;
+  return ipv6_ == 1;
 }
 bool Connection::peer_is_loopback() const {
   if (loopback_ < 0) loopback_ = flags.unix_socket || peer_of(socket.fd()).loopback() ? 1 : 0;

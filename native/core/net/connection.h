@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -14,9 +15,12 @@
 namespace kvasir {
 
 class Connection;
+class IoChannel;
 
 // The most input that one connection contributes to a turn, apart from a big argument.
 inline constexpr uint32_t kReadSize = 32 * 1024;
+inline constexpr size_t kPendingReadSize = 16 * 1024;  // minimum read into a connection's own buffer
+inline constexpr int kReplyIovecs = 128;               // ranges of output in one send
 
 // Receives the events of connections. The Reactor routes each to the part that handles it.
 class ConnectionHandler {
@@ -32,11 +36,9 @@ class ConnectionHandler {
   virtual void on_free(Connection& c) = 0;
 };
 
-// Input from a multishot receive: n bytes in one of the ring's buffers.
-struct RingInput {
-  const char* data = nullptr;  // nullptr: nothing
-  uint32_t n = 0;
-  uint16_t buffer = 0;
+// The results of RequestParser's pending_size(), parsed_size(), held() and room().
+struct ParserSizes {
+  size_t pending = 0, parsed = 0, held = 0, room = 0;
 };
 
 class Connection final : public Client, public Pollable {
@@ -55,12 +57,12 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] size_t object_size() const override { return sizeof(Connection); }
   [[nodiscard]] int descriptor() const override { return socket.fd(); }
   [[nodiscard]] size_t query_size() const override {
-    return parser.pending_size() - parser.parsed_size() + (turn_requests > 0 ? turn_bytes : 0) +
-           buffered_bytes;
+    const ParserSizes sizes = parser_sizes();
+    return sizes.pending - sizes.parsed + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes;
   }
   [[nodiscard]] size_t postponed_size() const override;
   [[nodiscard]] uint64_t unexecuted_bytes() const override;
-  [[nodiscard]] size_t query_free() const override { return parser.room(); }
+  [[nodiscard]] size_t query_free() const override { return parser_sizes().room; }
   [[nodiscard]] bool wants_write() const override { return writing; }
   void output_added() override;
   void rerun() override;
@@ -68,6 +70,11 @@ class Connection final : public Client, public Pollable {
     return saved.empty() ? nullptr : &saved.front();
   }
   void unblocked() override;
+
+  [[nodiscard]] ParserSizes parser_sizes() const {
+    if (parser_lent) return lent_parser_sizes;
+    return {parser.pending_size(), parser.parsed_size(), parser.held(), parser.room()};
+  }
 
   // Its commands have already run on another server, so they must not be refused.
   [[nodiscard]] bool is_replication_source() const { return flags.primary || flags.slot_import; }
@@ -87,7 +94,7 @@ class Connection final : public Client, public Pollable {
   RequestParser parser;
   const Command* last_parsed = nullptr;  // lookup hint for the next request
   std::deque<SavedRequest> saved;        // requests of a blocked or postponed client
-  // Input received by an outbound link or the ring, to be parsed before the socket is read again. The first
+  // Input received by an outbound link, to be parsed before the socket is read again. The first
   // buffered_at bytes of the first piece are consumed.
   std::deque<std::string> buffered;
   size_t buffered_at = 0, buffered_bytes = 0;
@@ -97,37 +104,28 @@ class Connection final : public Client, public Pollable {
   bool has_rest = false;      // unparsed input is left for later in this turn
   bool touched = false;       // see ConnectionTable::touch()
   bool reading = true;
-  bool handshaking = false;   // TLS
-  bool unread = false;        // see SocketEvents::mark_unread()
-  bool ended = false;         // EOF follows the unread input
-  bool expects_big = false;   // the last request had an argument with a buffer of its own
-  Shape shape;                // of the last request with a long last argument
-  uint8_t shape_seen = 0;     // consecutive requests with that shape
-  uint8_t shape_holdoff = 0;  // reads left without a guess, after a wrong one
-  static constexpr uint32_t kMinBatchReadSize = 1024;
-  uint32_t batch_read_size = kMinBatchReadSize;  // buffer size in a batch of ring reads
-  bool multishot = false;                        // watched by the ring instead of the poller
-  RingInput ring_input;                          // precedes `buffered`
-  uint16_t complete_reads = 0;                   // consecutive reads that ended with a complete request
-  uint16_t multishot_threshold = 8;              // complete_reads needed; doubles on each cancellation
-  uint64_t read_turn = 0;                        // the turn of the last read
-  uint32_t gathering_window = 0;                 // see Gathering::read()
-  uint32_t turn_bytes = 0;                       // size of the last read
-  uint32_t turn_requests = 0;                    // requests of the last read that have not run
+  bool handshaking = false;    // TLS
+  bool unread = false;         // see SocketEvents::mark_unread()
+  bool ended = false;          // EOF follows the unread input
+  bool expects_big = false;    // the last request had an argument with a buffer of its own
+  Shape shape;                 // of the last request with a long last argument
+  uint8_t shape_seen = 0;      // consecutive requests with that shape
+  uint8_t shape_holdoff = 0;   // reads left without a guess, after a wrong one
+  uint64_t read_turn = 0;      // the turn of the last read
+  uint32_t turn_bytes = 0;     // size of the last read
+  uint32_t turn_requests = 0;  // requests of the last read that have not run
+
+  // See net/io_threads.h. The main thread must not use what is lent.
+  std::shared_ptr<IoChannel> channel;  // set while either is lent
+  bool socket_lent = false, parser_lent = false;
+  uint8_t lendable_turns = 0;  // see IoThreads::place()
+  uint32_t load_stamp = 0;     // see IoLoad::count_client()
+  ParserSizes lent_parser_sizes;
 
  private:
   ConnectionHandler* handler_;
-  mutable std::string peer_, local_;  // addresses never change and cost a system call
-  mutable int8_t loopback_ = -1;      // -1: not looked up yet
+  mutable std::string peer_, local_;          // addresses never change and cost a system call
+  mutable int8_t loopback_ = -1, ipv6_ = -1;  // -1: not looked up yet
 };
-
-// Visits and removes every connection of the list except `kept`. `visit` may append to the list.
-template <class Visit>
-void drain_except(const Connection* kept, std::vector<Connection*>* list, const Visit& visit) {
-  for (size_t i = 0; i < list->size(); i++) {
-    if ((*list)[i] != kept) visit(*(*list)[i]);
-  }
-  std::erase_if(*list, [kept](const Connection* c) { return c != kept; });
-}
 
 }  // namespace kvasir

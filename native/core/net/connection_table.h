@@ -53,7 +53,6 @@ class ConnectionTable {
 
   // Removes the client from the server at once. The object stays valid until free_closed().
   void close(Connection& c);
-  [[nodiscard]] bool has_closed() const { return !closing_.empty(); }
   void free_closed();
 
   // Records that the connection's memory use may have changed.
@@ -62,6 +61,7 @@ class ConnectionTable {
     c.touched = true;
     touched_.push_back(&c);
   }
+  [[nodiscard]] const std::vector<Connection*>& touched() const { return touched_; }
   // Brings the accounting up to date within a turn. The executing client is left out, so that two reports
   // in one transaction agree.
   void measure_touched();

@@ -1,172 +1,212 @@
 #include "net/io_threads.h"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <csignal>
 #include <system_error>
-
-#include "base/clock.h"
 
 namespace kvasir {
 
 namespace {
 
-// The halves of claims_.
-constexpr uint64_t items_of(uint64_t claims) { return claims >> 32; }
-constexpr uint64_t next_of(uint64_t claims) { return claims & UINT32_MAX; }
+// Lending and recalling cost four system calls, too much for a client that soon blocks or leaves.
+constexpr uint8_t kTurnsBeforeLending = 8;
 
-// Waking a thread costs about as much as a system call on a socket.
-constexpr size_t kLeastCalls = 8;
-constexpr size_t kCallsPerThread = 4;
-// How long a thread looks for what comes soon before it sleeps, and the caller for the end of what others do.
-constexpr uint64_t kLookUs = 20;
-// Who keeps the caller waiting for so long was not running: others need the CPU.
-constexpr uint64_t kStarvedUs = 500;
-constexpr uint32_t kStarvedCalls = 256;
-
-void relax() {
-#if defined(__x86_64__) || defined(__i386__)
-  __builtin_ia32_pause();
-#elif defined(__aarch64__)
-  asm volatile("yield");
-#endif
+void lend_parser(Connection& c) {
+  c.lent_parser_sizes = c.parser_sizes();
+  c.parser_lent = true;
+  c.channel->thread->queue_read(c.channel.get());
 }
 
-// True if it came to be within kLookUs.
-template <class Condition>
-bool look_for(const Condition& condition) {
-  const uint64_t until = mono_us() + kLookUs;
-  do {
-    for (int i = 0; i < 16; i++) {
-      if (condition()) return true;
-      relax();
-    }
-  } while (mono_us() < until);
-  return false;
+// Requires a detached channel.
+bool has_uncollected_input(const Connection& c) { return c.parser_lent && c.channel->input().bytes > 0; }
+
+void drop_channel(Connection& c) {
+  c.parser_lent = false;
+  c.channel->connection = nullptr;
+  c.channel.reset();
 }
 
-// Signals are for the threads that handle them, but for those that a thread brings upon itself.
-class SignalsBlocked {
- public:
-  SignalsBlocked() {
-    sigset_t all;
-    sigfillset(&all);
-    for (const int own : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP}) sigdelset(&all, own);
-    // Linux knows no other mask than a thread's; pthread_sigmask is in libc itself since 2.32 only, and
-    // prebuilt binaries are to load with 2.28.
-    sigprocmask(SIG_SETMASK, &all, &before_);
-  }
-  ~SignalsBlocked() { sigprocmask(SIG_SETMASK, &before_, nullptr); }
-  SignalsBlocked(const SignalsBlocked&) = delete;
-  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
-
- private:
-  sigset_t before_;
-};
+void publish(std::atomic<int64_t>* setting, int64_t value) {
+  if (setting->load(std::memory_order_relaxed) != value) setting->store(value);
+}
 
 }  // namespace
 
-std::string IoThreads::resize(size_t n) {
-  asked_ = n;
-  n = std::clamp<size_t>(n, 1, kMost);
-  if (n < size()) {
-    // All leave, and those that stay come anew: it is rare.
-    stop_.store(true);
-    for (Thread& t : threads_) wake(*t.bed);
-    for (Thread& t : threads_) t.thread.join();
-    threads_.clear();
-    stop_.store(false);
+IoThreads::IoThreads(Core* core, Poller* poller, SocketEvents* events)
+    : core_(*core), poller_(poller), events_(*events) {
+  settings_.commands = &core_.table;
+  settings_.clustered = core_.keyspace.clustered();
+}
+
+IoThreads::~IoThreads() {
+  if (mailbox_handle_ != nullptr) poller_->remove(mailbox_handle_);
+}
+
+void IoThreads::apply_settings() {
+  const auto wanted = static_cast<size_t>(core_.settings.io_threads);
+  if (wanted == configured_) return;
+  if (configured_ != 0) {
+    core_.log(LogLevel::kNotice, "Changing number of IO threads from %zu to %zu.", configured_, wanted);
   }
-  const SignalsBlocked blocked;
-  while (size() < n) {
-    const size_t number = size();
-    auto bed = std::make_unique<Bed>();
-    try {
-      std::thread thread([this, number, &bed = *bed] { work(number, bed); });
-      pthread_setname_np(thread.native_handle(), ("io_thd_" + std::to_string(number)).c_str());
-      threads_.push_back({std::move(bed), std::move(thread)});
-    } catch (const std::system_error& e) {
-      return e.what();
+  configured_ = wanted;
+  recall_all();
+  threads_.clear();
+  try {
+    if (wanted > 1) start(wanted - 1);
+  } catch (const std::system_error& error) {
+    core_.log(LogLevel::kWarning, "Can't create IO thread %zu, continuing with fewer threads: %s", size(),
+              error.what());
+  }
+}
+
+void IoThreads::start(size_t count) {
+  if (mailbox_handle_ == nullptr) {
+    mailbox_ = std::make_unique<Mailbox<IoReport>>();
+    mailbox_handle_ = poller_->add(mailbox_->fd(), this, true);
+    if (mailbox_handle_ == nullptr) throw std::system_error(errno, std::generic_category());
+  }
+  for (size_t i = 0; i < count; i++) {
+    if (i == counters_.size()) counters_.emplace_back();
+    threads_.push_back(std::make_unique<IoThread>(i + 1, &settings_, mailbox_.get(), &counters_[i]));
+  }
+}
+
+void IoThreads::cron() {
+  uint64_t busy_us = core_.counters.active_us;
+  for (const IoThreadCounters& counters : counters_) busy_us += counters.active_us.load();
+  load_.sample(core_.mono_us, busy_us);
+}
+
+bool IoThreads::may_lend(const Connection& c) const {
+  const ClientFlags& flags = c.flags;
+  // The parser's limits for a client that has not authenticated change from one request to the next.
+  const bool authenticated = flags.authenticated || !core_.settings.auth_required;
+  const bool replicates = c.replica != nullptr || c.is_replication_source() || flags.slot_export;
+  return authenticated && !replicates && c.reading && !c.writing && !c.closing && !c.handshaking &&
+         !c.has_rest && c.buffered_bytes == 0 && !flags.close_after_reply && !flags.debugs_scripts;
+}
+
+void IoThreads::place(Connection& c) {
+  load_.count_client(&c.load_stamp);
+  if (!active() || !may_lend(c)) {
+    recall(c);
+    c.lendable_turns = 0;
+  } else if (c.channel == nullptr &&
+             (core_.settings.io_threads_always_active || ++c.lendable_turns >= kTurnsBeforeLending)) {
+    lend(c);
+  }
+}
+
+void IoThreads::lend(Connection& c) {
+  c.lendable_turns = 0;
+  IoThread* const thread = std::ranges::min_element(threads_, {}, &IoThread::channels)->get();
+  auto channel = std::make_shared<IoChannel>(&c, thread);
+  if (!thread->add(channel.get(), c.socket.fd())) return;
+  poller_->ignore(c.handle);
+  c.channel = std::move(channel);
+  c.socket_lent = true;
+  lend_parser(c);
+}
+
+// Returns the output that the thread has not sent.
+Output& IoThreads::detach(Connection& c) {
+  Output& unsent = c.channel->detach();
+  c.channel->thread->remove(c.channel, c.socket.fd());
+  c.socket_lent = false;
+  // send() counted it in advance. CONFIG RESETSTAT may have run since.
+  c.net_out -= unsent.bytes();
+  core_.counters.net_output -= std::min<uint64_t>(unsent.bytes(), core_.counters.net_output);
+  return unsent;
+}
+
+void IoThreads::take_back(Connection& c) {
+  Output& unsent = detach(c);
+  if (!unsent.empty()) {
+    unsent.settle();
+    unsent.splice(c.out);
+    c.out.splice(unsent);
+  }
+  if (!has_uncollected_input(c)) drop_channel(c);
+  c.writing = c.socket.unsent();
+  events_.watch(c);
+  if (!c.out.empty()) c.output_added();
+  if (c.may_have_buffered_input()) {
+    events_.mark_unread(c);
+    poller_->wake();
+  }
+}
+
+void IoThreads::recall_all() {
+  if (std::ranges::none_of(threads_, [](const auto& thread) { return thread->channels() > 0; })) return;
+  for (const auto& [id, client] : core_.clients) recall(static_cast<Connection&>(*client));
+}
+
+void IoThreads::forget(Connection& c) {
+  if (c.channel == nullptr) return;
+  if (c.socket_lent) detach(c).clear();
+  if (has_uncollected_input(c)) {
+    for (const Pending& pending : c.channel->input().requests) pending.request.release_buffers();
+  }
+  drop_channel(c);
+}
+
+void IoThreads::collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive) {
+  if (mailbox_ == nullptr) return;
+  mailbox_->take(&reports_);
+  for (IoReport& report : reports_) {
+    Connection* const c = report.channel->connection;
+    if (c == nullptr) continue;
+    if (report.kind == IoReport::Kind::kSent) {
+      c->output_added();
+    } else if (report.kind == IoReport::Kind::kStalled) {
+      recall(*c);
+    } else {
+      const IoChannel::Input& input = collected_.emplace_back(std::move(report.channel))->input();
+      core_.counters.threaded_reads++;
+      c->parser_lent = false;
+      if (!c->socket_lent) {
+        drop_channel(*c);
+        events_.mark_unread(*c);
+      }
+      receive(*c, input);
     }
   }
-  return "";
+  reports_.clear();
 }
 
-bool IoThreads::worth(size_t calls, bool always) {
-  if (threads_.empty() || calls == 0) return false;
-  if (always) return true;
-  if (calls < kLeastCalls) return false;
-  if (holdoff_ == 0) return true;
-  holdoff_--;
-  return false;
-}
-
-bool IoThreads::active() const {
-  return std::any_of(threads_.begin(), threads_.end(),
-                     [](const Thread& t) { return t.bed->asleep.load(kRelaxed) == 0; });
-}
-
-void IoThreads::wake(Bed& bed) {
-  if (bed.asleep.load() == 0) return;
-  bed.asleep.store(0);
-  bed.asleep.notify_one();
-}
-
-void IoThreads::run(Call call, const void* job, size_t n, bool always) {
-  call_ = call;
-  job_ = job;
-  done_.store(0, kRelaxed);
-  claims_.store(uint64_t{n} << 32);
-  const size_t helpers = always ? threads_.size() : std::min(threads_.size(), n / kCallsPerThread);
-  for (size_t i = 0; i < helpers; i++) wake(*threads_[i].bed);
-  take_part(0);
-  const auto all_done = [this, n] { return done_.load(std::memory_order_acquire) == n; };
-  if (all_done() || look_for(all_done)) return;
-  const uint64_t began = mono_us();
-  for (uint32_t done; (done = done_.load(std::memory_order_acquire)) != n;) done_.wait(done);
-  if (mono_us() - began > kStarvedUs) holdoff_ = kStarvedCalls;
-}
-
-bool IoThreads::claimable() const {
-  const uint64_t claims = claims_.load();
-  return next_of(claims) < items_of(claims);
-}
-
-void IoThreads::take_part(size_t thread) {
-  uint64_t claims = claims_.load();
-  while (next_of(claims) < items_of(claims)) {
-    // Whoever succeeds has an item of the share() under way, even if it looked during an earlier one.
-    if (!claims_.compare_exchange_weak(claims, claims + 1)) continue;
-    call_(job_, thread, next_of(claims));
-    const bool last = done_.fetch_add(1, std::memory_order_acq_rel) + 1 == items_of(claims);
-    if (last && thread != 0) done_.notify_one();
-    claims = claims_.load();
-  }
-}
-
-void IoThreads::work(size_t thread, Bed& bed) {
-  uint64_t counted = mono_us();
-  const auto count = [&] {
-    const uint64_t now = mono_us();
-    active_us_[thread].fetch_add(now - counted, kRelaxed);
-    counted = now;
-  };
-  const auto wanted = [this] { return claimable() || stop_.load(); };
-  while (!stop_.load()) {
-    take_part(thread);
-    const bool more = next_.load(kRelaxed) == Next::kSoon && look_for(wanted);
-    count();
-    if (more) continue;
-    bed.asleep.store(1);
-    // Who would wake us has either seen that or left what we see now.
-    if (wanted()) {
-      bed.asleep.store(0);
-      continue;
+void IoThreads::resume_reading() {
+  for (const std::shared_ptr<IoChannel>& channel : collected_) {
+    Connection* const c = channel->connection;
+    if (c == nullptr) continue;
+    if (may_lend(*c)) {
+      channel->input().bytes = 0;
+      lend_parser(*c);
+    } else {
+      take_back(*c);
     }
-    bed.asleep.wait(1);
-    counted = mono_us();
   }
+  collected_.clear();
+}
+
+bool IoThreads::send(Connection& c) {
+  if (!c.socket_lent || !may_lend(c)) return false;
+  const size_t bytes = c.out.bytes();
+  if (bytes == 0 || !c.channel->stage(&c.out)) return true;
+  c.channel->thread->queue_send(c.channel.get());
+  c.last_interaction_s = core_.mono_s;
+  c.soft_limit_since_s = 0;
+  c.net_out += bytes;
+  core_.counters.net_output += bytes;
+  core_.counters.total_writes++;
+  core_.counters.threaded_writes++;
+  return true;
+}
+
+void IoThreads::submit() {
+  if (threads_.empty()) return;
+  publish(&settings_.max_bulk, core_.settings.proto_max_bulk_len);
+  publish(&settings_.query_buffer_limit, core_.settings.client_query_buffer_limit);
+  publish(&settings_.busy_poll_us, core_.settings.busy_poll_us);
+  for (const std::unique_ptr<IoThread>& thread : threads_) thread->submit();
 }
 
 }  // namespace kvasir

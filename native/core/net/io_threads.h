@@ -1,90 +1,90 @@
-// Threads that share system calls with the thread of the loop (io-threads). They work only while that thread
-// is in share(), on what it has prepared, and it goes on when all is done: nothing else is shared, and
-// nothing of the rest needs a lock. Items are claimed one by one, so that a thread that sleeps or does not
-// get a CPU is not waited for: whoever is awake, the caller first of all, does its part.
+// The pool of I/O threads (io-threads), as the main thread sees it.
+//
+// Under load, the main thread lends each busy connection to an I/O thread, which from then on waits for its
+// socket, reads, decrypts, parses, looks up commands, hashes keys, encrypts and writes, while the main thread
+// executes the requests of other connections.
+//
+//   I/O thread    read, parse ──► reports            tasks ──► write, read, parse ──►
+//   main thread                   └─► execute, persist ─┘
+//
+// I/O threads handle only that cycle. For anything else, such as a blocked client, a full socket, EOF or
+// replication, the main thread recalls the connection and serves it as it does without threads.
 #pragma once
 
-#include <atomic>
-#include <cstddef>
-#include <cstdint>
+#include <deque>
+#include <functional>
 #include <memory>
-#include <string>
-#include <thread>
 #include <vector>
+
+#include "net/io_load.h"
+#include "net/io_thread.h"
+#include "net/socket_events.h"
+#include "state/core.h"
 
 namespace kvasir {
 
-class IoThreads {
+class IoThreads final : private Pollable {
  public:
-  IoThreads() = default;
-  ~IoThreads() { resize(1); }
+  IoThreads(Core* core, Poller* poller, SocketEvents* events);
+  // Requires that no connection is lent.
+  ~IoThreads() override;
   IoThreads(const IoThreads&) = delete;
   IoThreads& operator=(const IoThreads&) = delete;
 
-  // How many work, the caller of share() included. Threads run where the calling thread may run. Not within
-  // share(). Empty: done; otherwise why there are fewer.
-  std::string resize(size_t n);
-  // As was asked for last.
-  [[nodiscard]] size_t asked() const { return asked_; }
+  // Starts or stops threads according to the io-threads setting. Called before a turn receives.
+  void apply_settings();
+  void cron();
+  // Includes the main thread.
   [[nodiscard]] size_t size() const { return threads_.size() + 1; }
-
-  // When there will be another share(): threads stay awake for one that comes soon.
-  enum class Next : uint8_t { kSoon, kLater };
-
-  // Whether so many system calls are worth waking somebody. always: whatever they are.
-  [[nodiscard]] bool worth(size_t calls, bool always);
-
-  // Calls job(thread, i) for every i below n (less than 2^32), each once and on any thread; 0 is the
-  // caller's. Returns when all have returned. What the caller wrote before is there for the jobs, and what
-  // they wrote for the caller afterwards. always: everybody is woken, however little there is.
-  template <class Job>
-  void share(size_t n, bool always, Next next, const Job& job) {
-    next_.store(next, kRelaxed);
-    run([](const void* j, size_t thread, size_t i) { (*static_cast<const Job*>(j))(thread, i); }, &job, n,
-        always);
+  // Whether connections are being lent.
+  [[nodiscard]] bool active() const {
+    return !threads_.empty() && (load_.high() || core_.settings.io_threads_always_active);
   }
+  // Threads are numbered from 1.
+  [[nodiscard]] uint64_t active_us(size_t thread) const { return counters_[thread - 1].active_us.load(); }
 
-  // Some are awake.
-  [[nodiscard]] bool active() const;
-  // How long thread 1, 2, ... has been awake, in all; one that has gone is remembered.
-  [[nodiscard]] uint64_t active_us(size_t thread) const { return active_us_[thread].load(kRelaxed); }
+  // Lends or recalls a connection that had traffic in this turn. Its requests must have run.
+  void place(Connection& c);
+  // Gives the socket back to the main thread at once. Requests that are already parsed arrive through
+  // collect(), and the connection must not be read until then: see Connection::channel.
+  void recall(Connection& c) {
+    if (c.socket_lent) take_back(c);
+  }
+  void recall_all();
+  // Called when the connection closes.
+  void forget(Connection& c);
 
-  static constexpr size_t kMost = 256;
+  // Passes each connection's parsed input to `receive`. It stays valid until resume_reading().
+  void collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive);
+  // Called when the collected requests have run and the parsers are compacted.
+  void resume_reading();
+  // Hands the output to the connection's thread, or leaves it until that has sent the previous output.
+  // Returns false if the caller has to send it.
+  bool send(Connection& c);
+  // Starts the work that the methods above have queued.
+  void submit();
 
  private:
-  using Call = void (*)(const void* job, size_t thread, size_t i);
-  static constexpr auto kRelaxed = std::memory_order_relaxed;
+  // The turn that follows calls collect().
+  void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
+  void start(size_t count);
+  [[nodiscard]] bool may_lend(const Connection& c) const;
+  void lend(Connection& c);
+  void take_back(Connection& c);
+  Output& detach(Connection& c);
 
-  // Where a thread sleeps.
-  struct alignas(64) Bed {
-    std::atomic<uint32_t> asleep{0};
-  };
-  struct Thread {
-    std::unique_ptr<Bed> bed;
-    std::thread thread;
-  };
-
-  void run(Call call, const void* job, size_t n, bool always);
-  void work(size_t thread, Bed& bed);
-  // Does what is left to be claimed.
-  void take_part(size_t thread);
-  [[nodiscard]] bool claimable() const;
-  static void wake(Bed& bed);
-
-  // What is to be claimed: the upper half says how many items there are, the lower one which is next.
-  alignas(64) std::atomic<uint64_t> claims_{0};
-  // Items that are done.
-  alignas(64) std::atomic<uint32_t> done_{0};
-  // Of the share() under way. Read by who has claimed an item of it, for then it cannot end.
-  alignas(64) Call call_ = nullptr;
-  const void* job_ = nullptr;
-  std::atomic<Next> next_{Next::kLater};
-  std::atomic<bool> stop_{false};
-
-  std::vector<Thread> threads_;
-  size_t asked_ = 1;
-  uint32_t holdoff_ = 0;  // calls of worth() that say no, since there was no CPU for the threads
-  std::atomic<uint64_t> active_us_[kMost] = {};
+  IoSettings settings_;
+  Core& core_;
+  Poller* poller_;
+  SocketEvents& events_;
+  IoLoad load_;
+  size_t configured_ = 0;                       // the setting last applied; starting may have failed
+  std::unique_ptr<Mailbox<IoReport>> mailbox_;  // created with the first thread
+  Poller::Handle mailbox_handle_ = nullptr;
+  IoReports reports_;
+  std::vector<std::shared_ptr<IoChannel>> collected_;
+  std::deque<IoThreadCounters> counters_;
+  std::vector<std::unique_ptr<IoThread>> threads_;
 };
 
 }  // namespace kvasir

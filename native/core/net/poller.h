@@ -14,19 +14,6 @@ class Pollable {
   virtual void on_ready(bool readable, bool writable, bool ended) = 0;
 };
 
-// Waits in the poller's place: for what the poller has to tell, and for more.
-class Waiter {
- public:
-  virtual ~Waiter() = default;
-  // It wants to, the next time.
-  [[nodiscard]] virtual bool takes_over() const = 0;
-  // Until `set`, an epoll descriptor, has events (true), something else has happened, or ms milliseconds have
-  // passed; -1: for ever. What has happened has a turn if the waiter calls wake().
-  virtual bool wait(int set, int ms) = 0;
-  // The poller waits for others as well from now on, and does so itself.
-  virtual void give_up() = 0;
-};
-
 class Poller {
  public:
   using Handle = void*;
@@ -40,13 +27,9 @@ class Poller {
   // After this no event arrives; the descriptor may be closed at once.
   virtual void remove(Handle h) = 0;
   // Nothing more is reported until watch().
-  virtual void ignore(Handle h) {}
-  // False: it will always wait itself. There is one waiter at most.
-  virtual bool wait_by(Waiter* waiter) { return false; }
-  // The loop waits right after this turn, with nothing in between.
-  [[nodiscard]] virtual bool waits_next() const { return false; }
-  // The next wait, if there is one, begins with so many microseconds in which nothing is reported.
-  virtual void sleep_before_wait(uint32_t us) {}
+  virtual void ignore(Handle h) = 0;
+  // Lets the following waits poll for this long before they sleep (net/busy_poll.h).
+  virtual void allow_busy_poll(uint32_t us) {}
   // Reports what is ready now, without waiting: in the middle of a turn that takes long.
   virtual void poll() = 0;
   // Makes the loop run another turn without waiting for events.

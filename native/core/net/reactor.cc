@@ -1,7 +1,5 @@
 #include "net/reactor.h"
 
-#include <sys/prctl.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +10,6 @@ namespace kvasir {
 
 namespace {
 
-constexpr unsigned long kTimerSlackNs = 1000;
 constexpr int64_t kLongestWaitMs = 3600L * 1000;
 // The poller counts in milliseconds, so it may wake this much too early.
 constexpr uint64_t kPollerErrorUs = 1000;
@@ -29,8 +26,6 @@ Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poll
   engine_->core.migrate_transport = &migrate_links_;
   // Allocated now: on first use, by an eviction message, it would raise used_memory and evict more keys.
   replies_.shared();
-  // The default slack lets a wait take 50 us longer than requested.
-  prctl(PR_SET_TIMERSLACK, kTimerSlackNs);
 }
 
 Reactor::~Reactor() { shutdown(); }
@@ -66,14 +61,14 @@ void Reactor::on_output(Connection& c) {
 }
 
 void Reactor::on_close(Connection& c) {
+  io_threads_.forget(c);
   if (DatasetPipe* pipe = replica_feed_.dataset_pipe()) pipe->remove(c.id);
 }
 
 void Reactor::turn() {
   turn_.running = true;
   engine_->update_clock();
-  batch_io_.apply_settings();
-  events_.apply_settings();
+  io_threads_.apply_settings();
   reader_.receive();
   links_.run();
   replies_.reference_from = static_cast<size_t>(zero_copy_threshold(engine_->core.settings));
@@ -87,13 +82,8 @@ void Reactor::turn() {
     runner_.run_queued(replies_, [this] { deliver(); });
     committed = commit();
   } while (committed && reader_.has_requests());
-  if (committed && try_defer_sends()) {
-    turn_.number++;
-    stats_.end_turn();
-    wake_for_deadlines();
-    gather_us_ = stats_.gathering().wait_us();
-    return;
-  }
+  reader_.compact_parsers();
+  io_threads_.resume_reading();
   if (committed) send_replies();
   finish_turn();
 }
@@ -142,7 +132,6 @@ void Reactor::send_replies() {
 }
 
 void Reactor::release_turn_memory() {
-  reader_.compact_parsers();
   connections_.limit_client_memory();
   connections_.free_closed();
   reader_.reset();
@@ -152,6 +141,9 @@ void Reactor::release_turn_memory() {
 
 // Runs a slice of background work and schedules the next turn.
 void Reactor::finish_turn() {
+  if (io_threads_.size() > 1 && !turn_.halted) {
+    for (Connection* c : connections_.touched()) io_threads_.place(*c);
+  }
   release_turn_memory();
   const bool more = engine_->between_turns();
   // Output of background work is sent now. In the next turn, invalidations of evicted keys would count as
@@ -160,48 +152,17 @@ void Reactor::finish_turn() {
     deliver();
     connections_.free_closed();
   }
-  if (more || !events_.unread().empty()) poller_->wake();
+  if (more || events_.has_unread()) poller_->wake();
   turn_.number++;
   turn_.running = false;
+  // While I/O threads have the sockets, polling would only take CPU time from them.
+  const bool poll = stats_.active() && !io_threads_.active();
+  poller_->allow_busy_poll(poll ? static_cast<uint32_t>(engine_->core.settings.busy_poll_us) : 0);
   stats_.end_turn();
   if (engine_->pause_loosened()) runner_.resume_postponed();
   if (cron_due()) run_cron();
   wake_for_deadlines();
-  // Background work also makes the loop look busy, but gains nothing from gathering.
-  gather_us_ = more || !events_.unread().empty() || !engine_->at_rest() ? 0 : stats_.gathering().wait_us();
-  if (gather_us_ > 0 && !events_.has_multishot()) poller_->sleep_before_wait(std::exchange(gather_us_, 0));
-}
-
-// If nothing else is due before the loop waits, the replies are submitted by the system call that waits. A
-// request and its reply then cost one entry to the kernel instead of three.
-bool Reactor::try_defer_sends() {
-  if (cron_due() || !events_.has_multishot() || !writer_.has_queued() || turn_.halted ||
-      !poller_->waits_next() || connections_.has_closed() || runner_.has_postponed() ||
-      replica_feed_.dataset_pipe() != nullptr || engine_->core.settings.maxmemory_clients != 0 ||
-      !engine_->at_rest() || !writer_.defer_sends_to_ring()) {
-    return false;
-  }
-  if (!events_.unread().empty()) poller_->wake();
-  sends_deferred_ = true;
-  return true;
-}
-
-bool Reactor::wait(int set, int ms) {
-  events_.wait(set, ms, std::exchange(gather_us_, 0));
-  if (std::exchange(sends_deferred_, false)) {
-    writer_.finish_sends();
-    replies_.reset();
-    release_turn_memory();
-    turn_.running = false;
-  }
-  if (!events_.unread().empty()) poller_->wake();
-  return events_.take_poller_ready();
-}
-
-void Reactor::give_up() {
-  connections_.for_each([this](Connection& c) {
-    if (!c.closing && (c.multishot || c.ring_input.data != nullptr)) events_.watch(c);
-  });
+  io_threads_.submit();
 }
 
 void Reactor::serve_while_busy() {
@@ -210,25 +171,21 @@ void Reactor::serve_while_busy() {
   auto* busy = const_cast<Connection*>(dynamic_cast<const Connection*>(engine_->core.pushes.current()));
   const Engine::Aside aside(engine_);
   const ReplyArena::Mark replies = replies_.mark(), shared = replies_.shared().mark();
+  io_threads_.recall_all();
   runner_.run_remaining_except(busy);
   const RequestReader::Mark input = reader_.mark();
   turn_.number++;
-  if (busy != nullptr) {
-    // Reading this connection would move the running command's arguments.
-    busy->read_turn = turn_.number;
-    // Its further input must wait in the socket, whose buffer is bounded.
-    if (busy->multishot) events_.watch(*busy);
-  }
+  // Reading this connection would move the running command's arguments.
+  if (busy != nullptr) busy->read_turn = turn_.number;
   std::vector<QueuedRequest> queued_earlier;
   reader_.swap_queue(&queued_earlier);
   poller_->poll();
-  if (events_.has_multishot()) events_.wait_ring(0);
-  reader_.read_unread();
+  reader_.receive();
   runner_.run_queued_while_busy();
   reader_.swap_queue(&queued_earlier);
   // Writes from earlier in the turn must be durable before their replies are sent.
   if (!engine_->aof.active() || persist()) {
-    writer_.send_queued_except(busy);
+    writer_.send_queued(busy);
     replies_.rewind(replies);
     replies_.shared().rewind(shared);
   }
@@ -290,13 +247,13 @@ void Reactor::run_cron() {
   engine_->load.cron(core.counters, cron_hz_);
   core.client_peaks.advance(core.mono_s);
   if (engine_->pause_loosened()) runner_.resume_postponed();
+  io_threads_.cron();
   client_cron_.run(cron_hz_);
   mem_upkeep(began);
   if (core.mono_s != trimmed_s_) {
     trimmed_s_ = core.mono_s;
     reader_.trim();
     migrate_links_.close_idle();
-    if (events_.ring().is_open()) events_.ring().trim();
   }
   if (core.tracking.clients() > 0) core.tracking.limit_keys();
   // The cron may have started background work.

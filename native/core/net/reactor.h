@@ -18,7 +18,7 @@
 
 namespace kvasir {
 
-class Reactor final : private ConnectionHandler, private Waiter {
+class Reactor final : private ConnectionHandler {
  public:
   Reactor(Engine* engine, Poller* poller);
   ~Reactor() override;
@@ -54,8 +54,7 @@ class Reactor final : private ConnectionHandler, private Waiter {
   ReplicaFeed& replica_feed() { return replica_feed_; }
   OutboundLinks& links() { return links_; }
   [[nodiscard]] const MigrateLinks& migrate_links() const { return migrate_links_; }
-  [[nodiscard]] bool uses_io_uring() { return events_.ring().is_open(); }
-  [[nodiscard]] const IoThreads& io_threads() const { return batch_io_.threads(); }
+  IoThreads& io_threads() { return io_threads_; }
 
  private:
   void resume_waiting_clients();
@@ -63,7 +62,6 @@ class Reactor final : private ConnectionHandler, private Waiter {
   bool persist();
   void deliver();
   void send_replies();
-  bool try_defer_sends();
   void release_turn_memory();
   void finish_turn();
   [[nodiscard]] bool cron_due() const;
@@ -78,31 +76,24 @@ class Reactor final : private ConnectionHandler, private Waiter {
   void on_close(Connection& c) override;
   void on_free(Connection& c) override { runner_.forget(c); }
 
-  // Waiter
-  [[nodiscard]] bool takes_over() const override { return events_.has_multishot() || sends_deferred_; }
-  bool wait(int set, int ms) override;
-  void give_up() override;
-
   Engine* engine_;
   Poller* poller_;
   TurnState turn_;
   ReplyArena replies_;
   TurnStats stats_{&engine_->core};
-  SocketEvents events_{&engine_->core, poller_, this, &stats_};
-  BatchIo batch_io_{&engine_->core, &turn_, &events_};
+  SocketEvents events_{poller_};
+  IoThreads io_threads_{&engine_->core, poller_, &events_};
   ConnectionTable connections_{engine_, poller_, &turn_, &events_, &replies_, this};
   Listeners listeners_{&engine_->core, poller_, &connections_};
   OutboundLinks links_{&engine_->core, poller_, &connections_};
   MigrateLinks migrate_links_{poller_};
   ReplicaFeed replica_feed_{engine_, poller_, &connections_, &writer_};
-  ReplyWriter writer_{engine_, poller_, &turn_, &events_, &batch_io_, &connections_, &replica_feed_};
-  RequestReader reader_{engine_, &turn_, &stats_, &events_, &batch_io_, &connections_};
-  RequestRunner runner_{engine_,       poller_,  &turn_,   &events_,
+  ReplyWriter writer_{engine_, poller_, &turn_, &events_, &io_threads_, &connections_, &replica_feed_};
+  RequestReader reader_{engine_, &turn_, &stats_, &events_, &io_threads_, &connections_};
+  RequestRunner runner_{engine_,       poller_,  &turn_,   &events_,      &io_threads_,
                         &connections_, &reader_, &writer_, &replica_feed_};
-  ClientCron client_cron_{engine_, &connections_};
+  ClientCron client_cron_{engine_, &connections_, &io_threads_};
 
-  bool sends_deferred_ = false;  // the turn ends in wait()
-  uint32_t gather_us_ = 0;       // how long the next wait may collect further requests
   int64_t cron_hz_ = 0;          // 0: the cron has not started
   uint64_t next_cron_us_ = 0;    // mono_us()
   bool cron_timer_set_ = false;  // the poller's timer is set for next_cron_us_

@@ -5,24 +5,13 @@
 
 namespace kvasir {
 
-namespace {
-
-constexpr int kReplyIovecs = 128;
-
-bool can_defer_send(const Connection& c) {
-  return !c.closing && !c.writing && !c.flags.close_after_reply && c.socket.transport() == nullptr &&
-         (c.replica == nullptr || c.replica->streams());
-}
-
-}  // namespace
-
-void ReplyWriter::send_queued() {
-  batch_io_.send(queue_, &results_);
-  finish_sends();
-}
-
-void ReplyWriter::send_queued_except(const Connection* busy) {
-  drain_except(busy, &queue_, [this](Connection& c) { flush_and_settle(c); });
+void ReplyWriter::send_queued(const Connection* busy) {
+  // Closing a connection may append others to the queue.
+  for (size_t i = 0; i < queue_.size(); i++) {
+    if (queue_[i] != busy) flush_and_settle(*queue_[i]);
+  }
+  std::erase_if(queue_, [busy](const Connection* c) { return c != busy; });
+  io_threads_.submit();
 }
 
 void ReplyWriter::discard_output() {
@@ -30,44 +19,11 @@ void ReplyWriter::discard_output() {
   queue_.clear();
 }
 
-bool ReplyWriter::defer_sends_to_ring() {
-  if (queue_.size() >= events_.ring().room() || batch_io_.threaded() ||
-      !std::all_of(queue_.begin(), queue_.end(), [](const Connection* c) { return can_defer_send(*c); })) {
-    return false;
-  }
-  if (!batch_io_.queue_sends(queue_, &results_)) poller_->wake();
-  return true;
-}
-
-void ReplyWriter::finish_sends() {
-  handle_batch_results();
-  for (size_t i = 0; i < queue_.size(); i++) flush_and_settle(*queue_[i]);
-  queue_.clear();
-}
-
-void ReplyWriter::handle_batch_results() {
-  Core& core = engine_->core;
-  // Closing a connection may append others to the queue.
-  for (size_t i = 0; i < results_.size(); i++) {
-    const IoResult& result = results_[i];
-    Connection& c = *queue_[i];
-    if (!result.called() || c.closing) continue;
-    if (c.replica == nullptr) {
-      handle_write_result(c, result.returned());
-    } else if (result.n > 0) {
-      core.counters.total_writes++;
-      c.replica->reader->consume(static_cast<uint64_t>(result.n));
-      replica_feed_.count_sent(c, static_cast<uint64_t>(result.n));
-    }
-  }
-  results_.clear();
-}
-
 // Output that the socket does not take moves from the turn's arena to the connection.
 void ReplyWriter::flush_and_settle(Connection& c) {
   c.flush_queued = false;
   if (c.closing) return;
-  if (!c.writing) flush(c);
+  if (!c.writing && !io_threads_.send(c)) flush(c);
   if (c.closing) return;
   if (c.flags.close_after_reply && c.reading) {
     // Input after the command that ends the connection is ignored.
@@ -101,6 +57,7 @@ bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
 
 bool ReplyWriter::flush(Connection& c) {
   Core& core = engine_->core;
+  io_threads_.recall(c);
   const size_t had = c.out.bytes();
   while (!c.out.empty()) {
     iovec iov[kReplyIovecs];

@@ -12,8 +12,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr size_t kProbeSize = 1024;             // a short first read avoids copying a big argument
-constexpr size_t kPendingReadSize = 16 * 1024;  // minimum read into a connection's own buffer
+constexpr size_t kProbeSize = 1024;  // a short first read avoids copying a big argument
 // Extra space after an expected request: a read that does not fill it has emptied the socket.
 constexpr size_t kSlack = 256;
 constexpr uint8_t kHoldoff = 64;  // reads without a guess after a wrong one
@@ -39,31 +38,18 @@ void RequestReader::on_readable(Connection& c, bool ended) {
     return;
   }
   if (ended) c.ended = true;
-  if (reads_at_once_) [[likely]] {
-    read(c);
-  } else {
-    events_.mark_unread(c);
-  }
+  read(c);
 }
 
 void RequestReader::receive() {
-  reads_at_once_ = !batch_io_.threaded() && !events_.ring().is_open();
-  if (!turn_.halted) batch_io_.receive(events_.unread(), &input_, &results_);
-  read_unread();
-}
-
-void RequestReader::read_unread() {
-  events_.drain_unread([this](Connection& c, size_t i) {
+  events_.drain_unread([this](Connection& c) {
     // A paused connection is reported again when it resumes.
     if (c.closing || !c.reading || turn_.halted) return;
     stats_.mark_active();
-    if (i < results_.size() && results_[i].called()) {
-      read_batch_result(c, results_[i]);
-    } else {
-      read(c);
-    }
+    read(c);
   });
-  results_.clear();
+  // Last, so that a connection that is recalled at EOF gets its replies before the next turn closes it.
+  io_threads_.collect([this](Connection& c, const IoChannel::Input& input) { queue_parsed(c, input); });
 }
 
 void RequestReader::begin_read(Connection& c) {
@@ -74,26 +60,21 @@ void RequestReader::begin_read(Connection& c) {
 }
 
 void RequestReader::read(Connection& c) {
-  if (c.flags.close_after_reply) return;
+  if (c.flags.close_after_reply || c.channel != nullptr) return;
   // One read per turn, even if the socket is reported twice: parsed arguments must not move. A replication
-  // source waits until a long command has ended.
-  if (c.read_turn == turn_.number || (engine_->core.busy != nullptr && c.is_replication_source())) {
+  // source, or a client with requests still queued, waits until a long command has ended.
+  if (c.read_turn == turn_.number ||
+      (engine_->core.busy != nullptr && (c.is_replication_source() || c.turn_requests > 0))) {
     events_.mark_unread(c);
     return;
   }
   begin_read(c);
   if (c.handshaking && !connections_.continue_handshake(c)) [[unlikely]]
     return;
-  if (c.ring_input.data != nullptr) {
-    read_ring_input(c);
-    return;
-  }
   if (!c.buffered.empty()) [[unlikely]] {
     read_buffered(c);
     return;
   }
-  // A direct read could overtake the multishot receive.
-  if (c.multishot) return;
   if (c.parser.has_pending()) {
     read_pending(c);
     return;
@@ -112,37 +93,21 @@ void RequestReader::read(Connection& c) {
   parse(c, p, p + n);
   c.expects_big = c.parser.reading_big();
   if (probed && c.expects_big && !c.closing) read_big(c);
-  if (static_cast<size_t>(n) < asked) consider_multishot(c);
 }
 
-void RequestReader::read_batch_result(Connection& c, const IoResult& result) {
+void RequestReader::queue_parsed(Connection& c, const IoChannel::Input& input) {
+  stats_.mark_active();
   begin_read(c);
-  if (c.shape_holdoff > 0) c.shape_holdoff--;
-  if (!handle_read_result(c, result.returned(), result.asked)) return;
-  // A full buffer grows for the next batch.
-  if (result.n == result.asked) c.batch_read_size = std::min(4 * result.asked, kReadSize);
-  parse(c, result.data, result.data + result.n);
-  c.expects_big = c.parser.reading_big();
-  if (result.n < result.asked) consider_multishot(c);
-}
-
-void RequestReader::read_ring_input(Connection& c) {
-  const RingInput input = std::exchange(c.ring_input, {});
-  if (c.parser.has_pending()) {
-    events_.copy_to_buffered(c, input, true);
-    read_buffered(c);
-  } else {
-    events_.hold_buffer(input.buffer);
-    stats_.count_received(c, input.n);
-    parse(c, input.data, input.data + input.n);
-    // More input may be buffered, or the poller may have reported some meanwhile.
-    if (!c.buffered.empty() || !c.multishot) events_.mark_unread(c);
+  stats_.count_read();
+  stats_.count_received(c, input.bytes);
+  for (const Pending& pending : input.requests) {
+    QueuedRequest& item = queue_.emplace_back(&c);
+    item.pending = pending;
+    item.from_io_thread = true;
   }
-  if (c.closing) return;
-  // Bulk input goes back to direct reads, which avoid a copy and are limited per turn.
-  if (input.n == Ring::kBuffer || !c.buffered.empty() || c.parser.reading_big() || c.guesses_shape()) {
-    events_.watch(c);
-  }
+  c.turn_requests = static_cast<uint32_t>(input.requests.size());
+  compacting_.push_back(&c);
+  if (input.unparsed && !enforce_input_limit(c)) parse_rest(c);
 }
 
 // Takes as much as a socket read would, so that a long argument does not need a turn for each piece.
@@ -190,7 +155,7 @@ void RequestReader::read_pending(Connection& c) {
 // `n` is the result of reading `asked` bytes. Returns false if there is nothing to parse.
 bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
   Core& core = engine_->core;
-  stats_.count_read(c);
+  stats_.count_read();
   if (c.socket.unsent()) [[unlikely]]
     events_.watch_unsent(c);
   if (n <= 0) {
@@ -212,17 +177,6 @@ bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
   if (static_cast<size_t>(n) == asked || c.ended || c.socket.ended()) events_.mark_unread(c);
   stats_.count_received(c, static_cast<size_t>(n));
   return true;
-}
-
-// Called after a read that emptied the socket.
-void RequestReader::consider_multishot(Connection& c) {
-  if (c.parser.has_pending() || c.guesses_shape() || c.ended) {
-    c.complete_reads = 0;
-  } else if (c.complete_reads < c.multishot_threshold) {
-    c.complete_reads++;
-  } else if (!batch_io_.threaded()) {
-    events_.try_start_multishot(c);
-  }
 }
 
 void RequestReader::record_shape(Connection& c, const Request& r) {
@@ -291,7 +245,7 @@ void RequestReader::read_big(Connection& c) {
   size_t room = 0;
   char* p = c.parser.read_buffer(0, &room);
   const ssize_t n = c.socket.receive(p, room);
-  stats_.count_read(c);
+  stats_.count_read();
   if (n <= 0) {
     // EOF or an error is handled by the next read.
     if (n == 0 || (errno != EAGAIN && errno != EWOULDBLOCK)) events_.mark_unread(c);
@@ -408,19 +362,21 @@ void RequestReader::queue_saved(Connection& c) {
 }
 
 void RequestReader::compact_parsers(const Connection* busy) {
-  drain_except(busy, &compacting_, [](Connection& c) { c.parser.compact(); });
+  std::erase_if(compacting_, [busy](Connection* c) {
+    if (busy != nullptr && (c == busy || c->turn_requests > 0)) return false;
+    c->parser.compact();
+    return true;
+  });
 }
 
 void RequestReader::reset() {
   args_.reset();
   input_.reset();
-  events_.release_buffers(0);
 }
 
 void RequestReader::rewind(const Mark& mark) {
   args_.rewind(mark.args);
   input_.rewind(mark.input);
-  events_.release_buffers(mark.ring_buffers);
 }
 
 }  // namespace kvasir

@@ -5,9 +5,10 @@
 
 #include <vector>
 
-#include "net/batch_io.h"
 #include "net/connection_table.h"
 #include "net/input_arena.h"
+#include "net/io_threads.h"
+#include "net/turn_stats.h"
 
 namespace kvasir {
 
@@ -17,24 +18,23 @@ struct QueuedRequest {
   Pending pending;
   // kSaved: taken from Connection::saved; the client's later requests wait for it.
   enum class State : uint8_t { kRequest, kSaved, kProtocolError, kDone } state = State::kRequest;
+  bool from_io_thread = false;  // the arguments are in another CPU's cache
 };
 
 class RequestReader {
  public:
   RequestReader(Engine* engine, const TurnState* turn, TurnStats* stats, SocketEvents* events,
-                BatchIo* batch_io, ConnectionTable* connections)
+                IoThreads* io_threads, ConnectionTable* connections)
       : engine_(engine),
         turn_(*turn),
         stats_(*stats),
         events_(*events),
-        batch_io_(*batch_io),
+        io_threads_(*io_threads),
         connections_(*connections) {}
 
   void on_readable(Connection& c, bool ended);
-  // Reads the connections in SocketEvents::unread(), in a batch where possible.
+  // Reads the connections in SocketEvents::unread(), and queues what the I/O threads have parsed.
   void receive();
-  // The same without a batch, which would overwrite the arguments of a running command.
-  void read_unread();
   // Parses the input that the connection's parser holds.
   void parse_rest(Connection& c);
   // Removes the connection's first saved request and prepares it for execution.
@@ -44,16 +44,16 @@ class RequestReader {
   [[nodiscard]] bool has_requests() const { return !queue_.empty(); }
   void swap_queue(std::vector<QueuedRequest>* other) { queue_.swap(*other); }
 
-  // Frees the parsers' consumed input, except that of `busy`, whose command is still running.
+  // Frees the parsers' consumed input, except that of `busy`, whose command is still running, and of
+  // connections whose requests wait for it.
   void compact_parsers(const Connection* busy = nullptr);
   // Frees the memory of all requests of the turn.
   void reset();
   struct Mark {
     InputArena::Mark input;
     ArgArena::Mark args;
-    size_t ring_buffers;
   };
-  [[nodiscard]] Mark mark() const { return {input_.mark(), args_.mark(), events_.held_buffers()}; }
+  [[nodiscard]] Mark mark() const { return {input_.mark(), args_.mark()}; }
   // Frees the memory of the requests read since the mark.
   void rewind(const Mark& mark);
   void trim() { input_.trim(); }
@@ -61,14 +61,12 @@ class RequestReader {
  private:
   void read(Connection& c);
   void begin_read(Connection& c);
-  void read_batch_result(Connection& c, const IoResult& result);
-  void read_ring_input(Connection& c);
+  void queue_parsed(Connection& c, const IoChannel::Input& input);
   void read_buffered(Connection& c);
   void read_pending(Connection& c);
   void read_shaped(Connection& c);
   void read_big(Connection& c);
   bool handle_read_result(Connection& c, ssize_t n, size_t asked);
-  void consider_multishot(Connection& c);
   static void record_shape(Connection& c, const Request& r);
   void parse(Connection& c, const char* p, const char* end);
   bool enforce_input_limit(Connection& c);
@@ -77,14 +75,12 @@ class RequestReader {
   const TurnState& turn_;
   TurnStats& stats_;
   SocketEvents& events_;
-  BatchIo& batch_io_;
+  IoThreads& io_threads_;
   ConnectionTable& connections_;
   InputArena input_;
   ArgArena args_;
   std::vector<QueuedRequest> queue_;
   std::vector<Connection*> compacting_;
-  BatchIo::Results results_;   // for the first connections of SocketEvents::unread()
-  bool reads_at_once_ = true;  // false: ready sockets wait for the turn's batch
 };
 
 }  // namespace kvasir

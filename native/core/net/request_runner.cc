@@ -2,11 +2,26 @@
 
 #include <algorithm>
 
+#include "base/prefetch.h"
 #include "state/client_info.h"
 
 namespace kvasir {
 
 namespace {
+
+constexpr size_t kCacheLine = 64;
+// prefetch_bytes() runs this many requests ahead: a whole batch would exceed the misses that a CPU can
+// overlap.
+constexpr size_t kBytesLookahead = 2;
+// Beyond this, the CPU's own prefetcher keeps up.
+constexpr size_t kMaxPrefetchBytes = 1024;
+
+void prefetch_range(const void* begin, size_t size) {
+  const auto at = reinterpret_cast<uintptr_t>(begin);
+  const uintptr_t end = at + std::min(size, kMaxPrefetchBytes);
+  for (uintptr_t line = at & ~(kCacheLine - 1); line < end; line += kCacheLine)
+    prefetch(reinterpret_cast<const void*>(line));
+}
 
 // A printable excerpt of the query buffer for the log: all of it, or its two ends.
 std::string query_sample(Slice rest) {
@@ -60,6 +75,7 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
       engine_->run_prefetch();
     }
     for (size_t j = i; j < end; j++) {
+      if (prefetching && j + kBytesLookahead < running_.size()) prefetch_bytes(running_[j + kBytesLookahead]);
       running_at_ = j;
       run(running_[j]);
       if (replies.crowded()) deliver();
@@ -70,7 +86,10 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
 void RequestRunner::prefetch_buckets(size_t from, size_t end) {
   end = std::min(end, running_.size());
   for (; from < end; from++) {
-    engine_->prefetch_bucket(running_[from].pending, running_[from].connection->db);
+    const QueuedRequest& item = running_[from];
+    engine_->prefetch_bucket(item.pending, item.connection->db);
+    if (item.from_io_thread)
+      prefetch_range(item.pending.request.argv, item.pending.request.argc * sizeof(Slice));
   }
 }
 
@@ -86,6 +105,21 @@ void RequestRunner::prefetch_entries(size_t from, size_t end) {
     engine_->prefetch_entry(p, running_[from].connection->db);
   }
   n.prefetch_entries += entries;
+}
+
+// Prefetches the arguments, and the part of a string value that prefetch_entries() does not cover.
+void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
+  const Pending& p = item.pending;
+  if (item.from_io_thread) prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
+  if (p.hash == 0) return;
+  const Entry* entry = engine_->core.keyspace.db(item.connection->db).guess(KeyRef({}, p.hash, p.slot));
+  if (entry == nullptr) return;
+  if (entry->embedded()) {
+    const Slice value = entry->embedded_value();
+    if (value.size > kCacheLine) prefetch_range(value.data, value.size);
+  } else if (entry->has_buffer()) {
+    prefetch_range(entry->buffer(), 2 * kCacheLine);
+  }
 }
 
 void RequestRunner::run_remaining_except(const Connection* busy) {
@@ -201,6 +235,7 @@ void RequestRunner::report_protocol_error(Connection& c) {
 
 void RequestRunner::pause_reading(Connection& c) {
   engine_->core.blocked_clients++;
+  io_threads_.recall(c);
   c.reading = false;
   events_.watch(c);
 }
@@ -262,7 +297,7 @@ void RequestRunner::resume(Connection& c) {
     events_.watch(c);
     if (c.may_have_buffered_input()) events_.mark_unread(c);
   }
-  if (!turn_.running && (reader_.has_requests() || !events_.unread().empty())) poller_->wake();
+  if (!turn_.running && (reader_.has_requests() || events_.has_unread())) poller_->wake();
 }
 
 void RequestRunner::resume_postponed() {

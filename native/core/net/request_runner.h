@@ -13,12 +13,13 @@ namespace kvasir {
 class RequestRunner {
  public:
   RequestRunner(Engine* engine, Poller* poller, const TurnState* turn, SocketEvents* events,
-                ConnectionTable* connections, RequestReader* reader, ReplyWriter* writer,
-                ReplicaFeed* replica_feed)
+                IoThreads* io_threads, ConnectionTable* connections, RequestReader* reader,
+                ReplyWriter* writer, ReplicaFeed* replica_feed)
       : engine_(engine),
         poller_(poller),
         turn_(*turn),
         events_(*events),
+        io_threads_(*io_threads),
         connections_(*connections),
         reader_(*reader),
         writer_(*writer),
@@ -36,7 +37,6 @@ class RequestRunner {
   // Resumes a blocked client whose request has been answered.
   void unblocked(Connection& c);
   void resume_postponed();
-  [[nodiscard]] bool has_postponed() const { return !postponed_.empty(); }
   // Called before the connection is freed.
   void forget(Connection& c);
 
@@ -44,6 +44,7 @@ class RequestRunner {
   void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);
   void prefetch_buckets(size_t from, size_t end);
   void prefetch_entries(size_t from, size_t end);
+  void prefetch_bytes(const QueuedRequest& item);
   void run(QueuedRequest& item);
   bool begin_request(Connection& c, Pending& p);
   void execute(Connection& c, Pending& p);
@@ -59,6 +60,7 @@ class RequestRunner {
   Poller* poller_;
   const TurnState& turn_;
   SocketEvents& events_;
+  IoThreads& io_threads_;
   ConnectionTable& connections_;
   RequestReader& reader_;
   ReplyWriter& writer_;

@@ -30,7 +30,6 @@ void TurnStats::end_turn() {
   Counters& n = core_.counters;
   const uint64_t began = busy_since_us_ != 0 ? busy_since_us_ : turn_began_us_;
   const uint64_t now = mono_us();
-  if (gathering_.turn_ended(now)) gathering_.end_window(now, thread_cpu_us());
   const uint64_t us = now - began + cron_us_;
   // V8 tasks such as GC steps also turn the loop; they do not count as cycles.
   const bool executed = n.commands_processed > commands_before_;

@@ -1,11 +1,10 @@
-// Measures the turns of the event loop, for INFO and for the decision to gather requests (net/gathering.h).
+// Measures the turns of the event loop for INFO.
 #pragma once
 
 #include <cstdint>
 
 #include "base/clock.h"
 #include "net/connection.h"
-#include "net/gathering.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -18,11 +17,8 @@ class TurnStats {
   void mark_active() {
     if (busy_since_us_ == 0) busy_since_us_ = mono_us();
   }
-  // Counts a read system call or a multishot completion.
-  void count_read(Connection& c) {
-    core_.counters.total_reads++;
-    gathering_.read(&c.gathering_window);
-  }
+  [[nodiscard]] bool active() const { return busy_since_us_ != 0; }
+  void count_read() { core_.counters.total_reads++; }
   void count_input(Connection& c, size_t bytes);
   // count_input() for the connection's first read of a turn.
   void count_received(Connection& c, size_t n);
@@ -30,11 +26,8 @@ class TurnStats {
   void begin_execution();
   void end_turn();
 
-  [[nodiscard]] const Gathering& gathering() const { return gathering_; }
-
  private:
   Core& core_;
-  Gathering gathering_;
   uint64_t turn_began_us_ = 0;
   uint64_t commands_before_ = 0;
   uint64_t busy_since_us_ = 0;  // 0: no socket was ready in this turn

@@ -170,6 +170,15 @@ void Output::settle() {
   turn_bytes_ = 0;
 }
 
+void Output::relocate_turn_bytes(char* storage) {
+  for (size_t i = head_; i < ranges_.size(); i++) {
+    Range& r = ranges_[i];
+    if (r.kind != Kind::kTurn || r.size == 0) continue;
+    r.data = static_cast<char*>(memcpy(storage, r.data, r.size));
+    storage += r.size;
+  }
+}
+
 void Output::clear() {
   for (size_t i = head_; i < ranges_.size(); i++) release(ranges_[i]);
   ranges_.clear();

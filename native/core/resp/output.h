@@ -124,6 +124,9 @@ class Output {
   void consume(size_t n);
   // Moves what is left in the arena to blocks of its own. Before ReplyArena::reset().
   void settle();
+  // Copies the bytes that are in the arena to `storage`, which has room for turn_bytes() and takes the
+  // arena's place.
+  void relocate_turn_bytes(char* storage);
   void clear();
 
   // A position to come back to with insert_at: used for lengths that are known only after the elements.

@@ -10,7 +10,6 @@ namespace kvasir {
 
 namespace {
 
-constexpr size_t kArgChunk = 16 * 1024;      // slices
 constexpr size_t kMinBuffer = 20 * 1024;     // a read of 16 KB fits behind a short rest
 constexpr size_t kBusyBuffer = 36 * 1024;    // of a connection that sends big arguments
 constexpr size_t kMaxSpare = 4096;           // more unused buffer than this is looked at by trim()
@@ -58,14 +57,14 @@ inline int hex_digit(char c) {
 
 }  // namespace
 
-ArgArena::ArgArena() { next_chunk(kArgChunk); }
+ArgArena::ArgArena(size_t slices_per_chunk) : chunk_size_(slices_per_chunk) { next_chunk(chunk_size_); }
 
 ArgArena::~ArgArena() {
   for (Slice* c : chunks_) mem_free(c);
 }
 
 void ArgArena::next_chunk(size_t n) {
-  const size_t count = n > kArgChunk ? n : kArgChunk;
+  const size_t count = std::max(n, chunk_size_);
   chunks_.push_back(static_cast<Slice*>(mem_alloc(count * sizeof(Slice))));
   cur_ = chunks_.back();
   end_ = cur_ + count;
@@ -77,7 +76,7 @@ void ArgArena::reset() {
     chunks_.pop_back();
   }
   cur_ = chunks_[0];
-  end_ = cur_ + kArgChunk;
+  end_ = cur_ + chunk_size_;
 }
 
 void ArgArena::rewind(Mark m) {

@@ -30,7 +30,7 @@ inline constexpr size_t kBigArg = 32 * 1024;
 // Arrays of slices that live for one turn. Pointers stay valid until reset().
 class ArgArena {
  public:
-  ArgArena();
+  explicit ArgArena(size_t slices_per_chunk = 16 * 1024);
   ~ArgArena();
   ArgArena(const ArgArena&) = delete;
   ArgArena& operator=(const ArgArena&) = delete;
@@ -57,6 +57,7 @@ class ArgArena {
 
  private:
   void next_chunk(size_t n);
+  const size_t chunk_size_;
   std::vector<Slice*> chunks_;
   Slice* cur_ = nullptr;
   Slice* end_ = nullptr;

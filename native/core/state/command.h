@@ -101,11 +101,12 @@ struct alignas(64) Command {
   bool subscriber_may = false;
 
   // INFO commandstats, latencystats
-  uint64_t calls = 0, nsec = 0, rejected = 0, failed = 0;
+  alignas(64) uint64_t calls = 0, nsec = 0, rejected = 0, failed = 0;
   LatencyHistogram histogram;
 
-  std::string name;      // lower case, without the container
-  std::string fullname;  // "container|sub" or the name
+  // I/O threads read these, so they do not share a cache line with the statistics.
+  alignas(64) std::string name;  // lower case, without the container
+  std::string fullname;          // "container|sub" or the name
   uint64_t acl_categories = 0;
   std::vector<int32_t> key_specs;  // encoding: see src/commands/registry.ts
   Command* parent = nullptr;

@@ -63,7 +63,7 @@ struct Settings {
   int64_t prefetch_batch_max_size = 16;
   int64_t io_threads = 1;  // the loop's included
   bool io_threads_always_active = false;
-  bool io_uring = true;                              // where the kernel lets us
+  int64_t busy_poll_us = 25;
   int64_t min_string_size_avoid_copy_reply = 16384;  // bytes; 0: never refer
   int64_t min_string_size_avoid_copy_reply_threaded = 65536;
   int64_t min_io_threads_avoid_copy_reply = 7;  // from here on any size is referred to; 0: never

@@ -14,6 +14,10 @@ struct Pending {
   uint64_t hash = 0;           // of the first key; 0: none
   int slot = 0;                // of the first key, in cluster mode
   uint64_t element_hash = 0;   // of argument Command::element; 0: not known
+
+  // Both may run on any thread. `hint` is the client's last command: most clients repeat themselves.
+  void look_up(const CommandTable& table, const Command* hint);
+  void hash_first_key(bool clustered);
 };
 
 }  // namespace kvasir

@@ -16,8 +16,11 @@ function code(folder: string, wanted: RegExp): string {
     .replace(/^\s*\/\*[\s\S]*?\*\/|\s\/\/ .*/gm, '');
 }
 
-// Parsing a parameter, passing it on or showing it in INFO does not obey it.
-const controlPlane = code('src', /^(?!config\/|commands\/|embedded\/|native\/|observability\/).*\.ts$/);
+// Parsing a parameter, passing it on, querying it or showing it in INFO does not obey it.
+const controlPlane = code(
+  'src',
+  /^(?!client\/|config\/|commands\/|embedded\/|native\/|observability\/).*\.ts$/,
+);
 const core = code('native', /^(core|addon)\/(?!.*generated).*\.(cc|h)$/);
 const bindings = code('src/native', /^settings\.ts$/);
 

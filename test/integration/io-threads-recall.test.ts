@@ -1,58 +1,27 @@
-/**
- * io-uring: a connection whose requests come one after the other is received by the ring, and its replies leave with the
- * wait for the next. Everything else that such a client may do has to work as if there was no ring.
- */
+/** Everything that makes the main thread recall a connection from its I/O thread. */
 
-import { readdirSync, readlinkSync } from 'node:fs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { createServer } from '../../src/index.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { RespClient, RespError } from '../support/resp-client.js';
-import { work } from '../support/work.js';
 
 let server: RunningKvasir;
 
 afterEach(() => server?.kill());
 
-/** Descriptors of io_uring that the process has open. */
-const rings = (pid: number): number =>
-  readdirSync(`/proc/${pid}/fd`).filter((fd) => {
-    try {
-      return readlinkSync(`/proc/${pid}/fd/${fd}`).includes('io_uring');
-    } catch {
-      return false; // closed meanwhile
-    }
-  }).length;
+const start = (options = []) =>
+  startKvasir(['--io-threads', '3', '--io-threads-always-active', 'yes', ...options]);
 
-test('all get their answers with it, without it and while it changes', async () => {
-  server = await startKvasir(['--io-uring', 'no']);
-  const admin = await server.connect();
-  const before = rings(server.pid);
-  const clients = await Promise.all(Array.from({ length: 40 }, () => server.connect()));
-  let working = true;
-  const all = Promise.all(clients.map((client, who) => work(client, who, 25))).finally(() => {
-    working = false;
-  });
-  for (let i = 0; working; i++) {
-    expect(await admin.send('CONFIG', 'SET', 'io-uring', i % 2 === 0 ? 'yes' : 'no')).toBe('OK');
-    for (let n = 0; n < 20; n++) expect(await admin.send('PING')).toBe('PONG');
-  }
-  await all;
-  await admin.send('CONFIG', 'SET', 'io-uring', 'no');
-  await admin.send('PING');
-  expect(rings(server.pid)).toBe(before);
-});
-
-/** A client that the ring receives for, where there is one. */
+/** A client that has sent enough requests to be lent. */
 async function steady(port: number): Promise<RespClient> {
   const client = await RespClient.connect({ port });
   for (let i = 0; i < 40; i++) expect(await client.send('ECHO', String(i))).toBe(String(i));
   return client;
 }
 
-describe('a client that was steady', () => {
+describe('a client of an I/O thread', () => {
   test('waits for a key, and goes on', async () => {
-    server = await startKvasir();
+    server = await start();
     const [waiting, other] = await Promise.all([steady(server.port), steady(server.port)]);
     for (let round = 0; round < 30; round++) {
       const popped = waiting.pipeline([
@@ -70,7 +39,7 @@ describe('a client that was steady', () => {
   });
 
   test('sends long values and long pipelines, in any pieces', async () => {
-    server = await startKvasir();
+    server = await start();
     const client = await steady(server.port);
     for (const size of [100, 16_384, 20_000, 1 << 20, 100, 5 << 20, 3]) {
       const value = 'v'.repeat(size);
@@ -86,27 +55,14 @@ describe('a client that was steady', () => {
     expect(await client.readReply()).toBe('bytes');
   });
 
-  // A turn for each buffer that the ring had filled meanwhile kept it waiting behind everybody else's.
-  test('sends a long value to a busy server, which takes what there is at once', async () => {
-    server = await startKvasir(['--enable-debug-command', 'yes']);
-    const [client, other] = await Promise.all([steady(server.port), steady(server.port)]);
-    const turns = async () =>
-      Number(/^eventloop_cycles:(\d+)/m.exec(String(await other.send('INFO', 'stats')))?.[1]);
-    const before = await turns();
-    const busy = other.send('DEBUG', 'SLEEP', 0.2);
-    expect(await client.send('SET', 'long', 'v'.repeat(1 << 20))).toBe('OK');
-    expect(await busy).toBe('OK');
-    expect((await turns()) - before).toBeLessThan(20);
-  });
-
   test('reads its replies late', async () => {
-    server = await startKvasir();
+    server = await start();
     const [late, other] = await Promise.all([steady(server.port), steady(server.port)]);
     const value = 'x'.repeat(300_000);
     await other.send('SET', 'key', value);
     late.socket.pause();
     const replies = late.pipeline(Array.from({ length: 100 }, () => ['GET', 'key']));
-    for (let i = 0; i < 200; i++) expect(await other.send('PING')).toBe('PONG');
+    await expect.poll(() => other.send('INFO', 'commandstats')).toContain('cmdstat_get:calls=100,');
     await other.send('SET', 'key', 'another');
     late.socket.resume();
     expect((await replies).every((reply) => reply === value)).toBe(true);
@@ -114,7 +70,7 @@ describe('a client that was steady', () => {
   });
 
   test('hears what others do', async () => {
-    server = await startKvasir();
+    server = await start();
     const [listening, tracking, other] = await Promise.all([
       steady(server.port),
       steady(server.port),
@@ -131,7 +87,7 @@ describe('a client that was steady', () => {
   });
 
   test('is told that a script keeps the server busy', async () => {
-    server = await startKvasir(['--busy-reply-threshold', '50']);
+    server = await start(['--busy-reply-threshold', '50']);
     const [running, other] = await Promise.all([steady(server.port), steady(server.port)]);
     const script = running.send('EVAL', 'while true do end', 0);
     await expect
@@ -147,8 +103,54 @@ describe('a client that was steady', () => {
     expect(await running.send('PING')).toBe('PONG');
   });
 
+  test('gets every reply after it has closed its half', async () => {
+    server = await start();
+    for (let round = 0; round < 20; round++) {
+      const client = await steady(server.port);
+      const replies = client.pipeline(Array.from({ length: 5000 }, () => ['INCR', `n${round}`]));
+      client.socket.end();
+      expect((await replies).at(-1)).toBe(5000);
+    }
+  });
+
+  test('gets the replies before a protocol error, then the error', async () => {
+    server = await start();
+    const client = await steady(server.port);
+    client.write('*1\r\n$4\r\nPING\r\nECHO inline\r\n*1\r\n:1\r\n');
+    expect(await client.readReply()).toBe('PONG');
+    expect(await client.readReply()).toBe('inline');
+    expect((await client.readReply()).message).toBe("ERR Protocol error: expected '$', got ':'");
+    await client.closed();
+  });
+
+  test('is held to limits that were lowered meanwhile', async () => {
+    server = await start();
+    const [admin, bulk, query, subscriber] = await Promise.all([1, 2, 3, 4].map(() => steady(server.port)));
+    await admin.send('CONFIG', 'SET', 'proto-max-bulk-len', '4mb', 'client-query-buffer-limit', '1mb');
+    await admin.send('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 1mb 0 0');
+    bulk.write('*2\r\n$4\r\nECHO\r\n$5000000\r\n');
+    expect((await bulk.readReply()).message).toBe('ERR Protocol error: invalid bulk length');
+    query.write(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000\r\n${'v'.repeat(2_000_000)}\r\n`);
+    await query.closed();
+    expect(await admin.send('EXISTS', 'k')).toBe(0);
+    await subscriber.send('SUBSCRIBE', 'news');
+    subscriber.socket.pause();
+    let published = 0;
+    while (published < 500 && (await admin.send('PUBLISH', 'news', 'm'.repeat(100_000))) === 1) published++;
+    expect(published).toBeLessThan(500);
+  });
+
+  test('has the limits of an unauthenticated client after RESET', async () => {
+    server = await start();
+    const client = await steady(server.port);
+    await client.send('CONFIG', 'SET', 'requirepass', 'secret');
+    expect(await client.send('RESET')).toBe('RESET');
+    client.write('*100\r\n');
+    expect((await client.readReply()).message).toBe('ERR Protocol error: unauthenticated multibulk length');
+  });
+
   test('leaves in any way there is', async () => {
-    server = await startKvasir();
+    server = await start();
     const admin = await steady(server.port);
     const clients = async () =>
       String(await admin.send('CLIENT', 'LIST'))

@@ -1,0 +1,97 @@
+// The state that the main thread and an I/O thread share for one lent connection (net/io_threads.h).
+//
+// Input alternates between them. The I/O thread reads and parses once, and reports. The requests and the
+// connection's parser then belong to the main thread, until it has executed them and allows the next read.
+// Output is independent of that, with one batch in flight at most.
+//
+// The I/O thread holds the mutex while it uses the socket or the parser. The main thread locks it only to
+// detach.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "net/connection.h"
+#include "state/pending.h"
+
+namespace kvasir {
+
+class IoChannel;
+class IoThread;
+
+// The main thread's state that I/O threads read, on a cache line that seldom changes.
+struct alignas(64) IoSettings {
+  const CommandTable* commands = nullptr;
+  bool clustered = false;
+  std::atomic<int64_t> max_bulk{0}, query_buffer_limit{0}, busy_poll_us{0};
+};
+
+struct IoReport {
+  enum class Kind : uint8_t {
+    kInput,    // see IoChannel::input()
+    kSent,     // output that stage() refused can follow now
+    kStalled,  // a full socket, EOF or an error, which the main thread handles
+  };
+  std::shared_ptr<IoChannel> channel;
+  Kind kind;
+};
+using IoReports = std::vector<IoReport>;
+
+class IoChannel : public std::enable_shared_from_this<IoChannel> {
+ public:
+  struct Input {
+    std::vector<Pending> requests;
+    size_t bytes = 0;       // of the read; the main thread clears it before the next
+    bool unparsed = false;  // parsing stopped at a protocol error or at the query buffer limit
+  };
+
+  IoChannel(Connection* c, IoThread* owner)
+      : connection(c), thread(owner), socket_(&c->socket), parser_(&c->parser) {}
+
+  // --- main thread ---
+  Connection* connection;  // nullptr once it has its socket and parser back, or is closed
+  IoThread* const thread;  // valid until detach()
+  // Valid from a kInput report to the next allow_read(), and after detach().
+  Input& input() { return input_; }
+  // Takes all of `out` for send(). Returns false if a batch is still in flight; a report follows then.
+  bool stage(Output* out);
+  // Ends the I/O thread's access, and tries to send the batch in flight. Returns the unsent part.
+  Output& detach();
+
+  // --- I/O thread ---
+  void on_readable(bool ended) {
+    readable_ = true;
+    ended_ |= ended;
+  }
+  void allow_read() { may_read_ = true; }
+  void allow_send() { may_send_ = true; }
+  // Each does nothing unless it was allowed since it last acted.
+  void read(const IoSettings& settings, IoReports* reports);
+  void send(IoReports* reports);
+
+ private:
+  enum class Sending : uint8_t { kNo, kYes, kAwaited };
+  static constexpr size_t kArgChunk = 128;
+
+  void parse(const IoSettings& settings);
+  bool write_output();
+  void report(IoReport::Kind kind, IoReports* reports) { reports->push_back({shared_from_this(), kind}); }
+
+  Input input_;
+  std::atomic<Sending> sending_{Sending::kNo};
+  StrRef staging_;  // holds the bytes of output_ that were in the turn's arena
+  Output output_;
+
+  std::mutex mutex_;
+  Socket* socket_;  // nullptr: detached
+  RequestParser* parser_;
+  ArgArena args_{kArgChunk};
+  const Command* last_command_ = nullptr;
+  bool readable_ = true;  // TLS may hold input that epoll does not report
+  bool ended_ = false;
+  bool may_read_ = false, may_send_ = false;
+};
+
+}  // namespace kvasir
