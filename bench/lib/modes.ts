@@ -19,7 +19,7 @@ interface Mode {
 }
 
 export const MODES: Readonly<Record<ModeName, Mode>> = {
-  features: { run: featuresBench, seconds: (s) => 26 + s.rounds * (12 + 26 * (s.seconds + s.warmup)) },
+  features: { run: featuresBench, seconds: (s) => 26 + s.rounds * (23 + 26 * (s.seconds + s.warmup)) },
   threads: { run: threadsBench, seconds: (s) => 15 + s.rounds * 8 * (s.seconds + s.warmup) },
   migration: {
     run: migrationBench,

@@ -23,6 +23,7 @@ export function featureCells(feature: string, row: FeatureRow): Record<string, s
     'mean latency on ÷ off': ratio('meanUs'),
     'k req/s on / off': joinFigures([on, off], 'throughput', 1e-3),
     'p99 ms': joinFigures([on, off], 'p99Us', 1e-3),
+    'mean ms': joinFigures([on, off], 'meanUs', 1e-3),
     'CPU µs/req': joinFigures([on, off], 'cpuUs'),
     'resident MB': joinFigures([on, off], 'residentMb'),
   };

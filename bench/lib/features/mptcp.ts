@@ -2,14 +2,18 @@
 import type { ModeSettings } from '../options.js';
 import { sampleRounds } from '../rounds.js';
 import { BenchServer } from '../server.js';
-import { median } from '../stats.js';
 import type { Feature, FeatureResult, FeatureRow } from './feature.js';
 import { inNamespace, type PathCounters, SERVER_ADDRESS, TwoPaths } from './two-paths.js';
 
-/** At 1%, about one MPTCP request in a hundred stalls, and p99 flips between 5 and 200 ms by chance. */
 const LOSS_PERCENT = 2;
 /** A lost segment stalls its connection for 200 ms, so a run with loss must span many such stalls. */
 const LOSSY_RUN = { seconds: 2, warmup: 0.5 };
+
+const WORKLOADS: readonly { workload: string; lossy: boolean; rate?: number }[] = [
+  { workload: `SET at 2,000 req/s, ${LOSS_PERCENT}% loss`, lossy: true, rate: 2000 },
+  { workload: `SET at full speed, ${LOSS_PERCENT}% loss`, lossy: true },
+  { workload: 'SET at full speed, no loss', lossy: false },
+];
 
 /** Throws unless the traffic went as the row says: MPTCP falls back to TCP without an error. */
 export function checkPaths(
@@ -31,9 +35,9 @@ async function measureOver(paths: TwoPaths, settings: ModeSettings): Promise<Fea
   const request = { work: { send: 'set', keyspace: 1000, valueSize }, clients: 50, pipeline: 1, seed: 1 };
   const rows: FeatureRow[] = [];
   const secondPathShares: number[] = [];
-  for (const lossy of [true, false]) {
-    const time = lossy
-      ? { seconds: Math.max(seconds, LOSSY_RUN.seconds), warmup: Math.max(warmup, LOSSY_RUN.warmup) }
+  for (const { workload, lossy, ...limit } of WORKLOADS) {
+    const pace = lossy
+      ? { ...LOSSY_RUN, seconds: Math.max(seconds, LOSSY_RUN.seconds) }
       : { seconds, warmup };
     for (const program of programs) {
       const sides: { multipath: boolean; server: BenchServer }[] = [];
@@ -49,22 +53,22 @@ async function measureOver(paths: TwoPaths, settings: ModeSettings): Promise<Fea
           SERVER_ADDRESS,
           ...(multipath ? ['--mptcp'] : []),
         ]);
-        const sample = await load.run(server, { ...request, ...time });
+        const sample = await load.run(server, { ...request, ...pace, ...limit });
         const counters = paths.counters();
         checkPaths(counters, multipath, lossy);
         const [first, second] = counters.segments;
-        if (multipath && lossy) secondPathShares.push(second / (first + second));
+        if (multipath && lossy) secondPathShares.push(Math.round((100 * second) / (first + second)));
         return sample;
       });
       for (const { server } of sides) server.kill();
-      const workload = lossy ? `SET, ${LOSS_PERCENT}% loss on one path` : 'SET, no loss';
       rows.push({ workload, server: program.id, on: on!, off: off! });
     }
   }
   const note =
     'two veth paths between network namespaces, without added delay. Off is plain TCP on the first path, which is the one that loses ' +
     `packets, in both directions. Runs with loss last at least ${LOSSY_RUN.seconds} s. The kernel's counters showed joined subflows ` +
-    `in every MPTCP run, and under loss data on both paths: the second carried ${(100 * median(secondPathShares)).toFixed(0)}% of the data segments.`;
+    `in every MPTCP run, and under loss data on both paths: the second carried ${Math.min(...secondPathShares)} to ${Math.max(...secondPathShares)}% of the data segments. ` +
+    'At full speed, connections that stay on the good path make more of the requests, so that row favours MPTCP and scatters widely.';
   return { rows, note };
 }
 
