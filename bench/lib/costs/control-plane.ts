@@ -1,7 +1,7 @@
 /** INFO, the cluster's topology commands, the bus and MIGRATE. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster, until } from '../nodes.js';
-import { infoField, RespClient } from '../resp.js';
+import { commandStats, infoField, RespClient } from '../resp.js';
 import { BenchServer, type ServerProgram } from '../server.js';
 import { median } from '../stats.js';
 import { cpuPerOperation, repeating, type Workload } from './workload.js';
@@ -32,6 +32,24 @@ const info: Workload[] = [
     rows: [{ title: 'INFO', target: 2 }],
     start: async (program, core) =>
       repeating([await BenchServer.start(program, core, [])], DEPTH, () => ['INFO']),
+  },
+  {
+    // As monitoring calls it: before V8 has optimized it, and with cold CPU caches.
+    name: 'info-seldom',
+    rows: [{ title: 'INFO, 10 calls a second: time inside the command', target: 2 }],
+    async start(program, core) {
+      const server = await BenchServer.start(program, core, []);
+      const spent = async () =>
+        commandStats(await server.client.command('INFO', 'default', 'commandstats'), 'info').usec;
+      return {
+        servers: [server],
+        async measure(seconds) {
+          const totals = [await spent()];
+          for (let i = 0; i < 10 * seconds; i++) totals.push(await sleep(100).then(spent));
+          return [median(totals.slice(1).map((total, i) => total - totals[i]!))];
+        },
+      };
+    },
   },
   {
     name: 'info-databases',

@@ -7,6 +7,10 @@ const LIBRARY =
 const SHA = 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db';
 /** The year 2100, in seconds. */
 const FUTURE = 4_102_444_800;
+/** The slot of `key`. */
+const SLOT = 12_539;
+/** An argument that stands for the ID of the node. */
+export const MY_ID = '<id>';
 
 /** `size` is the number of keys, of elements in each collection, and of bytes in a string. */
 export function sweepData(size: number): Command[] {
@@ -35,6 +39,10 @@ export function sweepData(size: number): Command[] {
   ];
 }
 
+export function sweepClusterData(size: number): Command[] {
+  return Array.from({ length: size }, (_, i) => ['SET', `{key}:${i}`, 'value']);
+}
+
 /**
  * Names as in COMMAND LIST, and the arguments that each of them is called with. A key that begins with `~` is restored from
  * the key without it before every call.
@@ -47,6 +55,7 @@ const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['getdel getex persist', '~string'],
   ['getrange substr', 'string 0 -1'],
   ['mget lcs', 'string key:1'],
+  ['msetex', '1 ~string value EX 100'],
   ['incr decr', '~number'],
   ['incrby decrby incrbyfloat', '~number 5'],
   ['getbit bitpos', 'string 1'],
@@ -92,6 +101,7 @@ const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['hget hmget hexists hstrlen', 'hash m50'],
   ['hset hmset hsetnx hincrby hincrbyfloat', '~hash m50 5'],
   ['hdel', '~hash m50'],
+  ['hgetdel', '~hash FIELDS 1 m50'],
   ['hrandfield', 'hash 10'],
   ['hscan', 'hash 0 COUNT 100'],
   ['hexpire hpexpire hexpireat', `~hash ${FUTURE} FIELDS 1 m50`],
@@ -172,17 +182,108 @@ const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['acl|dryrun', 'default get key'],
   ['slowlog|reset slowlog|len slowlog|get latency|latest latency|histogram memory|stats', ''],
   ['commandlog|reset commandlog|len', 'slow'],
+  ['commandlog|get', '10 slow'],
+  ['latency|doctor latency|reset memory|doctor info command|docs reset script|flush client|unpause', ''],
+  ['latency|history', 'command'],
+  ['info', 'all'],
+  ['info', 'replication'],
+  ['echo', 'message'],
+  ['waitaof', '0 0 0'],
+  ['swapdb', '1 2'],
+  ['replconf', 'listening-port 1'],
+  ['replicaof slaveof', 'NO ONE'],
+  ['client|capa', 'redirect'],
+  ['client|no-evict client|no-touch client|import-source', 'OFF'],
+  ['client|reply', 'ON'],
+  ['client|kill', 'ID 1000000'],
+  ['client|unblock', '1000000'],
+
+  [
+    'cluster|info cluster|nodes cluster|slots cluster|shards cluster|links cluster|myid cluster|myshardid',
+    '',
+  ],
+  ['cluster|getslotmigrations asking readonly readwrite', ''],
+  ['cluster|keyslot', 'key'],
+  ['cluster|countkeysinslot', `${SLOT}`],
+  ['cluster|getkeysinslot', `${SLOT} 100`],
+  ['cluster|slot-stats', 'ORDERBY key-count LIMIT 10'],
+  ['cluster|replicas cluster|slaves cluster|count-failure-reports', MY_ID],
+  ['clusterscan', '0'],
+];
+
+/** Commands that need others around them. Each of the names is timed within the sequence. */
+const SEQUENCES: readonly (readonly [names: string, commands: string])[] = [
+  ['multi exec', 'multi; get string; exec'],
+  ['discard', 'multi; discard'],
+  ['subscribe unsubscribe', 'subscribe channel; unsubscribe'],
+  ['psubscribe punsubscribe', 'psubscribe channel*; punsubscribe'],
+  ['ssubscribe sunsubscribe', 'ssubscribe channel; sunsubscribe'],
+  ['client|tracking client|caching', 'client tracking ON OPTIN; client caching YES; reset'],
+  ['client|pause', 'client pause 10 WRITE; client unpause'],
+  ['move flushdb', 'copy hash moved; move moved 1; select 1; flushdb SYNC; select 0'],
+  ['restore', "eval redis.call('restore','out',0,redis.call('dump','hash'),'REPLACE') 0"],
+  [
+    'object|freq',
+    'config set maxmemory-policy allkeys-lfu; object freq hash; config set maxmemory-policy noeviction',
+  ],
+  ['acl|deluser', 'acl setuser deleted; acl deluser deleted'],
+  ['function|delete function|load', 'function delete lib; function load <library>'],
+  ['function|flush', 'function flush SYNC; function load <library>'],
+];
+
+/** The rest of the command table, as glob patterns. */
+export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[] = [
+  ['Valkey lacks them', 'delex digest increx xackdel xdelex'],
+  ['Kvasir has no modules', 'module|load module|loadex module|unload'],
+  ['They write or read files', 'save bgsave bgrewriteaof config|rewrite acl|load acl|save'],
+  [
+    'They change the cluster and save `nodes.conf`',
+    'cluster|addslots* cluster|delslots* cluster|flushslots cluster|setslot cluster|bumpepoch cluster|set-config-epoch ' +
+      'cluster|meet cluster|forget cluster|replicate cluster|reset cluster|saveconfig',
+  ],
+  [
+    'They need a second server',
+    'migrate sync psync failover cluster|failover cluster|migrateslots cluster|syncslots cluster|cancelslotmigrations',
+  ],
+  [
+    'They end or take over the connection, or discard what the sweep reads',
+    'quit shutdown monitor flushall cluster|flushslot config|resetstat',
+  ],
+  ['They need a running script', 'script|kill function|kill'],
+  ['They do the work of RESTORE and FUNCTION LOAD on a binary argument', 'restore-asking function|restore'],
+  [
+    'Texts and debugging aids that differ between the servers',
+    '*|help lolwut latency|graph debug script|debug pfdebug pfselftest memory|malloc-stats memory|purge',
+  ],
 ];
 
 export interface SweepRequest {
   readonly name: string;
-  readonly restore: readonly Command[];
-  readonly command: Command;
+  readonly title: string;
+  /** Sent for each measurement of `name`. */
+  readonly commands: readonly Command[];
 }
 
-export const SWEEP_REQUESTS: readonly SweepRequest[] = CALLS.flatMap(([names, text]) => {
-  const args = text === '' ? [] : text.split(' ');
-  const copies = new Set(args.filter((arg) => arg.startsWith('~')));
-  const restore = [...copies].map((key) => ['COPY', key.slice(1), key, 'REPLACE']);
-  return names.split(' ').map((name) => ({ name, restore, command: [...name.split('|'), ...args] }));
-});
+export function needsCluster({ name }: SweepRequest): boolean {
+  return /^(cluster|asking|readonly|readwrite)/.test(name);
+}
+
+export const SWEEP_REQUESTS: readonly SweepRequest[] = [
+  ...CALLS.flatMap(([names, text]) => {
+    const args = text === '' ? [] : text.split(' ');
+    const copies = new Set(args.filter((arg) => arg.startsWith('~')));
+    const restore = [...copies].map((key) => ['COPY', key.slice(1), key, 'REPLACE']);
+    return names.split(' ').map((name) => {
+      const command = [...name.split('|'), ...args];
+      return { name, title: `\`${command.join(' ')}\``, commands: [...restore, command] };
+    });
+  }),
+  ...SEQUENCES.flatMap(([names, text]) => {
+    const commands = text
+      .split('; ')
+      .map((line) => line.split(' ').map((arg) => (arg === '<library>' ? LIBRARY : arg)));
+    return names
+      .split(' ')
+      .map((name) => ({ name, title: `\`${name.replace('|', ' ')}\` in \`${text}\``, commands }));
+  }),
+];

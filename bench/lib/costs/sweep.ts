@@ -1,27 +1,50 @@
 /** The time inside each command beside Valkey's, at a usual size and at ten times that. */
+
+import { startCluster } from '../nodes.js';
 import { provenance, publishTable, significant } from '../report.js';
 import { commandStats } from '../resp.js';
 import { named } from '../scenarios.js';
-import { BenchServer, killAllServers } from '../server.js';
-import { SWEEP_REQUESTS, type SweepRequest, sweepData } from './sweep-requests.js';
+import { BenchServer, killAllServers, type ServerProgram } from '../server.js';
+import {
+  MY_ID,
+  NOT_SWEPT,
+  needsCluster,
+  SWEEP_REQUESTS,
+  type SweepRequest,
+  sweepClusterData,
+  sweepData,
+} from './sweep-requests.js';
 import { type CostSettings, checkNoErrors, discardingClient } from './workload.js';
 
 const SIZES = [100, 1000];
 const CALLS_PER_SECOND = 500;
 
-/** Returns a function that measures the microseconds per call. */
-function timer(server: BenchServer, calls: number): (request: SweepRequest) => Promise<number> {
+/** Measures the microseconds per call. */
+type Timer = (request: SweepRequest) => Promise<number>;
+
+function timer(server: BenchServer, calls: number, id = ''): Timer {
   const send = discardingClient(server);
-  return async ({ name, restore, command }) => {
-    await send([
-      ['CONFIG', 'RESETSTAT'],
-      ...Array.from({ length: calls }, () => [...restore, command]).flat(),
-    ]);
+  return async ({ name, commands }) => {
+    const once = commands.map((command) => command.map((arg) => (arg === MY_ID ? id : arg)));
+    await send([['CONFIG', 'RESETSTAT'], ...Array.from({ length: calls }, () => once).flat()]);
     const info = await server.client.command('INFO', 'commandstats', 'errorstats');
     checkNoErrors(`${name} on ${server.program.id}`, info);
+    const stats = commandStats(info, name);
+    if (stats.calls < calls)
+      throw new Error(`${name} ran ${stats.calls} of ${calls} times on ${server.program.id}`);
     // A total of 0 is below the statistic's resolution.
-    return Math.max(1, commandStats(info, name).usec) / calls;
+    return Math.max(1, stats.usec) / stats.calls;
   };
+}
+
+/** Starts a standalone server and a cluster of one node. */
+async function startTimer(program: ServerProgram, core: number, size: number, calls: number): Promise<Timer> {
+  const server = await BenchServer.start(program, core, []);
+  await server.client.pipeline(sweepData(size));
+  const node = (await startCluster(program, [{ core, slots: [0, 16_383] }]))[0]!;
+  await node.server.client.pipeline(sweepClusterData(size));
+  const [standalone, clustered] = [timer(server, calls), timer(node.server, calls, node.id)];
+  return (request) => (needsCluster(request) ? clustered : standalone)(request);
 }
 
 export async function sweepBench({
@@ -38,16 +61,9 @@ export async function sweepBench({
     excess: -Infinity,
     cells: [] as string[],
   }));
-  let commands: string[] = [];
   for (const size of SIZES) {
     process.stderr.write(`size ${size}\n`);
-    const timers = [];
-    for (const program of programs) {
-      const server = await BenchServer.start(program, cores[0], []);
-      await server.client.pipeline(sweepData(size));
-      if (commands.length === 0) commands = (await server.client.command('COMMAND', 'LIST')).split('\n');
-      timers.push(timer(server, calls));
-    }
+    const timers = await Promise.all(programs.map((program) => startTimer(program, cores[0], size, calls)));
     for (const row of rows) {
       const best = timers.map(() => Infinity);
       for (let round = 0; round < rounds; round++)
@@ -58,7 +74,6 @@ export async function sweepBench({
     }
     killAllServers();
   }
-  const measured = new Set(rows.flatMap(({ request: { name } }) => [name, name.split('|')[0]]));
   const head = [
     '# The time inside each command',
     '',
@@ -66,10 +81,9 @@ export async function sweepBench({
       'largest excess first. Ratios of times below 1 µs say little. ' +
       'The size counts keys, elements and string bytes. Keys with `~` are restored before each call.',
     '',
-    `Not measured: ${commands
-      .filter((name) => !measured.has(name))
-      .sort()
-      .join(', ')}.`,
+    'Not measured:',
+    '',
+    ...NOT_SWEPT.map(([reason, patterns]) => `- ${reason}: \`${patterns}\`.`),
     '',
     `| request |${SIZES.map((size) => ` size ${size}: Kvasir / Valkey | ratio |`).join('')}`,
     `|---|${'---:|---:|'.repeat(SIZES.length)}`,
@@ -79,6 +93,6 @@ export async function sweepBench({
     folder,
     'sweep.md',
     head,
-    rows.map(({ request, cells }) => [`\`${request.command.join(' ')}\``, ...cells]),
+    rows.map(({ request, cells }) => [request.title, ...cells]),
   );
 }
