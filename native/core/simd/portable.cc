@@ -131,11 +131,18 @@ void hll_count_dense(const uint8_t* dense, uint32_t* histogram) {
 
 void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
   Histograms h;
+  uint32_t zeros = 0;  // in groups of only zeros: most groups, if the sources were sparse
   for (size_t g = 0; g < kGroups; g++) {
     const uint64_t eight = load64(raw + g * 8);
+    if (eight == 0) {
+      zeros += 8;
+      continue;
+    }
+#pragma GCC unroll 8
     for (size_t i = 0; i < 8; i++) h.of[i][eight >> (8 * i) & 63]++;
   }
   h.add_to(histogram);
+  histogram[0] += zeros;
 }
 
 }  // namespace portable
