@@ -43,20 +43,19 @@ export class Selector {
   #channels = new Set<string>();
   #databases: number[] = [];
 
-  constructor(context: RuleContext) {
+  constructor(context: RuleContext, commands: Uint8Array = new Uint8Array(context.commands.all.length)) {
     this.#context = context;
     this.#allChannels = context.allChannels();
-    this.#commands = new Uint8Array(context.commands.all.length);
+    this.#commands = commands;
   }
 
   clone(): Selector {
-    const copy = new Selector(this.#context);
+    const copy = new Selector(this.#context, this.#commands.slice());
     copy.#allCommands = this.#allCommands;
     copy.#futureCommands = this.#futureCommands;
     copy.#allKeys = this.#allKeys;
     copy.#allChannels = this.#allChannels;
     copy.#allDatabases = this.#allDatabases;
-    copy.#commands = this.#commands.slice();
     copy.#rules = [...this.#rules];
     copy.#firstArguments = new Map([...this.#firstArguments].map(([id, words]) => [id, [...words]]));
     copy.#keys = new Map(this.#keys);
@@ -169,9 +168,7 @@ export class Selector {
   #category(name: string, allow: boolean): RuleError | null {
     const category = (ACL_CATEGORY_NAMES as readonly string[]).indexOf(name.slice(1));
     if (category < 0) return 'unknown';
-    for (const command of this.#context.commands.all) {
-      if (command.categories & (1 << category)) this.#permit(command, allow);
-    }
+    for (const command of this.#context.commands.byCategory[category]!) this.#permit(command, allow);
     this.#note(name, allow);
     return null;
   }
@@ -209,6 +206,7 @@ export class Selector {
     this.#commands[command.id] = allow ? 1 : 0;
     if (!allow) this.#allCommands = false;
     this.#firstArguments.delete(command.id);
+    if (command.subcommands.size === 0) return;
     for (const sub of command.subcommands.values()) this.#commands[sub.id] = allow ? 1 : 0;
   }
 

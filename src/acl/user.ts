@@ -25,10 +25,10 @@ export class User {
   #root: Selector;
   #selectors: Selector[] = [];
 
-  constructor(name: string, context: RuleContext) {
+  constructor(name: string, context: RuleContext, root: Selector = new Selector(context)) {
     this.name = name;
     this.#context = context;
-    this.#root = new Selector(context);
+    this.#root = root;
   }
 
   /** The default user as it is before anything is said of it: it may do everything. */
@@ -39,11 +39,10 @@ export class User {
   }
 
   clone(): User {
-    const copy = new User(this.name, this.#context);
+    const copy = new User(this.name, this.#context, this.#root.clone());
     copy.#enabled = this.#enabled;
     copy.#nopass = this.#nopass;
     copy.#passwords = new Set(this.#passwords);
-    copy.#root = this.#root.clone();
     copy.#selectors = this.#selectors.map((selector) => selector.clone());
     return copy;
   }

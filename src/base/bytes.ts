@@ -45,6 +45,7 @@ class ByteMap {
   }
 }
 
+const NOT_ASCII = /[\x80-\uffff]/;
 const UPPER = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const LOWER = UPPER.toLowerCase();
 const TO_LOWER = new ByteMap(/[A-Z]/, UPPER, LOWER);
@@ -53,11 +54,11 @@ const TO_ONE_LINE = new ByteMap(/[\r\n]/, '\r\n', '  ');
 
 /** Lower case of the ASCII letters only, as tolower(3) in the C locale; toLowerCase would also change À to à. */
 export function asciiLower(bytes: string): string {
-  return TO_LOWER.apply(bytes);
+  return NOT_ASCII.test(bytes) ? TO_LOWER.apply(bytes) : bytes.toLowerCase();
 }
 
 export function asciiUpper(bytes: string): string {
-  return TO_UPPER.apply(bytes);
+  return NOT_ASCII.test(bytes) ? TO_UPPER.apply(bytes) : bytes.toUpperCase();
 }
 
 /** With spaces in place of line ends, which would end an error or a status of the protocol. */

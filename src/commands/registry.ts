@@ -31,6 +31,7 @@ import { sortedSetCommands } from './sorted-set.js';
 import { sortedSetAlgebraCommands } from './sorted-set-algebra.js';
 import {
   ACL_CATEGORY,
+  ACL_CATEGORY_NAMES,
   COMMAND_FLAG,
   type CommandGroup,
   type CommandGroupSpec,
@@ -109,6 +110,10 @@ export interface CommandTableOptions {
 export class CommandTable {
   /** Every command and subcommand, indexed by id. */
   readonly all: readonly Command[];
+  /** The commands of each ACL category, indexed as ACL_CATEGORY_NAMES. */
+  readonly byCategory: readonly (readonly Command[])[];
+  /** Counts the changes to the table. */
+  revision = 0;
   private readonly byName = new Map<string, Command>();
   private readonly byFullName: ReadonlyMap<string, Command>;
 
@@ -123,6 +128,9 @@ export class CommandTable {
       }
     }
     this.all = all;
+    this.byCategory = ACL_CATEGORY_NAMES.map((_, bit) =>
+      all.filter(({ categories }) => categories & (1 << bit)),
+    );
     this.byFullName = new Map(all.map((command) => [command.fullName, command]));
   }
 
@@ -169,6 +177,7 @@ export class CommandTable {
     const newName = to.toLowerCase();
     const command = this.byName.get(oldName);
     if (command === undefined || (newName !== oldName && this.byName.has(newName))) return false;
+    this.revision++;
     this.byName.delete(oldName);
     if (newName !== '') this.byName.set(newName, command);
     return true;

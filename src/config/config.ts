@@ -76,8 +76,33 @@ const known: ReadonlyMap<string, Known> = new Map(
   ),
 );
 
-/** Names and aliases in the order of CONFIG GET. */
-const sortedNames = [...known.keys()].sort();
+/** The names and aliases that patterns match, in the order of CONFIG GET. */
+const listed = [...known.values()].filter(({ parameter }) => (parameter.flags & HIDDEN) === 0).sort(byName);
+
+function byName(a: Known, b: Known): number {
+  return a.name < b.name ? -1 : 1;
+}
+
+function matching(bytes: string): readonly Known[] {
+  const pattern = cString(bytes);
+  if (pattern === '*') return listed;
+  if (hasWildcard(pattern))
+    return listed.filter(({ name }) => globMatch(pattern, name, { ignoreCase: true }));
+  const parameter = findParameter(bytes);
+  return parameter === null ? [] : [{ name: pattern, parameter }];
+}
+
+/** A name that several patterns match keeps its first spelling. */
+function matchingAny(patterns: readonly string[]): Known[] {
+  const found = new Map<string, Known>();
+  for (const pattern of new Set(patterns)) {
+    for (const match of matching(pattern)) {
+      const name = match.name.toLowerCase();
+      if (!found.has(name)) found.set(name, match);
+    }
+  }
+  return [...found.values()].sort(byName);
+}
 
 const LOADING = 'LOADING Valkey is loading the dataset in memory';
 
@@ -146,7 +171,8 @@ export class Config implements Surroundings {
    * nearest double; see bigint() for the exact value.
    */
   int(name: IntName): number {
-    return Number(this.bigint(name));
+    const value = Number(this.#values.get(name));
+    return value >= 0 ? value : Number(this.bigint(name));
   }
 
   bigint(name: IntName): bigint {
@@ -189,24 +215,11 @@ export class Config implements Surroundings {
    * matches names and aliases, but nothing hidden.
    */
   get(patterns: readonly string[]): Map<string, string> {
-    const found = new Map<string, string>();
-    for (const bytes of patterns) {
-      const pattern = cString(bytes);
-      if (!hasWildcard(pattern)) {
-        const name = asciiLower(bytes);
-        if (known.has(name) && !found.has(name)) found.set(name, pattern);
-        continue;
-      }
-      for (const name of sortedNames) {
-        if ((known.get(name)!.parameter.flags & HIDDEN) !== 0 || found.has(name)) continue;
-        if (globMatch(pattern, name, { ignoreCase: true })) found.set(name, name);
-      }
-    }
-    const pairs = [...found].map(([name, shown]): [string, string] => {
-      const { parameter } = known.get(name)!;
-      return [shown, formatValue(parameter, this.#value(parameter.name))];
-    });
-    return new Map(pairs.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)));
+    const found = patterns.length === 1 ? matching(patterns[0]!) : matchingAny(patterns);
+    const values = new Map<string, string>();
+    for (const { name, parameter } of found)
+      values.set(name, formatValue(parameter, this.#value(parameter.name)));
+    return values;
   }
 
   /** CONFIG SET. Returns the error as it goes on the wire behind the '-', or null. */

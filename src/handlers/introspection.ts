@@ -63,6 +63,29 @@ class Descriptions {
 const info = new Descriptions(infoOf);
 const docs = new Descriptions(docsOf);
 
+/** Caches an encoded reply about the whole table until a command is renamed. */
+function cachedByTable(build: (table: CommandTable, resp: RespVersion) => Reply): (call: TableCall) => Raw {
+  const caches = new WeakMap<
+    CommandTable,
+    { revision: number; replies: Partial<Record<RespVersion, Raw>> }
+  >();
+  return ({ server: { commands }, client: { resp } }) => {
+    let cache = caches.get(commands);
+    if (cache?.revision !== commands.revision) {
+      cache = { revision: commands.revision, replies: {} };
+      caches.set(commands, cache);
+    }
+    cache.replies[resp] ??= new Raw(encodeReply(build(commands, resp), resp));
+    return cache.replies[resp];
+  };
+}
+
+const describeAll = cachedByTable((table, resp) =>
+  Array.from(table.topLevel(), (command) => info.of(command, resp)),
+);
+const documentAll = cachedByTable((table, resp) => docsByName(table.topLevel(), resp));
+const listAll = cachedByTable((table) => names(table, () => true));
+
 /** COMMAND */
 export function commandInfoAll(call: TableCall): Reply {
   return describeAll(call);
@@ -84,7 +107,7 @@ export function commandInfo(call: TableCall, args: string[]): Reply {
 
 /** COMMAND DOCS [name ...]; unknown names are left out. */
 export function commandDocs({ server, client }: TableCall, args: string[]): Reply {
-  if (args.length === 2) return docsByName(server.commands.topLevel(), client.resp);
+  if (args.length === 2) return documentAll({ server, client });
   const commands = args.slice(2).map((name) => server.commands.lookup(name));
   return docsByName(
     commands.filter((command) => command !== undefined),
@@ -93,8 +116,8 @@ export function commandDocs({ server, client }: TableCall, args: string[]): Repl
 }
 
 /** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern] */
-export function commandList({ server }: TableCall, args: string[]): Reply {
-  if (args.length === 2) return names(server.commands, () => true);
+export function commandList({ server, client }: TableCall, args: string[]): Reply {
+  if (args.length === 2) return listAll({ server, client });
   if (args.length !== 5 || args[2]!.toLowerCase() !== 'filterby') return SYNTAX_ERROR;
   const filter = args[4]!;
   switch (args[3]!.toLowerCase()) {
@@ -143,10 +166,6 @@ function keysOfCall(
 
 function names(table: CommandTable, wanted: (command: Command) => boolean): Reply {
   return table.all.filter(wanted).map((command) => command.fullName);
-}
-
-function describeAll({ server, client }: TableCall): Reply {
-  return [...server.commands.topLevel()].map((command) => info.of(command, client.resp));
 }
 
 function infoOf(command: Command, resp: RespVersion): Reply {

@@ -109,3 +109,19 @@ test('HELP is headed by the name that was called', () => {
   expect(help).toContain('GETKEYS <command> [<arg> [<arg> ...]]');
   expect(help[help.indexOf('COUNT') + 1]).toBe('    Counts the top-level commands.');
 });
+
+test('cached replies about the whole table follow the protocol and rename-command', () => {
+  const commands = new CommandTable();
+  const handlers = bindHandlers(commands);
+  const read = () =>
+    ([2, 3] as const).flatMap((resp) =>
+      [['COMMAND'], ['COMMAND', 'DOCS']].map((args) => {
+        const call = { server: { commands }, client: { resp } } as unknown as CommandCall;
+        return encodeReply(handlers[commands.resolve(args)!.id]!(call, args) as Reply, resp);
+      }),
+    );
+  const withLolwut = () => new Set(read().filter((reply) => reply.includes('\r\nlolwut\r\n'))).size;
+  expect(withLolwut()).toBe(4);
+  commands.rename('lolwut', '');
+  expect(withLolwut()).toBe(0);
+});
