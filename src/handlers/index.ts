@@ -159,3 +159,7 @@ export function bindHandlers(table: CommandTable): (TsHandler | undefined)[] {
     return handler;
   });
 }
+
+/** Commands that clients and monitoring send routinely, and that leave nothing for the periodic work to do. */
+export const ROUTINE_QUERIES =
+  /^(info|role|lastsave|config\|get|memory\|stats|(command|commandlog|slowlog|latency)(\|.*)?|cluster\|(info|nodes|slots|shards))$/;

@@ -13,7 +13,7 @@ import type { Log, LogLevel } from '../base/log.js';
 import { ErrorReply, encodeReply, type Reply, type RespVersion } from '../base/reply.js';
 import type { CommandTable } from '../commands/registry.js';
 import type { ClientContext, CommandCall, TsHandler } from '../handlers/context.js';
-import { bindHandlers } from '../handlers/index.js';
+import { bindHandlers, ROUTINE_QUERIES } from '../handlers/index.js';
 import type { NativeServer } from '../native/addon.js';
 import { openAddon } from '../native/addon.js';
 import type { NativeEvent } from '../native/events.js';
@@ -56,6 +56,8 @@ export class Loop {
   readonly native: NativeServer;
   readonly #options: LoopOptions;
   readonly #handlers: readonly (TsHandler | undefined)[];
+  /** By Command.id. */
+  readonly #isRoutineQuery: readonly boolean[];
   readonly #offsets = new Int32Array(MOST_ARGUMENTS);
   #timer: NodeJS.Timeout | undefined;
   #hz = 10;
@@ -71,6 +73,7 @@ export class Loop {
   constructor(options: LoopOptions) {
     this.#options = options;
     this.#handlers = bindHandlers(options.commands);
+    this.#isRoutineQuery = options.commands.all.map(({ fullName }) => ROUTINE_QUERIES.test(fullName));
     const { NativeServer } = openAddon();
     this.native = new NativeServer(
       { databases: options.databases, clustered: options.clustered, ownsThread: options.ownsThread },
@@ -172,7 +175,7 @@ export class Loop {
   }
 
   #upcall(commandId: number, client: ClientContext, args: string[]): string | undefined {
-    this.stir();
+    if (!this.#isRoutineQuery[commandId]) this.stir();
     const handler = this.#handlers[commandId];
     if (handler === undefined) {
       // Arity keeps containers from being called without a subcommand.
