@@ -27,6 +27,7 @@ export interface BusLinks {
   linkFailed(link: Link, error: string): void;
   linkDown(link: Link): void;
   received(link: Link, bytes: Buffer): void;
+  receivedPublishes(link: Link, bytes: Buffer): number;
   garbled(link: Link): void;
 }
 
@@ -164,13 +165,16 @@ export class BusSockets {
     const framer = new Framer(() => link.node !== null);
     this.#sockets.add(socket.unref());
     link.handle = socket;
+    const takeMessage = (bytes: Buffer): boolean => {
+      links.received(link, bytes);
+      this.#settleSoon();
+      return !link.closed;
+    };
+    const takePublishes = (bytes: Buffer): number => links.receivedPublishes(link, bytes);
     socket.on('data', (chunk) =>
       this.#guard(link, () => {
-        const sound = framer.push(chunk, (bytes) => {
-          links.received(link, bytes);
-          return !link.closed;
-        });
-        if (!sound && !link.closed) links.garbled(link);
+        if (framer.push(chunk, takeMessage, takePublishes) || link.closed) return;
+        links.garbled(link);
         this.#settleSoon();
       }),
     );

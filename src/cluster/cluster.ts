@@ -24,6 +24,7 @@ import { receiveModuleMessage } from './migration/bus-world.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
+import { Ticker } from './ticker.js';
 import { TopologyReplies } from './topology-replies.js';
 
 const TICK = 100;
@@ -70,9 +71,9 @@ export class Cluster {
   readonly bus: ClusterBus;
   readonly topology: TopologyReplies;
   readonly migrations: Migrations;
+  readonly ticker: Ticker;
   #wasPrimary: boolean;
   #restored = false;
-  #timer: NodeJS.Timeout | undefined;
   #mapChanged = false;
   #settling = false;
   #closed = false;
@@ -84,6 +85,11 @@ export class Cluster {
   /** @throws ClusterFatal */
   constructor(around: ClusterSurroundings) {
     this.#around = around;
+    this.ticker = new Ticker(
+      TICK,
+      () => around.boundary.run('the cluster cron', 'continue', () => this.#idleTicks()) ?? 0,
+      around.boundary.wrap('the slot migration cron', 'stop', (skipped: number) => this.#tick(skipped)),
+    );
     const { config, log, native } = around;
     this.#file =
       config.directory.scratch !== null
@@ -101,6 +107,7 @@ export class Cluster {
         linkFailed: (link, error) => this.bus.linkFailed(link, error),
         linkDown: (link) => this.bus.linkDown(link),
         received: (link, bytes) => this.bus.received(link, bytes),
+        receivedPublishes: (link, bytes) => this.bus.receivedPublishes(link, bytes),
         garbled: (link) => this.bus.garbled(link),
       },
       () => this.#settleSoon(),
@@ -190,13 +197,17 @@ export class Cluster {
     this.migrations.restored();
     this.bus.loaded();
     this.settle();
-    const { boundary } = this.#around;
-    const tick = (): void => {
-      boundary.run('the cluster cron', 'continue', () => this.bus.tick());
-      this.settle();
-      this.migrations.tick();
-    };
-    this.#timer = setInterval(boundary.wrap('the slot migration cron', 'stop', tick), TICK).unref();
+    this.ticker.start();
+  }
+
+  #idleTicks(): number {
+    return this.migrations.isIdle ? this.bus.idleTicks : 0;
+  }
+
+  #tick(skipped: number): void {
+    this.#around.boundary.run('the cluster cron', 'continue', () => this.bus.tick(skipped));
+    this.settle();
+    this.migrations.tick();
   }
 
   /** What a file is to say of slots that are changing hands. forReplicas: it is a data set for replicas. */
@@ -252,7 +263,7 @@ export class Cluster {
 
   close(): void {
     this.#closed = true;
-    clearInterval(this.#timer);
+    this.ticker.stop();
     this.#sockets.end();
   }
 
@@ -276,6 +287,7 @@ export class Cluster {
   settle(): void {
     this.#decide();
     if (!this.#closed) this.#sockets.flush();
+    this.ticker.wakeIfBusy();
   }
 
   /** After a failure here, the slot map or nodes.conf might contradict what the bus tells other nodes. */
@@ -286,6 +298,7 @@ export class Cluster {
 
   #applyChanges(): void {
     this.bus.settle();
+    this.topology.invalidate();
     if (this.#mapChanged) {
       this.#mapChanged = false;
       this.#map.write(this.bus, this.#around.config.choice('cluster-preferred-endpoint-type'));
@@ -302,6 +315,7 @@ export class Cluster {
   }
 
   #settleSoon(): void {
+    this.topology.invalidate();
     if (this.#settling || this.#closed) return;
     this.#settling = true;
     setImmediate(
@@ -420,7 +434,7 @@ export class Cluster {
       },
       pauseWrites: () => native.replication.pause('failover'),
       resumeWrites: () => native.replication.unpause('failover'),
-      publish: (channel, message, sharded) => native.cluster.publish(channel, message, sharded),
+      publish: native.cluster.publish,
       moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };
   }

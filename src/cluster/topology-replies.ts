@@ -1,27 +1,49 @@
 /**
- * Encodes CLUSTER SLOTS and CLUSTER SHARDS. Encodings are cached under the data that they were made from, which is read
- * afresh for each request, so no change to the cluster has to invalidate them.
+ * Encodes CLUSTER SLOTS and CLUSTER SHARDS. Encodings are cached under the data that they were made from. That data is
+ * compared again after every turn of the bus, so the bus need not track which changes affect a reply.
  */
 import { encodeReply, MapReply, Raw, type Reply, type RespVersion } from '../base/reply.js';
 import { detach } from '../native/joined.js';
 import type { SlotRange } from './bus/slot-set.js';
 import type { Asker, Endpoint, SlotsNode, SlotsOwner, Views } from './bus/views.js';
 
+interface CachedSlots {
+  readonly generation: number;
+  readonly endpoint: Endpoint;
+  readonly isAvailableReplica: boolean;
+  readonly owners: readonly SlotsOwner[];
+  readonly reply: Raw;
+}
+
 export class TopologyReplies {
   /** One for each kind of client, so that different kinds do not displace each other. */
-  readonly #slots: { owners: readonly SlotsOwner[]; reply: Raw }[] = [];
+  readonly #slots: CachedSlots[] = [];
+  #generation = 0;
   readonly #ranges = new WeakMap<readonly SlotRange[], Raw>();
 
   constructor(private readonly views: Views) {}
 
+  /** The state of the bus may have changed. */
+  invalidate(): void {
+    this.#generation++;
+  }
+
   slots(asker: Asker, endpoint: Endpoint, resp: RespVersion): Reply {
-    const owners = this.views.slots(asker, endpoint);
     const kind = (resp === 3 ? 4 : 0) + (asker.tls ? 2 : 0) + (asker.ipv6 ? 1 : 0);
     const cached = this.#slots[kind];
+    const generation = this.#generation;
+    const { isAvailableReplica } = this.views;
+    if (
+      cached?.generation === generation &&
+      cached.endpoint === endpoint &&
+      cached.isAvailableReplica === isAvailableReplica
+    )
+      return cached.reply;
+    const owners = this.views.slots(asker, endpoint);
     const reply =
       cached !== undefined && isEqual(cached.owners, owners) ? cached.reply : encodeSlots(owners, resp);
     // Equal ranges may be in a new array, which the next request can compare by identity.
-    this.#slots[kind] = { owners, reply };
+    this.#slots[kind] = { generation, endpoint, isAvailableReplica, owners, reply };
     return reply;
   }
 

@@ -13,6 +13,7 @@ import type { DebuggerBinding } from './debugger.js';
 import type { NativeEvent } from './events.js';
 import type { FilesBinding } from './files.js';
 import type { ImportBinding } from './import.js';
+import type { InfoBinding } from './info.js';
 import type { LatencyBinding } from './latency.js';
 import type { LinksBinding } from './links.js';
 import { loadAddon } from './load.js';
@@ -79,6 +80,7 @@ export interface ServerBindings {
   readonly commands: CommandsBinding;
   readonly debug: DebugBinding;
   readonly debugger: DebuggerBinding;
+  readonly info: InfoBinding;
   readonly latency: LatencyBinding;
   readonly links: LinksBinding;
   readonly memory: MemoryBinding;

@@ -43,8 +43,8 @@ export interface ClusterBinding {
   setHidden(slots: readonly Int[], hidden: boolean): void;
   /** The migrations recorded in the file that was loaded last. */
   loadedSlots(): LoadedSlots;
-  /** Delivers to this server's subscribers only. */
-  publish(channel: Buffer, message: Buffer, sharded: boolean): void;
+  /** Delivers to this server's subscribers only. The message follows the channel in `bytes`. */
+  publish(bytes: Buffer, channelAt: Int, messageAt: Int, end: Int, sharded: boolean): void;
   /** Sends the running command to replicas unchanged. */
   replicateCommand(): void;
   /** Sends the running command to replicas and the AOF unchanged. */

@@ -28,8 +28,6 @@ export interface ProcessBinding {
   claimHashSeed(wanted: string): boolean;
   /** Replaces this process with another program. Returns the text of errno on failure. */
   execute(path: Utf8, words: readonly Utf8[]): string;
-  /** System and user time in µs: of the process, of its ended children, of this thread. */
-  cpuUsage(): [number, number, number, number, number, number];
   /** The clock that measures durations, as Valkey names it. */
   clockName(): string;
   compilerVersion(): string;

@@ -1,4 +1,5 @@
 /** How INFO and the reports write values. */
+import type { InfoField } from '../base/info-field.js';
 
 const UNITS = ['K', 'M', 'G', 'T', 'P'] as const;
 
@@ -21,17 +22,6 @@ export function humanBytes(bytes: number): string {
   return `${twoDecimals(value)}${UNITS[unit]}`;
 }
 
-/** Seconds with six decimals. */
-export function seconds(microseconds: number): string {
-  const micros = Math.max(0, Math.floor(microseconds));
-  return `${Math.floor(micros / 1e6)}.${String(micros % 1e6).padStart(6, '0')}`;
-}
-
-/** A name that clients chose, without the characters that give INFO its structure. */
-export function safeName(name: string): string {
-  return name.replace(/[#:\n\r]/g, '_');
-}
-
 /** The quotient, 0 where there is nothing to divide by. */
 export function ratio(part: number, whole: number): number {
   return whole === 0 ? 0 : part / whole;
@@ -39,4 +29,8 @@ export function ratio(part: number, whole: number): number {
 
 export function bulletList(items: readonly string[]): string {
   return items.map((item) => `- ${item}\n`).join('');
+}
+
+export function formatFields(fields: readonly InfoField[]): string {
+  return fields.reduce((text, field) => `${text}${field[0]}:${field[1]}\r\n`, '');
 }

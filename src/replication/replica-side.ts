@@ -223,7 +223,7 @@ export class ReplicaSide implements ReplicaWorld {
       case 'flush-before-load':
         return 'direct';
       case 'on-empty-db':
-        return native.stats.keyspace().length === 0 ? 'direct' : 'file';
+        return native.cluster.hasKeys() ? 'file' : 'direct';
       default:
         return 'file';
     }
@@ -534,7 +534,7 @@ export class ReplicaSide implements ReplicaWorld {
   #checkAndInstall(): void {
     const { native, config, log } = this.#around;
     const path = this.#path(this.#transfer!.file!);
-    if (native.stats.keyspace().length === 0 || !hasRedisMagic(path)) {
+    if (!native.cluster.hasKeys() || !hasRedisMagic(path)) {
       this.#install();
       return;
     }

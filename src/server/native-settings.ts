@@ -61,8 +61,9 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
 }
 
 function pushParameters(setters: ParameterSetters, config: Config, names: readonly string[]): void {
-  for (const [name, set] of Object.entries(setters)) {
-    if (!names.includes(name)) continue;
+  for (const name of names) {
+    const set = setters[name as keyof ParameterSetters];
+    if (set === undefined) continue;
     const value = config.raw(findParameter(name)!);
     set((typeof value === 'bigint' ? Number(value) : (value ?? '')) as never);
   }
@@ -104,7 +105,7 @@ function trimCommandlogs(native: NativeServer, config: Config, changed: readonly
 }
 
 function warnOfEviction(native: NativeServer, limit: number, log: Log): void {
-  const { used } = native.memory.usage();
+  const { used } = native.memory.figures(0, 0);
   if (limit === 0 || limit >= used) return;
   log.warning(
     `WARNING: the new maxmemory value set via CONFIG SET (${limit}) is smaller than the current memory usage ` +

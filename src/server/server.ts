@@ -322,6 +322,8 @@ export class Server implements ServerContext {
     boundary.run('the RDB cron', 'continue', () => this.rdb.tick(changes));
     const replicating =
       boundary.run('the replication cron', 'continue', () => this.replication.tick()) ?? true;
+    // Migrations begin, and replication ends, outside the turns of the bus.
+    this.cluster?.ticker.wakeIfBusy();
     boundary.run('the TLS reload', 'continue', () => this.tls.tick());
     boundary.run('script memory accounting', 'continue', () => this.programs.retained.tick());
     boundary.run(

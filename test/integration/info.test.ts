@@ -106,6 +106,11 @@ describe('INFO', () => {
     expect((await info('commandstats')).has('cmdstat_set')).toBe(false);
   });
 
+  test('error codes cannot break lines or fields', async () => {
+    await client.send('EVAL', "return redis.error_reply('A#B:C text')", '0');
+    expect((await info('errorstats')).get('errorstat_A_B_C')).toBe('count=1');
+  });
+
   test('what fails inside EXEC is counted once, as a failure of the command and not of EXEC', async () => {
     for (const failing of [
       ['AUTH', 'a'],

@@ -84,7 +84,14 @@ export class SimNode {
     const tick = () => {
       if (this.life !== life || this.bus === null) return;
       this.data.tick();
-      this.turn((bus) => bus.tick());
+      this.turn((bus) => {
+        // A server sleeps through such ticks.
+        const isIdle = bus.idleTicks > 0 && !bus.unsettled;
+        const { bytesSent } = bus.stats;
+        bus.tick();
+        if (isIdle && (bus.unsettled || bus.stats.bytesSent !== bytesSent))
+          throw new Error('an idle tick had work');
+      });
       simulation.clock.after(TICK / this.#drift, tick);
     };
     simulation.clock.after(simulation.random.between(0, TICK), tick);

@@ -98,7 +98,8 @@ export async function startBusNode(
     deleteKeys: () => {},
     pauseWrites: () => done.push('pause'),
     resumeWrites: () => done.push('resume'),
-    publish: (channel, message) => published.push(`${channel} ${message}`),
+    publish: (bytes, channelAt, messageAt, end) =>
+      published.push(`${bytes.subarray(channelAt, messageAt)} ${bytes.subarray(messageAt, end)}`),
     moduleMessage: () => {},
   };
   const bus = new ClusterBus(

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { Config, findParameter } from '../../src/config/config.js';
 import type { LatencyRow } from '../../src/native/latency.js';
+import type { MemoryFigures } from '../../src/native/memory.js';
 import { pour } from '../../src/observability/art.js';
-import { humanBytes, safeName, seconds } from '../../src/observability/format.js';
+import { humanBytes } from '../../src/observability/format.js';
 import { latencyGraph, latencyReport } from '../../src/observability/latency.js';
-import { type MemoryFigures, memoryReport } from '../../src/observability/memory.js';
+import { memoryReport } from '../../src/observability/memory.js';
 import { sparkline } from '../../src/observability/sparkline.js';
 
 test('sizes for people', () => {
@@ -13,15 +14,6 @@ test('sizes for people', () => {
   expect(humanBytes(1536)).toBe('1.50K');
   expect(humanBytes(2 ** 30)).toBe('1.00G');
   expect(humanBytes(3.5 * 2 ** 50)).toBe('3.50P');
-});
-
-test('seconds have six decimals', () => {
-  expect(seconds(0)).toBe('0.000000');
-  expect(seconds(12_000_034)).toBe('12.000034');
-});
-
-test('names cannot break lines or fields', () => {
-  expect(safeName('a#b:c\r\nd|e')).toBe('a_b_c__d|e');
 });
 
 describe('sparkline', () => {

@@ -572,46 +572,111 @@ Napi::Value to_js(Napi::Env env, const PrimaryClient& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const NativeMemory& value) {
+Napi::Value to_js(Napi::Env env, const MemoryExcess& value) {
+  return make_object(env, "("
+    "_ratio,"
+    "_bytes,"
+  ") => ({"
+    "'ratio': _ratio,"
+    "'bytes': _bytes,"
+  "})", {
+    field_to_js(env, value.ratio),
+    field_to_js(env, value.bytes),
+  });
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const MemoryFigures& value) {
   return make_object(env, "("
     "_used,"
     "_peak,"
+    "_peak_percent,"
     "_startup,"
-    "_sampled_used,"
-    "_sampled_rss,"
-    "_active,"
-    "_resident,"
+    "_clients_normal,"
+    "_clients_replica,"
+    "_slot_imports,"
+    "_slot_exports,"
+    "_backlog,"
+    "_replication_buffers,"
+    "_pending_stream,"
+    "_aof_buffer,"
+    "_cluster_links,"
     "_tables,"
     "_tables_rehashing,"
     "_rehashing,"
+    "_overhead,"
+    "_dataset,"
+    "_dataset_percent,"
     "_keys,"
-    "_keyspace_overhead,"
+    "_bytes_per_key,"
+    "_rss,"
+    "_allocated,"
+    "_active,"
+    "_resident,"
+    "_fragmentation,"
+    "_allocator_fragmentation,"
+    "_allocator_rss,"
+    "_rss_overhead,"
   ") => ({"
     "'used': _used,"
     "'peak': _peak,"
+    "'peakPercent': _peak_percent,"
     "'startup': _startup,"
-    "'sampledUsed': _sampled_used,"
-    "'sampledRss': _sampled_rss,"
-    "'active': _active,"
-    "'resident': _resident,"
+    "'clientsNormal': _clients_normal,"
+    "'clientsReplica': _clients_replica,"
+    "'slotImports': _slot_imports,"
+    "'slotExports': _slot_exports,"
+    "'backlog': _backlog,"
+    "'replicationBuffers': _replication_buffers,"
+    "'pendingStream': _pending_stream,"
+    "'aofBuffer': _aof_buffer,"
+    "'clusterLinks': _cluster_links,"
     "'tables': _tables,"
     "'tablesRehashing': _tables_rehashing,"
     "'rehashing': _rehashing,"
+    "'overhead': _overhead,"
+    "'dataset': _dataset,"
+    "'datasetPercent': _dataset_percent,"
     "'keys': _keys,"
-    "'keyspaceOverhead': _keyspace_overhead,"
+    "'bytesPerKey': _bytes_per_key,"
+    "'rss': _rss,"
+    "'allocated': _allocated,"
+    "'active': _active,"
+    "'resident': _resident,"
+    "'fragmentation': _fragmentation,"
+    "'allocatorFragmentation': _allocator_fragmentation,"
+    "'allocatorRss': _allocator_rss,"
+    "'rssOverhead': _rss_overhead,"
   "})", {
     field_to_js(env, value.used),
     field_to_js(env, value.peak),
+    field_to_js(env, value.peak_percent),
     field_to_js(env, value.startup),
-    field_to_js(env, value.sampled_used),
-    field_to_js(env, value.sampled_rss),
-    field_to_js(env, value.active),
-    field_to_js(env, value.resident),
+    field_to_js(env, value.clients_normal),
+    field_to_js(env, value.clients_replica),
+    field_to_js(env, value.slot_imports),
+    field_to_js(env, value.slot_exports),
+    field_to_js(env, value.backlog),
+    field_to_js(env, value.replication_buffers),
+    field_to_js(env, value.pending_stream),
+    field_to_js(env, value.aof_buffer),
+    field_to_js(env, value.cluster_links),
     field_to_js(env, value.tables),
     field_to_js(env, value.tables_rehashing),
     field_to_js(env, value.rehashing),
+    field_to_js(env, value.overhead),
+    field_to_js(env, value.dataset),
+    field_to_js(env, value.dataset_percent),
     field_to_js(env, value.keys),
-    field_to_js(env, value.keyspace_overhead),
+    field_to_js(env, value.bytes_per_key),
+    field_to_js(env, value.rss),
+    field_to_js(env, value.allocated),
+    field_to_js(env, value.active),
+    field_to_js(env, value.resident),
+    field_to_js(env, value.fragmentation),
+    field_to_js(env, value.allocator_fragmentation),
+    field_to_js(env, value.allocator_rss),
+    field_to_js(env, value.rss_overhead),
   });
 }
 
@@ -629,35 +694,6 @@ Napi::Value to_js(Napi::Env env, const DatabaseOverhead& value) {
     field_to_js(env, value.index),
     field_to_js(env, value.key_table),
     field_to_js(env, value.expire_table),
-  });
-}
-
-template <>
-Napi::Value to_js(Napi::Env env, const DefragStats& value) {
-  return make_object(env, "("
-    "_cpu_percent,"
-    "_hits,"
-    "_misses,"
-    "_key_hits,"
-    "_key_misses,"
-    "_total_ms,"
-    "_current_ms,"
-  ") => ({"
-    "'cpuPercent': _cpu_percent,"
-    "'hits': _hits,"
-    "'misses': _misses,"
-    "'keyHits': _key_hits,"
-    "'keyMisses': _key_misses,"
-    "'totalMs': _total_ms,"
-    "'currentMs': _current_ms,"
-  "})", {
-    field_to_js(env, value.cpu_percent),
-    field_to_js(env, value.hits),
-    field_to_js(env, value.misses),
-    field_to_js(env, value.key_hits),
-    field_to_js(env, value.key_misses),
-    field_to_js(env, value.total_ms),
-    field_to_js(env, value.current_ms),
   });
 }
 
@@ -1022,377 +1058,40 @@ Napi::Value to_js(Napi::Env env, const ScriptState& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const PausedClients& value) {
-  return make_object(env, "("
-    "_reason,"
-    "_actions,"
-    "_timeout_ms,"
-  ") => ({"
-    "'reason': _reason,"
-    "'actions': _actions,"
-    "'timeoutMs': _timeout_ms,"
-  "})", {
-    field_to_js(env, value.reason),
-    field_to_js(env, value.actions),
-    field_to_js(env, value.timeout_ms),
-  });
-}
-
-template <>
 Napi::Value to_js(Napi::Env env, const NativeStats& value) {
   return make_object(env, "("
-    "_connected_clients,"
-    "_blocked_clients,"
-    "_client_recent_max_input_buffer,"
-    "_client_recent_max_output_buffer,"
-    "_instantaneous_ops_per_sec,"
-    "_instantaneous_input_bytes,"
-    "_instantaneous_output_bytes,"
-    "_instantaneous_eventloop_cycles_per_sec,"
-    "_instantaneous_eventloop_duration_usec,"
-    "_instantaneous_input_repl_bytes,"
-    "_instantaneous_output_repl_bytes,"
-    "_dump_payload_sanitizations,"
-    "_tracking_clients,"
-    "_pubsub_clients,"
     "_current_save_keys_processed,"
     "_current_save_keys_total,"
     "_rdb_last_cow_size,"
     "_aof_last_cow_size,"
-    "_total_connections_received,"
-    "_rejected_connections,"
-    "_total_commands_processed,"
-    "_total_net_input_bytes,"
-    "_total_net_output_bytes,"
-    "_total_net_repl_input_bytes,"
-    "_total_net_repl_output_bytes,"
-    "_total_net_cluster_slot_import_bytes,"
-    "_total_net_cluster_slot_export_bytes,"
-    "_total_error_replies,"
-    "_unexpected_error_replies,"
-    "_client_query_buffer_limit_disconnections,"
-    "_client_output_buffer_limit_disconnections,"
-    "_evicted_clients,"
-    "_total_reads_processed,"
-    "_total_writes_processed,"
-    "_acl_access_denied_auth,"
-    "_acl_access_denied_cmd,"
-    "_acl_access_denied_key,"
-    "_acl_access_denied_channel,"
-    "_acl_access_denied_db,"
-    "_acl_access_denied_tls_cert,"
-    "_eventloop_cycles,"
-    "_eventloop_duration_sum,"
-    "_eventloop_duration_cmd_sum,"
-    "_eventloop_duration_aof_sum,"
-    "_eventloop_duration_cron_sum,"
-    "_eventloop_duration_max,"
-    "_eventloop_cmd_per_cycle_max,"
-    "_used_active_time_us,"
-    "_prefetch_batches,"
-    "_prefetch_entries,"
-    "_keyspace_hits,"
-    "_keyspace_misses,"
-    "_expired_keys,"
-    "_expired_fields,"
-    "_hashes_stale_perc,"
-    "_evicted_keys,"
-    "_eviction_exceeded_microseconds,"
-    "_eviction_present_exceeded_microseconds,"
-    "_mem_not_counted_for_evict,"
-    "_expired_stale_perc,"
-    "_expired_time_cap_reached_count,"
-    "_expire_cycle_cpu_microseconds,"
-    "_lazyfree_pending_objects,"
-    "_lazyfreed_objects,"
-    "_replica_keys_with_expiry,"
     "_dirty,"
-    "_next_client_id,"
     "_server_time_usec,"
-    "_pubsub_channels,"
-    "_pubsub_patterns,"
-    "_pubsubshard_channels,"
-    "_tracking_total_keys,"
-    "_tracking_total_items,"
-    "_tracking_total_prefixes,"
-    "_watching_clients,"
-    "_total_watched_keys,"
-    "_clients_in_timeout_table,"
-    "_total_blocking_keys,"
-    "_total_blocking_keys_on_nokey,"
     "_mem_snapshots,"
     "_mem_snapshots_peak,"
-    "_snapshot_spilled_bytes,"
     "_lru_clock,"
-    "_migrate_cached_sockets,"
     "_io_threads_active,"
-    "_io_threaded_reads_processed,"
-    "_io_threaded_writes_processed,"
-    "_errors,"
-    "_io_threads_active_us,"
-    "_paused,"
   ") => ({"
-    "'connected_clients': _connected_clients,"
-    "'blocked_clients': _blocked_clients,"
-    "'client_recent_max_input_buffer': _client_recent_max_input_buffer,"
-    "'client_recent_max_output_buffer': _client_recent_max_output_buffer,"
-    "'instantaneous_ops_per_sec': _instantaneous_ops_per_sec,"
-    "'instantaneous_input_bytes': _instantaneous_input_bytes,"
-    "'instantaneous_output_bytes': _instantaneous_output_bytes,"
-    "'instantaneous_eventloop_cycles_per_sec': _instantaneous_eventloop_cycles_per_sec,"
-    "'instantaneous_eventloop_duration_usec': _instantaneous_eventloop_duration_usec,"
-    "'instantaneous_input_repl_bytes': _instantaneous_input_repl_bytes,"
-    "'instantaneous_output_repl_bytes': _instantaneous_output_repl_bytes,"
-    "'dump_payload_sanitizations': _dump_payload_sanitizations,"
-    "'tracking_clients': _tracking_clients,"
-    "'pubsub_clients': _pubsub_clients,"
     "'current_save_keys_processed': _current_save_keys_processed,"
     "'current_save_keys_total': _current_save_keys_total,"
     "'rdb_last_cow_size': _rdb_last_cow_size,"
     "'aof_last_cow_size': _aof_last_cow_size,"
-    "'total_connections_received': _total_connections_received,"
-    "'rejected_connections': _rejected_connections,"
-    "'total_commands_processed': _total_commands_processed,"
-    "'total_net_input_bytes': _total_net_input_bytes,"
-    "'total_net_output_bytes': _total_net_output_bytes,"
-    "'total_net_repl_input_bytes': _total_net_repl_input_bytes,"
-    "'total_net_repl_output_bytes': _total_net_repl_output_bytes,"
-    "'total_net_cluster_slot_import_bytes': _total_net_cluster_slot_import_bytes,"
-    "'total_net_cluster_slot_export_bytes': _total_net_cluster_slot_export_bytes,"
-    "'total_error_replies': _total_error_replies,"
-    "'unexpected_error_replies': _unexpected_error_replies,"
-    "'client_query_buffer_limit_disconnections': _client_query_buffer_limit_disconnections,"
-    "'client_output_buffer_limit_disconnections': _client_output_buffer_limit_disconnections,"
-    "'evicted_clients': _evicted_clients,"
-    "'total_reads_processed': _total_reads_processed,"
-    "'total_writes_processed': _total_writes_processed,"
-    "'acl_access_denied_auth': _acl_access_denied_auth,"
-    "'acl_access_denied_cmd': _acl_access_denied_cmd,"
-    "'acl_access_denied_key': _acl_access_denied_key,"
-    "'acl_access_denied_channel': _acl_access_denied_channel,"
-    "'acl_access_denied_db': _acl_access_denied_db,"
-    "'acl_access_denied_tls_cert': _acl_access_denied_tls_cert,"
-    "'eventloop_cycles': _eventloop_cycles,"
-    "'eventloop_duration_sum': _eventloop_duration_sum,"
-    "'eventloop_duration_cmd_sum': _eventloop_duration_cmd_sum,"
-    "'eventloop_duration_aof_sum': _eventloop_duration_aof_sum,"
-    "'eventloop_duration_cron_sum': _eventloop_duration_cron_sum,"
-    "'eventloop_duration_max': _eventloop_duration_max,"
-    "'eventloop_cmd_per_cycle_max': _eventloop_cmd_per_cycle_max,"
-    "'used_active_time_us': _used_active_time_us,"
-    "'prefetch_batches': _prefetch_batches,"
-    "'prefetch_entries': _prefetch_entries,"
-    "'keyspace_hits': _keyspace_hits,"
-    "'keyspace_misses': _keyspace_misses,"
-    "'expired_keys': _expired_keys,"
-    "'expired_fields': _expired_fields,"
-    "'hashes_stale_perc': _hashes_stale_perc,"
-    "'evicted_keys': _evicted_keys,"
-    "'eviction_exceeded_microseconds': _eviction_exceeded_microseconds,"
-    "'eviction_present_exceeded_microseconds': _eviction_present_exceeded_microseconds,"
-    "'mem_not_counted_for_evict': _mem_not_counted_for_evict,"
-    "'expired_stale_perc': _expired_stale_perc,"
-    "'expired_time_cap_reached_count': _expired_time_cap_reached_count,"
-    "'expire_cycle_cpu_microseconds': _expire_cycle_cpu_microseconds,"
-    "'lazyfree_pending_objects': _lazyfree_pending_objects,"
-    "'lazyfreed_objects': _lazyfreed_objects,"
-    "'replica_keys_with_expiry': _replica_keys_with_expiry,"
     "'dirty': _dirty,"
-    "'next_client_id': _next_client_id,"
     "'server_time_usec': _server_time_usec,"
-    "'pubsub_channels': _pubsub_channels,"
-    "'pubsub_patterns': _pubsub_patterns,"
-    "'pubsubshard_channels': _pubsubshard_channels,"
-    "'tracking_total_keys': _tracking_total_keys,"
-    "'tracking_total_items': _tracking_total_items,"
-    "'tracking_total_prefixes': _tracking_total_prefixes,"
-    "'watching_clients': _watching_clients,"
-    "'total_watched_keys': _total_watched_keys,"
-    "'clients_in_timeout_table': _clients_in_timeout_table,"
-    "'total_blocking_keys': _total_blocking_keys,"
-    "'total_blocking_keys_on_nokey': _total_blocking_keys_on_nokey,"
     "'mem_snapshots': _mem_snapshots,"
     "'mem_snapshots_peak': _mem_snapshots_peak,"
-    "'snapshot_spilled_bytes': _snapshot_spilled_bytes,"
     "'lru_clock': _lru_clock,"
-    "'migrate_cached_sockets': _migrate_cached_sockets,"
     "'io_threads_active': _io_threads_active,"
-    "'io_threaded_reads_processed': _io_threaded_reads_processed,"
-    "'io_threaded_writes_processed': _io_threaded_writes_processed,"
-    "'errors': _errors,"
-    "'io_threads_active_us': _io_threads_active_us,"
-    "'paused': _paused,"
   "})", {
-    field_to_js(env, value.connected_clients),
-    field_to_js(env, value.blocked_clients),
-    field_to_js(env, value.client_recent_max_input_buffer),
-    field_to_js(env, value.client_recent_max_output_buffer),
-    field_to_js(env, value.instantaneous_ops_per_sec),
-    field_to_js(env, value.instantaneous_input_bytes),
-    field_to_js(env, value.instantaneous_output_bytes),
-    field_to_js(env, value.instantaneous_eventloop_cycles_per_sec),
-    field_to_js(env, value.instantaneous_eventloop_duration_usec),
-    field_to_js(env, value.instantaneous_input_repl_bytes),
-    field_to_js(env, value.instantaneous_output_repl_bytes),
-    field_to_js(env, value.dump_payload_sanitizations),
-    field_to_js(env, value.tracking_clients),
-    field_to_js(env, value.pubsub_clients),
     field_to_js(env, value.current_save_keys_processed),
     field_to_js(env, value.current_save_keys_total),
     field_to_js(env, value.rdb_last_cow_size),
     field_to_js(env, value.aof_last_cow_size),
-    field_to_js(env, value.total_connections_received),
-    field_to_js(env, value.rejected_connections),
-    field_to_js(env, value.total_commands_processed),
-    field_to_js(env, value.total_net_input_bytes),
-    field_to_js(env, value.total_net_output_bytes),
-    field_to_js(env, value.total_net_repl_input_bytes),
-    field_to_js(env, value.total_net_repl_output_bytes),
-    field_to_js(env, value.total_net_cluster_slot_import_bytes),
-    field_to_js(env, value.total_net_cluster_slot_export_bytes),
-    field_to_js(env, value.total_error_replies),
-    field_to_js(env, value.unexpected_error_replies),
-    field_to_js(env, value.client_query_buffer_limit_disconnections),
-    field_to_js(env, value.client_output_buffer_limit_disconnections),
-    field_to_js(env, value.evicted_clients),
-    field_to_js(env, value.total_reads_processed),
-    field_to_js(env, value.total_writes_processed),
-    field_to_js(env, value.acl_access_denied_auth),
-    field_to_js(env, value.acl_access_denied_cmd),
-    field_to_js(env, value.acl_access_denied_key),
-    field_to_js(env, value.acl_access_denied_channel),
-    field_to_js(env, value.acl_access_denied_db),
-    field_to_js(env, value.acl_access_denied_tls_cert),
-    field_to_js(env, value.eventloop_cycles),
-    field_to_js(env, value.eventloop_duration_sum),
-    field_to_js(env, value.eventloop_duration_cmd_sum),
-    field_to_js(env, value.eventloop_duration_aof_sum),
-    field_to_js(env, value.eventloop_duration_cron_sum),
-    field_to_js(env, value.eventloop_duration_max),
-    field_to_js(env, value.eventloop_cmd_per_cycle_max),
-    field_to_js(env, value.used_active_time_us),
-    field_to_js(env, value.prefetch_batches),
-    field_to_js(env, value.prefetch_entries),
-    field_to_js(env, value.keyspace_hits),
-    field_to_js(env, value.keyspace_misses),
-    field_to_js(env, value.expired_keys),
-    field_to_js(env, value.expired_fields),
-    field_to_js(env, value.hashes_stale_perc),
-    field_to_js(env, value.evicted_keys),
-    field_to_js(env, value.eviction_exceeded_microseconds),
-    field_to_js(env, value.eviction_present_exceeded_microseconds),
-    field_to_js(env, value.mem_not_counted_for_evict),
-    field_to_js(env, value.expired_stale_perc),
-    field_to_js(env, value.expired_time_cap_reached_count),
-    field_to_js(env, value.expire_cycle_cpu_microseconds),
-    field_to_js(env, value.lazyfree_pending_objects),
-    field_to_js(env, value.lazyfreed_objects),
-    field_to_js(env, value.replica_keys_with_expiry),
     field_to_js(env, value.dirty),
-    field_to_js(env, value.next_client_id),
     field_to_js(env, value.server_time_usec),
-    field_to_js(env, value.pubsub_channels),
-    field_to_js(env, value.pubsub_patterns),
-    field_to_js(env, value.pubsubshard_channels),
-    field_to_js(env, value.tracking_total_keys),
-    field_to_js(env, value.tracking_total_items),
-    field_to_js(env, value.tracking_total_prefixes),
-    field_to_js(env, value.watching_clients),
-    field_to_js(env, value.total_watched_keys),
-    field_to_js(env, value.clients_in_timeout_table),
-    field_to_js(env, value.total_blocking_keys),
-    field_to_js(env, value.total_blocking_keys_on_nokey),
     field_to_js(env, value.mem_snapshots),
     field_to_js(env, value.mem_snapshots_peak),
-    field_to_js(env, value.snapshot_spilled_bytes),
     field_to_js(env, value.lru_clock),
-    field_to_js(env, value.migrate_cached_sockets),
     field_to_js(env, value.io_threads_active),
-    field_to_js(env, value.io_threaded_reads_processed),
-    field_to_js(env, value.io_threaded_writes_processed),
-    field_to_js(env, value.errors),
-    field_to_js(env, value.io_threads_active_us),
-    field_to_js(env, value.paused),
-  });
-}
-
-template <>
-Napi::Value to_js(Napi::Env env, const CommandStatsRow& value) {
-  return make_object(env, "("
-    "_name,"
-    "_calls,"
-    "_usec,"
-    "_rejected,"
-    "_failed,"
-  ") => ({"
-    "'name': _name,"
-    "'calls': _calls,"
-    "'usec': _usec,"
-    "'rejected': _rejected,"
-    "'failed': _failed,"
-  "})", {
-    field_to_js(env, value.name),
-    field_to_js(env, value.calls),
-    field_to_js(env, value.usec),
-    field_to_js(env, value.rejected),
-    field_to_js(env, value.failed),
-  });
-}
-
-template <>
-Napi::Value to_js(Napi::Env env, const KeyspaceRow& value) {
-  return make_object(env, "("
-    "_db,"
-    "_keys,"
-    "_expires,"
-    "_average_ttl_ms,"
-    "_hashes_with_field_expiry,"
-  ") => ({"
-    "'db': _db,"
-    "'keys': _keys,"
-    "'expires': _expires,"
-    "'averageTtlMs': _average_ttl_ms,"
-    "'hashesWithFieldExpiry': _hashes_with_field_expiry,"
-  "})", {
-    field_to_js(env, value.db),
-    field_to_js(env, value.keys),
-    field_to_js(env, value.expires),
-    field_to_js(env, value.average_ttl_ms),
-    field_to_js(env, value.hashes_with_field_expiry),
-  });
-}
-
-template <>
-Napi::Value to_js(Napi::Env env, const PercentileRow& value) {
-  return make_object(env, "("
-    "_name,"
-    "_nanoseconds,"
-  ") => ({"
-    "'name': _name,"
-    "'nanoseconds': _nanoseconds,"
-  "})", {
-    field_to_js(env, value.name),
-    field_to_js(env, value.nanoseconds),
-  });
-}
-
-template <>
-Napi::Value to_js(Napi::Env env, const ClientStats& value) {
-  return make_object(env, "("
-    "_mem_clients_normal,"
-    "_mem_clients_slaves,"
-    "_mem_cluster_slot_import,"
-    "_mem_cluster_slot_export,"
-  ") => ({"
-    "'mem_clients_normal': _mem_clients_normal,"
-    "'mem_clients_slaves': _mem_clients_slaves,"
-    "'mem_cluster_slot_import': _mem_cluster_slot_import,"
-    "'mem_cluster_slot_export': _mem_cluster_slot_export,"
-  "})", {
-    field_to_js(env, value.mem_clients_normal),
-    field_to_js(env, value.mem_clients_slaves),
-    field_to_js(env, value.mem_cluster_slot_import),
-    field_to_js(env, value.mem_cluster_slot_export),
   });
 }
 
@@ -1682,6 +1381,18 @@ constexpr Method<BindingContext> kDebuggerBinding[] = {
   {"undoRehearsal", invoke_method<&DebuggerBinding::undo_rehearsal>},
 };
 
+constexpr Method<BindingContext> kInfoBinding[] = {
+  {"clients", invoke_method<&InfoBinding::clients>},
+  {"memory", invoke_method<&InfoBinding::memory>},
+  {"stats", invoke_method<&InfoBinding::stats>},
+  {"cpu", invoke_method<&InfoBinding::cpu>},
+  {"commands", invoke_method<&InfoBinding::commands>},
+  {"errors", invoke_method<&InfoBinding::errors>},
+  {"latencies", invoke_method<&InfoBinding::latencies>},
+  {"keyspace", invoke_method<&InfoBinding::keyspace>},
+  {"debug", invoke_method<&InfoBinding::debug>},
+};
+
 constexpr Method<BindingContext> kLatencyBinding[] = {
   {"all", invoke_method<&LatencyBinding::all>},
   {"reset", invoke_method<&LatencyBinding::reset>},
@@ -1707,10 +1418,9 @@ constexpr Method<BindingContext> kLinksBinding[] = {
 };
 
 constexpr Method<BindingContext> kMemoryBinding[] = {
-  {"usage", invoke_method<&MemoryBinding::usage>},
+  {"figures", invoke_method<&MemoryBinding::figures>},
   {"databases", invoke_method<&MemoryBinding::databases>},
   {"purge", invoke_method<&MemoryBinding::purge>},
-  {"defragStats", invoke_method<&MemoryBinding::defrag_stats>},
 };
 
 constexpr Method<BindingContext> kMigrationBinding[] = {
@@ -1918,11 +1628,7 @@ constexpr Method<BindingContext> kSettingsBinding[] = {
 constexpr Method<BindingContext> kStatsBinding[] = {
   {"counters", invoke_method<&StatsBinding::counters>},
   {"reset", invoke_method<&StatsBinding::reset>},
-  {"commands", invoke_method<&StatsBinding::commands>},
-  {"keyspace", invoke_method<&StatsBinding::keyspace>},
   {"histograms", invoke_method<&StatsBinding::histograms>},
-  {"percentiles", invoke_method<&StatsBinding::percentiles>},
-  {"clients", invoke_method<&StatsBinding::clients>},
 };
 
 constexpr Method<BindingContext> kTlsBinding[] = {
@@ -1958,7 +1664,6 @@ constexpr Method<ModuleContext> kProcessBinding[] = {
   {"setThreadCpus", invoke_method<&ProcessBinding::set_thread_cpus>},
   {"claimHashSeed", invoke_method<&ProcessBinding::claim_hash_seed>},
   {"execute", invoke_method<&ProcessBinding::execute>},
-  {"cpuUsage", invoke_method<&ProcessBinding::cpu_usage>},
   {"clockName", invoke_method<&ProcessBinding::clock_name>},
   {"compilerVersion", invoke_method<&ProcessBinding::compiler_version>},
 };
@@ -1972,6 +1677,7 @@ std::vector<ServerBinding> server_bindings() {
     {"commands", kCommandsBinding, false},
     {"debug", kDebugBinding, false},
     {"debugger", kDebuggerBinding, false},
+    {"info", kInfoBinding, false},
     {"latency", kLatencyBinding, false},
     {"links", kLinksBinding, true},
     {"memory", kMemoryBinding, false},

@@ -108,7 +108,7 @@ struct ClusterBinding : BindingContext {
   void finish_sweeps();
   void set_hidden(const std::vector<int>& slots, bool hidden);
   LoadedSlots loaded_slots();
-  void publish(const Napi::Buffer<char>& channel, const Napi::Buffer<char>& message, bool sharded);
+  void publish(const Napi::Buffer<char>& bytes, int channel_at, int message_at, int end, bool sharded);
   void replicate_command();
   void propagate_command();
   void propagate(const std::vector<std::string>& argv);
@@ -177,6 +177,18 @@ struct DebuggerBinding : BindingContext {
   void undo_rehearsal();
 };
 
+struct InfoBinding : BindingContext {
+  std::string clients(uint64_t cluster_links, const std::optional<double>& migration_pause_ms);
+  std::string memory(uint64_t pending_stream, uint64_t cluster_links, const std::string& script_and_limit_lines);
+  std::string stats(uint64_t full_syncs, uint64_t partial_syncs, uint64_t refused_partial_syncs, uint64_t evicted_scripts, uint64_t snapshot_start_us, uint64_t snapshots);
+  std::string cpu();
+  std::string commands();
+  std::string errors();
+  std::string latencies(const std::vector<double>& percentiles, const std::vector<std::string>& labels);
+  std::string keyspace();
+  std::string debug();
+};
+
 struct LatencyBinding : BindingContext {
   std::vector<std::tuple<std::string, Number, Number, Number, std::vector<std::tuple<Number, Number>>>> all();
   Number reset(const std::optional<std::string>& event);
@@ -229,19 +241,41 @@ struct LinksBinding : BindingContext {
   void acknowledge();
 };
 
-struct NativeMemory {
+struct MemoryExcess {
+  Number ratio;
+  Number bytes;
+};
+
+struct MemoryFigures {
   Number used;
   Number peak;
+  Number peak_percent;
   Number startup;
-  Number sampled_used;
-  Number sampled_rss;
-  Number active;
-  Number resident;
+  Number clients_normal;
+  Number clients_replica;
+  Number slot_imports;
+  Number slot_exports;
+  Number backlog;
+  Number replication_buffers;
+  Number pending_stream;
+  Number aof_buffer;
+  Number cluster_links;
   Number tables;
   Number tables_rehashing;
   Number rehashing;
+  Number overhead;
+  Number dataset;
+  Number dataset_percent;
   Number keys;
-  Number keyspace_overhead;
+  Number bytes_per_key;
+  Number rss;
+  Number allocated;
+  Number active;
+  Number resident;
+  MemoryExcess fragmentation;
+  MemoryExcess allocator_fragmentation;
+  MemoryExcess allocator_rss;
+  MemoryExcess rss_overhead;
 };
 
 struct DatabaseOverhead {
@@ -250,21 +284,10 @@ struct DatabaseOverhead {
   Number expire_table;
 };
 
-struct DefragStats {
-  Number cpu_percent;
-  Number hits;
-  Number misses;
-  Number key_hits;
-  Number key_misses;
-  Number total_ms;
-  Number current_ms;
-};
-
 struct MemoryBinding : BindingContext {
-  NativeMemory usage();
+  MemoryFigures figures(uint64_t pending_stream, uint64_t cluster_links);
   std::vector<DatabaseOverhead> databases();
   Number purge();
-  DefragStats defrag_stats();
 };
 
 struct MigrationBinding : BindingContext {
@@ -586,141 +609,23 @@ struct SettingsBinding : BindingContext {
   bool set_collation(const std::string& locale);
 };
 
-struct PausedClients {
-  std::string reason;
-  std::string actions;
-  Number timeout_ms;
-};
-
 struct NativeStats {
-  Number connected_clients;
-  Number blocked_clients;
-  Number client_recent_max_input_buffer;
-  Number client_recent_max_output_buffer;
-  Number instantaneous_ops_per_sec;
-  Number instantaneous_input_bytes;
-  Number instantaneous_output_bytes;
-  Number instantaneous_eventloop_cycles_per_sec;
-  Number instantaneous_eventloop_duration_usec;
-  Number instantaneous_input_repl_bytes;
-  Number instantaneous_output_repl_bytes;
-  Number dump_payload_sanitizations;
-  Number tracking_clients;
-  Number pubsub_clients;
   Number current_save_keys_processed;
   Number current_save_keys_total;
   Number rdb_last_cow_size;
   Number aof_last_cow_size;
-  Number total_connections_received;
-  Number rejected_connections;
-  Number total_commands_processed;
-  Number total_net_input_bytes;
-  Number total_net_output_bytes;
-  Number total_net_repl_input_bytes;
-  Number total_net_repl_output_bytes;
-  Number total_net_cluster_slot_import_bytes;
-  Number total_net_cluster_slot_export_bytes;
-  Number total_error_replies;
-  Number unexpected_error_replies;
-  Number client_query_buffer_limit_disconnections;
-  Number client_output_buffer_limit_disconnections;
-  Number evicted_clients;
-  Number total_reads_processed;
-  Number total_writes_processed;
-  Number acl_access_denied_auth;
-  Number acl_access_denied_cmd;
-  Number acl_access_denied_key;
-  Number acl_access_denied_channel;
-  Number acl_access_denied_db;
-  Number acl_access_denied_tls_cert;
-  Number eventloop_cycles;
-  Number eventloop_duration_sum;
-  Number eventloop_duration_cmd_sum;
-  Number eventloop_duration_aof_sum;
-  Number eventloop_duration_cron_sum;
-  Number eventloop_duration_max;
-  Number eventloop_cmd_per_cycle_max;
-  Number used_active_time_us;
-  Number prefetch_batches;
-  Number prefetch_entries;
-  Number keyspace_hits;
-  Number keyspace_misses;
-  Number expired_keys;
-  Number expired_fields;
-  Number hashes_stale_perc;
-  Number evicted_keys;
-  Number eviction_exceeded_microseconds;
-  Number eviction_present_exceeded_microseconds;
-  Number mem_not_counted_for_evict;
-  Number expired_stale_perc;
-  Number expired_time_cap_reached_count;
-  Number expire_cycle_cpu_microseconds;
-  Number lazyfree_pending_objects;
-  Number lazyfreed_objects;
-  Number replica_keys_with_expiry;
   Number dirty;
-  Number next_client_id;
   Number server_time_usec;
-  Number pubsub_channels;
-  Number pubsub_patterns;
-  Number pubsubshard_channels;
-  Number tracking_total_keys;
-  Number tracking_total_items;
-  Number tracking_total_prefixes;
-  Number watching_clients;
-  Number total_watched_keys;
-  Number clients_in_timeout_table;
-  Number total_blocking_keys;
-  Number total_blocking_keys_on_nokey;
   Number mem_snapshots;
   Number mem_snapshots_peak;
-  Number snapshot_spilled_bytes;
   Number lru_clock;
-  Number migrate_cached_sockets;
   Number io_threads_active;
-  Number io_threaded_reads_processed;
-  Number io_threaded_writes_processed;
-  std::vector<std::tuple<std::string, Number>> errors;
-  std::vector<Number> io_threads_active_us;
-  PausedClients paused;
-};
-
-struct CommandStatsRow {
-  std::string name;
-  Number calls;
-  Number usec;
-  Number rejected;
-  Number failed;
-};
-
-struct KeyspaceRow {
-  Number db;
-  Number keys;
-  Number expires;
-  Number average_ttl_ms;
-  Number hashes_with_field_expiry;
-};
-
-struct PercentileRow {
-  std::string name;
-  std::vector<Number> nanoseconds;
-};
-
-struct ClientStats {
-  Number mem_clients_normal;
-  Number mem_clients_slaves;
-  Number mem_cluster_slot_import;
-  Number mem_cluster_slot_export;
 };
 
 struct StatsBinding : BindingContext {
   NativeStats counters();
   void reset();
-  std::vector<CommandStatsRow> commands();
-  std::vector<KeyspaceRow> keyspace();
   std::vector<std::tuple<std::string, Number, std::vector<std::tuple<Number, Number>>>> histograms();
-  std::vector<PercentileRow> percentiles(const std::vector<double>& wanted);
-  ClientStats clients();
 };
 
 struct TlsIdentity {
@@ -828,7 +733,6 @@ struct ProcessBinding : ModuleContext {
   std::string set_thread_cpus(const ThreadKind& thread, const std::vector<int>& cpus);
   bool claim_hash_seed(const std::string& wanted);
   std::string execute(const Utf8& path, const std::vector<Utf8>& words);
-  std::tuple<Number, Number, Number, Number, Number, Number> cpu_usage();
   std::string clock_name();
   std::string compiler_version();
 };

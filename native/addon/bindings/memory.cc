@@ -1,5 +1,6 @@
 // Implements src/native/memory.ts.
 #include "base/alloc.h"
+#include "base/memory_account.h"
 #include "dict/table.h"
 #include "generated.h"
 
@@ -29,25 +30,69 @@ struct TableMemory {
   }
 };
 
+double quotient(size_t part, size_t whole) {
+  return whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
+}
+
+MemoryExcess excess_of(size_t outer, size_t inner) {
+  return {.ratio = quotient(outer, inner), .bytes = static_cast<int64_t>(outer - inner)};
+}
+
 }  // namespace
 
-NativeMemory MemoryBinding::usage() {
+MemoryFigures MemoryBinding::figures(uint64_t pending_stream, uint64_t cluster_links) {
   const size_t used = engine.load.note_used();
+  const size_t startup = kept.startup_memory;
   const LoadSamples::Memory& sample = engine.load.memory();
   TableMemory all;
   for (int i = 0; i < core.keyspace.databases(); i++) all.add(core.keyspace.db(i));
+
+  reactor.connections().measure_touched();
+  const ClientMemory& clients = core.client_memory;
+  const size_t normal = clients.bytes(ClientGroup::kNormal) + clients.bytes(ClientGroup::kPrimary);
+  const size_t replicas = clients.bytes(ClientGroup::kReplica);
+  const size_t imports = clients.bytes(ClientGroup::kSlotImport);
+  const size_t exports = clients.bytes(ClientGroup::kSlotExport) + engine.exports.memory();
+
+  const bool recording = core.replication.recording();
+  const size_t held = recording ? engine.stream.held_bytes() : 0;
+  const size_t backlog = replicas > 0 ? std::min<size_t>(held, core.replication.backlog_size) : held;
+  const size_t aof_buffer = engine.aof.waiting();
+  // The AOF reads from the same log as the backlog.
+  const size_t log_bytes = recording ? held : aof_buffer;
+  const size_t overhead = startup + MemoryAccount::current().control_plane_bytes + normal + replicas +
+                          imports + exports + log_bytes + pending_stream + all.key_overhead +
+                          all.expiry_overhead;
+  const size_t dataset = used > overhead ? used - overhead : 0;
   return {.used = used,
           .peak = engine.load.peak(),
-          .startup = kept.startup_memory,
-          .sampled_used = sample.used,
-          .sampled_rss = sample.rss,
-          .active = sample.active,
-          .resident = sample.resident,
+          .peak_percent = quotient(100 * used, engine.load.peak()),
+          .startup = startup,
+          .clients_normal = normal,
+          .clients_replica = replicas + held - backlog,
+          .slot_imports = imports,
+          .slot_exports = exports,
+          .backlog = backlog,
+          .replication_buffers = held + pending_stream,
+          .pending_stream = pending_stream,
+          .aof_buffer = aof_buffer,
+          .cluster_links = cluster_links,
           .tables = all.arrays,
           .tables_rehashing = all.leaving,
           .rehashing = all.rehashing,
+          .overhead = overhead,
+          .dataset = dataset,
+          .dataset_percent = quotient(100 * dataset, used > startup ? used - startup : 1),
           .keys = all.keys,
-          .keyspace_overhead = all.key_overhead + all.expiry_overhead};
+          .bytes_per_key = all.keys == 0 ? 0 : dataset / all.keys,
+          .rss = sample.rss,
+          .allocated = sample.used,
+          .active = sample.active,
+          .resident = sample.resident,
+          .fragmentation = excess_of(sample.rss, sample.used),
+          .allocator_fragmentation = excess_of(sample.active, sample.used),
+          .allocator_rss = excess_of(sample.resident, sample.active),
+          .rss_overhead = excess_of(sample.rss, sample.resident)};
 }
 
 std::vector<DatabaseOverhead> MemoryBinding::databases() {
@@ -58,17 +103,6 @@ std::vector<DatabaseOverhead> MemoryBinding::databases() {
     if (i == 0 || tables.arrays > 0) rows.push_back({i, tables.key_overhead, tables.expiry_overhead});
   }
   return rows;
-}
-
-DefragStats MemoryBinding::defrag_stats() {
-  const Defragmenter& defrag = engine.defrag;
-  return {.cpu_percent = defrag.cpu_percent(),
-          .hits = defrag.scan.relocator.hits,
-          .misses = defrag.scan.relocator.misses,
-          .key_hits = defrag.scan.key_hits,
-          .key_misses = defrag.scan.key_misses,
-          .total_ms = defrag.total_us() / 1000,
-          .current_ms = defrag.current_us() / 1000};
 }
 
 Number MemoryBinding::purge() {

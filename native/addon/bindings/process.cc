@@ -58,13 +58,6 @@ struct TitleBuffer {
   }
 };
 
-std::tuple<Number, Number> cpu_times_us(int who) {
-  rusage usage{};
-  getrusage(who, &usage);
-  const auto us = [](const timeval& t) { return t.tv_sec * 1000000 + t.tv_usec; };
-  return {us(usage.ru_stime), us(usage.ru_utime)};
-}
-
 }  // namespace
 
 bool ProcessBinding::unix_datagram_send(const Utf8& address, const Utf8& message) {
@@ -160,11 +153,6 @@ std::string ProcessBinding::execute(const Utf8& path, const std::vector<Utf8>& w
   for (int fd = 0; fd < 3; fd++) fcntl(fd, F_SETFD, 0);
   execv(path.text.c_str(), argv.data());
   return strerror(errno);
-}
-
-std::tuple<Number, Number, Number, Number, Number, Number> ProcessBinding::cpu_usage() {
-  return std::tuple_cat(cpu_times_us(RUSAGE_SELF), cpu_times_us(RUSAGE_CHILDREN),
-                        cpu_times_us(RUSAGE_THREAD));
 }
 
 std::string ProcessBinding::clock_name() {

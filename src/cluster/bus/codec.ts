@@ -19,6 +19,7 @@ import {
   MessageFlag,
   MessageType,
   messageName,
+  SIGNATURE,
   VERSION,
 } from './wire.js';
 
@@ -182,6 +183,26 @@ export function decode(bytes: Buffer): Decoded {
   }
 }
 
+/** Visits the leading messages that are complete, valid, light and of a PUBLISH type. Returns their total length. */
+export function scanLightPublishes(
+  bytes: Buffer,
+  visit: (type: number, length: number, channelAt: number, messageAt: number, end: number) => void,
+): number {
+  const head = LIGHT_HEADER + 8;
+  let at = 0;
+  while (at + head <= bytes.length) {
+    const type = bytes.readUInt16BE(at + Field.type) ^ LIGHT;
+    if (type !== MessageType.publish && type !== MessageType.publishshard) break;
+    if (bytes.readUInt32BE(at) !== SIGNATURE || bytes.readUInt16BE(at + Field.version) !== VERSION) break;
+    const messageAt = at + head + bytes.readUInt32BE(at + LIGHT_HEADER);
+    const end = messageAt + bytes.readUInt32BE(at + LIGHT_HEADER + 4);
+    if (end > bytes.length || end - at !== bytes.readUInt32BE(at + Field.length)) break;
+    visit(type, end - at, at + head, messageAt, end);
+    at = end;
+  }
+  return at;
+}
+
 function decodeHeader(bytes: Buffer): Header {
   return {
     currentEpoch: readNumber(bytes, Field.currentEpoch),
@@ -243,7 +264,7 @@ export function writeHeader(
 }
 
 function writePrefix(target: Buffer, type: number, length: number): void {
-  target.write('RCmb', 0, 'latin1');
+  target.writeUInt32BE(SIGNATURE, 0);
   target.writeUInt32BE(length, Field.length);
   target.writeUInt16BE(VERSION, Field.version);
   target.writeUInt16BE(type, Field.type);

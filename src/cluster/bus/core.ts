@@ -126,8 +126,19 @@ export class ClusterBus {
 
   // ------------------------------------------------------------------ time
 
-  /** Every 100 ms. */
-  tick(): void {
+  /** How many ticks after the last one would do nothing. Any other call may lower it. Must cover all that tick() does. */
+  get idleTicks(): number {
+    const { up, todo, manual, myself, world, now } = this.#context;
+    if (!up || todo.saveLater || manual.active || !this.#doubtful.isIdle) return 0;
+    if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
+    return this.#failures.isIdleUntil(now + 1000)
+      ? TICKS_PER_SECOND - 1 - (this.#ticks % TICKS_PER_SECOND)
+      : 0;
+  }
+
+  /** Every 100 ms. The caller may leave out up to `idleTicks` calls, and passes their number. */
+  tick(skipped = 0): void {
+    this.#ticks += skipped;
     const context = this.#context;
     const { myself, world } = context;
     const everySecond = ++this.#ticks % TICKS_PER_SECOND === 0;
@@ -217,6 +228,11 @@ export class ClusterBus {
   /** A whole message (framer.ts). */
   received(link: Link, bytes: Buffer): void {
     this.#receiver.received(link, bytes);
+  }
+
+  /** The fast path for pub/sub traffic, which needs no `settle`. Returns the number of leading bytes that it handled. */
+  receivedPublishes(link: Link, bytes: Buffer): number {
+    return this.#receiver.receivedPublishes(link, bytes);
   }
 
   /** What came makes no sense as messages (framer.ts): the link is closed. */

@@ -37,6 +37,10 @@ export class DoubtfulSlots {
     this.context.warn('Not serving the slots of an interrupted migration until every primary has answered.');
   }
 
+  get isIdle(): boolean {
+    return this.#inquiry === null && this.context.table.unclaimed.count === 0;
+  }
+
   /** Every 100 ms. */
   tick(): void {
     const { table, myself, now, settings } = this.context;

@@ -59,6 +59,19 @@ export class Failures {
     if (table.pfail.size > 0 && context.myself.votes) this.#tellPrimaries();
   }
 
+  /** Whether tendAll() has nothing to do up to `time`, unless something else happens. */
+  isIdleUntil(time: number): boolean {
+    const { table, myself, settings } = this.context;
+    const { nodes } = table;
+    for (let at = table.lastAwake(nodes.length, time); at >= 0; at = table.lastAwake(at, time)) {
+      const node = nodes[at]!;
+      if (node === myself) continue;
+      const due = node.pingSent === 0 ? this.#pingDue(node) : node.pingSent + settings.nodeTimeout / 2;
+      if (due <= time || this.#linksNeedTending(node)) return false;
+    }
+    return table.pfail.size === 0;
+  }
+
   /**
    * A majority must say within two node timeouts that it cannot reach a node, but of thousands of nodes two exchange a
    * message once in minutes. So who suspects somebody pings all primaries, evenly over the interval between pings.
@@ -76,8 +89,12 @@ export class Failures {
 
   /** Until it is to be pinged again: we are connected both ways, and no answer is due. Whatever ends that wakes it. */
   #mayRest(node: ClusterNode): boolean {
-    if (!node.link?.up || node.inbound === null || node.pingSent !== 0) return false;
-    return !node.is(Flag.handshake) && this.context.settings.sendBufferLimit === 0;
+    return node.pingSent === 0 && !this.#linksNeedTending(node);
+  }
+
+  #linksNeedTending(node: ClusterNode): boolean {
+    if (!node.link?.up || node.inbound === null) return true;
+    return node.is(Flag.handshake) || this.context.settings.sendBufferLimit !== 0;
   }
 
   get #pingInterval(): number {

@@ -1,7 +1,5 @@
-import { Field, FULL_HEADER, LIGHT, LIGHT_HEADER, MessageType, PREFIX } from './wire.js';
+import { Field, FULL_HEADER, LIGHT, LIGHT_HEADER, MessageType, PREFIX, SIGNATURE } from './wire.js';
 
-/** 'RCmb' */
-const SIGNATURE = 0x52436d62;
 /** Holds the 65,535 gossip entries that a header can announce, and their extensions. */
 export const MAX_CONTROL_MESSAGE = 16 * 2 ** 20;
 /** For messages that carry a client's data: the default of client-query-buffer-limit. */
@@ -30,10 +28,14 @@ export class Framer {
   /**
    * Gives `message` each message that is complete now; it returns false when the connection is no longer wanted.
    * False: signature or length make no sense, and the connection is to be closed.
+   * `takeRun` may handle whole messages at the start of its argument first, and returns their total length.
    */
-  push(chunk: Buffer, message: (bytes: Buffer) => boolean): boolean {
+  push(chunk: Buffer, message: (bytes: Buffer) => boolean, takeRun?: (bytes: Buffer) => number): boolean {
     let rest = chunk;
     while (!this.#broken) {
+      const taken = this.#held === 0 ? (takeRun?.(rest) ?? 0) : 0;
+      if (taken === rest.length) return true;
+      if (taken > 0) rest = rest.subarray(taken);
       if (this.#length === 0 && !this.#begin(rest)) break;
       if (this.#held + rest.length < this.#length) break;
       const missing = this.#length - this.#held;

@@ -1,6 +1,6 @@
 /** What is done with a message, by what it is and who sent it. */
 import type { Claims } from './claims.js';
-import { decode, type Header, type Message } from './codec.js';
+import { decode, type Header, type Message, scanLightPublishes } from './codec.js';
 import { type BusContext, sameShard } from './context.js';
 import type { Failover } from './failover.js';
 import type { Failures } from './failures.js';
@@ -55,6 +55,22 @@ export class Receiver {
     const { message } = decoded;
     if (message.header === null) this.#light(link, message);
     else this.#full(link, message, message.header);
+  }
+
+  /**
+   * Delivers the light PUBLISH and PUBLISHSHARD messages at the start of `bytes` as received() would, but without
+   * allocating for each. Returns their total length.
+   */
+  receivedPublishes(link: Link, bytes: Buffer): number {
+    const { context, parts } = this;
+    const { node } = link;
+    if (link.closed || node === null || node.is(Flag.handshake) || context.debug.dropType !== -1) return 0;
+    const taken = scanLightPublishes(bytes, (type, length, channelAt, messageAt, end) => {
+      parts.sender.countReceived(type, length);
+      context.world.publish(bytes, channelAt, messageAt, end, type === MessageType.publishshard);
+    });
+    if (taken > 0) node.dataReceived = context.now;
+    return taken;
   }
 
   /** By order of DEBUG DROP-CLUSTER-PACKET-FILTER. */
@@ -478,10 +494,17 @@ export class Receiver {
     parts.claims.claim(owner, epoch, claimed);
   }
 
-  #deliver({ body }: Message, sender: ClusterNode): void {
+  #deliver({ body, bytes }: Message, sender: ClusterNode): void {
     const { world } = this.context;
     if (body.kind === 'publish' || body.kind === 'publishshard') {
-      world.publish(body.channel, body.message, body.kind === 'publishshard');
+      const messageAt = bytes.length - body.message.length;
+      world.publish(
+        bytes,
+        messageAt - body.channel.length,
+        messageAt,
+        bytes.length,
+        body.kind === 'publishshard',
+      );
     } else if (body.kind === 'module') {
       const withheld = body.module === KVASIR_MODULE && body.event === KvasirEvent.withheld;
       if (!withheld) world.moduleMessage(sender.id, body.module, body.event, body.payload);

@@ -153,6 +153,12 @@ export class Views {
     }));
   }
 
+  /** The only input of slots() that can change outside a turn of the bus. */
+  get isAvailableReplica(): boolean {
+    const { myself } = this.context;
+    return myself.isReplica && this.#available(myself);
+  }
+
   /** A replica that has failed, or has no data yet, is of no use to a client. */
   #available(node: ClusterNode): boolean {
     return !node.failed && this.context.offsetOf(node) !== 0;

@@ -14,6 +14,8 @@ export const LIGHT_HEADER = 16;
 export const GOSSIP_ENTRY = 104;
 /** So much of a message tells its signature, length and type. */
 export const PREFIX = 14;
+/** 'RCmb' */
+export const SIGNATURE = 0x52436d62;
 export const VERSION = 1;
 /** Of the type: this message has the light header. */
 export const LIGHT = 0x8000;

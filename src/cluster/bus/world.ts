@@ -128,7 +128,8 @@ export interface BusWorld {
   /** `until` is a time in ms. */
   pauseWrites(until: number): void;
   resumeWrites(): void;
-  publish(channel: Buffer, message: Buffer, sharded: boolean): void;
+  /** The channel and the message are adjacent ranges of `bytes`. */
+  publish(bytes: Buffer, channelAt: number, messageAt: number, end: number, sharded: boolean): void;
   /** The last step in handling a message, so it may call the core. */
   moduleMessage(sender: string, module: bigint, event: number, payload: Buffer): void;
 }

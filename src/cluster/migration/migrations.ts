@@ -285,6 +285,12 @@ export class Migrations {
     this.#trim(this.#world.longestLog);
   }
 
+  /** Whether tick() has nothing to do. */
+  get isIdle(): boolean {
+    const jobs = this.#jobs;
+    return jobs.length === 0 || (jobs.length <= this.#world.longestLog && jobs.every((job) => job.ended));
+  }
+
   #trim(most: number): void {
     let kept = this.#jobs.length;
     // The oldest that have ended go first.

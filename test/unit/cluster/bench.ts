@@ -138,8 +138,10 @@ export class Bench {
       },
       pauseWrites: (until) => this.done.push(`pause ${until - this.now}`),
       resumeWrites: () => this.done.push('resume'),
-      publish: (channel, message, sharded) =>
-        this.done.push(`${sharded ? 's' : ''}publish ${channel} ${message}`),
+      publish: (bytes, channelAt, messageAt, end, sharded) =>
+        this.done.push(
+          `${sharded ? 's' : ''}publish ${bytes.subarray(channelAt, messageAt)} ${bytes.subarray(messageAt, end)}`,
+        ),
       moduleMessage: (sender, module, event, payload) =>
         this.done.push(`module ${sender[0]} ${module} ${event} ${payload}`),
     };

@@ -34,6 +34,7 @@ test('cached replies follow every change', () => {
   ]) {
     const before = read(() => cached);
     change();
+    cached.invalidate();
     const after = read(() => cached);
     expect(after).toEqual(read(() => new TopologyReplies(views)));
     for (const reply of after) expect(before).not.toContain(reply);
@@ -46,7 +47,16 @@ test('CLUSTER SLOTS lists ranges in ascending order and is encoded once', () => 
   const replies = new TopologyReplies(views);
   const reply = replies.slots(PLAIN, 'ip', 2);
   expect(encodeReply(reply, 2).match(/(?<=\*3\r\n:)\d+/g)).toEqual(['0', '101', '1000', '1002']);
+  replies.invalidate();
   expect(replies.slots(PLAIN, 'ip', 2)).toBe(reply);
+});
+
+test('a replica lists itself as soon as it has data', () => {
+  const bench = Bench.up('r', CLUSTER);
+  const replies = new TopologyReplies(bench.bus.views);
+  expect(encodeReply(replies.slots(PLAIN, 'ip', 2), 2)).not.toContain(id('r'));
+  bench.offset = 1;
+  expect(encodeReply(replies.slots(PLAIN, 'ip', 2), 2)).toContain(id('r'));
 });
 
 test('every mutation of a slot set renews its cached ranges', () => {

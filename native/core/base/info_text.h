@@ -1,0 +1,72 @@
+// Builds the `name:value` lines of INFO.
+#pragma once
+
+#include <cmath>
+#include <concepts>
+#include <string>
+#include <string_view>
+
+#include "base/numbers.h"
+
+namespace kvasir {
+
+// value / scale with all its decimals. The scale is a power of ten.
+struct FixedPoint {
+  uint64_t value, scale;
+};
+
+inline FixedPoint two_decimals(double value) {
+  return {static_cast<uint64_t>(std::llround(value * 100)), 100};
+}
+inline FixedPoint as_seconds(uint64_t microseconds) { return {microseconds, 1000000}; }
+
+// 123B, 1.50K, 2.00G
+struct HumanBytes {
+  double bytes;
+};
+
+class InfoText {
+ public:
+  InfoText() { text_.reserve(kUsualSize); }
+
+  // Not inlined, because there are hundreds of call sites and they run with cold caches.
+  template <class... Parts>
+  [[gnu::noinline]] void field(std::string_view name, Parts... value) {
+    append(name, ":", value..., "\r\n");
+  }
+
+  template <class... Parts>
+  void append(const Parts&... parts) {
+    (put(parts), ...);
+  }
+
+  std::string take() { return std::move(text_); }
+
+ private:
+  static constexpr size_t kUsualSize = 1000;
+
+  void put(std::string_view text) { text_.append(text); }
+
+  void put(std::integral auto value) {
+    char digits[24];
+    text_.append(digits, format_i64(digits, static_cast<int64_t>(value)));
+  }
+
+  void put(FixedPoint number) {
+    append(number.value / number.scale, ".");
+    for (uint64_t unit = number.scale / 10; unit > 0; unit /= 10)
+      text_ += static_cast<char>('0' + number.value / unit % 10);
+  }
+
+  void put(HumanBytes size) {
+    if (size.bytes < 1024) return append(static_cast<int>(size.bytes), "B");
+    const char* unit = "KMGTP";
+    while ((size.bytes /= 1024) >= 1024 && unit[1] != '\0') unit++;
+    put(two_decimals(size.bytes));
+    text_ += *unit;
+  }
+
+  std::string text_;
+};
+
+}  // namespace kvasir

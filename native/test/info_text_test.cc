@@ -1,0 +1,36 @@
+#include "base/info_text.h"
+
+#include "check.h"
+
+using namespace kvasir;
+
+namespace {
+
+std::string text_of(const auto& value) {
+  InfoText text;
+  text.append(value);
+  return text.take();
+}
+
+}  // namespace
+
+TEST(fields_are_lines) {
+  InfoText text;
+  text.field("bytes", -5);
+  text.field("share", two_decimals(99.999), "%");
+  CHECK(text.take() == "bytes:-5\r\nshare:100.00%\r\n");
+}
+
+TEST(seconds_have_six_decimals) {
+  CHECK(text_of(as_seconds(0)) == "0.000000");
+  CHECK(text_of(as_seconds(12000034)) == "12.000034");
+}
+
+TEST(sizes_have_units) {
+  CHECK(text_of(HumanBytes{1023}) == "1023B");
+  CHECK(text_of(HumanBytes{1536}) == "1.50K");
+  CHECK(text_of(HumanBytes{0x1p30}) == "1.00G");
+  CHECK(text_of(HumanBytes{0x1p61}) == "2048.00P");
+}
+
+TEST_MAIN()

@@ -1,0 +1,24 @@
+/** The sections of INFO that mostly show native counters. Each method returns lines; its arguments are what only TypeScript knows. */
+import type { Double, Uint64 } from './types.js';
+
+export interface InfoBinding {
+  /** `migrationPauseMs`: the time left of a slot migration's write pause, if there is one. */
+  clients(clusterLinks: Uint64, migrationPauseMs?: Double): string;
+  /** `scriptAndLimitLines` run from total_system_memory to maxmemory_policy. The others are as in MemoryBinding.figures. */
+  memory(pendingStream: Uint64, clusterLinks: Uint64, scriptAndLimitLines: string): string;
+  stats(
+    fullSyncs: Uint64,
+    partialSyncs: Uint64,
+    refusedPartialSyncs: Uint64,
+    evictedScripts: Uint64,
+    snapshotStartUs: Uint64,
+    snapshots: Uint64,
+  ): string;
+  cpu(): string;
+  commands(): string;
+  errors(): string;
+  /** Each percentile has a label. */
+  latencies(percentiles: readonly Double[], labels: readonly string[]): string;
+  keyspace(): string;
+  debug(): string;
+}
