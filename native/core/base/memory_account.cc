@@ -3,8 +3,12 @@
 namespace kvasir {
 
 namespace {
+// Avoids a call of __tls_get_addr per access. musl does not load a library that uses this model.
+#if defined(__GLIBC__)
+[[gnu::tls_model("initial-exec")]]
+#endif
 thread_local MemoryAccount* current_account = nullptr;
-}
+}  // namespace
 
 std::shared_ptr<MemoryAccount> MemoryAccount::create() {
   return std::shared_ptr<MemoryAccount>(new MemoryAccount(alloc_detail::acquire_heap()));
