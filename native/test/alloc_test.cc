@@ -145,18 +145,14 @@ TEST(alloc_small_heap_is_small) {
 
 #if defined(KVASIR_SLABS) && defined(__GLIBC__) && !defined(KVASIR_TSAN)
 namespace {
-// Of malloc's heap, or of all memory, in huge pages; bytes.
-size_t in_huge_pages(bool heap_only) {
+// Bytes of the process in huge pages.
+size_t in_huge_pages() {
   FILE* f = fopen("/proc/self/smaps", "r");
   char line[512];
-  bool counts = !heap_only;
   size_t kb = 0;
   while (f != nullptr && fgets(line, sizeof line, f) != nullptr) {
-    if (heap_only && strchr(line, '-') != nullptr && strchr(line, ':') != nullptr &&
-        strstr(line, " r") != nullptr)
-      counts = strstr(line, "[heap]") != nullptr;
     size_t n = 0;
-    if (counts && sscanf(line, "AnonHugePages: %zu kB", &n) == 1) kb += n;
+    if (sscanf(line, "AnonHugePages: %zu kB", &n) == 1) kb += n;
   }
   if (f != nullptr) fclose(f);
   return kb * 1024;
@@ -165,13 +161,13 @@ size_t in_huge_pages(bool heap_only) {
 // Not on old kernels; and an emulator may say yes and do nothing.
 bool makes_huge_pages() {
   constexpr size_t kPage = size_t{2} << 20;
-  const size_t before = in_huge_pages(false);
+  const size_t before = in_huge_pages();
   void* const area = mmap(nullptr, 2 * kPage, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   if (area == MAP_FAILED) return false;
   memset(area, 1, 2 * kPage);
   auto* const page =
       reinterpret_cast<char*>((reinterpret_cast<uintptr_t>(area) + kPage - 1) & ~uintptr_t{kPage - 1});
-  const bool made = madvise(page, kPage, 25) == 0 && in_huge_pages(false) > before;  // MADV_COLLAPSE
+  const bool made = madvise(page, kPage, 25) == 0 && in_huge_pages() > before;  // MADV_COLLAPSE
   munmap(area, 2 * kPage);
   return made;
 }
@@ -181,7 +177,8 @@ TEST(alloc_large_objects_get_huge_pages_where_the_heap_is_full) {
   if (!makes_huge_pages()) return;
   const HeapScope scope;
   constexpr size_t kEach = 40000;
-  const auto* const began = static_cast<const char*>(sbrk(0));
+  mem_purge();
+  const size_t before = in_huge_pages();
   std::vector<unsigned char*> all;
   uint64_t now_us = uint64_t{1} << 40;  // later than in other tests
   for (int round = 0; round < 2; round++) {
@@ -193,17 +190,15 @@ TEST(alloc_large_objects_get_huge_pages_where_the_heap_is_full) {
         background_drain();
       }
     }
-    if (static_cast<const char*>(sbrk(0)) < began + (size_t{64} << 20))
-      return;  // a sanitizer's malloc has no such heap
-    CHECK(in_huge_pages(true) >= size_t{32} << 20);
+    CHECK(in_huge_pages() >= before + (size_t{32} << 20));
     size_t wrong = 0;
     for (size_t i = 0; i < all.size(); i++)
       wrong += all[i][0] != i % 251 || all[i][kEach - 1] != i % 251 ? 1 : 0;
     CHECK_EQ(wrong, 0u);
     for (unsigned char* p : all) mem_free(p);
     all.clear();
-    mem_return_large();
-    CHECK(in_huge_pages(true) < size_t{32} << 20);
+    mem_purge();
+    CHECK(in_huge_pages() < before + (size_t{32} << 20));
   }
 }
 #endif
@@ -306,7 +301,7 @@ TEST(alloc_large_objects_come_back) {
   CHECK(c != a && c != b);
   void* const d = mem_alloc(16410);
   void* const e = mem_alloc(65562);
-#if defined(KVASIR_SLABS) && !defined(KVASIR_TSAN)  // reuse relies on how glibc rounds sizes
+#if defined(KVASIR_SLABS)
   CHECK(d == a);
   CHECK(e == b);
 #endif

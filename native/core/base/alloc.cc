@@ -13,9 +13,10 @@
 #include "base/background.h"
 #include "base/clock.h"
 #include "base/huge_page.h"
-#include "base/malloc_heap.h"
+#include "base/large_arena.h"
 #include "base/memory_account.h"
 #include "base/prefetch.h"
+#include "base/reclaim.h"
 #include "base/relocator.h"
 #include "base/slab_arena.h"
 
@@ -60,22 +61,18 @@ struct Slab {
   bool listed;
 };
 
-// Large objects that were freed on the heap's thread, to be handed out again as they are. malloc keeps its
-// books in and beside the objects it frees, which are cold by then: for values of 16 KB that are overwritten
-// all the time, giving them back and asking anew costs as much as the command. Here nothing of them is
-// touched.
+// Frees an object outside the slabs, without counting it.
+void free_large(void* p);
+
+// Large objects that were freed on the heap's thread, for reuse. The arena would take a lock and update the
+// headers of their neighbours, which are cold by then: for a SET of 16 KB that costs as much as the command.
 class LargeCache {
  public:
   static constexpr size_t kMaxObject = 256 * 1024, kMaxBytes = 2 * 1024 * 1024;
 
   // An object for that size, or nullptr; *usable is what it has.
   void* take(size_t size, size_t* usable) {
-#if defined(__GLIBC__)
-    // What glibc has for a size: a multiple of 16 less the 8 bytes of its header.
-    const size_t want = ((size + 23) & ~size_t{15}) - 8;
-#else
-    const size_t want = size;  // musl reports the requested size as usable
-#endif
+    const size_t want = mem_good_size(size);
     for (unsigned i = count_; i-- > 0;) {
       if (usable_[i] - want > 16) continue;  // also when it is smaller
       void* const p = objects_[i];
@@ -99,7 +96,7 @@ class LargeCache {
     return true;
   }
   void clear() {
-    while (count_ > 0) free(objects_[--count_]);
+    while (count_ > 0) free_large(objects_[--count_]);
     bytes_ = 0;
   }
 
@@ -115,7 +112,7 @@ struct Heap : HeapFront {
   uint32_t partial[kClasses];
   LargeCache kept;
   void* pending = nullptr;        // taken from `remote`, not yet returned to the slabs
-  std::atomic<int64_t> large{0};  // bytes of malloc; negative if others' objects were freed here
+  std::atomic<int64_t> large{0};  // bytes outside slabs; negative if others' objects were freed here
   std::atomic<int64_t> slabs{0};
   std::atomic<bool> of_server{false};  // else it counts for the default account
   std::atomic<int64_t> active{0};      // slabs with live > 0
@@ -124,7 +121,7 @@ struct Heap : HeapFront {
 
 struct Arena {
   SlabArena chunks;
-  MallocHeap malloc_heap;
+  LargeArena large;
   Slab* slabs = nullptr;  // a row for each slab of the range; written by the slab's owner
   std::mutex heaps_mutex;
   std::atomic<Heap*> heaps[kMaxHeaps + 1] = {};
@@ -145,6 +142,7 @@ Arena& arena() {
   static Arena* const a = [] {
     auto* fresh = new Arena;
     fresh->slabs = static_cast<Slab*>(fresh->chunks.reserve(sizeof(Slab)));
+    if (range.size != 0) fresh->large.reserve(range.size / 4);
     return fresh;
   }();
   return *a;
@@ -331,15 +329,25 @@ void count_large(int64_t n) {
   }
 }
 
-// An object of this size has a mapping of its own, and is read from one end to the other: with small pages
-// the processor waits for page tables more than for the bytes.
-constexpr size_t kMapped = size_t{32} << 20;
+bool fits_large_arena(size_t size) { return size > kMaxSlabObject && size < LargeArena::kMaxObject; }
 
-void* alloc_malloc(size_t size, bool zero) {
-  void* const p = zero ? calloc(1, size == 0 ? 1 : size) : malloc(size == 0 ? 1 : size);
-  if (p != nullptr) count_large(static_cast<int64_t>(malloc_usable_size(p)));
-  if (p != nullptr && size >= kMapped && mem_huge_pages()) ask_for_huge_pages(p, size);
+void free_large(void* p) { arena().large.contains(p) ? arena().large.free(p) : free(p); }
+
+// An object with a mapping of its own is read from one end to the other: with small pages the processor waits
+// for page tables more than for the bytes.
+void* with_huge_pages(void* p, size_t size) {
+  if (p != nullptr && size >= LargeArena::kMaxObject && mem_huge_pages()) ask_for_huge_pages(p, size);
   return p;
+}
+
+// Resizes an object outside the slabs, without counting it. Returns nullptr if the caller has to copy it.
+void* resize_large(void* p, size_t size) {
+  if (arena().large.contains(p)) return fits_large_arena(size) && arena().large.resize(p, size) ? p : nullptr;
+  return size > kMaxSlabObject ? with_huge_pages(realloc(p, size), size) : nullptr;
+}
+
+bool has_remote_frees(const Heap* h) {
+  return h != nullptr && (h->pending != nullptr || h->remote.load(std::memory_order_relaxed) != nullptr);
 }
 
 size_t non_negative(int64_t n) { return n < 0 ? 0 : static_cast<size_t>(n); }
@@ -359,6 +367,7 @@ void release_heap(HeapFront* heap) {
   if (heap == nullptr) return;
   auto* const h = static_cast<Heap*>(heap);
   heap_purge(h);
+  arena().large.release_all();  // no cron may be left to do it
   h->used = h->large = 0;
   h->of_server = false;
   heap_orphan(h);
@@ -409,20 +418,19 @@ void* alloc_large(size_t size) {
       return p;
     }
   }
-  void* const p = alloc_malloc(size, false);
-#if defined(__GLIBC__)
-  if (h != nullptr && mem_huge_pages())
-    arena().malloc_heap.grown(p, h->large.load(std::memory_order_relaxed));
-#endif
+  void* p = fits_large_arena(size) ? arena().large.allocate(size) : nullptr;
+  if (p == nullptr) p = with_huge_pages(malloc(size == 0 ? 1 : size), size);
+  if (p != nullptr) count_large(static_cast<int64_t>(mem_usable(p)));
   return p;
 }
 
 void free_other(void* p) {
   if (p == nullptr) return;
   if (!in_range(p)) {
-    const size_t usable = malloc_usable_size(p);
+    const size_t usable = mem_usable(p);
     count_large(-static_cast<int64_t>(usable));
-    if (Heap* h = own_heap(); h == nullptr || usable <= kMaxSlabObject || !h->kept.keep(p, usable)) free(p);
+    if (Heap* h = own_heap(); h == nullptr || usable <= kMaxSlabObject || !h->kept.keep(p, usable))
+      free_large(p);
     return;
   }
   const unsigned tag = range.tag[slab_of(p)];
@@ -460,14 +468,7 @@ void mem_return_lines(bool second) {
   if (Heap* h = own_heap()) flush_oldest(h, cls, h->cache[cls].count);
 }
 
-void* mem_calloc(size_t size) {
-  if (tl_heap == nullptr || size > kMaxSlabObject) {
-    void* const p = alloc_malloc(size, true);
-    if (p == nullptr) out_of_memory(size);
-    return p;
-  }
-  return memset(mem_alloc(size), 0, size);
-}
+void* mem_calloc(size_t size) { return memset(mem_alloc(size), 0, size); }
 
 void* mem_realloc(void* p, size_t size) {
   if (p == nullptr) return mem_alloc(size);
@@ -477,12 +478,9 @@ void* mem_realloc(void* p, size_t size) {
     if (size <= kMaxSlabObject && class_of(size) == cls) return p;
     have = kClassSize[cls];
   } else {
-    have = malloc_usable_size(p);
-    if (size > kMaxSlabObject || tl_heap == nullptr) {
-      void* const q = realloc(p, size == 0 ? 1 : size);
-      if (q == nullptr) out_of_memory(size);
-      count_large(static_cast<int64_t>(malloc_usable_size(q)) - static_cast<int64_t>(have));
-      if (size >= kMapped && mem_huge_pages()) ask_for_huge_pages(q, size);
+    have = mem_usable(p);
+    if (void* const q = resize_large(p, size)) {
+      count_large(static_cast<int64_t>(mem_usable(q)) - static_cast<int64_t>(have));
       return q;
     }
   }
@@ -492,11 +490,12 @@ void* mem_realloc(void* p, size_t size) {
   return q;
 }
 
-void mem_disown(void* p) { count_large(-static_cast<int64_t>(malloc_usable_size(p))); }
+void mem_disown(void* p) { count_large(-static_cast<int64_t>(mem_usable(p))); }
+void mem_free_disowned(void* p) { free_large(p); }
 
 size_t mem_usable(const void* p) {
   if (in_range(p)) return kClassSize[range.tag[slab_of(p)] & kClassMask];
-  return malloc_usable_size(const_cast<void*>(p));
+  return arena().large.contains(p) ? LargeArena::usable(p) : malloc_usable_size(const_cast<void*>(p));
 }
 
 size_t mem_used() {
@@ -511,9 +510,13 @@ MemStats mem_stats() {
   s.used = non_negative(sum.small + sum.large);
   s.slab_live = non_negative(sum.small);
   s.large = non_negative(sum.large);
-  s.active = non_negative(sum.active_slabs) * kSlabSize + s.large;
+  // Servers share the large arena, and its waste in proportion.
+  const LargeArena::Stats large = arena().large.stats();
+  const double share = s.large < large.blocks ? static_cast<double>(s.large) / large.blocks : 1;
+  const auto waste = static_cast<size_t>(large.waste * share);
+  s.active = non_negative(sum.active_slabs) * kSlabSize + s.large + waste;
   s.mapped = arena().chunks.mapped();
-  s.held = non_negative(sum.slabs) * kSlabSize + arena().chunks.dirty_bytes();
+  s.held = non_negative(sum.slabs) * kSlabSize + arena().chunks.dirty_bytes() + waste + large.dirty;
   return s;
 }
 
@@ -528,7 +531,6 @@ void mem_collect() {
 void mem_return_large() {
 #if defined(__GLIBC__)
   malloc_trim(0);
-  arena().malloc_heap.shrunk();
 #endif
 }
 
@@ -546,9 +548,10 @@ void mem_upkeep(uint64_t now_us) {
   Arena& a = arena();
   uint64_t due = next_us.load(std::memory_order_relaxed);
   if (now_us >= due && next_us.compare_exchange_strong(due, now_us + kUpkeepUs) && range.size != 0) {
-    full_chunks.store(a.chunks.upkeep(), std::memory_order_relaxed);
+    a.large.schedule_sweep();
+    full_chunks.store(a.chunks.upkeep() || a.large.has_chunk_to_collapse(), std::memory_order_relaxed);
   }
-  if (!full_chunks.load(std::memory_order_relaxed) && !a.malloc_heap.has_grown()) return;
+  if (!full_chunks.load(std::memory_order_relaxed)) return;
   if (!nobody_waits(now_us)) {
     uint64_t next = 0;
     next_collapse_us.compare_exchange_strong(next, now_us + kPatienceUs);
@@ -558,11 +561,9 @@ void mem_upkeep(uint64_t now_us) {
   run_in_background([&a] {
     bool more = true;
     do {
-      if (!full_chunks.load(std::memory_order_relaxed) || !a.chunks.collapse_next()) {
-        full_chunks.store(false, std::memory_order_relaxed);
-        more = a.malloc_heap.collapse_next();
-      }
+      more = a.chunks.collapse_next() || a.large.collapse_next();
     } while (more && nobody_waits(mono_us()));
+    full_chunks.store(more, std::memory_order_relaxed);
     next_collapse_us.store(more ? mono_us() + kPatienceUs : 0, std::memory_order_relaxed);
     collapsing.store(false);
   });
@@ -571,7 +572,7 @@ void mem_upkeep(uint64_t now_us) {
 size_t mem_purge() {
   Arena& a = arena();
   if (Heap* h = own_heap()) heap_purge(h);
-  size_t released = 0;
+  size_t released = a.large.release_all();
   if (range.size != 0) {
     for (size_t n = 1; n != 0; released += n) n = a.chunks.release_one();
   }
@@ -580,11 +581,13 @@ size_t mem_purge() {
 }
 
 bool mem_movable(const void* p) {
-  return tl_heap != nullptr && in_range(p) && (range.tag[slab_of(p)] ^ tl_heap->tag) < kClasses;
+  if (!in_range(p)) return arena().large.contains(p) && LargeArena::usable(p) <= LargeArena::kMaxMovable;
+  return tl_heap != nullptr && (range.tag[slab_of(p)] ^ tl_heap->tag) < kClasses;
 }
 
 bool mem_in_sparse_slab(const void* p, unsigned tolerance) {
   if (!mem_movable(p)) return false;
+  if (!in_range(p)) return arena().large.in_sparse_chunk(p, tolerance);
   const Slab& s = arena().slabs[slab_of(p)];
   // The first slab of the list is the one being filled.
   return s.listed && s.prev != kNone && (s.capacity - s.live) * 100U > s.live * tolerance;
@@ -593,6 +596,7 @@ bool mem_in_sparse_slab(const void* p, unsigned tolerance) {
 // Bypasses the cache, which would hand out the place that the previous object has just left.
 void* mem_move(void* p) {
   Arena& a = arena();
+  if (!in_range(p)) return a.large.move(p);
   Heap* const h = own_heap();
   const unsigned cls = range.tag[slab_of(p)] & kClassMask;
   if (h->partial[cls] == kNone && slab_new(a, h, cls) == kNone) return p;
@@ -609,11 +613,21 @@ bool mem_flush_step() {
   if (h == nullptr) return false;
   collect(h, kBatch, Release::kLater);
   if (h->pending != nullptr) return true;
+  h->kept.clear();
   for (unsigned cls = 0; cls < kClasses; cls++) flush_oldest(h, cls, h->cache[cls].count, Release::kLater);
   return false;
 }
 
 bool mem_release_step() { return range.size != 0 && arena().chunks.release_one() != 0; }
+
+bool mem_reclaim_due() { return has_remote_frees(own_heap()) || arena().large.sweeping(); }
+
+bool mem_reclaim_step() {
+  constexpr size_t kBatch = 16;  // each object may empty a slab and cause a system call
+  if (!has_remote_frees(own_heap())) return arena().large.sweep_step();
+  collect(own_heap(), kBatch);
+  return true;
+}
 
 namespace {
 thread_local unsigned scope_depth = 0;

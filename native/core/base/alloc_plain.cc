@@ -1,7 +1,9 @@
 // The allocator as plain malloc with the same counters: AddressSanitizer then sees every object and its exact
 // size.
 #include "base/alloc.h"
+#include "base/large_arena.h"
 #include "base/memory_account.h"
+#include "base/reclaim.h"
 #include "base/relocator.h"
 
 #ifndef KVASIR_SLABS
@@ -109,6 +111,8 @@ void mem_free(void* p) {
 
 void mem_disown(void* p) { discount(malloc_usable_size(p)); }
 
+void mem_free_disowned(void* p) { free(p); }
+
 size_t mem_usable(const void* p) { return malloc_usable_size(const_cast<void*>(p)); }
 
 size_t mem_good_size(size_t size) {
@@ -141,7 +145,7 @@ void mem_return_large() {
 
 // Only a forced pass moves objects here, which lets the sanitizer find every stale pointer.
 bool mem_in_sparse_slab(const void*, unsigned) { return false; }
-bool mem_movable(const void* p) { return mem_usable(p) <= kMaxSlabObject; }
+bool mem_movable(const void* p) { return mem_usable(p) <= alloc_detail::LargeArena::kMaxMovable; }
 
 void* mem_move(void* p) {
   const size_t size = mem_usable(p);
@@ -152,6 +156,8 @@ void* mem_move(void* p) {
 
 bool mem_flush_step() { return false; }
 bool mem_release_step() { return false; }
+bool mem_reclaim_due() { return false; }
+bool mem_reclaim_step() { return false; }
 size_t mem_purge() { return 0; }
 HeapScope::HeapScope() = default;
 HeapScope::~HeapScope() = default;

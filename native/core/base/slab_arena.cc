@@ -189,13 +189,14 @@ bool SlabArena::upkeep() {
 }
 
 bool SlabArena::collapse_next() {
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   for (uint32_t ci = 0; ci < count_.load(std::memory_order_relaxed); ci++) {
     Chunk& c = chunks_[ci];
     char* const at = start(ci * kSlabsPerChunk);
     // Its slabs may be taken for classes of which there is hardly an object.
     if (!full_in_small_pages(c) || !resident(at)) continue;
     allow_huge(c, at, true);
+    lock.unlock();
     collapse(at);
     return true;
   }

@@ -1,10 +1,11 @@
 #include "base/string_pin.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <mutex>
 #include <utility>
+
+#include "base/reclaim.h"
 
 namespace kvasir {
 
@@ -94,7 +95,7 @@ StringPin::~StringPin() {
   if (!source_->pins.empty()) return;
   StrBuf* const orphan = registry().remove(source_);
   lock.unlock();
-  free(orphan);
+  mem_free_disowned(orphan);
 }
 
 bool StringPin::read(size_t offset, size_t size, char* out) const {
@@ -145,7 +146,7 @@ bool StringPin::spill_orphan(SnapshotMemory* memory) {
   if (source->spilled < source->buffer->size()) return true;
   StrBuf* const orphan = registry().remove(source);
   lock.unlock();
-  free(orphan);
+  mem_free_disowned(orphan);
   return true;
 }
 

@@ -19,8 +19,8 @@ namespace {
 constexpr size_t kLine = sizeof(Bucket);
 static_assert(kDiscardBytes == alloc_detail::kHugePage, "an array is collapsed a huge page at a time");
 
-// Arrays above the slabs come from malloc, which promises 16 bytes only: one line more, and the address that
-// malloc gave is kept in the word before the array.
+// Objects above the slabs are aligned to 16 bytes only. Such an array takes one line more, and the address of
+// the allocation is kept in the word before it.
 constexpr bool aligned_by_hand(size_t bytes) { return bytes > kMaxSlabObject && bytes < kMapThreshold; }
 
 // A rehash frees the children of one array while it makes those of the next size up or down.
@@ -52,7 +52,6 @@ Bucket* table_try_alloc(size_t buckets) {
     void* p = mem_try_alloc(bytes);
     return p == nullptr ? nullptr : static_cast<Bucket*>(memset(p, 0, bytes));
   }
-  // Sizes at which calloc gets pages that are zero already, and memset would be felt.
   void* raw = mem_calloc(bytes + kLine);
   const uintptr_t at = (reinterpret_cast<uintptr_t>(raw) + kLine) & ~static_cast<uintptr_t>(kLine - 1);
   reinterpret_cast<void**>(at)[-1] = raw;

@@ -1,4 +1,4 @@
-// Active defragmentation: decides when a pass runs and how much time it gets
+// Schedules active defragmentation, and the return of freed memory, which also runs with activedefrag off
 // (docs/internals/defragmentation.md).
 #pragma once
 
@@ -28,13 +28,14 @@ class Defragmenter {
   void request_pass();
   // Ends the running pass, if any.
   void stop();
-  // The monotonic time of the next slice; 0 if no pass is running.
+  // The monotonic time of the next slice; 0 if there is no work.
   [[nodiscard]] uint64_t due_us() const { return due_us_; }
-  [[nodiscard]] bool is_due(uint64_t now_us) const { return running() && now_us >= due_us_; }
-  // Returns the slice's duration in microseconds. Only between commands, and while a pass is running.
+  [[nodiscard]] bool is_due(uint64_t now_us) const { return due_us_ != 0 && now_us >= due_us_; }
+  // Returns the slice's duration in microseconds. Only between commands, and while there is work.
   uint64_t run_slice();
 
-  [[nodiscard]] bool running() const { return due_us_ != 0; }
+  // Whether a pass is running.
+  [[nodiscard]] bool running() const { return cpu_percent_ != 0; }
   [[nodiscard]] uint64_t cpu_percent() const { return cpu_percent_; }
   // Elapsed time of the running pass, and of all passes.
   [[nodiscard]] uint64_t current_us() const;
@@ -56,19 +57,16 @@ class Defragmenter {
   [[nodiscard]] bool exceeds_thresholds(size_t waste) const;
   [[nodiscard]] uint64_t cpu_percent_for(size_t waste) const;
   void run_at(uint64_t cpu_percent);
+  void continue_pass(uint64_t until_us);
   // Returns false at the end of the stage.
   bool step(uint64_t until_us);
   void finish();
-  void trim_malloc(uint64_t now_us);
 
   Pass pass_;
   uint64_t due_us_ = 0, cpu_percent_ = 0, finished_us_ = 0;
   // After a pass that gained little, the next waits for this time or this much waste.
   uint64_t retry_us_ = 0;
   size_t retry_waste_ = 0;
-  // The peak of large objects since the last trim, and when their total was last near it.
-  size_t large_peak_ = 0;
-  uint64_t large_peak_us_ = 0;
 };
 
 }  // namespace kvasir

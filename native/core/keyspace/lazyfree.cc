@@ -51,11 +51,7 @@ void lazyfree_contents(Database::Contents&& c) {
   const size_t n = c.keys;
   // A job must be copyable, contents are not: they travel in a shared pointer.
   auto shared = std::make_shared<Database::Contents>(std::move(c));
-  free_in_background(n, [shared] {
-    free_contents(std::move(*shared));
-    // What a flush freed would otherwise stay with malloc: the heap's top is seldom what became free.
-    mem_return_large();
-  });
+  free_in_background(n, [shared] { free_contents(std::move(*shared)); });
 }
 
 void lazyfree_pieces(std::deque<std::string>&& pieces) {

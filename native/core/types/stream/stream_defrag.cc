@@ -20,13 +20,19 @@ enum StreamDefragStage : uint8_t {
 // Each pending entry points to its consumer, and all of them must be updated in one step.
 constexpr size_t kMaxPendingOfMovedConsumer = 256;
 
-// Handles the leaf of *id and advances *id to the next one. After the last, resets *id and returns false.
+// A stream node can take tens of microseconds to move.
+constexpr uint64_t kMaxNodeMovesPerStep = 8;
+
+// Handles the leaf of *id, or a part of it, and advances *id. After the last, resets *id and returns false.
 template <class Tree, class Visit>
 bool defrag_id_leaf(Tree& tree, StreamId* id, Relocator& relocator, const Visit& visit) {
-  const auto [begin, end] = tree.defrag_leaf(*id, relocator);
-  for (auto place = begin; place != end; place.next()) visit(place);
-  *id = end ? end.key() : StreamId{};
-  return static_cast<bool>(end);
+  auto [place, end] = tree.defrag_leaf(*id, relocator);
+  const uint64_t max_hits = relocator.hits + kMaxNodeMovesPerStep;
+  for (; place != end && relocator.hits < max_hits; place.next()) {
+    if (!(place.key() < *id)) visit(place);
+  }
+  *id = place ? place.key() : StreamId{};
+  return static_cast<bool>(place);
 }
 
 template <class Tree>
