@@ -75,4 +75,11 @@ void V8Isolate::end_heap_growth() const {
   if (--heap_growth_depth == 0) method(isolate_, raise_heap_limit, 0);
 }
 
+void V8Isolate::shrink_heap() const {
+  constexpr int kModeratePressure = 1;
+  static const IsolateMethod<int> method(
+      "_ZN2v87Isolate26MemoryPressureNotificationENS_19MemoryPressureLevelE");
+  method(isolate_, kModeratePressure);
+}
+
 }  // namespace kvasir

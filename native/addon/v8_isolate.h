@@ -26,6 +26,9 @@ class V8Isolate {
   void begin_heap_growth() const;
   void end_heap_growth() const;
 
+  // Starts an incremental collection that also compacts the heap and shrinks the young generation.
+  void shrink_heap() const;
+
  private:
   void* isolate_ = nullptr;
 };

@@ -17,6 +17,10 @@ export interface ProcessBinding {
   disableTransparentHugePages(): boolean;
   /** Has malloc serve objects up to 32 MB from its heap instead of separate mappings. */
   keepLargeObjectsInHeap(): void;
+  /** Starts an incremental garbage collection that returns unused parts of V8's heap to the system. */
+  shrinkJsHeap(): void;
+  /** Returns malloc's free pages to the system, on the background thread. */
+  trimMalloc(): void;
   /**
    * Lets JavaScript use most of this thread's stack instead of 984 KB, so that Lua recurses as deeply as in
    * Valkey.

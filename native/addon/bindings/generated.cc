@@ -1660,6 +1660,8 @@ constexpr Method<ModuleContext> kProcessBinding[] = {
   {"setWatchdog", invoke_method<&ProcessBinding::set_watchdog>},
   {"disableTransparentHugePages", invoke_method<&ProcessBinding::disable_transparent_huge_pages>},
   {"keepLargeObjectsInHeap", invoke_method<&ProcessBinding::keep_large_objects_in_heap>},
+  {"shrinkJsHeap", invoke_method<&ProcessBinding::shrink_js_heap>},
+  {"trimMalloc", invoke_method<&ProcessBinding::trim_malloc>},
   {"deepenStack", invoke_method<&ProcessBinding::deepen_stack>},
   {"setThreadCpus", invoke_method<&ProcessBinding::set_thread_cpus>},
   {"claimHashSeed", invoke_method<&ProcessBinding::claim_hash_seed>},

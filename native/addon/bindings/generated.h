@@ -729,6 +729,8 @@ struct ProcessBinding : ModuleContext {
   void set_watchdog(int64_t ms);
   bool disable_transparent_huge_pages();
   void keep_large_objects_in_heap();
+  void shrink_js_heap();
+  void trim_malloc();
   void deepen_stack();
   std::string set_thread_cpus(const ThreadKind& thread, const std::vector<int>& cpus);
   bool claim_hash_seed(const std::string& wanted);

@@ -16,6 +16,7 @@
 
 #include "../crash_report.h"
 #include "../v8_isolate.h"
+#include "base/alloc.h"
 #include "base/background.h"
 #include "base/clock.h"
 #include "base/hash.h"
@@ -107,13 +108,17 @@ void ProcessBinding::set_watchdog(int64_t ms) { kvasir::set_watchdog(ms); }
 bool ProcessBinding::disable_transparent_huge_pages() { return prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) == 0; }
 
 void ProcessBinding::keep_large_objects_in_heap() {
-// This avoids page faults for each new object and allows huge pages (malloc_heap.h).
+// This avoids page faults for each new object.
 #if defined(__GLIBC__)
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
   mallopt(M_TRIM_THRESHOLD, 32 << 20);
   mallopt(M_TOP_PAD, 16 << 20);
 #endif
 }
+
+void ProcessBinding::shrink_js_heap() { V8Isolate().shrink_heap(); }
+
+void ProcessBinding::trim_malloc() { run_in_background(mem_return_large); }
 
 void ProcessBinding::deepen_stack() {
   constexpr size_t kMost = 8 << 20, kReserve = 2 << 20, kDefault = 1 << 20;

@@ -1,6 +1,7 @@
 /** The standalone server: a Server plus what belongs to its process (daemonizing, limits, pid file, signals, exit code). */
 import { resolve } from 'node:path';
 import { fromUtf8 } from '../../base/bytes.js';
+import { monotonicMs } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { ServerError } from '../../base/server-error.js';
 import type { Config } from '../../config/config.js';
@@ -14,6 +15,7 @@ import type { ServerStart } from '../server.js';
 import { applyCpuLists } from './cpu-affinity.js';
 import { logCrashReport, reportFatalSignals } from './crash-report.js';
 import { DaemonSide, startDaemon } from './daemon.js';
+import { HeapTrimmer } from './heap-trimmer.js';
 import { INSISTED, takeSignals } from './signals.js';
 import {
   adjustOpenFilesLimit,
@@ -108,6 +110,10 @@ function hostServer(
   );
   config.onApply('watchdog-period', () => void armWatchdog(config));
 
+  const trimmer: HeapTrimmer = new HeapTrimmer(config, openAddon(), () => {
+    const { used, sampledRss, resident } = server.native.memory.usage();
+    return { used, overhead: sampledRss - resident - server.programs.retained.total };
+  });
   let restartDelayMs: number | null = null;
   const server: Server = new Server(setup, {
     ownsThread: true,
@@ -119,6 +125,7 @@ function hostServer(
       return restartDelayMs !== null;
     },
     onCron: () => {
+      trimmer.tick(monotonicMs());
       const watched = config.int('watchdog-period') > 0;
       if (watched) armWatchdog(config);
       return watched;

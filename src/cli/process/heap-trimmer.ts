@@ -1,0 +1,75 @@
+/**
+ * Returns the memory that V8 and malloc keep after a burst of scripts or administrative commands. V8's own timer for this
+ * is off (../heap.ts), because it pauses the server even when there is little to gain.
+ */
+import type { Config } from '../../config/config.js';
+import type { ProcessBinding } from '../../native/process.js';
+import { heapInUse, MB } from '../../scripting/heap.js';
+
+const PERIOD_MS = 2000;
+/** If JavaScript allocates more in a period, its heap would only grow again. */
+const BUSY_BYTES = 8 * MB;
+
+interface MemorySample {
+  used: number;
+  /** Resident memory outside both the allocator and used_memory. */
+  overhead: number;
+}
+
+export class HeapTrimmer {
+  /** Each stage after the first lasts one period. */
+  #stage: 'idle' | 'watching' | 'collecting' | 'trimming' = 'idle';
+  #dueMs = 0;
+  /** The lowest overhead since the last trim. */
+  #baseline = Infinity;
+  /** Limits the baseline: allocated pages that were never written make the overhead look smaller. */
+  #atStart: number | undefined;
+  #lastHeap = 0;
+  #allocated = 0;
+
+  constructor(
+    private readonly config: Config,
+    private readonly addon: ProcessBinding,
+    private readonly usage: () => MemorySample,
+  ) {}
+
+  tick(nowMs: number): void {
+    if (this.#stage === 'watching') this.#sampleHeap();
+    if (nowMs < this.#dueMs) return;
+    this.#dueMs = nowMs + PERIOD_MS;
+    if (this.#stage === 'trimming') this.#baseline = Infinity;
+
+    if (this.#stage === 'collecting') {
+      // After the collection, which frees buffers and long strings into malloc.
+      this.addon.trimMalloc();
+      this.#stage = 'trimming';
+    } else if (!this.#overheadHasGrown()) {
+      this.#stage = 'idle';
+    } else if (this.#stage === 'watching' && this.#allocated < BUSY_BYTES) {
+      this.addon.shrinkJsHeap();
+      this.#stage = 'collecting';
+    } else {
+      this.#lastHeap = heapInUse();
+      this.#allocated = 0;
+      this.#stage = 'watching';
+    }
+  }
+
+  #sampleHeap(): void {
+    const heap = heapInUse();
+    this.#allocated += Math.max(0, heap - this.#lastHeap);
+    this.#lastHeap = heap;
+  }
+
+  #overheadHasGrown(): boolean {
+    const { used, overhead } = this.usage();
+    this.#atStart ??= overhead;
+    this.#baseline = Math.max(this.#atStart, Math.min(this.#baseline, overhead));
+    const growth = overhead - this.#baseline;
+    return (
+      this.config.bool('activedefrag') &&
+      growth >= this.config.int('active-defrag-ignore-bytes') &&
+      growth * 100 >= used * this.config.int('active-defrag-threshold-lower')
+    );
+  }
+}
