@@ -44,6 +44,7 @@ constexpr unsigned kClassMask = (1u << kClassBits) - 1;
 constexpr unsigned kMaxHeaps = (1u << (16 - kClassBits)) - 1;
 static_assert(kClasses <= kClassMask);
 constexpr unsigned kCollectBatch = 4096;  // objects a call of mem_collect returns: some 50 us
+constexpr unsigned kStepBatch = 256;      // and a step of a time slice
 constexpr uint64_t kUpkeepUs = 1'000'000;
 constexpr uint64_t kQuietUs = 5000;          // without work for so long, nobody is waiting
 constexpr uint64_t kPatienceUs = 5'000'000;  // between huge pages that are made under load
@@ -250,6 +251,22 @@ void collect(Heap* h, size_t limit, Release release = Release::kIfExcess) {
   }
 }
 
+bool has_remote_frees(const Heap* h) {
+  return h != nullptr && (h->pending != nullptr || h->remote.load(std::memory_order_relaxed) != nullptr);
+}
+
+// Stops early when slabs become empty, since releasing them takes system calls.
+void collect_bounded(Heap* h, size_t limit) {
+  constexpr size_t kStep = 16;
+  constexpr int64_t kMaxEmptied = 8;
+  if (!has_remote_frees(h)) return;
+  const int64_t min_slabs = h->slabs.load(std::memory_order_relaxed) - kMaxEmptied;
+  for (size_t n = 0; n < limit && has_remote_frees(h) && h->slabs.load(std::memory_order_relaxed) > min_slabs;
+       n += kStep) {
+    collect(h, kStep);
+  }
+}
+
 Heap* heap_create(Arena& a) {
   const unsigned number = a.heap_count.load(std::memory_order_relaxed) + 1;
   if (number > kMaxHeaps) return nullptr;
@@ -346,10 +363,6 @@ void* resize_large(void* p, size_t size) {
   return size > kMaxSlabObject ? with_huge_pages(realloc(p, size), size) : nullptr;
 }
 
-bool has_remote_frees(const Heap* h) {
-  return h != nullptr && (h->pending != nullptr || h->remote.load(std::memory_order_relaxed) != nullptr);
-}
-
 size_t non_negative(int64_t n) { return n < 0 ? 0 : static_cast<size_t>(n); }
 
 }  // namespace
@@ -383,7 +396,7 @@ void* refill(HeapFront* front, unsigned cls) {
   auto* const h = static_cast<Heap*>(front);
   Arena& a = arena();
   Cache& c = h->cache[cls];
-  if (h->partial[cls] == kNone) collect(h, kCollectBatch);
+  if (h->partial[cls] == kNone) collect_bounded(h, kCollectBatch);
   if (c.count == 0) {
     void* out[kCacheMax];
     const unsigned want = std::max(1u, c.cap / 2);
@@ -524,9 +537,7 @@ void mem_set_oom_handler(void (*handler)(size_t)) { oom_handler.store(handler, s
 void mem_set_huge_pages(bool on) { SlabArena::set_huge_pages(on); }
 bool mem_huge_pages() { return SlabArena::huge_pages(); }
 
-void mem_collect() {
-  if (Heap* h = own_heap()) collect(h, kCollectBatch);
-}
+void mem_collect() { collect_bounded(own_heap(), kCollectBatch); }
 
 void mem_return_large() {
 #if defined(__GLIBC__)
@@ -608,10 +619,9 @@ void* mem_move(void* p) {
 }
 
 bool mem_flush_step() {
-  constexpr size_t kBatch = 256;
   Heap* const h = own_heap();
   if (h == nullptr) return false;
-  collect(h, kBatch, Release::kLater);
+  collect(h, kStepBatch, Release::kLater);
   if (h->pending != nullptr) return true;
   h->kept.clear();
   for (unsigned cls = 0; cls < kClasses; cls++) flush_oldest(h, cls, h->cache[cls].count, Release::kLater);
@@ -623,9 +633,8 @@ bool mem_release_step() { return range.size != 0 && arena().chunks.release_one()
 bool mem_reclaim_due() { return has_remote_frees(own_heap()) || arena().large.sweeping(); }
 
 bool mem_reclaim_step() {
-  constexpr size_t kBatch = 16;  // each object may empty a slab and cause a system call
   if (!has_remote_frees(own_heap())) return arena().large.sweep_step();
-  collect(own_heap(), kBatch);
+  collect_bounded(own_heap(), kStepBatch);
   return true;
 }
 

@@ -4,11 +4,11 @@
 // are cut from 2 MiB chunks of one reserved address range; every slab holds objects of one size class and
 // nothing else (its bookkeeping is kept aside), so that an object costs its class size and no header, memory
 // that becomes empty goes back to the system slab by slab, and huge pages can back the chunks (there is no
-// fork whose copy-on-write they would spoil). Sizes above kMaxSlabObject go to malloc.
+// fork whose copy-on-write they would spoil). Sizes above kMaxSlabObject go to base/large_arena.h.
 //
 // Threads: each server has a heap (base/memory_account.h), which only its event loop allocates from. Freeing
 // on another thread is allowed: the object goes back to its owner through a lock-free list that the owner
-// drains (mem_collect). A thread without a heap allocates from malloc.
+// drains (mem_collect). A thread without a heap gets small objects from malloc.
 //
 // Under AddressSanitizer (or with -DKVASIR_PLAIN_MALLOC) everything is plain malloc, so that it sees each
 // object. Under ThreadSanitizer the slabs stay, since their remote path is what it has to see.
@@ -35,7 +35,7 @@ inline constexpr size_t kMaxSlabObject = 8192;
 // Never returns nullptr for sizes that succeed in practice: on exhaustion the process's out-of-memory handler
 // runs (log line, then abort), as in Valkey. Alignment is 8 at least, 16 for class sizes that are multiples
 // of 16, 64 for multiples of 64; a size that is a multiple of 64 gets such a class. Above kMaxSlabObject it
-// is malloc's 16.
+// is 16.
 void* mem_alloc(size_t size);
 void* mem_calloc(size_t size);
 // 64 bytes from the first or the second of two sets of slabs. Objects that will soon be freed all together,
@@ -49,10 +49,10 @@ void mem_return_lines(bool second);
 void* mem_try_alloc(size_t size);
 void* mem_realloc(void* p, size_t size);
 void mem_free(void* p);
-// Takes an object larger than kMaxSlabObject out of mem_used(). The caller releases it with free().
+// Takes an object larger than kMaxSlabObject out of mem_used(). Free it with mem_free_disowned().
 void mem_disown(void* p);
 
-// Bytes the object at p really has (its class size, or malloc_usable_size): all of them may be used.
+// Bytes the object at p really has, such as its class size: all of them may be used.
 size_t mem_usable(const void* p);
 // What mem_alloc(size) would occupy; used to decide whether an in-place change fits.
 size_t mem_good_size(size_t size);
@@ -64,9 +64,9 @@ size_t mem_used();
 struct MemStats {
   size_t used;       // bytes in live objects
   size_t slab_live;  // thereof in slabs
-  size_t active;     // bytes of slabs that hold at least one object, plus large objects
+  size_t active;     // bytes of slabs that hold at least one object, plus the pages of large objects
   size_t mapped;     // bytes of chunks mapped, by all accounts
-  size_t held;       // thereof in this account's slabs, and in free ones not yet given back
+  size_t held;       // this account's slabs, and resident free space outside them
   size_t large;      // bytes in objects above kMaxSlabObject
 };
 MemStats mem_stats();
@@ -89,8 +89,8 @@ void mem_upkeep(uint64_t now_us);
 void mem_note_work(uint64_t now_us);
 // Gives empty slabs back to the system (MEMORY PURGE); returns the bytes released.
 size_t mem_purge();
-// Has malloc give back what large objects that were freed have left behind. Any thread; takes milliseconds on
-// a large heap.
+// Returns malloc's free pages to the system. Any thread; blocks other callers of malloc, for milliseconds if
+// its heap is large.
 void mem_return_large();
 
 // Gives this thread a heap outside a server, for the scope's life. Nested scopes share it. Its objects may

@@ -87,7 +87,7 @@ inline void bump(std::atomic<int64_t>& counter, int64_t n) {
 void* refill(HeapFront* heap, unsigned cls);  // nullptr when there is no memory
 void flush(HeapFront* heap, unsigned cls);
 void* alloc_large(size_t size);  // nullptr when there is no memory
-void free_other(void* p);        // malloc's, another heap's, or nullptr
+void free_other(void* p);        // large, malloc's, another heap's, or nullptr
 [[noreturn]] void out_of_memory(size_t size);
 
 }  // namespace kvasir::alloc_detail
@@ -147,7 +147,7 @@ inline void mem_free(void* p) {
 
 inline size_t mem_good_size(size_t size) {
   if (size <= kMaxSlabObject) return alloc_detail::kClassSize[alloc_detail::class_of(size)];
-  // glibc: 8 bytes of header, granules of 16.
+  // As LargeArena and glibc round.
   return ((size + 8 + 15) & ~static_cast<size_t>(15)) - 8;
 }
 

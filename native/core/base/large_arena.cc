@@ -100,8 +100,11 @@ LargeArena::Block* LargeArena::find_gap(size_t bytes) const {
   return higher < kBins ? bins_[higher] : last_;
 }
 
+bool LargeArena::make_room_after(const Block* b, size_t bytes) {
+  return gap_after(b) >= bytes && map_up_to(b->end() + bytes);
+}
+
 LargeArena::Block* LargeArena::insert_after(Block* before, size_t size) {
-  if (gap_after(before) < size || !map_up_to(before->end() + size)) return nullptr;
   unbin_gap(before);
   auto* const b =
       new (reinterpret_cast<void*>(before->end())) Block{before, before->after, nullptr, nullptr, size};
@@ -127,8 +130,9 @@ void LargeArena::remove(Block* b) {
 void* LargeArena::allocate(size_t size) {
   if (size_ == 0) return nullptr;
   const std::lock_guard lock(mutex_);
-  Block* const b = insert_after(find_gap(block_size(size)), block_size(size));
-  return b == nullptr ? nullptr : b + 1;
+  const size_t bytes = block_size(size);
+  Block* const before = find_gap(bytes);
+  return make_room_after(before, bytes) ? insert_after(before, bytes) + 1 : nullptr;
 }
 
 void LargeArena::free(void* p) {
@@ -140,7 +144,7 @@ bool LargeArena::resize(void* p, size_t size) {
   const std::lock_guard lock(mutex_);
   Block* const b = block_of(p);
   const uintptr_t old_end = b->end(), end = b->start() + block_size(size);
-  if (end > old_end + gap_after(b) || !map_up_to(end)) return false;
+  if (end > old_end && !make_room_after(b, end - old_end)) return false;
   unbin_gap(b);
   b->size = block_size(size);
   bin_gap(b);
@@ -151,14 +155,10 @@ bool LargeArena::resize(void* p, size_t size) {
 
 // --- Defragmentation ---
 
-bool LargeArena::is_move_target(size_t index) const {
-  return last_moved_ != nullptr && index == chunk_index(last_moved_->end());
-}
-
 bool LargeArena::in_sparse_chunk(const void* p, unsigned tolerance) const {
   const std::lock_guard lock(mutex_);
   const size_t index = chunk_index(block_of(p)->start());
-  if (is_move_target(index)) return false;
+  if (last_moved_ != nullptr && index == chunk_index(last_moved_->start())) return false;
   const Chunk& c = chunks_[index];
   // Even a packed chunk can end in a partly used page.
   return size_t{c.occupied_bytes - c.block_bytes} * 100 > size_t{c.block_bytes} * std::max(tolerance, 1U);
@@ -170,8 +170,12 @@ void* LargeArena::move(void* p) {
   const bool fits = last_moved_ != nullptr && gap_after(last_moved_) >= from->size;
   // At the end of the range, each new chunk is a chance to reuse a gap instead.
   const bool extends = fits && chunk_index(last_moved_->end() + from->size) >= chunks_.size();
-  Block* const to = insert_after(fits && !extends ? last_moved_ : find_gap(kHugePage), from->size);
-  if (to == nullptr) return p;
+  Block* const before = fits && !extends ? last_moved_ : find_gap(kHugePage);
+  if (!make_room_after(before, from->size)) return p;
+  // Faulting in a huge page can take milliseconds. The chunk is collapsed when it is full.
+  const size_t index = chunk_index(before->end() + from->size - 1);
+  if (chunks_[index].huge && chunks_[index].is_released()) set_huge(index, false);
+  Block* const to = insert_after(before, from->size);
   memcpy(static_cast<void*>(to + 1), p, usable(p));
   last_moved_ = to;
   remove(from);
@@ -279,7 +283,7 @@ size_t LargeArena::release(size_t index) {
     bytes += (end - first) << page_shift_;
   }
   set_dirty_bytes(c, c.dirty_bytes - bytes);
-  if (!c.huge && c.occupied_bytes + c.dirty_bytes == 0 && starts_huge(index)) set_huge(index, true);
+  if (!c.huge && c.is_released() && starts_huge(index)) set_huge(index, true);
   return bytes;
 }
 
@@ -300,7 +304,7 @@ bool LargeArena::sweep_step() {
   const std::lock_guard lock(mutex_);
   if (sweep_chunks_ == 0) return false;
   const Chunk& c = chunks_[sweep_chunks_ - 1];
-  if (c.huge ? c.dirty_bytes > kHugePageSlack && !is_move_target(sweep_chunks_ - 1) : c.dirty_bytes > 0) {
+  if (c.dirty_bytes > (c.huge ? kHugePageSlack : 0)) {
     sweep_bytes_ -= std::min(sweep_bytes_, release(sweep_chunks_ - 1));
   } else {
     sweep_chunks_--;

@@ -77,10 +77,11 @@ class LargeArena {
 
   using PageBits = std::array<uint64_t, kHugePage / 4096 / 64>;
   struct Chunk {
-    PageBits dirty{};
+    PageBits occupied{}, dirty{};
     uint32_t block_bytes = 0, occupied_bytes = 0, dirty_bytes = 0;
     bool huge = false;  // has MADV_HUGEPAGE
-    PageBits occupied{};
+
+    [[nodiscard]] bool is_released() const { return occupied_bytes + dirty_bytes == 0; }
   };
 
   static constexpr unsigned kBins = 7 * 64;
@@ -97,12 +98,13 @@ class LargeArena {
   void unbin_gap(Block* b);
   // Returns the last block if no other has such a gap.
   [[nodiscard]] Block* find_gap(size_t bytes) const;
+  // Maps the first bytes of the gap. Returns false if it is too small or there is no memory.
+  bool make_room_after(const Block* b, size_t bytes);
   Block* insert_after(Block* before, size_t size);
   void remove(Block* b);
 
   [[nodiscard]] size_t chunk_index(uintptr_t address) const { return (address - base_) / kHugePage; }
   [[nodiscard]] char* chunk_start(size_t index) const;
-  [[nodiscard]] bool is_move_target(size_t index) const;
   bool map_up_to(uintptr_t end);
   // Calls visit(chunk, from, to) for each chunk's part of the address range, with offsets into the chunk.
   template <class Visit>

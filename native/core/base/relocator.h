@@ -12,7 +12,7 @@ namespace kvasir {
 // Implemented by the allocator, for the calling thread's heap.
 //
 // Whether the free space of the object's slab exceeds `tolerance` percent of its used space, and another slab
-// can take the object.
+// can take the object. For a large object, the same of the occupied pages of its chunk.
 bool mem_in_sparse_slab(const void* p, unsigned tolerance);
 // Whether mem_move() accepts the object. It accepts every object in a sparse slab.
 bool mem_movable(const void* p);

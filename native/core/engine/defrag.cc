@@ -23,6 +23,11 @@ size_t allocator_waste() {
 
 uint64_t percent_of_used(size_t bytes) { return bytes * 100 / std::max<size_t>(used_memory(), 1); }
 
+// A step that releases pages can take hundreds of microseconds, so it starts only in a slice's first half.
+uint64_t release_deadline(uint64_t slice_end_us, const Defragmenter::Settings& settings) {
+  return slice_end_us - settings.cycle_us / 2;
+}
+
 }  // namespace
 
 bool Defragmenter::exceeds_thresholds(size_t waste) const {
@@ -71,9 +76,7 @@ void Defragmenter::stop() {
 
 uint64_t Defragmenter::run_slice() {
   const uint64_t began = mono_us(), until = began + settings.cycle_us;
-  // Reclaiming gains the most per microsecond, but must not starve a pass.
-  const uint64_t reclaim_until = running() ? until - settings.cycle_us / 4 : until;
-  while (mem_reclaim_step() && mono_us() < reclaim_until) {
+  while (mem_reclaim_step() && mono_us() < release_deadline(until, settings)) {
   }
   if (running()) continue_pass(until);
   const uint64_t now = mono_us(), work = std::min(now - began, settings.cycle_us + kMaxOverrunUs);
@@ -92,7 +95,8 @@ void Defragmenter::continue_pass(uint64_t until_us) {
   const Relocator before = scan.relocator;
   do {
     if (!step(until_us)) pass_.stage = static_cast<Stage>(static_cast<uint8_t>(pass_.stage) + 1);
-  } while (pass_.stage != Stage::kDone && mono_us() < until_us);
+  } while (pass_.stage != Stage::kDone &&
+           mono_us() < (pass_.stage == Stage::kRelease ? release_deadline(until_us, settings) : until_us));
   pass_.hits += scan.relocator.hits - before.hits;
   pass_.visited += scan.relocator.visited() - before.visited();
 }
