@@ -7,8 +7,10 @@ import type { ProcessBinding } from '../../native/process.js';
 import { heapInUse, MB } from '../../scripting/heap.js';
 
 const PERIOD_MS = 2000;
-/** If JavaScript allocates more in a period, its heap would only grow again. */
+/** If JavaScript allocates and collects more in a period, its heap would only grow again. */
 const BUSY_BYTES = 8 * MB;
+/** A burst can undo one trim unnoticed. Overhead that survives this many in a row is taken to be in use. */
+const MAX_ATTEMPTS = 2;
 
 interface MemorySample {
   used: number;
@@ -20,12 +22,13 @@ export class HeapTrimmer {
   /** Each stage after the first lasts one period. */
   #stage: 'idle' | 'watching' | 'collecting' | 'trimming' = 'idle';
   #dueMs = 0;
-  /** The lowest overhead since the last trim. */
+  /** The lowest overhead since trimming last gave up. */
   #baseline = Infinity;
   /** Limits the baseline: allocated pages that were never written make the overhead look smaller. */
   #atStart: number | undefined;
+  #attempts = 0;
   #lastHeap = 0;
-  #allocated = 0;
+  #turnover = 0;
 
   constructor(
     private readonly config: Config,
@@ -37,27 +40,29 @@ export class HeapTrimmer {
     if (this.#stage === 'watching') this.#sampleHeap();
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + PERIOD_MS;
-    if (this.#stage === 'trimming') this.#baseline = Infinity;
+    if (this.#stage === 'trimming' && ++this.#attempts === MAX_ATTEMPTS) this.#baseline = Infinity;
 
     if (this.#stage === 'collecting') {
       // After the collection, which frees buffers and long strings into malloc.
       this.addon.trimMalloc();
       this.#stage = 'trimming';
     } else if (!this.#overheadHasGrown()) {
+      this.#attempts = 0;
       this.#stage = 'idle';
-    } else if (this.#stage === 'watching' && this.#allocated < BUSY_BYTES) {
+    } else if (this.#stage === 'watching' && this.#turnover < BUSY_BYTES) {
       this.addon.shrinkJsHeap();
       this.#stage = 'collecting';
     } else {
+      if (this.#stage === 'watching') this.#attempts = 0;
       this.#lastHeap = heapInUse();
-      this.#allocated = 0;
+      this.#turnover = 0;
       this.#stage = 'watching';
     }
   }
 
   #sampleHeap(): void {
     const heap = heapInUse();
-    this.#allocated += Math.max(0, heap - this.#lastHeap);
+    this.#turnover += Math.abs(heap - this.#lastHeap);
     this.#lastHeap = heap;
   }
 
