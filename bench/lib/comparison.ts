@@ -52,6 +52,8 @@ function cells(r: ScenarioResult): Record<string, string> {
     [`p99 µs ${sides}`]: r.metric === 'p99Us' ? '' : figures('p99Us'),
     'CPU µs/req': figures('cpuUs'),
     'resident MB': r.metric === 'residentMb' ? '' : figures('residentMb'),
+    'above idle ÷ used': figures('residentRatio'),
+    'longest PING µs': r.metric === 'residentMb' ? figures('maxUs') : '',
     'busy %': figures('busy', 100),
     metric: byRate ? '' : METRIC_LABEL[r.metric],
     [sides]: byRate ? '' : figures(r.metric),

@@ -118,9 +118,8 @@ export function expectedSeconds(
   let sum = 0;
   for (const group of groups(scenarios)) {
     const first = group[0]!;
-    let side = start + fillSeconds(first.dataset);
+    let side = start + (first.kind === 'fragmentation' ? RECOVERY_SECONDS + 12 : fillSeconds(first.dataset));
     if (first.kind === 'memory') side += 2.5;
-    else if (first.kind === 'fragmentation') side += RECOVERY_SECONDS + 10;
     else if (first.kind === 'expiry')
       side += EXPIRY_LEAD_MS / 1000 + settings.expirySeconds + EXPIRY_TAIL_S + 1;
     else if (first.kind === 'persistence') side += TASK_LEAD_S + TASK_LOAD_S;
@@ -234,8 +233,8 @@ class Measurement {
     for (const program of inTurn(programs, round)) {
       const server = await BenchServer.start(program, serverCore, []);
       try {
-        const residentMb = await measureFragmentation(scenario, server, own, progress);
-        this.report(scenario, program.id, { ...EMPTY_SAMPLE, residentMb }, round);
+        const sample = await measureFragmentation(scenario, server, own, progress);
+        this.report(scenario, program.id, sample, round);
       } finally {
         server.kill();
       }

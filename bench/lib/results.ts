@@ -17,6 +17,8 @@ export interface Sample {
   bytesPerElement: number | null;
   /** Of the whole process. */
   residentMb: number | null;
+  /** Resident memory above the idle process, over used_memory. */
+  residentRatio: number | null;
   /** Mean length of a reply in bytes, where kvasir-load counted it. */
   replyBytes: number | null;
   /** Share of the measured time that the server was runnable but had no CPU: disturbance by others. */
@@ -42,6 +44,7 @@ export const EMPTY_SAMPLE: Sample = {
   bytesPerKey: null,
   bytesPerElement: null,
   residentMb: null,
+  residentRatio: null,
   replyBytes: null,
   waited: null,
   busy: null,

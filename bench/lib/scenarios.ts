@@ -82,7 +82,6 @@ export interface ExpiryScenario extends Common {
 export interface FragmentationScenario extends Common {
   kind: 'fragmentation';
   metric: 'residentMb';
-  dataset: Dataset;
   fragment(server: BenchServer, load: OwnLoad): Promise<void>;
 }
 

@@ -327,6 +327,7 @@ describe('scenarios', () => {
 
   it('name as many keys as their commands can make', () => {
     for (const s of all) {
+      if (s.kind === 'fragmentation') continue;
       const words = s.dataset.steps.flatMap((step) => (typeof step.send === 'string' ? [] : step.send));
       expect(words.every((w) => w !== '')).toBe(true);
       // A key number below the step's keyspace and every key of a fixed name.
