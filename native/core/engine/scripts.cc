@@ -281,6 +281,8 @@ Slice Scripts::call(std::span<const Slice> argv) {
     if ((p.command->flags & kCmdWrite) != 0) written_ = true;
     // WAIT is about what the caller has written.
     c.write_offset = caller_->write_offset;
+    // The script's own time since its last command is not this command's.
+    engine_.last_ticks_ = ticks();
     engine_.run_nested(c, p);
     caller_->commands++;
   }
