@@ -1,6 +1,7 @@
 #include "program_values.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
@@ -18,15 +19,15 @@ constexpr size_t kAtLeast = 1024;
 constexpr size_t kMostDigits = 10;
 // More than that is given back.
 constexpr size_t kKept = 1 << 20;
-// Arrays of these lengths are made in one call. Its arguments fit the stack that ServerCall guarantees.
-constexpr int64_t kMinConstructedArray = 8;
-constexpr int64_t kMaxConstructedArray = 8192;
+// Arrays up to this length are made in one call. Its arguments fit the stack that ServerCall guarantees.
+constexpr int64_t kMaxArrayFromCall = 8192;
+constexpr size_t kFewItems = 32;
 
 // Turns one RESP value at *p into a JavaScript value. The bytes are our own reply: they are well formed.
 class ReplyReader {
  public:
-  ReplyReader(napi_env env, Slice bytes, bool text, const Napi::ObjectReference& ok)
-      : env_(env), p_(bytes.data), end_(bytes.end()), text_(text), ok_(ok) {}
+  ReplyReader(napi_env env, Slice bytes, bool text, const ReplyConstants& constants)
+      : env_(env), p_(bytes.data), end_(bytes.end()), text_(text), constants_(constants) {}
 
   napi_value value() {
     if (p_ == end_) return null();
@@ -75,9 +76,12 @@ class ReplyReader {
     return s;
   }
   int64_t count() {
-    int64_t n = 0;
-    parse_i64(line(), &n);
-    return n;
+    const bool negative = *p_ == '-';
+    if (negative) p_++;
+    uint64_t n = 0;
+    for (; *p_ != '\r'; p_++) n = n * 10 + static_cast<uint64_t>(*p_ - '0');
+    p_ += 2;
+    return static_cast<int64_t>(negative ? 0 - n : n);
   }
   napi_value null() {
     napi_value v;
@@ -114,7 +118,7 @@ class ReplyReader {
   }
   napi_value status() {
     const Slice s = line();
-    if (s == Slice("OK", 2)) return ok_.Value();
+    if (s == Slice("OK", 2)) return constants_.ok.Value();
     return named("ok", text(s));
   }
   napi_value verbatim() {
@@ -131,14 +135,16 @@ class ReplyReader {
     check_status(env_, napi_set_named_property(env_, v, name, value));
     return v;
   }
-  // new Array(...items) avoids the property lookup that napi_set_element makes for each item.
-  napi_value constructed_array(int64_t n) {
-    std::vector<napi_value> items(static_cast<size_t>(n));
-    for (napi_value& item : items) item = value();
-    return Napi::Array::New(env_).Get("constructor").As<Napi::Function>().New(items);
+  // One call is cheaper than the property lookup that napi_set_element makes for each item.
+  napi_value array_from_call(size_t n) {
+    std::array<napi_value, kFewItems> few;
+    std::vector<napi_value> many(n > kFewItems ? n : 0);
+    napi_value* const items = many.empty() ? few.data() : many.data();
+    for (size_t i = 0; i < n; i++) items[i] = value();
+    return constants_.array_of.Value().Call(n, items);
   }
   napi_value array(int64_t n) {
-    if (n >= kMinConstructedArray && n <= kMaxConstructedArray) return constructed_array(n);
+    if (n > 0 && n <= kMaxArrayFromCall) return array_from_call(static_cast<size_t>(n));
     if (n < 0) return null();
     napi_value v;
     check_status(env_, napi_create_array_with_length(env_, static_cast<size_t>(n), &v));
@@ -152,7 +158,7 @@ class ReplyReader {
   const char* p_;
   const char* end_;
   const bool text_;
-  const Napi::ObjectReference& ok_;
+  const ReplyConstants& constants_;
 };
 
 }  // namespace
@@ -190,8 +196,12 @@ std::optional<size_t> program_reply_size(Slice reply, bool text) {
   return bytes;
 }
 
-napi_value program_reply(napi_env env, Slice reply, bool text, const Napi::ObjectReference& ok) {
-  return ReplyReader(env, reply, text, ok).value();
+ReplyConstants::ReplyConstants(Napi::Env env)
+    : ok(Napi::Persistent(env.RunScript("Object.freeze({ ok: 'OK' })").As<Napi::Object>())),
+      array_of(Napi::Persistent(env.RunScript("(...items) => items").As<Napi::Function>())) {}
+
+napi_value program_reply(napi_env env, Slice reply, bool text, const ReplyConstants& constants) {
+  return ReplyReader(env, reply, text, constants).value();
 }
 
 void define_text_functions(Napi::Env env, Napi::Object exports) {

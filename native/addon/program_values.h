@@ -49,8 +49,16 @@ class ProgramStrings {
 // is too long for V8.
 std::optional<size_t> program_reply_size(Slice reply, bool text);
 
-// An encoded reply as a value (ReplyValue in src/scripting/reply-value.ts). ok: what "+OK" becomes.
-napi_value program_reply(napi_env env, Slice reply, bool text, const Napi::ObjectReference& ok);
+// JavaScript values that all replies of one server share.
+struct ReplyConstants {
+  explicit ReplyConstants(Napi::Env env);
+
+  Napi::ObjectReference ok;          // { ok: 'OK' }
+  Napi::FunctionReference array_of;  // returns its arguments as an array
+};
+
+// An encoded reply as a value (ReplyValue in src/native/scripts.ts).
+napi_value program_reply(napi_env env, Slice reply, bool text, const ReplyConstants& constants);
 
 // textOf(bytes) and bytesOf(text).
 void define_text_functions(Napi::Env env, Napi::Object exports);

@@ -43,7 +43,12 @@ class ScriptWatchdog {
    public:
     explicit ServerCall(ScriptWatchdog* watchdog)
         : watchdog_(*watchdog), was_in_script_(std::exchange(watchdog->in_script_, false)) {}
-    ~ServerCall() { watchdog_.in_script_ = was_in_script_; }
+    ~ServerCall() {
+      watchdog_.in_script_ = was_in_script_;
+      // The server's own JavaScript may have consumed an interrupt that was meant for the script.
+      if (was_in_script_ && watchdog_.interrupt_due_.load(std::memory_order_relaxed))
+        watchdog_.isolate_.request_interrupt(on_interrupt);
+    }
     ServerCall(const ServerCall&) = delete;
     ServerCall& operator=(const ServerCall&) = delete;
 

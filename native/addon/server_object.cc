@@ -267,7 +267,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     on_log_.Reset();
     on_event_.Reset();
     offsets_.Reset();
-    ok_.Reset();
+    reply_constants_.reset();
     if (crash_subject() == &engine_->core) set_crash_subject(nullptr);
     kept_.rehearsal.reset();
     engine_.reset();

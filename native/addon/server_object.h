@@ -79,7 +79,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   std::string argument_bytes_;
   std::vector<std::string> program_words_;  // names of commands, as programs may write them
   ProgramStrings program_strings_;          // arguments of the command that a program runs, or its result
-  Napi::ObjectReference ok_;                // { ok: 'OK' }
+  std::unique_ptr<ReplyConstants> reply_constants_;
   std::unique_ptr<ScriptWatchdog> watchdog_;
   Napi::AsyncContext async_;
   bool in_turn_ = false;

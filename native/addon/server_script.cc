@@ -101,14 +101,15 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   strings.clear();
   for (size_t i = 0; i < argc; i++) {
     if (strings.copied_bytes() > kMaxCommandBytes) {
-      return program_reply(env, Slice("-ERR the arguments of the command exceed 1 GB\r\n"), kText, self.ok_);
+      return program_reply(env, Slice("-ERR the arguments of the command exceed 1 GB\r\n"), kText,
+                           *self.reply_constants_);
     }
     if (kText && self.add_by_number(env, args[i], i == 0)) continue;
     if (strings.add(env, args[i], kText)) continue;
     throw Napi::TypeError::New(env, "command arguments must be strings");
   }
   const Slice reply = self.engine_->scripts.call(strings.all());
-  return program_reply(env, checked_reply(reply, kText, *self.watchdog_), kText, self.ok_);
+  return program_reply(env, checked_reply(reply, kText, *self.watchdog_), kText, *self.reply_constants_);
 } catch (const Napi::Error& error) {
   error.ThrowAsJavaScriptException();
   return nullptr;
@@ -117,12 +118,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
 // Returns the function above. It must not be called after this object is gone.
 Napi::Value ServerObject::script_caller(bool text) {
   const Napi::Env env = Env();
-  if (ok_.IsEmpty()) {
-    Napi::Object ok = Napi::Object::New(env);
-    ok.Set("ok", "OK");
-    ok.Freeze();
-    ok_ = Napi::Persistent(ok);
-  }
+  if (reply_constants_ == nullptr) reply_constants_ = std::make_unique<ReplyConstants>(env);
   napi_value f;
   check_status(env, napi_create_function(env, "call", NAPI_AUTO_LENGTH,
                                          text ? call_from_script<true> : call_from_script<false>, this, &f));
