@@ -14,11 +14,11 @@ const DEEPEST = 2000;
 const MAX_INDEX = 0x7fffffff;
 /** Slashes, too: so that "</script>" does not end one. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what has to be escaped.
-const SPECIAL = /["\\/\x00-\x1f\x7f]/;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: as above.
 const ALL_SPECIAL = /["\\/\x00-\x1f\x7f]/g;
+/** A string without any of them. V8 matches this faster than it searches for one. */
+const PLAIN = /^[ !#-.0-[\]-~\x80-\xff]*$/;
 const IS_SPECIAL = Uint8Array.from({ length: 256 }, (_, code) =>
-  Number(SPECIAL.test(String.fromCharCode(code))),
+  Number(!PLAIN.test(String.fromCharCode(code))),
 );
 const SHORT: Readonly<Record<string, string>> = {
   '"': '\\"',
@@ -81,22 +81,46 @@ export class JsonEncoder {
       throw new Mistake(`Cannot serialise, excessive nesting (${depth})`);
     const length = hasOnlyIndices(value) ? value.maxNumericKey() : 0;
     if (length > 0 && this.#isDense(value, length)) {
-      for (let i = 1; i <= length; i++) {
-        out.add(i > 1 ? ',' : '[');
-        this.#write(out, value.get(i), depth + 1);
-      }
-      out.add(']');
+      this.#array(out, value, length, depth);
       return;
     }
     if (length > 0 && this.#settings.sparseConvert === 'off') refuse(value, 'excessively sparse array');
+    this.#object(out, value, depth);
+  }
+
+  // Each piece costs an allocation, so the quotation marks of strings are written with the punctuation beside them.
+
+  #array(out: LongText, table: LuaTable, length: number, depth: number): void {
+    let afterString = false;
+    for (let i = 1; i <= length; i++) {
+      const value = table.get(i);
+      if (typeof value === 'string') {
+        out.add(afterString ? '","' : i > 1 ? ',"' : '["');
+        out.add(escaped(value));
+      } else {
+        out.add(afterString ? '",' : i > 1 ? ',' : '[');
+        this.#write(out, value, depth + 1);
+      }
+      afterString = typeof value === 'string';
+    }
+    out.add(afterString ? '"]' : ']');
+  }
+
+  #object(out: LongText, table: LuaTable, depth: number): void {
     let opening = '{"';
-    for (const entry = new TableIteration(value); entry.advance(); opening = ',"') {
+    let closing = '{}';
+    for (const entry = new TableIteration(table); entry.advance(); ) {
+      const { value } = entry;
+      const isString = typeof value === 'string';
       out.add(opening);
       out.add(this.#memberName(entry.key));
-      out.add('":');
-      this.#write(out, entry.value, depth + 1);
+      out.add(isString ? '":"' : '":');
+      if (isString) out.add(escaped(value));
+      else this.#write(out, value, depth + 1);
+      opening = isString ? '","' : ',"';
+      closing = isString ? '"}' : '}';
     }
-    out.add(opening === '{"' ? '{}' : '}');
+    out.add(closing);
   }
 
   #memberName(key: LuaValue): string {
@@ -128,7 +152,7 @@ const escapeOf = (character: string): string =>
 
 function needsEscapes(text: string): boolean {
   // Starting a regular expression costs more than reading a short string.
-  if (text.length > 12) return SPECIAL.test(text);
+  if (text.length > 12) return !PLAIN.test(text);
   for (let i = 0; i < text.length; i++) if (IS_SPECIAL[text.charCodeAt(i)] === 1) return true;
   return false;
 }

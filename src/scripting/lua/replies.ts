@@ -23,11 +23,16 @@ export function errorTable(text: string): LuaTable {
   return table;
 }
 
-/** In RESP2 nothing is false, since nil would end a table; in RESP3 it is nil. */
+/** In RESP2 nothing is false, since nil would end a table; in RESP3 it is nil. Arrays are converted in place. */
 export function luaOf(reply: ReplyValue, resp: RespVersion): LuaValue {
   if (typeof reply !== 'object') return reply;
   if (reply === null) return resp === 2 ? false : undefined;
-  if (Array.isArray(reply)) return new LuaTable(reply.map((item) => luaOf(item, resp)));
+  if (Array.isArray(reply)) {
+    const items = reply as LuaValue[];
+    for (let i = 0; i < reply.length; i++)
+      if (typeof reply[i] !== 'string') items[i] = luaOf(reply[i]!, resp);
+    return new LuaTable(items);
+  }
   if ('ok' in reply) return LuaTable.ofStatus(reply.ok);
   if ('err' in reply) return errorTable(reply.err);
   if (reply instanceof Buffer) return HugeString.of(reply);
@@ -56,11 +61,11 @@ export function luaOf(reply: ReplyValue, resp: RespVersion): LuaValue {
 /** How deep tables may be nested: as deep as Valkey's stack of values reaches. */
 const MOST_LEVELS = 1990;
 
-const bulkHeader = (length: number): string => `$${length}\r\n`;
-const SHORT_HEADERS = Array.from({ length: 256 }, (_, length) => bulkHeader(length));
+const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
-const bulk = (text: string): string =>
-  `${text.length < SHORT_HEADERS.length ? SHORT_HEADERS[text.length] : bulkHeader(text.length)}${text}\r\n`;
+/** The end of the previous line and the header of a bulk string. */
+const bulkSeparator = (length: number): string => `\r\n$${length}\r\n`;
+const SHORT_SEPARATORS = Array.from({ length: 256 }, (_, length) => bulkSeparator(length));
 
 /** Encodes the results of programs for one client. */
 export class ResultWriter {
@@ -158,9 +163,17 @@ export class ResultWriter {
   }
 
   #array(out: LongText, table: LuaTable, depth: number): void {
-    let count = 0;
+    let count = table.isSequence ? table.items.length : 0;
     while (table.get(count + 1) !== undefined) count++;
-    out.add(`*${count}\r\n`);
-    for (let i = 1; i <= count; i++) this.#append(out, table.get(i), depth + 1);
+    out.add(`*${count}`);
+    // Most arrays hold only strings, which take two pieces each.
+    let i = 1;
+    for (let item = table.get(i); typeof item === 'string'; item = table.get(++i)) {
+      const { length } = item;
+      out.add(length < SHORT_SEPARATORS.length ? SHORT_SEPARATORS[length]! : bulkSeparator(length));
+      out.add(item);
+    }
+    out.add('\r\n');
+    for (; i <= count; i++) this.#append(out, table.get(i), depth + 1);
   }
 }
