@@ -114,8 +114,9 @@ class Decoder {
 
   /** A number without sign, of 1, 2 or 4 bytes. */
   #length(size: number): number {
-    const read = this.#view(size);
-    return size === 1 ? read.getUint8(0) : size === 2 ? read.getUint16(0) : read.getUint32(0);
+    let value = 0;
+    for (let at = this.#skip(size); at < this.at; at++) value = value * 256 + this.data.charCodeAt(at);
+    return value;
   }
 
   #array(length: number, depth: number): LuaTable {

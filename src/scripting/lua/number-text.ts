@@ -8,8 +8,22 @@ const HEXADECIMAL =
   /^[\t-\r ]*(-?)\+?0[xX](?=\.?[\da-fA-F])([\da-fA-F]*)(?:\.([\da-fA-F]*))?(?:[pP]([-+]?\d+))?[\t-\r ]*(?:\0|$)/;
 const SPECIAL = /^[\t-\r ]*([-+]?)(?:(inf(?:inity)?)|nan(?:\(\w*\))?)[\t-\r ]*(?:\0|$)/i;
 
+/** The value of 1 to 15 digits, which is exact; -1 for any other text. Cheaper than V8's conversion of a new string. */
+function parseShortInteger(text: string): number {
+  if (text.length === 0 || text.length > 15) return -1;
+  let value = 0;
+  for (let i = 0; i < text.length; i++) {
+    const digit = text.charCodeAt(i) - 48;
+    if (digit < 0 || digit > 9) return -1;
+    value = value * 10 + digit;
+  }
+  return value;
+}
+
 /** The number that a string is to Lua, undefined if it is none. As in C, a string ends at a zero byte. */
 export function parseNumber(text: string): number | undefined {
+  const integer = parseShortInteger(text);
+  if (integer >= 0) return integer;
   const start = text.charCodeAt(0);
   if (start >= 49 && start <= 57) {
     // What begins with 1 to 9 is to JavaScript what it is to C, but for a no-break space at the end.

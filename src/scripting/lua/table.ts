@@ -161,6 +161,18 @@ export class LuaTable {
   setField(key: LuaValue, value: LuaValue): void {
     if (this.#status !== undefined) this.#complete();
     const slot = this.#find(key);
+    const room = this.#hashRoom;
+    if (slot === undefined && value !== undefined && typeof room === 'number' && !this.#isSparse) {
+      // What #countInHashPart() comes to for a new field of a record.
+      this.#insert(key, value);
+      if (room > 0) this.#hashRoom = room - 1;
+      else {
+        const fields = countValues(this.#order!);
+        this.#arraySize = capacityFor(this.items.length);
+        this.#hashRoom = capacityFor(fields) - fields;
+      }
+      return;
+    }
     if (slot?.value === undefined || value === undefined) this.#countInHashPart(key, slot?.value, value);
     if (slot !== undefined) slot.value = value;
     else if (value !== undefined) this.#insert(key, value);
@@ -414,9 +426,10 @@ export class LuaTable {
     const kept = order.filter((slot) => slot.value !== undefined || slot.pinned);
     // What is cleared again and again at the same size would be looked through each time.
     if (kept.length > order.length / 2) return;
+    const slots = this.#slots;
     for (const slot of order) {
       const isGone = slot.value === undefined && !slot.pinned;
-      if (isGone && this.#find(slot.key) === slot) this.#slots!.delete(mapKey(slot.key));
+      if (isGone && slots?.get(mapKey(slot.key)) === slot) slots.delete(mapKey(slot.key));
     }
     for (const [place, slot] of kept.entries()) slot.place = place;
     this.#order = kept;
@@ -446,7 +459,7 @@ export class LuaTable {
   }
 }
 
-const UNINDEXED_FIELDS = 8;
+const UNINDEXED_FIELDS = 16;
 const MAX_LINEAR_SEARCHES = 64;
 /** V8 hashes longer strings by their length alone, so keys of equal length would all collide. */
 const LONGEST_HASHED = 16_383;
