@@ -2,7 +2,7 @@
 import type { NativeServer } from '../native/addon.js';
 import type { Execution } from './execution.js';
 import { programFlags, TEXT } from './flags.js';
-import { type FunctionEngine, LibraryError, type NamedProgram, type RegisteredFunction } from './program.js';
+import { type FunctionEngine, LibraryError, type RegisteredFunction } from './program.js';
 import type { ProgramTable } from './program-table.js';
 import type { CodeSize, RetainedMemory } from './retained-memory.js';
 import { readShebang } from './shebang.js';
@@ -23,7 +23,9 @@ const NAME = /^\w+$/;
 const bytesOf = (libraries: readonly Library[]): number =>
   libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
 
-interface Entry extends NamedProgram {
+interface Entry {
+  /** In the ProgramTable. */
+  readonly number: number;
   readonly library: Library;
 }
 
@@ -125,7 +127,7 @@ export class Functions {
     this.retained.remove('function', library.size);
     for (const { name } of library.functions) {
       const lower = name.toLowerCase();
-      this.table.remove(this.#functions.get(lower)!);
+      this.table.remove(this.#functions.get(lower)!.number);
       this.#functions.delete(lower);
     }
   }
@@ -135,9 +137,9 @@ export class Functions {
     this.retained.add('function', library.size);
     this.native.scripts.addLibrary(library.source);
     for (const fn of library.functions) {
-      const entry: Entry = { kind: 'function', name: fn.name, program: fn, library };
-      this.#functions.set(fn.name.toLowerCase(), entry);
-      this.table.add(entry, (programFlags(fn.flags) as number) | (library.engine.isText ? TEXT : 0));
+      const flags = (programFlags(fn.flags) as number) | (library.engine.isText ? TEXT : 0);
+      const number = this.table.add({ kind: 'function', name: fn.name, program: fn }, flags);
+      this.#functions.set(fn.name.toLowerCase(), { number, library });
     }
   }
 

@@ -5,7 +5,6 @@ import type { NamedProgram } from './program.js';
 export class ProgramTable {
   /** By their numbers. */
   readonly #programs: (NamedProgram | undefined)[] = [];
-  readonly #numbers = new Map<NamedProgram, number>();
   readonly #free: number[] = [];
 
   constructor(private readonly native: NativeServer) {}
@@ -15,17 +14,16 @@ export class ProgramTable {
     return this.#programs[number]!;
   }
 
-  /** flags: see flags.ts. */
-  add(program: NamedProgram, flags: number): void {
+  /** Returns the program's number. flags: see flags.ts. */
+  add(program: NamedProgram, flags: number): number {
     const number = this.#free.pop() ?? this.#programs.length;
     this.#programs[number] = program;
-    this.#numbers.set(program, number);
     this.native.scripts.declare(program.kind, program.name, number, flags);
+    return number;
   }
 
-  remove(program: NamedProgram): void {
-    const number = this.#numbers.get(program)!;
-    this.#numbers.delete(program);
+  remove(number: number): void {
+    const program = this.at(number);
     this.#programs[number] = undefined;
     this.#free.push(number);
     this.native.scripts.forget(program.kind, program.name);

@@ -18,14 +18,21 @@ interface Script extends NamedProgram {
 const MOST_EVALUATED = 500;
 const CACHE_FULL = 'not enough memory in the script cache. SCRIPT FLUSH empties it.';
 
-export const digestOf = (source: string): string => hash('sha1', Buffer.from(source, 'latin1'));
+const NON_ASCII = /[\x80-\uffff]/;
+
+export const digestOf = (source: string): string =>
+  hash('sha1', NON_ASCII.test(source) ? Buffer.from(source, 'latin1') : source);
 
 export class Scripts {
-  readonly #scripts = new Map<string, Script>();
+  /**
+   * The maps hold numbers of the table. V8 keeps the deleted entries of a long-lived Map reachable until a full collection, so every
+   * evicted script would be copied to the old generation.
+   */
+  readonly #byDigest = new Map<string, number>();
   /** Those that came with EVAL, the least recently used first. */
   readonly #evaluated = new Set<string>();
   /** EVAL with a source that was sent before need not hash it again. */
-  readonly #bySource = new Map<string, Script>();
+  readonly #bySource = new Map<string, number>();
   evicted = 0;
 
   constructor(
@@ -35,15 +42,16 @@ export class Scripts {
   ) {}
 
   get size(): number {
-    return this.#scripts.size;
+    return this.#byDigest.size;
   }
 
   has(digest: string): boolean {
-    return this.#scripts.has(digest.toLowerCase());
+    return this.#byDigest.has(digest.toLowerCase());
   }
 
   source(digest: string): string | undefined {
-    return this.#scripts.get(digest.toLowerCase())?.source;
+    const number = this.#byDigest.get(digest.toLowerCase());
+    return number === undefined ? undefined : this.#at(number).source;
   }
 
   /** It has been called: others will go before it. */
@@ -54,7 +62,7 @@ export class Scripts {
 
   /** Returns the digest. Throws a LibraryError if it is no program. */
   load(source: string): string {
-    const script = this.#add(source, false);
+    const script = this.#at(this.#add(source, false));
     if (script.evaluated) {
       if (this.retained.roomFor('script') < 0) throw new LibraryError(CACHE_FULL);
       script.evaluated = false;
@@ -65,17 +73,21 @@ export class Scripts {
 
   /** For EVAL: what a source is, which is compiled if it is new. Throws a LibraryError. */
   evaluate(source: string): NamedProgram {
-    let script = this.#bySource.get(source);
-    if (script === undefined) {
-      script = this.#add(source, true);
-      this.#bySource.set(script.source, script);
+    let number = this.#bySource.get(source);
+    if (number === undefined) {
+      number = this.#add(source, true);
+      this.#bySource.set(this.#at(number).source, number);
     }
-    return script;
+    return this.#at(number);
   }
 
-  #add(argument: string, evaluated: boolean): Script {
+  #at(number: number): Script {
+    return this.table.at(number) as Script;
+  }
+
+  #add(argument: string, evaluated: boolean): number {
     const name = digestOf(argument);
-    const present = this.#scripts.get(name);
+    const present = this.#byDigest.get(name);
     if (present !== undefined) return present;
     const source = detach(argument);
     const { body, flags } = header(source);
@@ -86,14 +98,14 @@ export class Scripts {
     // EVAL works even with a full cache. Its script stays until the next one arrives.
     if (!fits() && !evaluated) throw new LibraryError(CACHE_FULL);
     const script: Script = { kind: 'script', name, program, source, size, evaluated };
-    this.table.add(script, flags ?? SILENT);
-    this.#scripts.set(name, script);
+    const number = this.table.add(script, flags ?? SILENT);
+    this.#byDigest.set(name, number);
     this.retained.add('script', size);
     if (evaluated) {
       this.#evaluated.add(name);
       if (this.#evaluated.size > MOST_EVALUATED) this.#evict();
     }
-    return script;
+    return number;
   }
 
   #evict(): void {
@@ -103,17 +115,18 @@ export class Scripts {
   }
 
   #remove(digest: string): void {
-    const script = this.#scripts.get(digest)!;
+    const number = this.#byDigest.get(digest)!;
+    const script = this.#at(number);
     const { source } = script;
-    this.#scripts.delete(digest);
+    this.#byDigest.delete(digest);
     this.#evaluated.delete(digest);
     this.#bySource.delete(source);
     this.retained.remove('script', script.size);
-    this.table.remove(script);
+    this.table.remove(number);
   }
 
   flush(): void {
-    for (const digest of [...this.#scripts.keys()]) this.#remove(digest);
+    for (const digest of [...this.#byDigest.keys()]) this.#remove(digest);
   }
 }
 
