@@ -23,7 +23,17 @@ import {
 } from './analysis.js';
 import { DebugLines } from './debug-lines.js';
 import { at, type Compiled, layOut, quote } from './layout.js';
-import type { Binary, Block, Call, Expression, Field, FunctionBody, Local, Statement } from './syntax.js';
+import type {
+  Binary,
+  Block,
+  Call,
+  Expression,
+  Field,
+  FunctionBody,
+  Local,
+  Statement,
+  Vararg,
+} from './syntax.js';
 import { constructorSizes } from './table-shape.js';
 import { DIRECT_TAIL_CALLS } from './tail-calls.js';
 
@@ -62,6 +72,7 @@ export const IMPORTS = [
   'trampolinedTwin',
   'checked',
   'errorAt',
+  'constructorSizes',
 ] as const;
 
 /** debugged: its imports have `enter` of CallFrames, too. */
@@ -283,7 +294,7 @@ class FunctionCompiler {
     const names: string[] = [];
     for (const [i, value] of values.entries()) {
       if (i === values.length - 1 && count > values.length && isMulti(value)) {
-        const rest = value.type === 'call' ? this.#call(value) : 'rest';
+        const rest = value.type === 'call' ? this.#call(value) : arrayOf(value as Vararg);
         const all = this.#take();
         source += `${all}=${rest};`;
         for (let j = i; j < count; j++) {
@@ -424,7 +435,7 @@ class FunctionCompiler {
     if (last === undefined || !isMulti(last))
       return `[${values.map((value) => this.#value(value)).join(',')}]`;
     const start = values.slice(0, -1).map((value) => this.#value(value));
-    if (last.type === 'vararg') return `[${[...start, '...rest'].join(',')}]`;
+    if (last.type === 'vararg') return `[${[...start, `...${arrayOf(last)}`].join(',')}]`;
     return `append([${start.join(',')}],${this.#call(last as Call)})`;
   }
 
@@ -447,7 +458,7 @@ class FunctionCompiler {
       case 'string':
         return expression.parameter ?? quote(expression.value);
       case 'vararg':
-        return 'rest[0]';
+        return `${arrayOf(expression)}[0]`;
       case 'function':
         this.#calls++;
         return functionSource(this.chunk, expression.body);
@@ -607,10 +618,14 @@ class FunctionCompiler {
     const last = fields[fields.length - 1];
     const positional = fields.filter((each) => each.key === undefined);
     const isOpen = last !== undefined && last.key === undefined && isMulti(last.value);
-    const sizes = constructorSizes(
-      positional.length - (isOpen ? 1 : 0),
-      fields.length - positional.length,
-    ).join(',');
+    const counted = positional.length - (isOpen ? 1 : 0);
+    const keyed = fields.length - positional.length;
+    // Lua counts literals in advance, unlike the values of `...`.
+    const list = last?.value.type === 'vararg' ? last.value.parameter : undefined;
+    const sizes =
+      list === undefined
+        ? constructorSizes(counted, keyed).join(',')
+        : `...constructorSizes(${counted}+${list}.length,${keyed})`;
     if (positional.length === fields.length)
       return `new LuaTable(${this.#list(positional.map((each) => each.value))},${sizes})`;
     const table = this.#take();
@@ -619,7 +634,7 @@ class FunctionCompiler {
       if (key?.type === 'string') return `${table}.setField(${this.#value(key)},${this.#value(value)})`;
       if (key !== undefined) return `${at(line)}setIndex(${table},${this.#value(key)},${this.#value(value)})`;
       if (value !== last?.value || !isMulti(value)) return `${items}.push(${this.#value(value)})`;
-      return `append(${items},${value.type === 'call' ? this.#call(value) : 'rest'})`;
+      return `append(${items},${value.type === 'call' ? this.#call(value) : arrayOf(value as Vararg)})`;
     });
     const end = items === '' ? table : `${table}.fill(${items})`;
     return `(${table}=new LuaTable([],${sizes}),${items === '' ? '' : `${items}=[],`}${steps.join(',')},${end})`;
@@ -671,7 +686,7 @@ class FunctionCompiler {
       }
       if (last?.type !== 'call') {
         for (const arg of args)
-          given.push(arg.type === 'vararg' && arg === last ? '...rest' : this.#value(arg));
+          given.push(arg.type === 'vararg' && arg === last ? `...${arrayOf(arg)}` : this.#value(arg));
         // V8 has a call where a name is called at the name, otherwise at the parenthesis.
         return /^v\d+$/.test(target)
           ? `${mark}${target}(${given.join(',')})`
@@ -730,6 +745,8 @@ function countedAhead(loop: {
 
 /** Stands for the counter of a loop until that is known; no text of a program has it, as all of them are JSON. */
 const COUNTER = '\u0004';
+
+const arrayOf = (vararg: Vararg): string => vararg.parameter ?? 'rest';
 
 const nameOf = (local: Local): string => `v${local.id}`;
 

@@ -87,6 +87,11 @@ export class Lexer {
     private readonly chunkName: string,
   ) {}
 
+  /** The end of the last token. */
+  get offset(): number {
+    return this.#at;
+  }
+
   fail(message: string, near?: string): never {
     const text = `${displayName(this.chunkName, 80)}:${this.line}: ${message}`;
     throw new LuaError(near === undefined ? text : `${text} near '${cString(near)}'`);
@@ -166,7 +171,7 @@ export class Lexer {
     const { source } = this;
     const start = this.#at;
     let end = start + 1;
-    while (isWord(source.charCodeAt(end))) end++;
+    while (end < source.length && isWord(source.charCodeAt(end))) end++;
     this.#at = end;
     const text = source.slice(start, end);
     return isKeyword.has(text)
@@ -184,7 +189,7 @@ export class Lexer {
       end++;
       if (source[end] === '+' || source[end] === '-') end++;
     }
-    while (isWord(source.charCodeAt(end))) end++;
+    while (end < source.length && isWord(source.charCodeAt(end))) end++;
     this.#at = end;
     const text = source.slice(start, end);
     const number = parseNumber(text);

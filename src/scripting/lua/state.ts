@@ -23,8 +23,9 @@ import { parse } from './parser.js';
 import { callSite, caught, protectedCalls, restoreStackTraces, scriptName } from './positions.js';
 import type { LiteralMapper } from './syntax.js';
 import { LuaTable } from './table.js';
+import { constructorSizes } from './table-shape.js';
 import * as tailCalls from './tail-calls.js';
-import { type LiteralValues, Templates } from './templates.js';
+import { type LiteralValues, literalBytes, Templates } from './templates.js';
 import { all, first, LuaError, type LuaFunction, type LuaResult, type LuaValue, NOTHING } from './value.js';
 
 operations.stringMetatable.set('__index', stringLibrary());
@@ -51,6 +52,7 @@ const imports: Readonly<Record<(typeof IMPORTS)[number], unknown>> = {
   ...iteration,
   ...tailCalls,
   checked,
+  constructorSizes,
   errorAt,
   LuaTable,
   NOTHING,
@@ -202,8 +204,7 @@ function compileChunk(
     const codeBytes = CHUNK_BYTES + compiled.source.length + filename.length;
     return (globals, tick, literals = []) => {
       const main = bind(imported, globals, tick, chunkName, literals);
-      main.compiledBytes = codeBytes;
-      for (const value of literals) main.compiledBytes += typeof value === 'string' ? value.length : 8;
+      main.compiledBytes = codeBytes + literalBytes(literals);
       return main;
     };
   } catch (error) {

@@ -45,7 +45,8 @@ export type Block = readonly Statement[];
 
 /** `line` is the one that an error in the operation itself is reported with. */
 export type Expression =
-  | { readonly type: 'nil' | 'true' | 'false' | 'vararg' }
+  | { readonly type: 'nil' | 'true' | 'false' }
+  | Vararg
   | Literal
   | { readonly type: 'function'; readonly body: FunctionBody }
   | { readonly type: 'local'; readonly local: Local; readonly upvalue: boolean }
@@ -73,8 +74,14 @@ export type Literal = (
   readonly parameter?: string;
 };
 
+export interface Vararg {
+  readonly type: 'vararg';
+  /** JavaScript that yields an array, if this stands for a list of literals and not for `...` (templates.ts). */
+  readonly parameter?: string;
+}
+
 /** The parser passes it each literal in source order, and uses the result. */
-export type LiteralMapper = (literal: Literal) => Literal;
+export type LiteralMapper = (literal: Literal) => Literal | Vararg;
 
 export interface Call {
   readonly type: 'call';

@@ -1,23 +1,22 @@
 /**
  * Shares compiled code between sources that differ only in their literals, as applications that interpolate values send them.
  * A literal stays a constant of the generated code until a source with the same tokens has another value in its place.
+ * A list of literals counts as one literal, so its length may vary too.
  */
-import { detach } from '../../native/joined.js';
-import { Lexer } from './lexer.js';
-import type { Literal, LiteralMapper } from './syntax.js';
-import { LuaError } from './value.js';
+import { type SourceLiteral, scanShape } from './source-shape.js';
+import type { Literal, LiteralMapper, Vararg } from './syntax.js';
 
 const MAX_SOURCE_BYTES = 16 * 1024;
 const MAX_TEMPLATES = 256;
 /** Of the sources of all templates. Their compiled code is up to a hundred times as large. */
 const MAX_TOTAL_BYTES = 64 * 1024;
 
-export type LiteralValues = readonly Literal['value'][];
+export type LiteralValues = readonly SourceLiteral[];
 
 interface Template<Code> {
   readonly code: Code;
   /** By literal: the value that the code depends on, or undefined if any will do. */
-  readonly fixed: readonly (Literal['value'] | undefined)[];
+  readonly fixed: readonly (SourceLiteral | undefined)[];
   readonly sourceBytes: number;
 }
 
@@ -30,32 +29,54 @@ export class Templates<Code> {
 
   /** Returns the code for a source, and the `literals` that it has to be given. */
   get(source: string): { code: Code; literals: LiteralValues } {
-    const scanned = source.length > MAX_SOURCE_BYTES ? undefined : scan(source);
+    const scanned = source.length > MAX_SOURCE_BYTES ? undefined : scanShape(source);
     if (scanned === undefined) return { code: this.compile(source), literals: [] };
     const { shape, literals } = scanned;
     const known = this.#byShape.get(shape);
-    if (known?.fixed.every((value, i) => value === undefined || value === literals[i]))
+    if (known?.fixed.every((value, i) => value === undefined || isSame(value, literals[i])))
       return { code: known.code, literals };
 
     const fixed = literals.map((value, i) =>
-      known === undefined || known.fixed[i] === value ? value : undefined,
+      known === undefined || isSame(value, known.fixed[i]) ? value : undefined,
     );
-    let count = 0;
-    const code = this.compile(source, (literal) => {
-      const index = count++;
-      if (fixed[index] !== undefined) return literal;
-      return {
-        type: literal.type,
-        parameter: `literals[${index}]`,
-        // Whatever the compiler derives from the value holds for this value alone.
-        get value() {
-          fixed[index] = literals[index];
-          return literal.value;
-        },
-      } as Literal;
-    });
+    const code = this.#compileWithParameters(source, literals, fixed);
     this.#store(shape, { code, fixed, sourceBytes: source.length });
     return { code, literals };
+  }
+
+  /** Adds to `fixed` the values that the code turns out to depend on. */
+  #compileWithParameters(
+    source: string,
+    literals: LiteralValues,
+    fixed: (SourceLiteral | undefined)[],
+  ): Code {
+    /** For each literal that the parser will see; undefined keeps it as a constant. */
+    const parameters: (Literal | Vararg | undefined)[] = [];
+    let edited = '';
+    let copied = 0;
+    literals.forEach((literal, index) => {
+      const parameter = `literals[${index}]`;
+      if (fixed[index] !== undefined) {
+        parameters.length += typeof literal === 'object' ? literal.values.length : 1;
+      } else if (typeof literal === 'object') {
+        // One placeholder stands for the whole list.
+        edited += `${source.slice(copied, literal.start)}0${'\n'.repeat(literal.lineBreaks)}`;
+        copied = literal.end;
+        parameters.push({ type: 'vararg', parameter: `${parameter}.values` });
+      } else {
+        parameters.push({
+          type: typeof literal,
+          parameter,
+          // Whatever the compiler derives from the value holds for this value alone.
+          get value() {
+            fixed[index] = literal;
+            return literal;
+          },
+        } as Literal);
+      }
+    });
+    let count = 0;
+    return this.compile(edited + source.slice(copied), (literal) => parameters[count++] ?? literal);
   }
 
   #store(shape: string, template: Template<Code>): void {
@@ -68,31 +89,17 @@ export class Templates<Code> {
   }
 }
 
-/** Splits a source into its literals and its shape: the other tokens and the lines. Undefined if it cannot share code. */
-function scan(source: string): { shape: string; literals: LiteralValues } | undefined {
-  const lexer = new Lexer(source, '');
-  const literals: Literal['value'][] = [];
-  let shape = '';
-  let line = 1;
-  let afterMinus = false;
-  try {
-    for (let token = lexer.next(); token.kind !== '<eof>'; token = lexer.next()) {
-      const { kind } = token;
-      if (token.line !== line) shape += `\n${token.line} `;
-      line = token.line;
-      shape += kind === '<name>' ? `${token.text} ` : `${kind} `;
-      if (kind === '<string>') literals.push(detach(token.text));
-      else if (kind === '<number>') {
-        // A constant -0 changes the sign of its function's other zeros.
-        if (afterMinus && token.number === 0) return undefined;
-        literals.push(token.number);
-      }
-      afterMinus = kind === '-';
-    }
-  } catch (error) {
-    // The parser may find an earlier error.
-    if (error instanceof LuaError) return undefined;
-    throw error;
+function isSame(a: SourceLiteral, b: SourceLiteral | undefined): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object') return a === b;
+  return a.values.length === b.values.length && a.values.every((value, i) => value === b.values[i]);
+}
+
+/** The heap that a script's literals take, roughly. */
+export function literalBytes(literals: LiteralValues): number {
+  let bytes = 0;
+  for (const literal of literals) {
+    if (typeof literal === 'object') bytes += literalBytes(literal.values);
+    else bytes += typeof literal === 'string' ? literal.length : 8;
   }
-  return { shape, literals };
+  return bytes;
 }

@@ -60,3 +60,41 @@ test('only literals that vary become parameters, and the cache is bounded', () =
   for (let i = 0; i < 300; i++) templates.get(`return v${i}`);
   expect(get(21)).toContain('"key21"');
 });
+
+const LISTS = [
+  ...[4, 5, 1, 4, 17, 19, 33].map((length) => Array.from({ length }, (_, i) => i * length).join(', ')),
+  ..."-1,'a',-2,[[b]],0 1,2,3,-0,0 1,2,3,-'4',5 1,2,3,4-5 1,2,3,4, 1,2,3,,4 1,2,3,4,-5^2".split(' '),
+  '1, 2, 3, - -4, 5',
+  '1, 2, 3, 4 5',
+  '\n1,\n2, 3, 4 -- comment\n',
+  '5, 6, 7, [[\n\n\n]], 8',
+];
+
+test.each([
+  "return select('#', LIST), select(-2, 'x' .. 1, LIST)",
+  'return cjson.encode({{LIST}, 7, {type(1), LIST}, {[2] = 0, x = 1, LIST}, {LIST, x = 1}})',
+  'local t = {LIST} t[18], t[20], t[36] = 1, 1, 1 t[19] = nil return #t',
+  'local function f() local t = {LIST} t[1] = t[1] + 1 return t[1] end return f(), f()',
+  'local function f(a) if a then return a end return f(LIST) end return f()',
+  'local function f(a, b, c) if a then return a, b, c end return f(LIST) end return f()',
+  "return (function(...) return ('%s %s'):format(LIST), arg.n end)(LIST)",
+  'local t = {LIST} return t.x.y',
+  'return ipairs(LIST)',
+  'return (LIST)',
+])('a list of any length behaves as separately compiled code: %s', (pattern) => {
+  const load = state.templateLoader('@script');
+  for (const list of [...LISTS, ...LISTS]) {
+    const source = pattern.replaceAll('LIST', list);
+    expect(
+      outcome(() => load(source)),
+      source,
+    ).toEqual(outcome(() => state.load(source, '@script')));
+  }
+});
+
+test('lists of different lengths share code', () => {
+  const compiler = vi.fn((source, mapLiteral) => compile(parse(source, '', mapLiteral), false));
+  const templates = new Templates(compiler);
+  for (let i = 4; i < 50; i++) templates.get(`return f(x${', -1'.repeat(i)}), {0${", 'a'".repeat(i)}}`);
+  expect(compiler).toHaveBeenCalledTimes(2);
+});
