@@ -85,6 +85,13 @@ describe('the memory of a running script', () => {
     expect(await send('FCALL', 'f', 0)).toContain('too large for a script');
   });
 
+  test('a script that spends its time in commands with array replies is still checked', async () => {
+    const { send } = await start(['--script-memory-limit', '16mb']);
+    await send('RPUSH', 'list', ...Array.from({ length: 2000 }, () => 'x'.repeat(100)));
+    const source = "local t = {} for i = 1, 3000 do t[i] = redis.call('lrange', 'list', 0, -1) end";
+    expect(await send('EVAL', source, 0)).toContain('script-memory-limit');
+  });
+
   test('script-memory-limit stops only a script that has not written', async () => {
     const { send } = await start(['--script-memory-limit', '32mb'], []);
     const fill = 'local t = {} for i = 1, 1500000 do t[i] = {id = i, n = 1} end';
