@@ -1,10 +1,12 @@
 /** Lua: compilation, errors, the libraries, and BullMQ as a whole application. */
 import { infoField } from '../resp.js';
 import { BenchServer } from '../server.js';
-import { cpuPerOperation, repeating, type Workload } from './workload.js';
+import { checkNoErrors, cpuPerOperation, repeating, type Workload } from './workload.js';
 
 const DEPTH = 32;
 const JOBS_PER_STEP = 500;
+/** V8 optimizes the scripts during these, on the server's one core. They are measured once. */
+const FIRST_JOBS = 40_000;
 const RECORDS =
   "local records = {} for i = 1, 20 do records[i] = {id = 1000 * i, name = 'customer ' .. i, price = i + 0.25, " +
   "active = true, tags = {'new', 'priority'}} end";
@@ -29,39 +31,48 @@ function evaluating(
 const bullmq: Workload = {
   name: 'bullmq',
   rows: [
-    { title: 'BullMQ: one job', target: 0.7 },
-    { title: 'BullMQ: p99.9 of the time inside EVALSHA', target: 2 },
+    { title: 'BullMQ, first 40,000 jobs: one job', target: 0.7 },
+    { title: 'BullMQ, first 40,000 jobs: p99.9 inside EVALSHA', target: 2 },
+    { title: 'BullMQ, later: one job', target: 0.7 },
+    { title: 'BullMQ, later: p99.9 inside EVALSHA', target: 2 },
   ],
   async start(program, core) {
     const { Queue, Worker } = await import('bullmq');
     const server = await BenchServer.start(program, core, []);
     const connection = { host: '127.0.0.1', port: server.port };
     const job = { name: 'mail', data: { to: 'user@example.com' }, opts: { removeOnComplete: 1000 } };
+    const measure = async (seconds: number, jobs: number): Promise<number[]> => {
+      const queue = new Queue('jobs', { connection });
+      const worker = new Worker('jobs', async () => 'sent', { connection, concurrency: 50 });
+      const step = () =>
+        new Promise<void>((resolve, reject) => {
+          let completed = 0;
+          worker.removeAllListeners('error').on('error', reject);
+          worker.removeAllListeners('completed').on('completed', () => {
+            if (++completed === JOBS_PER_STEP) resolve();
+          });
+          Promise.all(
+            Array.from({ length: JOBS_PER_STEP }, () => queue.add(job.name, job.data, job.opts)),
+          ).catch(reject);
+        });
+      try {
+        await server.client.command('CONFIG', 'RESETSTAT');
+        const [cpu] = await cpuPerOperation([server], seconds, async () => {
+          for (let done = 0; done < jobs; done += JOBS_PER_STEP) await step();
+          return jobs;
+        });
+        checkNoErrors('BullMQ', await server.client.command('INFO', 'errorstats'));
+        const latency = await server.client.command('INFO', 'latencystats');
+        return [cpu!, Number(infoField(latency, 'latency_percentiles_usec_evalsha')?.split('p99.9=')[1])];
+      } finally {
+        await worker.close(true);
+        await queue.close();
+      }
+    };
+    const first = await measure(0, FIRST_JOBS);
     return {
       servers: [server],
-      async measure(seconds) {
-        const queue = new Queue('jobs', { connection });
-        const worker = new Worker('jobs', async () => 'sent', { connection, concurrency: 50 });
-        const step = () =>
-          new Promise<number>((resolve, reject) => {
-            let completed = 0;
-            worker.removeAllListeners('error').on('error', reject);
-            worker.removeAllListeners('completed').on('completed', () => {
-              if (++completed === JOBS_PER_STEP) resolve(completed);
-            });
-            Promise.all(
-              Array.from({ length: JOBS_PER_STEP }, () => queue.add(job.name, job.data, job.opts)),
-            ).catch(reject);
-          });
-        try {
-          const [cpu] = await cpuPerOperation([server], seconds, step);
-          const latency = await server.client.command('INFO', 'latencystats');
-          return [cpu!, Number(infoField(latency, 'latency_percentiles_usec_evalsha')?.split('p99.9=')[1])];
-        } finally {
-          await worker.close(true);
-          await queue.close();
-        }
-      },
+      measure: async (seconds) => [...first, ...(await measure(seconds, JOBS_PER_STEP))],
     };
   },
 };
@@ -73,6 +84,10 @@ export const scriptingWorkloads: readonly Workload[] = [
     2,
     (i) => `redis.call('SET', 'key:${i % 1000}', 'value ${i}') return redis.call('INCRBY', 'total', ${i})`,
   ),
+  evaluating('eval-lists', 'EVAL of a source with a list of 1 to 200 new keys', 2, (i) => {
+    const keys = Array.from({ length: 1 + (i % 200) }, (_, j) => `'key:${i + j}'`);
+    return `return redis.call('EXISTS', ${keys.join(', ')})`;
+  }),
   evaluating(
     'eval-code',
     'EVAL of a source with new code',
