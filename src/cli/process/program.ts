@@ -111,8 +111,8 @@ function hostServer(
   config.onApply('watchdog-period', () => void armWatchdog(config));
 
   const trimmer: HeapTrimmer = new HeapTrimmer(config, openAddon(), () => {
-    const { used, sampledRss, resident } = server.native.memory.usage();
-    return { used, overhead: sampledRss - resident - server.programs.retained.total };
+    const { used, rss, resident } = server.native.memory.figures(0, 0);
+    return { used, overhead: rss - resident - server.programs.retained.total };
   });
   let restartDelayMs: number | null = null;
   const server: Server = new Server(setup, {
