@@ -563,17 +563,19 @@ void mem_upkeep(uint64_t now_us) {
     full_chunks.store(a.chunks.upkeep() || a.large.has_chunk_to_collapse(), std::memory_order_relaxed);
   }
   if (!full_chunks.load(std::memory_order_relaxed)) return;
-  if (!nobody_waits(now_us)) {
+  const bool idle = nobody_waits(now_us);
+  if (!idle) {
     uint64_t next = 0;
     next_collapse_us.compare_exchange_strong(next, now_us + kPatienceUs);
     if (next == 0 || now_us < next) return;
   }
   if (collapsing.exchange(true)) return;
-  run_in_background([&a] {
+  run_in_background([&a, idle] {
+    // One page under load: a loop that a collapse has stalled looks idle.
     bool more = true;
     do {
       more = a.chunks.collapse_next() || a.large.collapse_next();
-    } while (more && nobody_waits(mono_us()));
+    } while (more && idle && nobody_waits(mono_us()));
     full_chunks.store(more, std::memory_order_relaxed);
     next_collapse_us.store(more ? mono_us() + kPatienceUs : 0, std::memory_order_relaxed);
     collapsing.store(false);
