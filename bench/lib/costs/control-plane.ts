@@ -4,7 +4,7 @@ import { startCluster, until } from '../nodes.js';
 import { commandStats, infoField, RespClient } from '../resp.js';
 import { BenchServer, type ServerProgram } from '../server.js';
 import { median } from '../stats.js';
-import { cpuPerOperation, repeating, type Workload } from './workload.js';
+import { cpuPerOperation, discardingClient, repeating, type Workload } from './workload.js';
 
 const SLOTS = 16_384;
 const DEPTH = 16;
@@ -133,9 +133,14 @@ const publish: Workload = {
 
 const idle: Workload = {
   name: 'idle',
-  rows: [{ title: 'One second of an idle node, 3 nodes', target: 2 }],
+  rows: [{ title: 'One second of an idle node, 3 nodes with 20,000 keys each', target: 2 }],
   async start(program, core) {
     const servers = await evenCluster(program, core, 3);
+    const writes = Array.from({ length: 60_000 }, (_, i) => ['SET', `${i}`, '1']);
+    for (const server of servers) {
+      // Each node redirects the keys of the others.
+      await discardingClient(server)([...writes, ['CONFIG', 'RESETSTAT']]);
+    }
     const second = () => sleep(1000, 1);
     return { servers, measure: async (seconds) => [median(await cpuPerOperation(servers, seconds, second))] };
   },

@@ -13,13 +13,21 @@ namespace kvasir {
 
 namespace {
 
+// Kept open, because opening it costs twice as much as reading it.
+struct StatmFile {
+  int fd = -1;
+  ~StatmFile() {
+    if (fd >= 0) ::close(fd);
+  }
+};
+
 // Resident set of this process in bytes; 0 if /proc cannot tell.
 size_t resident_set() {
-  const int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return 0;
+  thread_local StatmFile file;
+  if (file.fd < 0) file.fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  if (file.fd < 0) return 0;
   char text[128];
-  const ssize_t n = read(fd, text, sizeof text - 1);
-  ::close(fd);
+  const ssize_t n = pread(file.fd, text, sizeof text - 1, 0);
   if (n <= 0) return 0;
   text[n] = 0;
   char* p = text;
@@ -69,8 +77,7 @@ void LoadSamples::sample_memory() {
   const MemStats m = mem_stats();
   const size_t tables = dict::table_mapped_bytes();
   memory_.used = m.used + tables;
-  // The last sample stands while no file descriptor is free.
-  if (const size_t rss = resident_set(); rss != 0) memory_.rss = rss;
+  memory_.rss = resident_set();
   memory_.active = std::max(m.active + tables, memory_.used);
   memory_.resident =
       std::clamp(m.held + m.large + tables, memory_.active, std::max(memory_.rss, memory_.active));

@@ -8,8 +8,9 @@
 namespace kvasir {
 
 namespace {
-constexpr int kSlotsPerRun = 4096;
-}
+// Visiting a slot misses the cache, so the search is slower while no resize waits to be finished.
+constexpr int kSlotsPerRun = 4096, kSlotsPerIdleRun = 256;
+}  // namespace
 
 bool DictUpkeep::tend(Database& db, int slot, bool rehash, uint64_t end) {
   SlotDicts* d = db.mutable_slot(slot);
@@ -26,17 +27,20 @@ bool DictUpkeep::tend(Database& db, int slot, bool rehash, uint64_t end) {
 
 void DictUpkeep::run(bool rehash, int64_t hz) {
   const uint64_t end = mono_us() + 10000 / static_cast<uint64_t>(std::max<int64_t>(1, hz));
+  int slots = kSlotsPerIdleRun;
   for (int i = 0; i < ks_.databases(); i++) {
+    const TableUsage& usage = ks_.db(i).table_usage();
+    if (rehash && usage.keys.rehashing + usage.expires.rehashing > 0) slots = kSlotsPerRun;
     // What is not reached will be skipped again.
     for (const int slot : ks_.db(i).take_sparse()) {
       if (!tend(ks_.db(i), slot, rehash, end)) return;
     }
   }
   const int all = ks_.databases() * ks_.db(0).slot_count();
-  for (int n = std::min(kSlotsPerRun, all); n > 0; n--) {
+  for (int n = std::min(slots, all); n > 0; n--) {
     // What is unfinished is where the next run begins.
     if (!tend(ks_.db(db_), slot_, rehash, end)) return;
-    if (++slot_ < ks_.db(db_).slot_count()) continue;
+    if (++slot_ < ks_.db(db_).slot_count() && ks_.db(db_).table_usage().keys.dicts > 0) continue;
     slot_ = 0;
     db_ = (db_ + 1) % ks_.databases();
   }
