@@ -18,11 +18,11 @@ bool can_run_js(Napi::Env env) {
 
 }  // namespace
 
-void write_reply(Reply& reply, const std::string& bytes) {
-  if (bytes.empty()) return;
+void write_reply(Reply& reply, Slice bytes) {
+  if (bytes.size == 0) return;
   if (bytes[0] == '-') {
     // Through error(), so that it is counted.
-    reply.error({bytes.data() + 1, bytes.size() - 3});
+    reply.error({bytes.data + 1, bytes.size - 3});
   } else {
     reply.raw(bytes);
   }
@@ -138,23 +138,32 @@ void ServerObject::enter_handler(Call& call) {
   enter_js();
   const Napi::Env env = Env();
   const Napi::HandleScope inner(env);
-  napi_value args[8];
+  napi_value args[10];
   check_status(env, napi_create_int32(env, call.command.id, &args[0]));
   check_status(env, napi_create_int64(env, static_cast<int64_t>(call.client.id), &args[1]));
   check_status(env, napi_create_int32(env, call.client.reply.resp, &args[2]));
   check_status(env, napi_create_int32(env, call.client.db, &args[3]));
   check_status(env, napi_get_boolean(env, call.client.peer_is_loopback(), &args[4]));
   check_status(env, napi_get_boolean(env, call.may_block(), &args[5]));
-  check_status(env, napi_create_int32(env, call.argc(), &args[6]));
-  args[7] = join_arguments(call, 0, false);
-  if (args[7] == nullptr) return;
+  const Client* const peer = call.client.flags.fake ? engine_->scripts.caller() : &call.client;
+  check_status(env, napi_get_boolean(env, peer != nullptr && peer->over_tls(), &args[6]));
+  check_status(env, napi_get_boolean(env, peer != nullptr && peer->over_ipv6(), &args[7]));
+  check_status(env, napi_create_int32(env, call.argc(), &args[8]));
+  args[9] = join_arguments(call, 0, false);
+  if (args[9] == nullptr) return;
   const napi_value result = enter(on_upcall_, args, call);
   if (result == nullptr) return;
   napi_valuetype type;
   check_status(env, napi_typeof(env, result, &type));
   // Nothing: the reply comes later, as the answer to a task.
   if (type != napi_string) return await_reply(call);
-  write_reply(call.reply(), latin1_bytes(Napi::Value(env, result)));
+  // Unlike latin1_bytes(), does not clear the buffer first: COMMAND and CLUSTER SLOTS cost little more than
+  // their copies.
+  size_t size = 0;
+  check_status(env, napi_get_value_string_latin1(env, result, nullptr, 0, &size));
+  const std::unique_ptr<char[]> bytes(new char[size + 1]);
+  check_status(env, napi_get_value_string_latin1(env, result, bytes.get(), size + 1, &size));
+  write_reply(call.reply(), {bytes.get(), size});
 }
 
 napi_value ServerObject::join_arguments(Call& call, int first, bool text) {

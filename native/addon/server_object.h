@@ -88,6 +88,6 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
 };
 
 // An encoded reply.
-void write_reply(Reply& reply, const std::string& bytes);
+void write_reply(Reply& reply, Slice bytes);
 
 }  // namespace kvasir

@@ -205,7 +205,7 @@ export class Selector {
   #permit(command: Command, allow: boolean): void {
     this.#commands[command.id] = allow ? 1 : 0;
     if (!allow) this.#allCommands = false;
-    this.#firstArguments.delete(command.id);
+    if (this.#firstArguments.size > 0) this.#firstArguments.delete(command.id);
     if (command.subcommands.size === 0) return;
     for (const sub of command.subcommands.values()) this.#commands[sub.id] = allow ? 1 : 0;
   }

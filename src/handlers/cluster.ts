@@ -12,7 +12,6 @@ import {
   Verbatim,
 } from '../base/reply.js';
 import type { Refusal, SetSlot } from '../cluster/bus/commands.js';
-import type { Asker } from '../cluster/bus/views.js';
 import { SLOTS } from '../cluster/bus/wire.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
@@ -37,10 +36,6 @@ function handler(run: ClusterHandler): TsHandler {
 
 function answer(refusal: Refusal): Reply {
   return refusal === null ? OK : new ErrorReply(`ERR ${refusal}`);
-}
-
-function askerOf({ server, client }: CommandCall): Asker {
-  return server.native.cluster.transportOf(client.id);
 }
 
 function byWhom({ server, client }: CommandCall): string {
@@ -223,14 +218,14 @@ const replicas = handler((cluster, call, args) => {
   const node = cluster.bus.table.find(args[2]!);
   if (node === undefined) return new ErrorReply(`ERR Unknown node ${args[2]}`);
   if (node.isReplica) return new ErrorReply('ERR The specified node is not a master');
-  return cluster.bus.views.replicas(node, askerOf(call));
+  return cluster.bus.views.replicas(node, call.client);
 });
 
 const slots = handler((cluster, call) =>
-  cluster.topology.slots(askerOf(call), endpointType(call), call.client.resp),
+  cluster.topology.slots(call.client, endpointType(call), call.client.resp),
 );
 
-const shards = handler((cluster, call) => cluster.topology.shards(askerOf(call), endpointType(call)));
+const shards = handler((cluster, call) => cluster.topology.shards(call.client, endpointType(call)));
 
 const links = handler((cluster) =>
   cluster.bus.views.links().map(
@@ -315,7 +310,7 @@ export const clusterHandlers = {
   'cluster|meet': meet,
   'cluster|myid': handler((cluster) => cluster.bus.views.myId),
   'cluster|myshardid': handler((cluster) => cluster.bus.views.myShardId),
-  'cluster|nodes': handler((cluster, call) => new Verbatim('txt', cluster.bus.views.nodes(askerOf(call)))),
+  'cluster|nodes': handler((cluster, call) => new Verbatim('txt', cluster.bus.views.nodes(call.client))),
   'cluster|replicas': replicas,
   'cluster|replicate': replicate,
   'cluster|reset': reset,

@@ -52,6 +52,9 @@ export interface ClientContext {
   readonly local: boolean;
   /** It can wait for its reply: the command is not part of a transaction or a script. */
   readonly mayBlock: boolean;
+  /** The transport; in a script, that of its caller. */
+  readonly tls: boolean;
+  readonly ipv6: boolean;
 }
 
 export interface CommandCall<S extends CommandTableContext = ServerContext> {

@@ -47,6 +47,8 @@ export interface NativeCallbacks {
     db: number,
     local: boolean,
     mayBlock: boolean,
+    tls: boolean,
+    ipv6: boolean,
     argc: number,
     joined: string,
   ): string | undefined;

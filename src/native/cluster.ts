@@ -1,6 +1,6 @@
 /** The slot map and the keys of slots. */
 import type { SlotImportRecord } from './rdb.js';
-import type { ClientId, Int, Utf8 } from './types.js';
+import type { Int, Utf8 } from './types.js';
 
 /** native/core/state/cluster_map.h. Nodes are numbers; four endpoints each, plain and TLS, over IPv4 and IPv6. */
 export interface ClusterMapState {
@@ -16,11 +16,6 @@ export interface ClusterMapState {
   endpoints: readonly Utf8[];
 }
 
-export interface ClientTransport {
-  tls: boolean;
-  ipv6: boolean;
-}
-
 export interface LoadedSlots {
   imports: SlotImportRecord[];
   open: string;
@@ -34,8 +29,6 @@ export interface ClusterBinding {
   /** `ranges` holds the first and the last slot of each range. */
   slotsWithKeys(ranges: readonly Int[]): Int[];
   hasKeys(): boolean;
-  /** For a script's client, returns the transport of its caller. */
-  transportOf(client: ClientId): ClientTransport;
   /** Deletes the keys of these slots between turns, and propagates the deletions. */
   sweep(slots: readonly Int[]): void;
   finishSweeps(): void;

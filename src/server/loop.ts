@@ -78,10 +78,10 @@ export class Loop {
     this.native = new NativeServer(
       { databases: options.databases, clustered: options.clustered, ownsThread: options.ownsThread },
       {
-        upcall: (commandId, clientId, resp, db, local, mayBlock, argc, joined) =>
+        upcall: (commandId, clientId, resp, db, local, mayBlock, tls, ipv6, argc, joined) =>
           this.#upcall(
             commandId,
-            { id: clientId, resp, db, local, mayBlock },
+            { id: clientId, resp, db, local, mayBlock, tls, ipv6 },
             cutDetached(joined, this.#offsets, 0, argc),
           ),
         program: (number, clientId, resp, keys, count, joined) => {

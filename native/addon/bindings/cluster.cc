@@ -52,12 +52,6 @@ bool ClusterBinding::has_keys() {
   return false;
 }
 
-ClientTransport ClusterBinding::transport_of(uint64_t client) {
-  const auto it = core.clients.find(client);
-  const Client* c = it == core.clients.end() ? engine.scripts.caller() : it->second;
-  return {.tls = c != nullptr && c->over_tls(), .ipv6 = c != nullptr && c->over_ipv6()};
-}
-
 void ClusterBinding::sweep(const std::vector<int>& slots) {
   for (const int slot : slots) engine.sweeper.sweep(slot);
 }

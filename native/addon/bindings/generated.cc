@@ -443,20 +443,6 @@ ClusterMapState from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const ClientTransport& value) {
-  return make_object(env, "("
-    "_tls,"
-    "_ipv6,"
-  ") => ({"
-    "'tls': _tls,"
-    "'ipv6': _ipv6,"
-  "})", {
-    field_to_js(env, value.tls),
-    field_to_js(env, value.ipv6),
-  });
-}
-
-template <>
 Napi::Value to_js(Napi::Env env, const SlotImportRecord& value) {
   return make_object(env, "("
     "_name,"
@@ -1327,7 +1313,6 @@ constexpr Method<BindingContext> kClusterBinding[] = {
   {"countKeys", invoke_method<&ClusterBinding::count_keys>},
   {"slotsWithKeys", invoke_method<&ClusterBinding::slots_with_keys>},
   {"hasKeys", invoke_method<&ClusterBinding::has_keys>},
-  {"transportOf", invoke_method<&ClusterBinding::transport_of>},
   {"sweep", invoke_method<&ClusterBinding::sweep>},
   {"finishSweeps", invoke_method<&ClusterBinding::finish_sweeps>},
   {"setHidden", invoke_method<&ClusterBinding::set_hidden>},

@@ -83,11 +83,6 @@ struct ClusterMapState {
   std::vector<Utf8> endpoints;
 };
 
-struct ClientTransport {
-  bool tls;
-  bool ipv6;
-};
-
 struct SlotImportRecord {
   std::string name;
   std::vector<int> slots;
@@ -103,7 +98,6 @@ struct ClusterBinding : BindingContext {
   Number count_keys(int slot);
   std::vector<int> slots_with_keys(const std::vector<int>& ranges);
   bool has_keys();
-  ClientTransport transport_of(uint64_t client);
   void sweep(const std::vector<int>& slots);
   void finish_sweeps();
   void set_hidden(const std::vector<int>& slots, bool hidden);
