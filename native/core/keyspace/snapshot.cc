@@ -7,6 +7,7 @@
 #include "base/string_pin.h"
 #include "dict/scan_ahead.h"
 #include "keyspace/lazyfree.h"
+#include "keyspace/string_prefetch.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -27,10 +28,14 @@ bool claim_entry(const DictScan& scan, Entry* e) {
 template <class Visit, class Pause>
 bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Pause& pause) {
   ScanAhead<EntryDict> ahead(&scan.dicts->keys, scan.cursor);
+  std::vector<Entry*> chain;
   for (unsigned n = 1;; n++) {
+    // The cache misses of a chain's values overlap if all are prefetched before the first is copied.
     scan.cursor = ahead.step([&](Entry* e) {
-      if (claim_entry(scan, e)) visit(e);
+      if (claim_entry(scan, e)) prefetch_string(*chain.emplace_back(e));
     });
+    for (Entry* e : chain) visit(e);
+    chain.clear();
     if (scan.cursor == 0) break;
     if (pause() || (n % kChainsPerClockCheck == 0 && mono_us() >= until_us)) return false;
   }

@@ -2,26 +2,16 @@
 
 #include <algorithm>
 
-#include "base/prefetch.h"
+#include "keyspace/string_prefetch.h"
 #include "state/client_info.h"
 
 namespace kvasir {
 
 namespace {
 
-constexpr size_t kCacheLine = 64;
 // prefetch_bytes() runs this many requests ahead: a whole batch would exceed the misses that a CPU can
 // overlap.
 constexpr size_t kBytesLookahead = 2;
-// Beyond this, the CPU's own prefetcher keeps up.
-constexpr size_t kMaxPrefetchBytes = 1024;
-
-void prefetch_range(const void* begin, size_t size) {
-  const auto at = reinterpret_cast<uintptr_t>(begin);
-  const uintptr_t end = at + std::min(size, kMaxPrefetchBytes);
-  for (uintptr_t line = at & ~(kCacheLine - 1); line < end; line += kCacheLine)
-    prefetch(reinterpret_cast<const void*>(line));
-}
 
 // A printable excerpt of the query buffer for the log: all of it, or its two ends.
 std::string query_sample(Slice rest) {
@@ -113,13 +103,7 @@ void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
   if (item.from_io_thread) prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
   if (p.hash == 0) return;
   const Entry* entry = engine_->core.keyspace.db(item.connection->db).guess(KeyRef({}, p.hash, p.slot));
-  if (entry == nullptr) return;
-  if (entry->embedded()) {
-    const Slice value = entry->embedded_value();
-    if (value.size > kCacheLine) prefetch_range(value.data, value.size);
-  } else if (entry->has_buffer()) {
-    prefetch_range(entry->buffer(), 2 * kCacheLine);
-  }
+  if (entry != nullptr) prefetch_string(*entry);
 }
 
 void RequestRunner::run_remaining_except(const Connection* busy) {
