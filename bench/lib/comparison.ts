@@ -26,10 +26,10 @@ export function meets(metric: Metric, ratio: number, target: number): boolean {
   return metric === 'throughput' ? printed >= target : printed <= target;
 }
 
-/** The ratio, marked if it is a loss. */
-export function ratioCell(metric: Metric, ratio: number | null): string {
+/** The ratio, marked if it misses the target. */
+export function ratioCell(metric: Metric, ratio: number | null, target = 1): string {
   if (ratio === null) return '';
-  return `${meets(metric, ratio, 1) ? '' : '▼ '}${ratio.toFixed(2)}`;
+  return `${meets(metric, ratio, target) ? '' : '▼ '}${ratio.toFixed(2)}`;
 }
 
 function ratioTo(peer: 'valkey' | 'redis', r: ScenarioResult, metric: Metric): number | null {

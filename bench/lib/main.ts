@@ -17,7 +17,7 @@ import {
   secondPeer,
 } from './programs.js';
 import type { BenchResults } from './results.js';
-import { allScenarios, headlineOf, type Scenario, selectScenarios } from './scenarios.js';
+import { allScenarios, headlineOf, type Scenario, selectScenarios, words } from './scenarios.js';
 import { describeProgram, killAllServers } from './server.js';
 
 const minutes = (seconds: number): string => `about ${(seconds / 60).toFixed(1)} minutes`;
@@ -76,7 +76,7 @@ function prepare(settings: Settings, flags: Flags, root: string): ModeSettings {
     programs,
     own,
     cores: [settings.serverCore, settings.loadCore],
-    only: flags.only?.split(',') ?? [],
+    only: flags.only === undefined ? [] : words(flags.only),
     folder: resolve(flags.results ?? join(root, 'bench', 'results')),
     manualPage: flags.results === undefined ? join(root, 'docs', 'benchmarks.md') : null,
   };

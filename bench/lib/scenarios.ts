@@ -163,15 +163,26 @@ export interface Selection {
   full: boolean;
 }
 
-function words(list: string): string[] {
+export function words(list: string): string[] {
   return list.split(',').map((word) => word.trim());
 }
 
-/** Those with one of these names, or all; of a bench that has a few only. */
-export function named<T extends { readonly name: string }>(all: readonly T[], only: readonly string[]): T[] {
-  const chosen = all.filter(({ name }) => only.length === 0 || only.includes(name));
-  if (chosen.length === 0) throw new Error(`--only: ${all.map(({ name }) => name).join(', ')}`);
-  return chosen;
+/** The entries that match a pattern of `only` (* for anything), or all if it is empty. Throws if a pattern matches nothing. */
+export function named<T extends { readonly name: string }>(
+  all: readonly T[],
+  only: readonly string[],
+  hint = `the names are ${[...new Set(all.map(({ name }) => name))].join(', ')}`,
+): T[] {
+  const expressions = only.map((pattern) => {
+    const parts = pattern.split('*').map((p) => p.replace(/[.+?^${}()|[\]\\]/g, '\\$&'));
+    const expression = new RegExp(`^${parts.join('.*')}$`);
+    if (!all.some(({ name }) => expression.test(name)))
+      throw new Error(`no scenario is named ${pattern} (${hint})`);
+    return expression;
+  });
+  return all.filter(
+    ({ name }) => only.length === 0 || expressions.some((expression) => expression.test(name)),
+  );
 }
 
 /**
@@ -179,16 +190,8 @@ export function named<T extends { readonly name: string }>(all: readonly T[], on
  * standard ones unless `full`. A name that matches nothing is a mistake.
  */
 export function selectScenarios(all: readonly Scenario[], selection: Selection): Scenario[] {
+  if (selection.only !== undefined) return named(all, words(selection.only), '--list shows them');
   const chosen = new Set<Scenario>();
-  if (selection.only !== undefined) {
-    for (const pattern of words(selection.only)) {
-      const parts = pattern.split('*').map((p) => p.replace(/[.+?^${}()|[\]\\]/g, '\\$&'));
-      const matches = all.filter((s) => new RegExp(`^${parts.join('.*')}$`).test(s.name));
-      if (matches.length === 0) throw new Error(`no scenario is named ${pattern} (--list shows them)`);
-      for (const s of matches) chosen.add(s);
-    }
-    return all.filter((s) => chosen.has(s));
-  }
   for (const beginning of selection.section === undefined ? [''] : words(selection.section)) {
     const matches = all.filter((s) => s.section.toLowerCase().startsWith(beginning.toLowerCase()));
     if (matches.length === 0) throw new Error(`no section begins with ${beginning} (--list shows them)`);

@@ -1,9 +1,10 @@
 /** The server's CPU time for work outside the usual data path, beside Valkey's. */
-import { provenance, publishTable, significant } from '../report.js';
+import { publish } from '../report.js';
 import { named } from '../scenarios.js';
 import { killAllServers } from '../server.js';
 import { median } from '../stats.js';
 import { controlPlaneWorkloads } from './control-plane.js';
+import { type CostRow, costsPage } from './pages.js';
 import { scriptingWorkloads } from './scripting.js';
 import { type CostSettings, checkNoErrors, type Fixture, type Workload } from './workload.js';
 
@@ -14,7 +15,7 @@ const WARM_UP_ROUNDS = 3;
 async function compare(
   workload: Workload,
   { programs, cores, rounds, seconds }: CostSettings,
-): Promise<string[][]> {
+): Promise<CostRow[]> {
   const sides: { fixture: Fixture; samples: number[][] }[] = [];
   for (const program of programs) {
     const fixture = await workload.start(program, cores[0]);
@@ -31,25 +32,15 @@ async function compare(
   killAllServers();
   return workload.rows.map(({ title, target }, row) => {
     const [ours, ...peers] = sides.map(({ samples }) => median(samples.map((sample) => sample[row]!)));
-    const theirs = Math.min(...peers);
-    return [title, significant(ours!), significant(theirs), (ours! / theirs).toFixed(2), `${target}`];
+    return { title, target, ours: ours!, theirs: Math.min(...peers) };
   });
 }
 
 export async function costsBench(settings: CostSettings): Promise<void> {
-  const rows: string[][] = [];
+  const rows: CostRow[] = [];
   for (const workload of named([...controlPlaneWorkloads, ...scriptingWorkloads], settings.only)) {
     process.stderr.write(`${workload.name}\n`);
     rows.push(...(await compare(workload, settings)));
   }
-  const head = [
-    '# The cost of administrative commands, the cluster bus and scripts',
-    '',
-    `${provenance('--costs')}; CPU time of all threads of the server per operation, medians of ` +
-      `${settings.rounds} alternating rounds of ${settings.seconds} s after ${WARM_UP_ROUNDS} rounds of warm-up.`,
-    '',
-    '| operation | Kvasir, µs | Valkey, µs | ratio | target |',
-    '|---|---:|---:|---:|---:|',
-  ];
-  publishTable(settings.folder, 'costs.md', head, rows);
+  publish(settings.folder, 'costs.md', costsPage(settings, WARM_UP_ROUNDS, rows));
 }

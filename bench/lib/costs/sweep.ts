@@ -1,13 +1,13 @@
 /** The time inside each command beside Valkey's, at a usual size and at ten times that. */
 
 import { startCluster } from '../nodes.js';
-import { provenance, publishTable, significant } from '../report.js';
+import { publish } from '../report.js';
 import { commandStats } from '../resp.js';
 import { named } from '../scenarios.js';
 import { BenchServer, killAllServers, type ServerProgram } from '../server.js';
+import { type Cost, SWEEP_SIZES, sweepPage } from './pages.js';
 import {
   MY_ID,
-  NOT_SWEPT,
   needsCluster,
   SWEEP_REQUESTS,
   type SweepRequest,
@@ -16,7 +16,6 @@ import {
 } from './sweep-requests.js';
 import { type CostSettings, checkNoErrors, discardingClient } from './workload.js';
 
-const SIZES = [100, 1000];
 const CALLS_PER_SECOND = 500;
 
 /** Measures the microseconds per call. */
@@ -47,52 +46,20 @@ async function startTimer(program: ServerProgram, core: number, size: number, ca
   return (request) => (needsCluster(request) ? clustered : standalone)(request);
 }
 
-export async function sweepBench({
-  programs,
-  cores,
-  only,
-  rounds,
-  seconds,
-  folder,
-}: CostSettings): Promise<void> {
+export async function sweepBench(settings: CostSettings): Promise<void> {
+  const { programs, cores, only, rounds, seconds, folder } = settings;
   const calls = Math.round(CALLS_PER_SECOND * seconds);
-  const rows = named(SWEEP_REQUESTS, only).map((request) => ({
-    request,
-    excess: -Infinity,
-    cells: [] as string[],
-  }));
-  for (const size of SIZES) {
+  const rows = named(SWEEP_REQUESTS, only).map((request) => ({ ...request, costs: [] as Cost[] }));
+  for (const size of SWEEP_SIZES) {
     process.stderr.write(`size ${size}\n`);
     const timers = await Promise.all(programs.map((program) => startTimer(program, cores[0], size, calls)));
     for (const row of rows) {
       const best = timers.map(() => Infinity);
       for (let round = 0; round < rounds; round++)
-        for (const [i, time] of timers.entries()) best[i] = Math.min(best[i]!, await time(row.request));
-      const [ours, theirs] = [best[0]!, Math.min(...best.slice(1))];
-      row.excess = Math.max(row.excess, ours - theirs);
-      row.cells.push(`${significant(ours)} / ${significant(theirs)}`, (ours / theirs).toFixed(2));
+        for (const [i, time] of timers.entries()) best[i] = Math.min(best[i]!, await time(row));
+      row.costs.push({ ours: best[0]!, theirs: Math.min(...best.slice(1)) });
     }
     killAllServers();
   }
-  const head = [
-    '# The time inside each command',
-    '',
-    `${provenance('--sweep')}; µs per call from INFO commandstats, best of ${rounds} alternating rounds of ${calls} calls, ` +
-      'largest excess first. Ratios of times below 1 µs say little. ' +
-      'The size counts keys, elements and string bytes. Keys with `~` are restored before each call.',
-    '',
-    'Not measured:',
-    '',
-    ...NOT_SWEPT.map(([reason, patterns]) => `- ${reason}: \`${patterns}\`.`),
-    '',
-    `| request |${SIZES.map((size) => ` size ${size}: Kvasir / Valkey | ratio |`).join('')}`,
-    `|---|${'---:|---:|'.repeat(SIZES.length)}`,
-  ];
-  rows.sort((a, b) => b.excess - a.excess);
-  publishTable(
-    folder,
-    'sweep.md',
-    head,
-    rows.map(({ request, cells }) => [request.title, ...cells]),
-  );
+  publish(folder, 'sweep.md', sweepPage(settings, calls, rows));
 }
