@@ -66,8 +66,8 @@ export function messageOf(error: unknown): string {
   return toText(value instanceof LuaTable ? value.getField('err') : value) ?? 'unknown error';
 }
 
-/** The heap of a library's own globals and `server` table, measured on Node 20. */
-const GLOBALS_BYTES = 8000;
+/** The heap of a library's own globals, measured on Node 20. */
+const GLOBALS_BYTES = 5200;
 
 const ONLY_ON_LOAD = 'ERR server.register_function can only be called on FUNCTION LOAD command';
 
@@ -84,6 +84,8 @@ export class LuaEngine implements FunctionEngine {
   readonly name = 'LUA';
   readonly isText = false;
   readonly #api: ServerApi;
+  /** The `server` table that the functions of all libraries share. */
+  readonly #functionApi: LuaTable;
   readonly #scripts: LuaState;
   readonly #functions: LuaState;
   readonly #loadScript: (source: string) => LoadedChunk;
@@ -96,6 +98,8 @@ export class LuaEngine implements FunctionEngine {
     debugging?: DebugFunctions,
   ) {
     this.#api = new ServerApi(calls);
+    this.#functionApi = this.#api.functions();
+    this.#functionApi.isReadonly = true;
     const tick = () => {
       try {
         onTick();
@@ -225,11 +229,9 @@ export class LuaEngine implements FunctionEngine {
     }
     loading = false;
     // And what programs have, when its functions run.
-    const running = this.#api.functions();
-    running.isReadonly = true;
     this.#functions.install(globals);
-    globals.setField('server', running);
-    globals.setField('redis', running);
+    globals.setField('server', this.#functionApi);
+    globals.setField('redis', this.#functionApi);
     return { functions: [...registered.values()], compiledBytes: GLOBALS_BYTES + main.compiledBytes };
   }
 
