@@ -91,7 +91,8 @@ export class MapReply extends SpecialReply {
 
   encode(resp: RespVersion): string {
     let out = mapHeader(this.entries.length, resp);
-    for (const [key, value] of this.entries) out += encodeReply(key, resp) + encodeReply(value, resp);
+    // Indexing is cheaper than destructuring, which runs an iterator.
+    for (const entry of this.entries) out += encodeReply(entry[0], resp) + encodeReply(entry[1], resp);
     return out;
   }
 }

@@ -21,8 +21,11 @@ export const NOT_APPLICABLE_PARAMETERS: readonly { names: readonly ParameterName
   { names: ['use-exit-on-panic'], reason: 'A crash always ends the process with a signal.' },
 ];
 
+const NAMES = new Set<string>(NOT_APPLICABLE_PARAMETERS.flatMap(({ names }) => names));
+
 /** Returns a log line for each of the named parameters that has no effect. */
 export function notApplicableNotices(given: readonly string[]): string[] {
+  if (!given.some((name) => NAMES.has(name))) return [];
   return NOT_APPLICABLE_PARAMETERS.flatMap(({ names, reason }) =>
     names
       .filter((name) => given.includes(name))

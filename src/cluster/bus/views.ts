@@ -114,31 +114,31 @@ export class Views {
         if (node.votes) nodes.votingFail++;
       }
     }
-    const lines = [
-      `cluster_state:${context.up ? 'ok' : 'fail'}`,
-      `cluster_slots_assigned:${slots.assigned}`,
-      `cluster_slots_ok:${slots.ok}`,
-      `cluster_slots_pfail:${slots.pfail}`,
-      `cluster_slots_fail:${slots.fail}`,
-      `cluster_nodes_pfail:${nodes.pfail}`,
-      `cluster_nodes_fail:${nodes.fail}`,
-      `cluster_voting_nodes_pfail:${nodes.votingPfail}`,
-      `cluster_voting_nodes_fail:${nodes.votingFail}`,
-      `cluster_known_nodes:${table.count}`,
-      `cluster_size:${context.size}`,
-      `cluster_current_epoch:${context.currentEpoch}`,
-      `cluster_my_epoch:${myself.epoch}`,
-      ...messageCounts(stats.sent, 'sent'),
-      ...messageCounts(stats.received, 'received'),
-      `cluster_stats_bytes_sent:${stats.bytesSent}`,
-      `cluster_stats_bytes_received:${stats.bytesReceived}`,
-      `cluster_stats_pubsub_bytes_sent:${stats.pubsubBytesSent}`,
-      `cluster_stats_pubsub_bytes_received:${stats.pubsubBytesReceived}`,
-      `cluster_stats_module_bytes_sent:${stats.moduleBytesSent}`,
-      `cluster_stats_module_bytes_received:${stats.moduleBytesReceived}`,
-      `total_cluster_links_buffer_limit_exceeded:${stats.linksOverLimit}`,
-    ];
-    return `${lines.join('\r\n')}\r\n`;
+    // Line breaks lead, so that each field adds two pieces to the string.
+    return (
+      `cluster_state:${context.up ? 'ok' : 'fail'}` +
+      `\r\ncluster_slots_assigned:${slots.assigned}` +
+      `\r\ncluster_slots_ok:${slots.ok}` +
+      `\r\ncluster_slots_pfail:${slots.pfail}` +
+      `\r\ncluster_slots_fail:${slots.fail}` +
+      `\r\ncluster_nodes_pfail:${nodes.pfail}` +
+      `\r\ncluster_nodes_fail:${nodes.fail}` +
+      `\r\ncluster_voting_nodes_pfail:${nodes.votingPfail}` +
+      `\r\ncluster_voting_nodes_fail:${nodes.votingFail}` +
+      `\r\ncluster_known_nodes:${table.count}` +
+      `\r\ncluster_size:${context.size}` +
+      `\r\ncluster_current_epoch:${context.currentEpoch}` +
+      `\r\ncluster_my_epoch:${myself.epoch}` +
+      messageCounts(stats.sent, 'sent') +
+      messageCounts(stats.received, 'received') +
+      `\r\ncluster_stats_bytes_sent:${stats.bytesSent}` +
+      `\r\ncluster_stats_bytes_received:${stats.bytesReceived}` +
+      `\r\ncluster_stats_pubsub_bytes_sent:${stats.pubsubBytesSent}` +
+      `\r\ncluster_stats_pubsub_bytes_received:${stats.pubsubBytesReceived}` +
+      `\r\ncluster_stats_module_bytes_sent:${stats.moduleBytesSent}` +
+      `\r\ncluster_stats_module_bytes_received:${stats.moduleBytesReceived}` +
+      `\r\ntotal_cluster_links_buffer_limit_exceeded:${stats.linksOverLimit}\r\n`
+    );
   }
 
   // ------------------------------------------------------------------ SLOTS
@@ -215,15 +215,15 @@ export class Views {
   }
 }
 
-function messageCounts(counts: readonly number[], direction: string): string[] {
-  const lines: string[] = [];
+function messageCounts(counts: readonly number[], direction: string): string {
+  let lines = '';
   let total = 0;
   counts.forEach((count, type) => {
     if (count === 0) return;
     total += count;
-    lines.push(`cluster_stats_messages_${MESSAGE_NAMES[type]}_${direction}:${count}`);
+    lines += `\r\ncluster_stats_messages_${MESSAGE_NAMES[type]}_${direction}:${count}`;
   });
-  return [...lines, `cluster_stats_messages_${direction}:${total}`];
+  return `${lines}\r\ncluster_stats_messages_${direction}:${total}`;
 }
 
 function ipFor(node: ClusterNode, asker: Asker): string {
