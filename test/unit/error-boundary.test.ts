@@ -49,8 +49,9 @@ test("a server's timers, listeners and detached promises use its boundary", () =
     /(\b(setTimeout|setInterval|setImmediate|nextTick|queueMicrotask)\(|\.(on|once)\(|[;{)] void [a-z])[^;]*/g,
   );
   expect(entries.length).toBeGreaterThan(10);
-  // Callbacks that are empty or only signal completion cannot throw.
-  const safe = /boundary\.|#guard\(|\b(resolve|done)\b|=> \{\}|handshakes\.ts: \.once\('connect'/;
+  // Callbacks that are empty or only signal completion cannot throw. The ticker's owner wraps the callbacks that it is given.
+  const safe =
+    /boundary\.|#guard\(|\b(resolve|done)\b|=> \{\}|handshakes\.ts: \.once\('connect'|ticker\.ts: .*#fire/;
   expect(entries.filter((entry) => !safe.test(entry))).toEqual([]);
 });
 
