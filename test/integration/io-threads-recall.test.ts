@@ -149,6 +149,23 @@ describe('a client of an I/O thread', () => {
     expect((await client.readReply()).message).toBe('ERR Protocol error: unauthenticated multibulk length');
   });
 
+  test('has no query buffer while its requests arrive whole', async () => {
+    server = await start();
+    const client = await steady(server.port);
+    expect(await client.send('CLIENT', 'INFO')).toContain(' qbuf-free=0 ');
+  });
+
+  test('runs the right command when the main thread parses again', async () => {
+    server = await startKvasir();
+    const [client, admin] = await Promise.all([steady(server.port), steady(server.port)]);
+    await admin.send('CONFIG', 'SET', 'io-threads', 2, 'io-threads-always-active', 'yes');
+    await client.send('ECHO', 'counter');
+    expect(await client.send('INCR', 'counter')).toBe(1);
+    await admin.send('CONFIG', 'SET', 'io-threads', 1);
+    await admin.send('PING');
+    expect(await client.send('INCR', 'counter')).toBe(2);
+  });
+
   test('leaves in any way there is', async () => {
     server = await start();
     const admin = await steady(server.port);

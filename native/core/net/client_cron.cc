@@ -7,7 +7,7 @@ namespace kvasir {
 namespace {
 
 constexpr int64_t kHandshakeTimeoutSeconds = 60;
-constexpr size_t kMaxLentQueryRoom = 64 * 1024;
+constexpr size_t kMaxLentQueryRoom = kReadSize;
 
 void adjust_buffers(Core& core, Connection& c) {
   if (!c.parser_lent) c.parser.trim(core.mono_s - c.last_interaction_s > 2);

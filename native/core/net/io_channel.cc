@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cerrno>
+#include <cstring>
 #include <utility>
 
 namespace kvasir {
@@ -12,6 +13,12 @@ namespace {
 // Longer output gets blocks that are freed once they are sent.
 constexpr size_t kMaxStagedBytes = 32 * 1024;
 
+// Returns room for `size` bytes. The old contents are lost.
+char* reserve_bytes(StrRef& buffer, size_t size) {
+  if (!buffer || buffer->capacity() < size) buffer = StrRef(StrBuf::create(0, std::bit_ceil(size)));
+  return buffer->data();
+}
+
 }  // namespace
 
 bool IoChannel::stage(Output* out) {
@@ -19,10 +26,7 @@ bool IoChannel::stage(Output* out) {
   sending_.compare_exchange_strong(state, Sending::kAwaited);
   if (state != Sending::kNo) return false;
   if (out->turn_bytes() > kMaxStagedBytes) out->settle();
-  if (!staging_ || staging_->capacity() < out->turn_bytes()) {
-    staging_ = StrRef(StrBuf::create(0, std::bit_ceil(out->turn_bytes())));
-  }
-  out->relocate_turn_bytes(staging_->data());
+  out->relocate_turn_bytes(reserve_bytes(staging_, out->turn_bytes()));
   output_.splice(*out);
   sending_.store(Sending::kYes, std::memory_order_relaxed);
   return true;
@@ -41,39 +45,62 @@ void IoChannel::read(const IoSettings& settings, IoReports* reports) {
   send(reports);
   const std::lock_guard lock(mutex_);
   if (socket_ == nullptr) return;
-  size_t room = 0;
-  char* const buffer = parser_->read_buffer(kPendingReadSize, &room);
+  // Copying from here keeps a connection's memory as small as its requests.
+  char fresh[kReadSize];
+  size_t room = sizeof fresh;
+  char* const buffer = parser_->has_pending() ? parser_->read_buffer(kPendingReadSize, &room) : fresh;
   if (!parser_->reading_big()) room = std::min<size_t>(room, kReadSize);
   const ssize_t n = socket_->receive(buffer, room);
-  const bool stalled = n == 0 || (n < 0 && errno != EAGAIN) || socket_->unsent();
+  const bool stalled = n == 0 || (n < 0 && (errno != EAGAIN || ended_)) || socket_->unsent();
   // EOF follows the data and is not reported again.
   readable_ = n > 0 && (static_cast<size_t>(n) == room || ended_ || socket_->ended());
   may_read_ = n < 0 && !stalled;
   if (n > 0) {
     input_.bytes = static_cast<size_t>(n);
-    parser_->did_read(input_.bytes);
-    parse(settings);
+    input_.requests.clear();
+    args_.reset();
+    if (buffer == fresh) {
+      parse_fresh({fresh, input_.bytes}, settings);
+    } else {
+      parser_->did_read(input_.bytes);
+    }
+    parse_pending(settings);
     report(IoReport::Kind::kInput, reports);
   }
   if (stalled) report(IoReport::Kind::kStalled, reports);
 }
 
-void IoChannel::parse(const IoSettings& settings) {
-  args_.reset();
-  input_.requests.clear();
+// Parses the whole requests, and leaves an incomplete or malformed one to parse_pending().
+void IoChannel::parse_fresh(Slice bytes, const IoSettings& settings) {
+  const auto* at =
+      static_cast<const char*>(memcpy(reserve_bytes(received_, bytes.size), bytes.data, bytes.size));
+  const char* const end = at + bytes.size;
+  const RequestParser::Limits limits{.max_bulk = settings.max_bulk.load()};
+  Request request;
+  while (parser_->parse(&at, end, limits, &args_, &request) == ParseResult::kRequest)
+    add_request(request, settings);
+  parser_->keep(at, static_cast<size_t>(end - at));
+}
+
+void IoChannel::parse_pending(const IoSettings& settings) {
   input_.unparsed = parser_->held() > static_cast<size_t>(settings.query_buffer_limit.load());
   const RequestParser::Limits limits{.max_bulk = settings.max_bulk.load()};
   while (!input_.unparsed) {
-    Pending pending;
-    const ParseResult result = parser_->parse_pending(limits, &args_, &pending.request);
+    Request request;
+    const ParseResult result = parser_->parse_pending(limits, &args_, &request);
     if (result == ParseResult::kMore) return;
     input_.unparsed = result == ParseResult::kError;
-    if (input_.unparsed || pending.request.argc == 0) continue;
-    pending.look_up(*settings.commands, last_command_);
-    pending.hash_first_key(settings.clustered);
-    last_command_ = pending.command;
-    input_.requests.push_back(pending);
+    if (!input_.unparsed) add_request(request, settings);
   }
+}
+
+void IoChannel::add_request(const Request& request, const IoSettings& settings) {
+  if (request.argc == 0) return;
+  Pending& pending = input_.requests.emplace_back();
+  pending.request = request;
+  pending.look_up(*settings.commands, last_command_);
+  pending.hash_first_key(settings.clustered);
+  last_command_ = pending.command;
 }
 
 void IoChannel::send(IoReports* reports) {

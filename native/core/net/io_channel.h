@@ -73,9 +73,11 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
 
  private:
   enum class Sending : uint8_t { kNo, kYes, kAwaited };
-  static constexpr size_t kArgChunk = 128;
+  static constexpr size_t kArgChunk = 32;
 
-  void parse(const IoSettings& settings);
+  void parse_fresh(Slice bytes, const IoSettings& settings);
+  void parse_pending(const IoSettings& settings);
+  void add_request(const Request& request, const IoSettings& settings);
   bool write_output();
   void report(IoReport::Kind kind, IoReports* reports) { reports->push_back({shared_from_this(), kind}); }
 
@@ -87,6 +89,7 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   std::mutex mutex_;
   Socket* socket_;  // nullptr: detached
   RequestParser* parser_;
+  StrRef received_;  // holds the arguments of the requests that came whole
   ArgArena args_{kArgChunk};
   const Command* last_command_ = nullptr;
   bool readable_ = true;  // TLS may hold input that epoll does not report

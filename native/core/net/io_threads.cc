@@ -9,6 +9,8 @@ namespace {
 
 // Lending and recalling cost four system calls, too much for a client that soon blocks or leaves.
 constexpr uint8_t kTurnsBeforeLending = 8;
+// More output than this does not wait for the batch in flight, where it would count against output limits.
+constexpr size_t kMaxWaitingOutput = 512 * 1024;
 
 void lend_parser(Connection& c) {
   c.lent_parser_sizes = c.parser_sizes();
@@ -21,6 +23,8 @@ bool has_uncollected_input(const Connection& c) { return c.parser_lent && c.chan
 
 void drop_channel(Connection& c) {
   c.parser_lent = false;
+  // RequestParser::parse_alike() compares with the I/O thread's last request, not with this command.
+  c.last_parsed = nullptr;
   c.channel->connection = nullptr;
   c.channel.reset();
 }
@@ -190,7 +194,8 @@ void IoThreads::resume_reading() {
 bool IoThreads::send(Connection& c) {
   if (!c.socket_lent || !may_lend(c)) return false;
   const size_t bytes = c.out.bytes();
-  if (bytes == 0 || !c.channel->stage(&c.out)) return true;
+  if (bytes == 0) return true;
+  if (!c.channel->stage(&c.out)) return bytes <= kMaxWaitingOutput;
   c.channel->thread->queue_send(c.channel.get());
   c.last_interaction_s = core_.mono_s;
   c.soft_limit_since_s = 0;

@@ -27,6 +27,12 @@ RequestParser::Limits limits_of(const Core& core, const Connection& c) {
   return limits;
 }
 
+// Whether a long command delays the next read. A replication source must not be refused, queued requests
+// must not be overtaken, and EOF must not discard queued replies.
+bool waits_while_busy(const Connection& c) {
+  return c.is_replication_source() || c.turn_requests > 0 || (c.ended && c.flush_queued);
+}
+
 }  // namespace
 
 void RequestReader::on_readable(Connection& c, bool ended) {
@@ -61,10 +67,8 @@ void RequestReader::begin_read(Connection& c) {
 
 void RequestReader::read(Connection& c) {
   if (c.flags.close_after_reply || c.channel != nullptr) return;
-  // One read per turn, even if the socket is reported twice: parsed arguments must not move. A replication
-  // source, or a client with requests still queued, waits until a long command has ended.
-  if (c.read_turn == turn_.number ||
-      (engine_->core.busy != nullptr && (c.is_replication_source() || c.turn_requests > 0))) {
+  // One read per turn, even if the socket is reported twice: parsed arguments must not move.
+  if (c.read_turn == turn_.number || (engine_->core.busy != nullptr && waits_while_busy(c))) {
     events_.mark_unread(c);
     return;
   }
@@ -163,7 +167,11 @@ bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
       events_.mark_unread(c);
       return false;
     }
-    if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return false;
+    if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
+      // EOF may follow part of a TLS record.
+      if (c.ended) events_.mark_unread(c);
+      return false;
+    }
     if (n == 0 && core.logs(LogLevel::kVerbose)) {
       core.log(LogLevel::kVerbose, "Client closed connection %s",
                client_info(core, c, core.settings.hide_user_data_from_log).c_str());
