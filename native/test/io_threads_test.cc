@@ -57,6 +57,7 @@ class PollPoller final : public Poller {
   void poll() override {
     std::vector<pollfd> fds;
     std::erase_if(watches_, [](const auto& w) { return w->target == nullptr; });
+    fds.reserve(watches_.size());
     for (const auto& w : watches_) {
       fds.push_back({w->events == 0 ? -1 : w->fd, static_cast<short>(w->events), 0});
     }
