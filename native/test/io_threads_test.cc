@@ -123,7 +123,8 @@ TEST(many_clients) {
       std::string wire = request({"set", key, value});
       for (int n = 0; n < 3; n++) wire += request({"get", key});
       const std::string bulk = "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
-      peers[i].expected = "+OK\r\n" + bulk + bulk + bulk;
+      peers[i].expected = "+OK\r\n";
+      for (int n = 0; n < 3; n++) peers[i].expected += bulk;
       peers[i].got.clear();
       for (size_t at = 0; at < wire.size();) {
         const ssize_t n =
