@@ -17,6 +17,7 @@
 #include <ctime>
 #include <string>
 
+#include "base/check.h"
 #include "base/memory_account.h"
 #include "base/stack_trace.h"
 #include "keyspace/memory.h"
@@ -182,6 +183,7 @@ void fatal_signal(int sig, siginfo_t* info, void* context) {
   const Report report;
   report.raw("\n\n=== KVASIR BUG REPORT START: Cut & paste starting from here ===\n");
   report.line("Kvasir %s crashed by signal: %d, si_code: %d", version, sig, info->si_code);
+  if (fatal_message[0] != 0) report.line("%s", fatal_message);
   if (sig == SIGSEGV || sig == SIGBUS) report.line("Accessing address: %p", info->si_addr);
   if (info->si_code == SI_USER) {
     report.line("Killed by PID: %ld, UID: %u", static_cast<long>(info->si_pid), info->si_uid);

@@ -1,5 +1,5 @@
 // A very small test harness: TEST(name) { CHECK(...); CHECK_EQ(a, b); } and TEST_MAIN() once a program.
-// A failed check prints where and with what values, and the program ends with status 1.
+// CHECK is the core's and aborts. A failed CHECK_EQ prints both values, and the program ends with status 1.
 #pragma once
 
 #include <cstdio>
@@ -8,6 +8,8 @@
 #include <iostream>
 #include <string>
 #include <vector>
+
+#include "base/check.h"
 
 namespace kvasir::test {
 
@@ -47,13 +49,6 @@ inline int run_all(int argc, char** argv) {
   static void test_##name();                                            \
   static const ::kvasir::test::Register reg_##name(#name, test_##name); \
   static void test_##name()
-#define CHECK(cond)                                                      \
-  do {                                                                   \
-    if (!(cond)) {                                                       \
-      std::cerr << __FILE__ << ":" << __LINE__ << ": " << #cond << "\n"; \
-      ::kvasir::test::failures()++;                                      \
-    }                                                                    \
-  } while (0)
 #define CHECK_EQ(a, b)                                                                                     \
   do {                                                                                                     \
     const auto& va = (a);                                                                                  \

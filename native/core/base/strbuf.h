@@ -8,13 +8,13 @@
 #pragma once
 
 #include <algorithm>
-#include <cassert>
 #include <cstdint>
 #include <cstring>
 #include <limits>
 #include <utility>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/numbers.h"
 #include "base/prefetch.h"
 #include "base/slice.h"
@@ -53,7 +53,7 @@ class StrBuf {
   // Bytes the buffer occupies, for MEMORY USAGE.
   [[nodiscard]] size_t footprint() const { return sizeof(StrBuf) + cap_; }
   void set_size(size_t len) {
-    assert(len <= cap_);
+    DCHECK(len <= cap_);
     len_ = len;
   }
 

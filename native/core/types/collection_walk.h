@@ -24,13 +24,13 @@
 // matter to them (keyspace/snapshot.h keeps those that lose theirs).
 #pragma once
 
-#include <cassert>
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/slice.h"
 #include "base/snapshot_memory.h"
 #include "dict/table.h"
@@ -126,7 +126,7 @@ class Walks {
   Walks() = default;
   Walks(const Walks&) = delete;
   Walks& operator=(const Walks&) = delete;
-  ~Walks() { assert(first_ == nullptr); }
+  ~Walks() { DCHECK(first_ == nullptr); }
 
   explicit operator bool() const { return first_ != nullptr; }
   template <class... A>
