@@ -9,7 +9,7 @@ constexpr int kMaxStars = 1000;
 
 bool same(char a, char b, bool nocase) { return nocase ? ascii_lower(a) == ascii_lower(b) : a == b; }
 
-bool in_range(signed char from, signed char to, signed char c, bool nocase) {
+bool in_char_range(signed char from, signed char to, signed char c, bool nocase) {
   if (from > to) std::swap(from, to);
   if (nocase) {
     from = static_cast<signed char>(ascii_lower(static_cast<char>(from)));
@@ -30,8 +30,8 @@ bool class_matches(const char*& p, const char* end, char c, bool nocase) {
       found |= p[1] == c;
       p += 2;
     } else if (left >= 3 && p[1] == '-') {
-      found |= in_range(static_cast<signed char>(p[0]), static_cast<signed char>(p[2]),
-                        static_cast<signed char>(c), nocase);
+      found |= in_char_range(static_cast<signed char>(p[0]), static_cast<signed char>(p[2]),
+                             static_cast<signed char>(c), nocase);
       p += 3;
     } else {
       found |= same(*p, c, nocase);

@@ -28,7 +28,7 @@ bool parse_operation(Slice name, BitOp* op) {
 }
 
 // A source; the digits of a number are kept here.
-struct Source {
+struct BitopSource {
   [[nodiscard]] Slice bytes() const {
     if (entry == nullptr) return {"", 0};
     return is_int ? Slice(digits, size) : entry->string_value(nullptr);
@@ -50,13 +50,13 @@ const uint8_t* bytes_of(Slice s) { return reinterpret_cast<const uint8_t*>(s.dat
 constexpr size_t kBitOpPiece = 8192;
 
 // AND, OR or XOR of the bytes [from, from + n) of the sources.
-void fold_piece(BitOp op, std::span<const Source> sources, size_t from, size_t n, uint8_t* out) {
+void fold_piece(BitOp op, std::span<const BitopSource> sources, size_t from, size_t n, uint8_t* out) {
   const simd::Kernels& k = simd::kernels();
   const auto kernel = op == BitOp::kAnd ? k.bit_and : op == BitOp::kOr ? k.bit_or : k.bit_xor;
   Slice s = part_of(sources[0].bytes(), from, n);
   memcpy(out, s.data, s.size);
   memset(out + s.size, 0, n - s.size);
-  for (const Source& source : sources.subspan(1)) {
+  for (const BitopSource& source : sources.subspan(1)) {
     s = part_of(source.bytes(), from, n);
     kernel(out, out, bytes_of(s), s.size);
     if (op == BitOp::kAnd) memset(out + s.size, 0, n - s.size);
@@ -64,7 +64,7 @@ void fold_piece(BitOp op, std::span<const Source> sources, size_t from, size_t n
 }
 
 // DIFF, DIFF1 or ANDOR.
-void contrast_piece(BitOp op, std::span<const Source> sources, size_t from, size_t n, uint8_t* out) {
+void contrast_piece(BitOp op, std::span<const BitopSource> sources, size_t from, size_t n, uint8_t* out) {
   const simd::Kernels& k = simd::kernels();
   fold_piece(BitOp::kOr, sources.subspan(1), from, n, out);
   const Slice first = part_of(sources[0].bytes(), from, n);
@@ -74,11 +74,11 @@ void contrast_piece(BitOp op, std::span<const Source> sources, size_t from, size
   if (op != BitOp::kDiff1) memset(out + first.size, 0, n - first.size);
 }
 
-void exactly_one_piece(std::span<const Source> sources, size_t from, size_t n, uint8_t* out) {
+void exactly_one_piece(std::span<const BitopSource> sources, size_t from, size_t n, uint8_t* out) {
   uint8_t seen[kBitOpPiece];
   memset(seen, 0, n);
   memset(out, 0, n);
-  for (const Source& source : sources) {
+  for (const BitopSource& source : sources) {
     const Slice s = part_of(source.bytes(), from, n);
     const uint8_t* bits = bytes_of(s);
     for (size_t i = 0; i < s.size; i++) {
@@ -90,7 +90,7 @@ void exactly_one_piece(std::span<const Source> sources, size_t from, size_t n, u
 
 // Strings count as if they went on with zeros. A piece of the result goes through all sources before the next
 // one is begun, so that it stays in the first cache.
-void combine(BitOp op, const std::vector<Source>& sources, uint8_t* out, size_t size) {
+void combine_bitmaps(BitOp op, const std::vector<BitopSource>& sources, uint8_t* out, size_t size) {
   for (size_t from = 0; from < size; from += kBitOpPiece) {
     const size_t n = std::min(kBitOpPiece, size - from);
     if (op == BitOp::kNot) {
@@ -118,7 +118,7 @@ void bitop_command(Call& call) {
   const bool propagate_result = op >= BitOp::kOne && call.propagating();
   Keyspace& ks = call.ks();
   Database& db = call.db();
-  std::vector<Source> sources(static_cast<size_t>(call.argc() - 3));
+  std::vector<BitopSource> sources(static_cast<size_t>(call.argc() - 3));
   size_t size = 0;
   const bool strings = for_each_key(call, 3, call.argc(), 1, [&](int arg, const KeyRef& k) {
     const Entry* e = ks.lookup_read(db, k);
@@ -127,7 +127,7 @@ void bitop_command(Call& call) {
       call.wrong_type();
       return false;
     }
-    Source& s = sources[static_cast<size_t>(arg - 3)];
+    BitopSource& s = sources[static_cast<size_t>(arg - 3)];
     s.entry = e;
     s.is_int = e->is_int();
     s.size = e->string_value(s.digits).size;
@@ -149,10 +149,10 @@ void bitop_command(Call& call) {
   Entry* result;
   if (size <= Entry::kMaxEmbedded) {
     result = Entry::make_embedded(target.key, size, Encoding::kRaw);
-    combine(op, sources, reinterpret_cast<uint8_t*>(result->embedded_data()), size);
+    combine_bitmaps(op, sources, reinterpret_cast<uint8_t*>(result->embedded_data()), size);
   } else {
     StrBuf* b = StrBuf::create(size);
-    combine(op, sources, reinterpret_cast<uint8_t*>(b->data()), size);
+    combine_bitmaps(op, sources, reinterpret_cast<uint8_t*>(b->data()), size);
     result = Entry::make_buffer(target.key, b);
   }
   if (propagate_result)

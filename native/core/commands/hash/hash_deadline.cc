@@ -50,7 +50,7 @@ bool rerun_with_options_first(const Call& call, int words) {
 namespace {
 
 // HEXPIRE key time [NX | XX | GT | LT] FIELDS numfields field ...
-void expire(const Call& call, TimeUnit unit, int64_t base_ms) {
+void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
   if (rerun_with_options_first(call, 1)) return;
   FieldList list;
   uint32_t conditions = 0;
@@ -84,10 +84,10 @@ void expire(const Call& call, TimeUnit unit, int64_t base_ms) {
   if (gone) edit.notify("del", kNotifyGeneric);
 }
 
-void hexpire_command(Call& call) { expire(call, TimeUnit::kSeconds, call.ks().now_ms); }
-void hexpireat_command(Call& call) { expire(call, TimeUnit::kSeconds, 0); }
-void hpexpire_command(Call& call) { expire(call, TimeUnit::kMilliseconds, call.ks().now_ms); }
-void hpexpireat_command(Call& call) { expire(call, TimeUnit::kMilliseconds, 0); }
+void hexpire_command(Call& call) { expire_hash_fields(call, TimeUnit::kSeconds, call.ks().now_ms); }
+void hexpireat_command(Call& call) { expire_hash_fields(call, TimeUnit::kSeconds, 0); }
+void hpexpire_command(Call& call) { expire_hash_fields(call, TimeUnit::kMilliseconds, call.ks().now_ms); }
+void hpexpireat_command(Call& call) { expire_hash_fields(call, TimeUnit::kMilliseconds, 0); }
 
 // HPERSIST key FIELDS numfields field ...
 void hpersist_command(Call& call) {

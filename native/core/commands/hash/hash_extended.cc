@@ -8,8 +8,8 @@ namespace kvasir {
 
 namespace {
 
-struct Digits {
-  explicit Digits(int64_t v) : size(format_i64(text, v)) {}
+struct DeadlineDigits {
+  explicit DeadlineDigits(int64_t v) : size(format_i64(text, v)) {}
   [[nodiscard]] Slice slice() const { return {text, size}; }
   char text[kInt64Chars];
   size_t size;
@@ -124,14 +124,14 @@ class SetWithDeadline {
     }
     // If those were all the fields, HDEL deletes the replica's key together with its deadline.
     if (edit_.key_deadline() != kNoExpiry) {
-      call_.propagation().also({"PEXPIREAT", edit_.key().key, Digits(edit_.key_deadline()).slice()});
+      call_.propagation().also({"PEXPIREAT", edit_.key().key, DeadlineDigits(edit_.key_deadline()).slice()});
     }
   }
 
   // Without conditions, which held here, and with the deadline itself.
   void propagate_set() {
     if (!options_.has(kOptNx | kOptXx | kOptFnx | kOptFxx | kOptEx | kOptPx | kOptExat)) return;
-    const Digits digits(deadline_);
+    const DeadlineDigits digits(deadline_);
     std::vector<Slice> argv{call_.arg(0), edit_.key().key};
     if (options_.has(kOptKeepTtl)) argv.emplace_back("KEEPTTL");
     if (options_.has(kOptAnyTime)) argv.insert(argv.end(), {"PXAT", digits.slice()});

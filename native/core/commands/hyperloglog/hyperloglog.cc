@@ -45,7 +45,7 @@ size_t sparse_limit(const Call& call) {
 
 namespace {
 
-void changed(const Call& call, const KeyRef& k, uint64_t changes) {
+void hyperloglog_changed(const Call& call, const KeyRef& k, uint64_t changes) {
   Keyspace& ks = call.ks();
   ks.modified(call.db(), k.key);
   ks.notify(kNotifyString, "pfadd", k.key, call.db());
@@ -66,7 +66,7 @@ void pfadd_command(Call& call) {
   }
   if (changes != 0) {
     hll::invalidate_cardinality(value.data);
-    changed(call, k, changes);
+    hyperloglog_changed(call, k, changes);
   }
   if (i < call.argc()) {
     // The elements before the corrupt register were added.
@@ -149,7 +149,7 @@ void pfmerge_command(Call& call) {
     }
   }
   hll::invalidate_cardinality(value.data);
-  changed(call, k, 1);
+  hyperloglog_changed(call, k, 1);
   call.reply().ok();
 }
 

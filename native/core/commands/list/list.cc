@@ -37,7 +37,7 @@ namespace {
 // ------------------------------------------------------------------ pushing
 
 // Bytes of text of a new list up to which its elements are measured before they are stored.
-constexpr size_t kSingleAllocation = 1024;
+constexpr size_t kSingleListAllocation = 1024;
 
 void push(Call& call, ListEnd end, bool only_existing) {
   Keyspace& ks = call.ks();
@@ -61,7 +61,8 @@ void push(Call& call, ListEnd end, bool only_existing) {
   } else {
     // As much room as they take, in one allocation, unless they will be cut into nodes.
     size_t cost = 0;
-    for (int i = 2; i < call.argc() && bytes <= kSingleAllocation; i++) cost += Listpack::cost(call.arg(i));
+    for (int i = 2; i < call.argc() && bytes <= kSingleListAllocation; i++)
+      cost += Listpack::cost(call.arg(i));
     c = list_make(cost);
   }
   list_prepare(c, bytes, static_cast<size_t>(count), limits);

@@ -13,7 +13,7 @@ namespace kvasir {
 
 namespace {
 
-void remove_key(const Call& call, const KeyRef& k) {
+void remove_set_key(const Call& call, const KeyRef& k) {
   Keyspace& ks = call.ks();
   ks.remove(call.db(), k, ks.lazyfree_server_del);
   ks.notify(kNotifyGeneric, "del", k.key, call.db());
@@ -37,7 +37,7 @@ void spop_count(const Call& call) {
     // The original reads the key like SUNION, and counts a hit.
     ks.stats.hits++;
     reply_members(call, c, true);
-    remove_key(call, k);
+    remove_set_key(call, k);
     if (call.propagating()) call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
     return ks.modified(db, k.key);
   }
@@ -70,7 +70,7 @@ void spop_command(Call& call) {
   });
   found.entry->set_collection(c);
   ks.notify(kNotifySet, "spop", k.key, call.db());
-  if (set_size(c) == 0) remove_key(call, k);
+  if (set_size(c) == 0) remove_set_key(call, k);
   ks.modified(call.db(), k.key);
   ks.dirty++;
 }

@@ -33,13 +33,13 @@ struct ReadArguments {
 };
 
 // One of the streams.
-struct Source {
+struct StreamSource {
   const Stream* stream = nullptr;  // nullptr: the key is not there
   StreamGroup* group = nullptr;    // XREADGROUP
   StreamId after;                  // what is wanted comes after it
   bool undelivered = false;        // ">": what the group has not delivered
 };
-using Sources = FewOrMany<Source>;
+using Sources = FewOrMany<StreamSource>;
 
 bool only_for_groups(const Call& call, const char* option) {
   call.reply().errorf("ERR The %s option is only supported by XREADGROUP. You called XREAD instead.", option);
@@ -109,7 +109,7 @@ bool meaningless(const Call& call, char sign) {
   return false;
 }
 
-bool parse_position(const Call& call, const ReadArguments& a, int i, Source* from) {
+bool parse_position(const Call& call, const ReadArguments& a, int i, StreamSource* from) {
   const int arg = a.id_arg(i);
   const Slice text = call.arg(arg);
   if (is_sign(text, '$')) {
@@ -142,7 +142,7 @@ bool parse_position(const Call& call, const ReadArguments& a, int i, Source* fro
 
 bool find_sources(const Call& call, const ReadArguments& a, Sources* sources) {
   for (int i = 0; i < a.streams; i++) {
-    Source& from = (*sources)[static_cast<size_t>(i)];
+    StreamSource& from = (*sources)[static_cast<size_t>(i)];
     if (!a.group_command) {
       const FoundStream found = read_stream(call, a.key_arg(i));
       if (found.wrong) return false;
@@ -174,7 +174,7 @@ int64_t idle_since(const Call& call, int64_t delivered_ms) {
 bool is_claimable(const Stream& s, const StreamId& id) { return id >= s.first_id && s.contains(id); }
 
 // The pending entries that CLAIM takes now, longest idle first.
-std::vector<StreamId> find_idle_entries(const Call& call, const ReadArguments& a, const Source& from) {
+std::vector<StreamId> find_idle_entries(const Call& call, const ReadArguments& a, const StreamSource& from) {
   std::vector<StreamId> ids;
   if (!a.claims_idle || !from.undelivered) return ids;
   for (auto p = from.group->delivery_order().oldest(); p && (a.count == 0 || ids.size() < a.count);
@@ -192,7 +192,8 @@ void reply_entry_with_history(const Call& call, const StreamReader& reader, int6
   call.reply().integer(static_cast<int64_t>(deliveries));
 }
 
-void claim_idle_entry(const Call& call, Slice key, const Source& from, Consumer* c, const StreamId& id) {
+void claim_idle_entry(const Call& call, Slice key, const StreamSource& from, Consumer* c,
+                      const StreamId& id) {
   StreamReader reader(*from.stream, id, id);
   reader.next();
   PendingEntry& entry = from.group->assign(id, c);
@@ -206,7 +207,7 @@ void claim_idle_entry(const Call& call, Slice key, const Source& from, Consumer*
 // Schedules the blocked client to run again when the first pending entry reaches the idle time.
 void schedule_claim(const Call& call, const ReadArguments& a, Sources* sources) {
   int64_t longest_idle = -1;
-  for (const Source& from : *sources) {
+  for (const StreamSource& from : *sources) {
     auto p = from.group->delivery_order().oldest();
     while (p && !is_claimable(*from.stream, p.value())) p.next();
     if (p) longest_idle = std::max(longest_idle, idle_since(call, p.key().delivered_ms));
@@ -244,7 +245,7 @@ void reply_history(const Call& call, Slice key, const Stream& s, StreamGroup& g,
 }
 
 // Gives the consumer the `idle` pending entries, then those that the group has not delivered yet.
-void deliver(const Call& call, const ReadArguments& a, Slice key, const Source& from, Consumer* c,
+void deliver(const Call& call, const ReadArguments& a, Slice key, const StreamSource& from, Consumer* c,
              std::span<const StreamId> idle) {
   const Output::Mark head = call.reply().begin_aggregate();
   for (const StreamId& id : idle) claim_idle_entry(call, key, from, c, id);
@@ -274,7 +275,7 @@ void deliver(const Call& call, const ReadArguments& a, Slice key, const Source& 
 }
 
 // Whether there is something for it; if so, undelivered entries are those behind the group's last one.
-bool has_something(Source* from) {
+bool has_something(StreamSource* from) {
   if (from->group != nullptr && !from->undelivered) return true;
   const StreamId after = from->group != nullptr ? from->group->last_id : from->after;
   if (from->stream->length == 0 || from->stream->last_id <= after) return false;
@@ -287,7 +288,7 @@ bool has_something(Source* from) {
 int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Mark* head) {
   int served = 0;
   for (int i = 0; i < a.streams; i++) {
-    Source& from = (*sources)[static_cast<size_t>(i)];
+    StreamSource& from = (*sources)[static_cast<size_t>(i)];
     const Slice key = call.arg(a.key_arg(i));
     if (from.stream == nullptr) {
       // The original looks twice, and counts twice.

@@ -72,7 +72,7 @@ struct LcsOptions {
   int64_t min_match_length = 0;
 };
 
-bool parse_options(const Call& call, LcsOptions* o) {
+bool parse_lcs_options(const Call& call, LcsOptions* o) {
   for (int i = 3; i < call.argc(); i++) {
     const Slice word = call.arg(i);
     if (equals_nocase(word, "IDX")) {
@@ -159,7 +159,7 @@ void lcs_command(Call& call) {
     return;
   }
   LcsOptions o;
-  if (!parse_options(call, &o)) return;
+  if (!parse_lcs_options(call, &o)) return;
   char tmp_a[24], tmp_b[24];
   const Slice a = ea == nullptr ? Slice("", 0) : ea->string_value(tmp_a);
   const Slice b = eb == nullptr ? Slice("", 0) : eb->string_value(tmp_b);

@@ -122,7 +122,7 @@ bool parse_algebra_options(const Call& call, int at, AlgebraCall* a, std::vector
 
 // Calls visit(member, score) for each member of all sources until it returns false. Smallest source first.
 template <class F>
-void intersect(const std::vector<Source>& sources, Aggregate how, F&& visit) {
+void intersect_sorted(const std::vector<Source>& sources, Aggregate how, F&& visit) {
   const Source& smallest = sources[0];
   smallest.for_each([&](const Slice& member, double own) {
     double score = weighted(input_score(own, how), smallest.weight);
@@ -154,7 +154,7 @@ void add(ZsetBuilder* result, Slice bytes, double score) {
 
 // Looks every member of the first source up in the others, or removes the others' members from a copy of the
 // first, whichever is less work.
-void subtract(std::vector<Source>* sources, ZsetBuilder* result) {
+void subtract_sorted(std::vector<Source>* sources, ZsetBuilder* result) {
   const Source& first = sources->front();
   size_t lookups = 0, removals = 0;
   for (size_t j = 0; j < sources->size(); j++) {
@@ -214,8 +214,8 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   }
   if (a.count_only) {
     int64_t n = 0;
-    intersect(sources, a.aggregate,
-              [&](const Slice& /*member*/, double /*score*/) { return ++n != a.limit; });
+    intersect_sorted(sources, a.aggregate,
+                     [&](const Slice& /*member*/, double /*score*/) { return ++n != a.limit; });
     return reply.integer(n);
   }
 
@@ -223,9 +223,9 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   if (a.op == Op::kUnion) {
     unite(sources, a.aggregate, &result);
   } else if (a.op == Op::kDiff) {
-    subtract(&sources, &result);
+    subtract_sorted(&sources, &result);
   } else {
-    intersect(sources, a.aggregate, [&](const Slice& member, double score) {
+    intersect_sorted(sources, a.aggregate, [&](const Slice& member, double score) {
       add(&result, member, score);
       return true;
     });

@@ -36,7 +36,7 @@ void reply_head(const Call& call, const PopForm& form, Slice key, size_t members
 }
 
 // Pops up to `count` members, which is not 0, and replies. Returns how many.
-size_t pop(const Call& call, const KeyRef& k, Entry* e, const PopForm& form, uint64_t count) {
+size_t pop_members(const Call& call, const KeyRef& k, Entry* e, const PopForm& form, uint64_t count) {
   Keyspace& ks = call.ks();
   const CollectionView c = e->collection();
   const size_t size = zset_size(c);
@@ -75,7 +75,8 @@ void zpop_generic(const Call& call, End end) {
   const WritableZset found = write_zset(call, k);
   if (found.wrong) return;
   if (!found || count == 0) return call.reply().array(0);
-  pop(call, k, found.entry, {end, false, counted && call.reply().resp > 2}, static_cast<uint64_t>(count));
+  pop_members(call, k, found.entry, {end, false, counted && call.reply().resp > 2},
+              static_cast<uint64_t>(count));
 }
 
 void zpopmin_command(Call& call) { zpop_generic(call, End::kMin); }
@@ -91,7 +92,7 @@ Popped pop_first(const Call& call, int first, int end, const PopForm& form, uint
     const WritableZset found = write_zset(call, k);
     if (found.wrong) return Popped::kError;
     if (!found) continue;
-    const size_t n = pop(call, k, found.entry, form, count);
+    const size_t n = pop_members(call, k, found.entry, form, count);
     propagate(call, form.end, k.key, propagate_count ? n : 0);
     return Popped::kYes;
   }

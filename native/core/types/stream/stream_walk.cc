@@ -6,7 +6,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr unsigned kNodesPerLook = 4;
+constexpr unsigned kStreamNodesPerLook = 4;
 
 }  // namespace
 
@@ -56,7 +56,7 @@ bool StreamWalk::step_nodes(uint64_t until_us) {
     }
     if (place && place.id() == cursor_) place.next();
     if (from_side) side_.erase(kept);
-    if (n % kNodesPerLook == 0 && mono_us() >= until_us) return false;
+    if (n % kStreamNodesPerLook == 0 && mono_us() >= until_us) return false;
   }
   return true;
 }
