@@ -10,7 +10,7 @@ const AOF_NOT_LOADED = new ErrorReply('ERR Error trying to load the AOF files, c
 const NOT_LOADED = new ErrorReply('ERR Error trying to load the RDB dump, check server logs.');
 
 export function save({ server }: CommandCall): Reply {
-  if (server.rdb.saving) return new ErrorReply('ERR Background save already in progress');
+  if (server.rdb.savingToDisk) return new ErrorReply('ERR Background save already in progress');
   return server.rdb.saveNow() ? OK : FAILED;
 }
 

@@ -26,17 +26,12 @@ import {
   rewriteStep,
 } from './rewrite-schedule.js';
 import type { SlotsInFiles } from './slots-in-files.js';
+import { type SnapshotJob, unknownOutcome } from './snapshot-jobs.js';
 
 /** A second apart. */
 const RESTART_TRIES = 10;
 
 export type BaseFormat = 'rdb' | 'aof';
-
-/** A rewrite that is under way. */
-export interface RunningRewrite {
-  /** Ends it, leaving the partial file. `ended` is not called any more. */
-  cancel(): void;
-}
 
 export interface AofSurroundings {
   readonly config: Config;
@@ -44,11 +39,8 @@ export interface AofSurroundings {
   readonly native: NativeServer;
   /** Somebody saves the data set, so that a rewrite has to wait. */
   readonly saving: () => boolean;
-  /**
-   * Begins to write the data set as it is now into a file, which is complete and synced when `ended` is called with
-   * true; with false the reason has been logged. Null: it cannot even begin, and that has been logged.
-   */
-  readonly rewrite: (path: string, format: BaseFormat, ended: (ok: boolean) => void) => RunningRewrite | null;
+  /** Starts writing a snapshot to a file. Null: it failed to start. Failures are logged. */
+  readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
   /** The same while everything else waits. */
   readonly rewriteNow: (path: string, format: BaseFormat) => boolean;
   readonly loadRdb: (path: Buffer, now: boolean) => RdbPart | Promise<RdbPart>;
@@ -84,7 +76,7 @@ export class AppendOnlyFile {
   readonly #appendfilename: string;
   #manifest = Manifest.empty;
   #state: RewriteState = INITIAL;
-  #running: RunningRewrite | null = null;
+  #running: SnapshotJob | null = null;
   #format: BaseFormat = 'rdb';
   #rewriteBegan = 0;
   #lastRewriteSeconds = -1;
@@ -447,11 +439,7 @@ export class AppendOnlyFile {
     this.#rewriteBegan = monotonicSeconds();
     this.#format = this.#baseFormat();
     native.aof.setSaving(true);
-    const ended = (ok: boolean) => {
-      this.#running = null;
-      this.#ended(ok);
-    };
-    const running = this.#around.rewrite(this.#temporaryBase, this.#format, ended);
+    const running = this.#around.rewrite(this.#temporaryBase, this.#format);
     if (running === null) {
       native.aof.setSaving(false);
       log.warning("Can't rewrite append only file in background");
@@ -459,6 +447,19 @@ export class AppendOnlyFile {
     }
     log.notice('Background append only file rewriting started');
     this.#running = running;
+    running.onEnd((outcome) => {
+      this.#running = null;
+      switch (outcome.kind) {
+        case 'done':
+          return this.#ended(true);
+        case 'failed':
+          return this.#ended(false);
+        case 'cancelled':
+          return void this.#files.remove(this.#temporaryBase);
+        default:
+          return unknownOutcome(outcome);
+      }
+    });
     return true;
   }
 
@@ -600,10 +601,7 @@ export class AppendOnlyFile {
   }
 
   #cancelRewrite(): void {
-    if (this.#running === null) return;
-    this.#running.cancel();
-    this.#running = null;
-    this.#files.remove(this.#temporaryBase);
+    this.#running?.cancel(this.#closed ? 'shutdown' : 'command');
   }
 
   get #temporaryBase(): string {

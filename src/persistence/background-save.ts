@@ -1,12 +1,16 @@
 /**
- * When a background save of the data set begins, and what is said of it: BGSAVE and its options, the points of `save`,
- * and the tries that follow a failure. Pure: (state, event) -> (state, effects); rdb.ts does what the effects say.
+ * Schedules background RDB saves: BGSAVE and its options, save points, and retries after a failure. A pure state
+ * machine, (state, event) -> (state, effects); rdb.ts applies the effects.
  */
 import type { SavePoint } from '../config/special.js';
 import { error, type LogEffect, notice, type ReplyEffect, status, warning } from './effects.js';
+import { type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
 
 /** Seconds after a failure in which the points of `save` do not try again. */
 const RETRY_DELAY = 5;
+
+/** `sockets`: a diskless sync. It excludes other saves, but its outcome says nothing about the disk. */
+export type SaveTarget = 'disk' | 'sockets';
 
 export interface SaveState {
   /** When the save that is under way began (monotonic seconds), null: none is. */
@@ -36,7 +40,7 @@ export type SaveEvent =
       readonly rewriting: boolean;
       readonly inTransaction: boolean;
     }
-  | { readonly type: 'cancel'; readonly now: number }
+  | { readonly type: 'cancel' }
   | {
       readonly type: 'tick';
       readonly now: number;
@@ -46,18 +50,21 @@ export type SaveEvent =
       readonly lastSave: number;
       readonly points: readonly SavePoint[];
     }
-  /** The answers to the effect `start`. */
-  | { readonly type: 'started'; readonly now: number }
+  /** Follows the effect `start`, or a save that a full sync has started. */
+  | { readonly type: 'started'; readonly now: number; readonly target: SaveTarget }
   | { readonly type: 'not-started'; readonly now: number }
-  /** The save that is under way, if there is one, is of no use any more. */
-  | { readonly type: 'abandon'; readonly now: number; readonly why: string }
-  /** How a save ended. */
-  | { readonly type: 'ended'; readonly now: number; readonly ok: boolean };
+  /** The only event that ends a running save. */
+  | {
+      readonly type: 'ended';
+      readonly now: number;
+      readonly target: SaveTarget;
+      readonly outcome: SnapshotOutcome;
+    };
 
 export type SaveEffect =
   /** `started` or `not-started` is to follow at once. */
   | { readonly type: 'start' }
-  /** Ends the save that is under way. */
+  /** Cancels the running save; `ended` follows. */
   | { readonly type: 'abort' }
   | ReplyEffect
   | LogEffect;
@@ -74,33 +81,40 @@ export function saveStep(state: SaveState, event: SaveEvent): SaveTransition {
     case 'request':
       return request(state, event);
     case 'cancel':
-      return cancel(state, event.now);
+      return cancel(state);
     case 'tick':
       return tick(state, event);
     case 'started':
+      if (event.target === 'sockets') return { state: { ...state, began: event.now }, effects: [] };
       return { state: { ...state, began: event.now, lastTry: event.now, scheduled: false }, effects: [] };
     case 'not-started':
       return { state: { ...state, lastTry: event.now, lastOk: false }, effects: [] };
-    case 'abandon':
-      return state.began === null
-        ? { state, effects: [] }
-        : {
-            state: { ...state, began: null, lastSeconds: event.now - state.began },
-            effects: [warning(event.why), { type: 'abort' }],
-          };
     case 'ended':
+      return ended(state, event);
+  }
+}
+
+function ended(
+  state: SaveState,
+  { now, target, outcome }: Extract<SaveEvent, { type: 'ended' }>,
+): SaveTransition {
+  const idle = { ...state, began: null, lastSeconds: now - (state.began ?? now) };
+  if (target === 'sockets') return { state: idle, effects: [] };
+  switch (outcome.kind) {
+    case 'done':
       return {
-        state: {
-          ...state,
-          began: null,
-          lastTry: event.now,
-          lastOk: event.ok,
-          lastSeconds: event.now - (state.began ?? event.now),
-        },
-        effects: [
-          event.ok ? notice('Background saving terminated with success') : warning('Background saving error'),
-        ],
+        state: { ...idle, lastTry: now, lastOk: true },
+        effects: [notice('Background saving terminated with success')],
       };
+    case 'failed':
+      return {
+        state: { ...idle, lastTry: now, lastOk: false },
+        effects: [warning('Background saving error')],
+      };
+    case 'cancelled':
+      return { state: idle, effects: [] };
+    default:
+      return unknownOutcome(outcome);
   }
 }
 
@@ -125,10 +139,10 @@ function request(state: SaveState, event: Extract<SaveEvent, { type: 'request' }
   };
 }
 
-function cancel(state: SaveState, now: number): SaveTransition {
+function cancel(state: SaveState): SaveTransition {
   if (state.began !== null) {
     return {
-      state: { ...state, began: null, lastSeconds: now - state.began },
+      state,
       effects: [
         notice('Background saving will be aborted due to user request'),
         { type: 'abort' },

@@ -25,11 +25,11 @@ import type {
   SaveFileOptions,
   SignalLine,
 } from '../native/rdb.js';
-import { NO_SAVE, type SaveEffect, type SaveEvent, saveStep } from './background-save.js';
+import { NO_SAVE, type SaveEffect, type SaveEvent, type SaveTarget, saveStep } from './background-save.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status, unixTime } from './effects.js';
 import { removeFile, replaceFile } from './replace-file.js';
 import type { SlotsInFiles } from './slots-in-files.js';
-import type { RunningWrite, SnapshotFiles } from './snapshot-files.js';
+import { type CancelReason, type SnapshotJob, type SnapshotJobs, unknownOutcome } from './snapshot-jobs.js';
 
 /** `missing`: there is no such file. */
 export type RdbLoaded = LoadResult | 'missing';
@@ -45,16 +45,12 @@ export interface RdbSurroundings {
   config: Config;
   log: Log;
   native: NativeServer;
-  files: SnapshotFiles;
+  jobs: SnapshotJobs;
   /** Where in a history of changes the data are; null: in none that anybody else knows. */
   history: () => ReplicationFields | null;
   /** Takes over the function libraries of what was loaded. Returns why that cannot be, or null. */
   librariesLoaded: () => string | null;
   slots: SlotsInFiles;
-  /** A background save has ended. */
-  ended: (ok: boolean) => void;
-  /** A data set is on its way to replicas, which counts as a save. */
-  transferring: () => boolean;
   /** The append-only file is being rewritten, which a background save has to wait for. */
   rewriting: () => boolean;
   /** What the file holds leaves nothing but to end: never returns in a server of its own. */
@@ -81,6 +77,15 @@ export interface SaveFigures {
   readonly lastStartUs: number;
 }
 
+/** The names of one save. They are fixed at its start, because CONFIG SET can change `dir` and `dbfilename`. */
+interface SaveFiles {
+  readonly directory: string;
+  readonly name: string;
+  readonly path: string;
+  readonly temporaryName: string;
+  readonly temporaryPath: string;
+}
+
 /** LASTSAVE reports the wall clock; save points count on the monotonic one. */
 const saveTime = (): { unix: number; monotonic: number } => ({
   unix: unixTime(),
@@ -91,7 +96,7 @@ export class Rdb {
   #lastSave = saveTime();
   #saves = 0;
   #state = NO_SAVE;
-  #running: RunningWrite | null = null;
+  #running: { job: SnapshotJob; target: SaveTarget } | null = null;
   readonly #around: RdbSurroundings;
   #loaded: ((result: RdbLoaded) => void) | null = null;
   #kind: LoadKind = 'all';
@@ -115,11 +120,17 @@ export class Rdb {
   /** Writes `dbfilename` while everything else waits. False: it could not, and the log says why. */
   save(options: SaveOptions = {}): boolean {
     const { native } = this.#around;
-    const temporary = this.#temporary;
-    const name = this.#around.config.str('dbfilename');
+    // Both use the same temporary file, and the older snapshot must not replace the newer one.
+    this.#cancelFileSave('replaced', 'Background saving cancelled: a foreground save replaces it');
+    const files = this.#saveFiles();
     const { keepCache = false, interrupt } = options;
-    const how = { ...this.#fileOptions(keepCache, false), installAs: this.#path(name), interrupt };
-    if (!this.#written(native.rdb.saveNow(this.#path(temporary), how) ?? null, temporary, name)) return false;
+    const how = { ...this.#fileOptions(keepCache, false), installAs: files.path, interrupt };
+    const failure = native.rdb.saveNow(files.temporaryPath, how);
+    if (failure !== undefined) {
+      this.#discardFailed(failure, files);
+      return false;
+    }
+    this.#around.log.notice('DB saved on disk');
     native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#lastSave = saveTime();
     this.#state = { ...this.#state, lastOk: true };
@@ -137,24 +148,19 @@ export class Rdb {
 
   /** BGSAVE [SCHEDULE] */
   request(schedule: boolean): ReplyEffect {
-    const { native, rewriting, transferring } = this.#around;
-    if (transferring()) return error('Background save already in progress');
+    const { native, rewriting } = this.#around;
     const inTransaction = native.aof.state().nested;
     return this.#answer({ type: 'request', schedule, rewriting: rewriting(), inTransaction });
   }
 
   /** BGSAVE CANCEL */
   cancel(): ReplyEffect {
-    return this.#answer({ type: 'cancel', now: monotonicSeconds() });
+    return this.#answer({ type: 'cancel' });
   }
 
   /** FLUSHALL: what is being saved is gone, and a file with points of `save` is to say so at once. */
   flushed(): void {
-    this.#step({
-      type: 'abandon',
-      now: monotonicSeconds(),
-      why: 'Background saving cancelled: all databases were flushed',
-    });
+    this.#cancelFileSave('replaced', 'Background saving cancelled: all databases were flushed');
     if (this.#around.config.value('save').length > 0) this.save();
   }
 
@@ -164,26 +170,29 @@ export class Rdb {
     const points = config.value('save') as readonly SavePoint[];
     if (changes === null || (points.length === 0 && !this.#state.scheduled)) return;
     const lastSave = this.#lastSave.monotonic;
-    const busy = rewriting() || this.#around.transferring();
-    this.#step({ type: 'tick', now: monotonicSeconds(), rewriting: busy, changes, lastSave, points });
+    this.#step({ type: 'tick', now: monotonicSeconds(), rewriting: rewriting(), changes, lastSave, points });
   }
 
+  /** A background save or a diskless sync is running. */
   get saving(): boolean {
     return this.#running !== null;
   }
 
+  get savingToDisk(): boolean {
+    return this.#running?.target === 'disk';
+  }
+
   get figures(): SaveFigures {
-    const { lastOk, lastSeconds } = this.#state;
-    const { files, transferring } = this.#around;
-    const began = this.#state.began ?? (transferring() ? files.lastBegan : null);
+    const { began, lastOk, lastSeconds } = this.#state;
+    const { jobs } = this.#around;
     return {
       running: began !== null,
       lastSave: this.lastSave,
       saves: this.#saves,
       lastOk,
       lastSeconds,
-      walks: files.begun,
-      lastStartUs: files.lastStartUs,
+      walks: jobs.started,
+      lastStartUs: jobs.lastStartUs,
       currentSeconds: began === null ? -1 : monotonicSeconds() - began,
     };
   }
@@ -191,8 +200,8 @@ export class Rdb {
   /** CONFIG RESETSTAT */
   resetFigures(): void {
     this.#saves = 0;
-    this.#around.files.begun = 0;
-    this.#around.files.lastStartUs = 0;
+    this.#around.jobs.started = 0;
+    this.#around.jobs.lastStartUs = 0;
   }
 
   #answer(event: SaveEvent): ReplyEffect {
@@ -209,24 +218,24 @@ export class Rdb {
     if (state.lastOk !== lastOk) this.#judgeWrites();
     for (const effect of effects) {
       if (effect.type === 'log') this.#around.log.write(effect.level, effect.text);
-      else if (effect.type === 'start') this.#beginSave();
-      else if (effect.type === 'abort') this.#abort();
+      else if (effect.type === 'start') this.#startFileSave(false);
+      else if (effect.type === 'abort') this.#running?.job.cancel('command');
     }
     return effects;
   }
 
   // ------------------------------------------------------------------ for replicas
 
-  /** Begins a save that replicas will be sent. False: it could not begin. */
-  beginForReplicas(): boolean {
-    this.#beginSave(true);
-    return this.saving;
+  /** Starts a save for a disk-based sync. Null: it failed to start, and the log says why. */
+  startForReplicas(): { job: SnapshotJob; path: string } | null {
+    return this.#startFileSave(true);
   }
 
-  /** Nobody waits for the save under way any more. */
-  abandonForReplicas(): void {
-    if (this.saving) this.#abort();
-    this.#step({ type: 'ended', now: monotonicSeconds(), ok: true });
+  /** Starts a diskless sync, which counts as the running background save. */
+  startDiskless(clients: readonly number[], options: SaveFileOptions): SnapshotJob | SaveFailure {
+    const job = this.#around.jobs.startDiskless(clients, options);
+    if (!('operation' in job)) this.#track(job, 'sockets');
+    return job;
   }
 
   /** How a data set is written into the connections of replicas. */
@@ -234,24 +243,23 @@ export class Rdb {
     return this.#fileOptions(false, true);
   }
 
-  /** Cancels a background save and removes its partial file. */
-  dropTemporary(): void {
-    if (this.saving) this.#abort();
+  /** Cancels the running save or diskless sync, and removes the partial file. */
+  close(): void {
+    this.#running?.job.cancel('shutdown');
   }
 
-  /** The data are about to be replaced: a save of the old ones is of no use. */
-  giveWay(): void {
-    this.#abort();
-    this.#step({ type: 'ended', now: monotonicSeconds(), ok: false });
-    this.#around.ended(false);
+  /** Called when a full sync is about to replace the data. */
+  cancelForFullSync(): void {
+    this.#cancelFileSave('replaced', 'Background saving cancelled: a full sync replaces the data');
   }
 
-  /** A file in `dir` that was received whole becomes `dbfilename`. Null, or what to say of the failure. */
-  installReceived(temporary: string): string | null {
+  /** Renames a completely received file to `dbfilename`. Returns null, or the message for the log. */
+  installReceived(temporaryPath: Buffer): string | null {
+    this.cancelForFullSync();
     const name = this.#around.config.str('dbfilename');
     let step = `rename the temp DB into ${name}`;
     try {
-      replaceFile(toPath(this.#path(temporary)), toPath(this.#path(name)));
+      replaceFile(temporaryPath, toPath(this.#path(name)));
       step = `sync DB directory ${name}`;
       syncDirectory(this.#directory);
       return null;
@@ -260,46 +268,62 @@ export class Rdb {
     }
   }
 
-  /** Latin1 bytes. */
-  get filePath(): string {
-    return this.#path(this.#around.config.str('dbfilename'));
+  /** Removes the RDB file, if it exists. The path is latin1. */
+  removeFile(path = this.#file.path): void {
+    try {
+      removeFile(toPath(path));
+    } catch {
+      // It may never have been created.
+    }
   }
 
-  removeFile(): void {
-    this.#remove(this.#around.config.str('dbfilename'));
-  }
-
-  #beginSave(forReplicas = false): void {
-    const { log, native, files } = this.#around;
-    const temporary = this.#temporary;
-    const name = this.#around.config.str('dbfilename');
+  #startFileSave(forReplicas: boolean): { job: SnapshotJob; path: string } | null {
+    const { log, native, jobs } = this.#around;
+    const files = this.#saveFiles();
     const changes = native.stats.counters().dirty;
     this.#saves++;
-    const how = { ...this.#fileOptions(forReplicas, forReplicas), installAs: this.#path(name) };
-    const running = files.begin(this.#path(temporary), how, (failure) => {
-      this.#running = null;
-      const ok = this.#written(failure, temporary, name);
-      if (ok) {
-        native.rdb.markSaved(changes);
-        this.#lastSave = saveTime();
-      }
-      this.#step({ type: 'ended', now: monotonicSeconds(), ok });
-      this.#around.ended(ok);
-    });
-    if ('operation' in running) {
-      this.#written(running, temporary, name);
+    const how = { ...this.#fileOptions(forReplicas, forReplicas), installAs: files.path };
+    const job = jobs.startFile(files.temporaryPath, how);
+    if ('operation' in job) {
+      this.#discardFailed(job, files);
       this.#step({ type: 'not-started', now: monotonicSeconds() });
-      return;
+      return null;
     }
-    this.#running = running;
+    job.onEnd((outcome) => {
+      switch (outcome.kind) {
+        case 'done':
+          log.notice('DB saved on disk');
+          native.rdb.markSaved(changes);
+          this.#lastSave = saveTime();
+          return;
+        case 'failed':
+          return this.#discardFailed(outcome.failure, files);
+        case 'cancelled':
+          return this.removeFile(files.temporaryPath);
+        default:
+          return unknownOutcome(outcome);
+      }
+    });
     log.notice('Background saving started');
-    this.#step({ type: 'started', now: monotonicSeconds() });
+    this.#track(job, 'disk');
+    return { job, path: files.path };
   }
 
-  #abort(): void {
-    this.#running?.cancel();
-    this.#running = null;
-    this.#remove(this.#temporary);
+  /** Makes `job` the running save until it ends. */
+  #track(job: SnapshotJob, target: SaveTarget): void {
+    this.#running = { job, target };
+    this.#step({ type: 'started', now: monotonicSeconds(), target });
+    job.onEnd((outcome) => {
+      this.#running = null;
+      this.#step({ type: 'ended', now: monotonicSeconds(), target, outcome });
+    });
+  }
+
+  /** Leaves a diskless sync running: it does not touch the file, and later changes reach its replicas in the log. */
+  #cancelFileSave(reason: CancelReason, message: string): void {
+    if (this.#running?.target !== 'disk') return;
+    this.#around.log.warning(message);
+    this.#running.job.cancel(reason);
   }
 
   /** stop-writes-on-bgsave-error */
@@ -311,8 +335,11 @@ export class Rdb {
 
   // ------------------------------------------------------------------ the file
 
-  get #temporary(): string {
-    return `temp-${this.#around.config.directory.tempTag}.rdb`;
+  #saveFiles(): SaveFiles {
+    const { path, tempTag } = this.#around.config.directory;
+    const temporaryName = `temp-${tempTag}.rdb`;
+    const directory = path === '' ? 'unknown' : path;
+    return { ...this.#file, directory, temporaryName, temporaryPath: this.#path(temporaryName) };
   }
 
   #fileOptions(keepCache: boolean, forReplicas: boolean): SaveFileOptions {
@@ -323,47 +350,36 @@ export class Rdb {
     return { ...how, ...history(), ...slots.fields(forReplicas) };
   }
 
-  /** Whether a file was completed and is in its place; says what the log is to say. */
-  #written(failure: SaveFailure | null, temporary: string, name: string): boolean {
-    if (failure === null) {
-      this.#around.log.notice('DB saved on disk');
-      return true;
-    }
-    const { operation, error } = failure;
+  /** Logs the failure of a save and removes its temporary file. */
+  #discardFailed({ operation, error }: SaveFailure, files: SaveFiles): void {
+    const { directory, name, temporaryName: temporary } = files;
     if (operation === 'open') {
       this.#warn(
-        `Failed opening the temp RDB file ${temporary} (in server root dir ${this.#root}) for saving: ${error}`,
+        `Failed opening the temp RDB file ${temporary} (in server root dir ${directory}) for saving: ${error}`,
       );
     } else if (operation === 'rename') {
       this.#warn(
-        `Error moving temp DB file ${temporary} on the final destination ${name} (in server root dir ${this.#root}): ${error}`,
+        `Error moving temp DB file ${temporary} on the final destination ${name} (in server root dir ${directory}): ${error}`,
       );
     } else if (operation === 'fsync-directory') {
       this.#warn(`Failed to fsync directory while saving DB: ${error}`);
     } else {
       this.#warn(`Write error while saving DB to the disk(${operation}): ${error}`);
     }
-    if (operation !== 'open') this.#remove(temporary);
-    return false;
+    if (operation !== 'open') this.removeFile(files.temporaryPath);
   }
 
-  get #root(): string {
-    const { path } = this.#around.config.directory;
-    return path === '' ? 'unknown' : path;
-  }
-
-  /**
-   * Begins to write the base of an append-only file while the loop goes on. The file is not removed if that fails. Null:
-   * it cannot begin. Either has been logged.
-   */
-  rewriteBase(path: string, commands: boolean, ended: (ok: boolean) => void): RunningWrite | null {
-    const options = this.#baseOptions(commands);
-    const running = this.#around.files.begin(this.#path(path), options, (failure) => {
-      ended(this.#baseWritten(failure));
+  /** Starts writing an AOF base file in the background, and logs its failure. Null: it failed to start. */
+  rewriteBase(path: string, commands: boolean): SnapshotJob | null {
+    const job = this.#around.jobs.startFile(this.#path(path), this.#baseOptions(commands));
+    if ('operation' in job) {
+      this.#warn(`Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): ${job.error}`);
+      return null;
+    }
+    job.onEnd((outcome) => {
+      if (outcome.kind === 'failed') this.#baseWritten(outcome.failure);
     });
-    if (!('operation' in running)) return running;
-    this.#warn(`Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): ${running.error}`);
-    return null;
+    return job;
   }
 
   /** Writes the base of an append-only file while everything else waits. */
@@ -465,11 +481,7 @@ export class Rdb {
   /** A shutdown step: takes the last snapshot if there are save points or the SAVE flag. Returns why it failed, or null. */
   finalSave(flags: ShutdownFlags, report: (status: string) => void, interrupt?: SignalLine): string | null {
     const { config, log } = this.#around;
-    this.#step({
-      type: 'abandon',
-      now: monotonicSeconds(),
-      why: 'Cancelling the running background save to shut down',
-    });
+    this.#cancelFileSave('shutdown', 'Cancelling the running background save to shut down');
     const wanted = config.value('save').length > 0 && !flags.has('nosave');
     if (!wanted && !flags.has('save')) return null;
     log.notice('Saving the final RDB snapshot before exiting.');
@@ -540,14 +552,6 @@ export class Rdb {
 
   #warn(bytes: string): void {
     this.#around.log.warning(Buffer.from(bytes, 'latin1'));
-  }
-
-  #remove(name: string): void {
-    try {
-      removeFile(toPath(this.#path(name)));
-    } catch {
-      // It may never have come into being.
-    }
   }
 
   get #directory(): Buffer {

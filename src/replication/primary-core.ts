@@ -8,6 +8,7 @@
  * since the beginning of the save wait for each in the stream. Of replicas that want different things one kind is
  * served at a time.
  */
+import { type SnapshotOutcome, unknownOutcome } from '../persistence/snapshot-jobs.js';
 
 export type Stage = 'wait-save' | 'saving' | 'sending' | 'online' | 'transmitted';
 
@@ -66,8 +67,8 @@ export type PrimaryEvent =
   | { type: 'tick'; now: number; busy: boolean }
   /** The order of the last `save` effect could not be carried out. */
   | { type: 'not-begun' }
-  /** A save has ended, for replicas or for others. */
-  | { type: 'saved'; ok: boolean }
+  /** The only event that ends a running save. */
+  | { type: 'save-ended'; outcome: SnapshotOutcome }
   /** A replica has got the whole file. */
   | { type: 'sent'; client: number }
   /** A replica whose stream is held back, or is not there yet, has acknowledged. */
@@ -79,7 +80,8 @@ export type PrimaryEffect =
   | { type: 'save'; order: SaveOrder }
   /** It gets what the save under way for `like` brings, and the stream from the same place. */
   | { type: 'join'; client: number; like: number }
-  | { type: 'abort'; target: 'disk' | 'sockets' }
+  /** Cancels the running save; `save-ended` follows. */
+  | { type: 'abort' }
   | { type: 'send-file'; client: number }
   /** What marks the end of a data set that came through the socket. */
   | { type: 'send-mark'; client: number }
@@ -133,8 +135,8 @@ class Step {
       case 'not-begun':
         this.#notBegun();
         break;
-      case 'saved':
-        this.#saved(event.ok);
+      case 'save-ended':
+        this.#saveEnded(event.outcome);
         break;
       case 'sent':
         if (this.#stageOf(event.client) === 'sending') this.#online(event.client, false);
@@ -228,25 +230,48 @@ class Step {
     } else {
       this.#log('Background saving, persistence disabled, last replica dropped, cancelling the save.');
     }
-    const { target, rdbChannel } = this.save;
-    this.save = null;
-    this.effects.push({ type: 'abort', target });
-    if (target === 'sockets' && rdbChannel) this.#warn('Background RDB transfer error');
+    this.effects.push({ type: 'abort' });
   }
 
   #waitingForSave(): number[] {
     return [...this.replicas].filter(([, r]) => r.stage === 'saving').map(([id]) => id);
   }
 
-  #saved(ok: boolean): void {
+  #saveEnded(outcome: SnapshotOutcome): void {
     const order = this.save;
     if (order === null) return;
     this.save = null;
+    if (order.target === 'sockets') {
+      if (outcome.kind === 'done') this.#log('Background RDB transfer terminated with success');
+      else if (outcome.kind === 'failed' || order.rdbChannel) this.#warn('Background RDB transfer error');
+    }
+    switch (outcome.kind) {
+      case 'done':
+        this.#deliver(order);
+        break;
+      case 'failed':
+        this.#closeWaiting('SYNC failed. BGSAVE returned an error');
+        break;
+      case 'cancelled':
+        this.#closeWaiting(`SYNC failed. BGSAVE was cancelled (${outcome.reason})`);
+        break;
+      default:
+        unknownOutcome(outcome);
+    }
+  }
+
+  /** They were told the offset of this snapshot, so no later one can serve them. */
+  #closeWaiting(message: string): void {
     for (const client of this.#waitingForSave()) {
-      if (!ok) {
-        this.#warn('SYNC failed. BGSAVE returned an error');
-        this.effects.push({ type: 'close', client });
-      } else if (order.target === 'disk') {
+      this.#warn(message);
+      this.replicas.delete(client);
+      this.effects.push({ type: 'close', client });
+    }
+  }
+
+  #deliver(order: SaveOrder): void {
+    for (const client of this.#waitingForSave()) {
+      if (order.target === 'disk') {
         this.#stage(client, 'sending');
         this.effects.push({ type: 'send-file', client });
       } else {

@@ -5,10 +5,10 @@ import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import type { SaveFileOptions } from '../native/rdb.js';
+import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
 import type { ReplicaFigures } from '../native/replication.js';
 import type { Rdb } from '../persistence/rdb.js';
-import type { RunningWrite, SnapshotFiles, WriteFailure } from '../persistence/snapshot-files.js';
+import type { SnapshotJob } from '../persistence/snapshot-jobs.js';
 import { AckWaits } from './ack-waits.js';
 import type { DebugPause } from './debug-pause.js';
 import type { History } from './history.js';
@@ -36,7 +36,6 @@ export interface PrimarySurroundings {
   native: NativeServer;
   history: History;
   rdb: Rdb;
-  files: SnapshotFiles;
   pause: DebugPause;
   /** The append-only file is being rewritten. */
   rewriting: () => boolean;
@@ -53,15 +52,26 @@ export interface SyncFigures {
   partialFailed: number;
 }
 
+/** The snapshot of a full sync. */
+interface SyncSnapshot {
+  readonly job: SnapshotJob;
+  /** Of a disk-based sync: the finished file. */
+  readonly path?: string;
+  /** Of a diskless sync: the bytes that mark the end of the payload. */
+  readonly mark?: string;
+}
+
 export class PrimarySide {
   #state: PrimaryState = NO_REPLICAS;
-  #transfer: { write: RunningWrite; mark: string; read: boolean; ended: boolean } | null = null;
+  #snapshot: SyncSnapshot | null = null;
+  /** A snapshot has ended since the last startNextSave(). */
+  #snapshotEnded = false;
   #idleSince = monotonicMs();
   // At the start nobody is there to be pinged.
   #seconds = 1;
   figures: SyncFigures = { full: 0, partialOk: 0, partialFailed: 0 };
   /** A file was saved only because a replica needed one: it is removed again (rdb-del-sync-files). */
-  #fileForReplicas = false;
+  #fileForReplicas: string | null = null;
   /** See #stop(). */
   #stops = false;
   readonly #around: PrimarySurroundings;
@@ -81,9 +91,9 @@ export class PrimarySide {
     return this.#around.native.replication.replicas();
   }
 
-  /** A data set is on its way to replicas' sockets. */
-  get transferring(): boolean {
-    return this.#transfer !== null;
+  /** The snapshot of a full sync is being written. */
+  get saving(): boolean {
+    return this.#snapshot !== null;
   }
 
   // ------------------------------------------------------------------ PSYNC and SYNC
@@ -224,21 +234,11 @@ export class PrimarySide {
     this.#judgeReplicas();
   }
 
-  /** A background save of the file on disk has ended. */
-  saved(ok: boolean): void {
-    if (this.#state.save?.target !== 'disk') return;
-    this.#step({ type: 'saved', ok });
-    this.#stop();
-  }
-
-  /** All of the data set has been read by those who get it through their sockets. */
-  transferRead(clients: number): void {
-    if (this.#transfer === null) return;
-    if (clients > 0) {
-      this.#around.log.notice(`Diskless rdb transfer, done reading from pipe, ${clients} replicas still up.`);
-    }
-    this.#transfer.read = true;
-    this.#endTransfer();
+  /** Called from the cron, where no command is running: starts the save for replicas that had to wait for the last one. */
+  startNextSave(): void {
+    if (!this.#snapshotEnded) return;
+    this.#snapshotEnded = false;
+    this.#step({ type: 'tick', now: monotonicMs(), busy: this.#busy });
   }
 
   /** Everybody is to synchronise anew: the history that they follow is over. */
@@ -310,18 +310,19 @@ export class PrimarySide {
   #removeFile(): void {
     const { config, rdb } = this.#around;
     const persists = config.bool('appendonly') || (config.value('save') as readonly unknown[]).length > 0;
-    if (!config.bool('rdb-del-sync-files')) this.#fileForReplicas = false;
+    if (!config.bool('rdb-del-sync-files')) this.#fileForReplicas = null;
     const needed = this.replicas.some(({ stage }) => /^(wait-save|saving|sending)$/.test(stage));
-    if (!this.#fileForReplicas || persists || needed) return;
-    this.#fileForReplicas = false;
+    const path = this.#fileForReplicas;
+    if (path === null || persists || needed) return;
+    this.#fileForReplicas = null;
     this.#around.log.notice('Removing the RDB file used to feed replicas in a persistence-less instance');
-    rdb.removeFile();
+    rdb.removeFile(path);
   }
 
   // ------------------------------------------------------------------ effects
 
   get #busy(): boolean {
-    return this.#around.rdb.saving || this.#around.rewriting() || this.#transfer !== null;
+    return this.#around.rdb.saving || this.#around.rewriting();
   }
 
   #step(event: PrimaryEvent): void {
@@ -352,15 +353,13 @@ export class PrimarySide {
         break;
       }
       case 'abort':
-        if (effect.target === 'disk') this.#around.rdb.abandonForReplicas();
-        else this.#abortTransfer();
-        this.#stop();
+        this.#snapshot?.job.cancel('unneeded');
         break;
       case 'send-file':
         this.#sendFile(effect.client);
         break;
       case 'send-mark':
-        native.replication.send(effect.client, this.#transfer?.mark ?? '');
+        native.replication.send(effect.client, this.#snapshot!.mark!);
         break;
       case 'stage':
         native.replication.setStage(effect.client, effect.stage, effect.held);
@@ -384,11 +383,18 @@ export class PrimarySide {
     const offset = history.offset;
     // Who joins the stream here knows of no database; of a stream that is our primary's they are told which one it is in.
     if (!this.#around.following()) native.replication.forceSelect();
-    const begun = order.target === 'disk' ? this.#saveToDisk() : this.#saveToSockets(order);
-    if (!begun) {
+    const snapshot = order.target === 'disk' ? this.#saveToDisk() : this.#saveToSockets(order);
+    if (snapshot === null) {
       this.#step({ type: 'not-begun' });
       return;
     }
+    this.#snapshot = snapshot;
+    snapshot.job.onEnd((outcome) => {
+      this.#step({ type: 'save-ended', outcome });
+      this.#snapshot = null;
+      this.#snapshotEnded = true;
+      this.#stop();
+    });
     for (const client of order.clients) {
       native.replication.feedFrom(client, offset);
       this.#announce(client);
@@ -432,20 +438,18 @@ export class PrimarySide {
     } else if (!link.oldProtocol) {
       native.replication.send(client, `+FULLRESYNC ${history.id} ${offset}\r\n`);
     }
-    if (this.#transfer !== null && this.#state.save?.target === 'sockets') {
-      native.replication.send(client, `$EOF:${this.#transfer.mark}\r\n`);
-    }
+    const mark = this.#snapshot?.mark;
+    if (mark !== undefined) native.replication.send(client, `$EOF:${mark}\r\n`);
   }
 
-  #saveToDisk(): boolean {
-    const begun = this.#around.rdb.beginForReplicas();
-    if (begun && this.#around.config.bool('rdb-del-sync-files')) this.#fileForReplicas = true;
-    return begun;
+  #saveToDisk(): SyncSnapshot | null {
+    const save = this.#around.rdb.startForReplicas();
+    if (save !== null && this.#around.config.bool('rdb-del-sync-files')) this.#fileForReplicas = save.path;
+    return save;
   }
 
-  #saveToSockets(order: SaveOrder): boolean {
-    const { files, log, native, rdb } = this.#around;
-    if (this.#transfer !== null) return false;
+  #saveToSockets(order: SaveOrder): SyncSnapshot | null {
+    const { log, native, rdb } = this.#around;
     const { rdbVersion: version, withoutData, withoutFunctions } = order;
     const options: SaveFileOptions = { ...rdb.replicaOptions(), version, withoutData, withoutFunctions };
     if (withoutData) options.slotImports = [];
@@ -453,24 +457,24 @@ export class PrimarySide {
     if (version < RDB_VERSION && (options.slotImports ?? []).length > 0) {
       // Keys that nobody is to see yet would be seen there.
       log.warning(`Can't store slot migrations in RDB version ${version}`);
-      return false;
+      return null;
     }
-    const write = files.beginSync(order.clients, options, (failure) => {
-      if (failure !== null) log.warning(Buffer.from(this.#describeFailure(failure, version), 'latin1'));
-      this.#transferEnded(failure === null);
+    const job = rdb.startDiskless(order.clients, options);
+    if ('operation' in job) {
+      log.warning(`Can't save in background: ${job.operation}: ${job.error}`);
+      return null;
+    }
+    job.onEnd((outcome) => {
+      if (outcome.kind !== 'failed') return;
+      log.warning(Buffer.from(this.#describeFailure(outcome.failure, version), 'latin1'));
     });
-    if ('operation' in write) {
-      log.warning(`Can't save in background: ${write.operation}: ${write.error}`);
-      return false;
-    }
     const how = order.rdbChannel ? 'the RDB channel' : 'the replication link';
     const skipping = options.skipChecksum ? ' while skipping RDB checksum for this transfer' : '';
     log.notice(`Background RDB transfer started on ${how}${skipping}`);
-    this.#transfer = { write, mark: randomBytes(20).toString('hex'), read: false, ended: false };
-    return true;
+    return { job, mark: randomBytes(20).toString('hex') };
   }
 
-  #describeFailure({ operation, error }: WriteFailure, version: number): string {
+  #describeFailure({ operation, error }: SaveFailure, version: number): string {
     if (operation !== 'unstorable') return `Can't send the RDB: ${operation}: ${error}`;
     const space = error.indexOf(' ');
     const key = this.#around.config.bool('hide-user-data-from-log')
@@ -479,42 +483,9 @@ export class PrimarySide {
     return `Can't store key '${key}' (db ${error.slice(0, space)}) in RDB version ${version}. The receiver must announce version 9.0 or later.`;
   }
 
-  #transferEnded(ok: boolean): void {
-    if (this.#transfer === null) return;
-    if (ok) {
-      this.#transfer.ended = true;
-      this.#endTransfer();
-      return;
-    }
-    this.#around.log.warning('Background RDB transfer error');
-    this.#closeTransfer(false);
-  }
-
-  /** Written, and read by all. */
-  #endTransfer(): void {
-    if (!this.#transfer?.ended || !this.#transfer.read) return;
-    this.#around.log.notice('Background RDB transfer terminated with success');
-    this.#closeTransfer(true);
-  }
-
-  #closeTransfer(ok: boolean): void {
-    this.#step({ type: 'saved', ok });
-    this.#transfer = null;
-    this.#around.native.replication.closeDatasetPipe();
-    this.#step({ type: 'tick', now: monotonicMs(), busy: this.#busy });
-    this.#stop();
-  }
-
-  /** The pipe goes first: who writes to it must not wait for us while we wait for them. */
-  #abortTransfer(): void {
-    this.#around.native.replication.closeDatasetPipe();
-    this.#transfer?.write.cancel();
-    this.#transfer = null;
-  }
-
   #sendFile(client: number): void {
-    const { native, rdb, log } = this.#around;
-    const problem = native.replication.sendFile(client, rdb.filePath);
+    const { native, log } = this.#around;
+    const problem = native.replication.sendFile(client, this.#snapshot!.path!);
     if (problem === undefined) return;
     log.warning(`SYNC failed. Can't open DB after BGSAVE: ${problem}`);
     native.replication.close(client);

@@ -68,8 +68,8 @@ interface Transfer {
   length: number;
   /** Bytes that the link had brought before it. */
   before: number;
-  /** Name of the file that it is kept in; null: it is loaded as it comes. */
-  file: string | null;
+  /** The path of its temporary file; null for a diskless load. */
+  file: Buffer | null;
 }
 
 export class ReplicaSide implements ReplicaWorld {
@@ -308,6 +308,7 @@ export class ReplicaSide implements ReplicaWorld {
         this.#around.boundary.watch('a full sync', 'stop', this.#load());
         break;
       case 'take-aside':
+        this.#around.rdb.cancelForFullSync();
         native.links.swapInLoaded();
         this.#around.rdb.tookAside();
         break;
@@ -505,35 +506,29 @@ export class ReplicaSide implements ReplicaWorld {
 
   #receiveFile(link: number, length: number, mark: string): void {
     const name = `temp-${unixTime()}.${this.#around.config.directory.tempTag}.rdb`;
+    const path = this.#path(name);
     let fd: number;
     try {
-      fd = openForCore(this.#path(name), constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL);
+      fd = openForCore(path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL);
     } catch (error) {
       this.#transfer = null;
       this.#event({ type: 'unopened', error: strerror(error) });
       return;
     }
-    this.#transfer!.file = name;
+    this.#transfer!.file = path;
     this.#around.native.links.receiveFile(link, fd, length, mark);
   }
 
   /** AOF and saves of the old data would cost memory, and a save would overwrite the file that is received. */
   #makeWay(): void {
-    const { aof, rdb, log } = this.#around;
-    aof.stopForSync();
-    if (!rdb.saving) return;
-    if (this.#state.mode === 'file') {
-      log.notice(
-        'Cancelling the running background save, because the RDB file from the primary replaces its data',
-      );
-    }
-    rdb.giveWay();
+    this.#around.aof.stopForSync();
+    this.#around.rdb.cancelForFullSync();
   }
 
   /** Redis has types that we lack, so its file is read once before it may replace any keys. */
   #checkAndInstall(): void {
     const { native, config, log } = this.#around;
-    const path = this.#path(this.#transfer!.file!);
+    const path = this.#transfer!.file!;
     if (!native.cluster.hasKeys() || !hasRedisMagic(path)) {
       this.#install();
       return;
@@ -599,12 +594,12 @@ export class ReplicaSide implements ReplicaWorld {
   }
 
   /** Off the loop: freeing the blocks of a large file takes its time. */
-  #removeFile(name: string): void {
+  #removeFile(path: Buffer): void {
     try {
-      removeFile(this.#path(name));
+      removeFile(path);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
-      this.#around.log.warning(`Cannot remove ${name}: ${strerror(error)}`);
+      this.#around.log.warning(`Cannot remove ${path}: ${strerror(error)}`);
     }
   }
 

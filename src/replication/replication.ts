@@ -15,7 +15,6 @@ import type { ReplicaFigures } from '../native/replication.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import { replyOf } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
-import type { SnapshotFiles } from '../persistence/snapshot-files.js';
 import { DebugPause } from './debug-pause.js';
 import {
   FAILOVER_PHASES,
@@ -44,7 +43,6 @@ export interface ReplicationSurroundings {
   roleChanged: (replica: boolean) => void;
   /** Those of a primary are about to take the place of our data. */
   dataReplaced: () => void;
-  files: SnapshotFiles;
   rewriting: () => boolean;
 }
 
@@ -81,7 +79,7 @@ export class Replication {
 
   constructor(around: ReplicationSurroundings) {
     this.#around = around;
-    const { config, log, native, files, rewriting } = around;
+    const { config, log, native, rewriting } = around;
     this.history = new History(native, log);
     this.pause = new DebugPause(log);
     this.primarySide = new PrimarySide({
@@ -92,7 +90,6 @@ export class Replication {
       pause: this.pause,
       history: this.history,
       rdb: around.rdb,
-      files,
       rewriting,
       following: () => this.following,
       pausing: () => this.#failover.phase !== 'none',
@@ -170,6 +167,7 @@ export class Replication {
     const second = Math.floor(now / 1000);
     if (second !== this.#second) this.primarySide.tick();
     this.#second = second;
+    this.primarySide.startNextSave();
     this.replicaSide.tick();
     if (this.#failover.phase === 'waiting') {
       this.#stepFailover({
@@ -179,7 +177,8 @@ export class Replication {
         replicas: this.#failoverReplicas(),
       });
     }
-    return this.#failover.phase === 'waiting' || (this.following && this.replicaSide.phase !== 'connected');
+    const connecting = this.following && this.replicaSide.phase !== 'connected';
+    return this.#failover.phase === 'waiting' || connecting || this.primarySide.saving;
   }
 
   // ------------------------------------------------------------------ FAILOVER

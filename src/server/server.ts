@@ -24,7 +24,7 @@ import { dispatchEvent, type EventHandlers, type NativeEvent } from '../native/e
 import { AppendOnlyFile } from '../persistence/aof.js';
 import { Rdb } from '../persistence/rdb.js';
 import type { SlotsInFiles } from '../persistence/slots-in-files.js';
-import { SnapshotFiles } from '../persistence/snapshot-files.js';
+import { SnapshotJobs } from '../persistence/snapshot-jobs.js';
 import { Replication } from '../replication/replication.js';
 import { Programs } from '../scripting/programs.js';
 import type { ServerSetup } from './configure.js';
@@ -69,7 +69,7 @@ export class Server implements ServerContext {
 
   readonly #host: ServerHost;
   readonly #loop: Loop;
-  readonly #snapshots: SnapshotFiles;
+  readonly #snapshots: SnapshotJobs;
   readonly #createdAt = monotonicMs();
   #state: 'starting' | 'serving' | 'ended' = 'starting';
   /** Resolves to the function that stops the HTTP service. */
@@ -99,7 +99,7 @@ export class Server implements ServerContext {
     try {
       this.programs = new Programs({ config, log, native });
       this.tls = new Tls(config, log, native);
-      this.#snapshots = new SnapshotFiles(native);
+      this.#snapshots = new SnapshotJobs(native);
       const slots: SlotsInFiles = {
         fields: (forReplicas) => this.cluster?.slotFields(forReplicas) ?? {},
         loadBegins: () => this.cluster?.loadBegins(),
@@ -255,7 +255,7 @@ export class Server implements ServerContext {
     release(() => stopHttp?.());
     release(() => this.cluster?.close());
     release(() => this.replication.replicaSide.close());
-    release(() => this.rdb.dropTemporary());
+    release(() => this.rdb.close());
     release(() => this.aof.close());
     release(() => this.#loop.stop());
     this.boundary.close();
@@ -267,8 +267,8 @@ export class Server implements ServerContext {
 
   readonly #eventHandlers: EventHandlers = {
     loaded: ({ result }) => this.rdb.loadEnded(result),
-    saved: ({ save }) => this.#snapshots.report(save, null),
-    'save-failed': ({ save, operation, error }) => this.#snapshots.report(save, { operation, error }),
+    saved: ({ save }) => this.#snapshots.onSaved(save),
+    'save-failed': ({ save, operation, error }) => this.#snapshots.onSaveFailed(save, { operation, error }),
     flushall: () => this.rdb.flushed(),
     'acl-denied': (refusal) => this.acl.refused(refusal),
     'aof-failed': () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be written.'),
@@ -281,7 +281,11 @@ export class Server implements ServerContext {
     'replica-ack': () => this.replication.primarySide.acks.heard(),
     'replica-file-sent': ({ client }) => this.replication.primarySide.sent(client),
     'replica-gone': ({ client }) => this.replication.primarySide.gone(client),
-    'dataset-read': ({ replicas }) => this.replication.primarySide.transferRead(replicas),
+    'dataset-read': ({ replicas }) => {
+      if (replicas > 0)
+        this.log.notice(`Diskless rdb transfer, done reading from pipe, ${replicas} replicas still up.`);
+      this.#snapshots.onPipeDrained();
+    },
     'primary-gone': ({ db, broken }) => this.replication.replicaSide.primaryGone(db, broken),
     publish: ({ channel, message, sharded }) => this.cluster?.publishToBus(channel, message, sharded),
     'export-snapshot-done': ({ client }) => this.cluster?.migrations.snapshotDone(client),
@@ -361,8 +365,8 @@ export class Server implements ServerContext {
       config,
       log,
       native,
-      saving: () => this.rdb.saving || this.replication.primarySide.transferring,
-      rewrite: (path, format, ended) => this.rdb.rewriteBase(path, format === 'aof', ended),
+      saving: () => this.rdb.saving,
+      rewrite: (path, format) => this.rdb.rewriteBase(path, format === 'aof'),
       rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
       loadRdb: (path, now) => this.rdb.loadBase(path, now),
       emptied: () => this.programs.functions.flush(),
@@ -377,13 +381,11 @@ export class Server implements ServerContext {
       config,
       log,
       native,
-      files: this.#snapshots,
+      jobs: this.#snapshots,
       rewriting: () => this.aof.rewriting,
-      transferring: () => this.replication.primarySide.transferring,
       history: () => this.replication.fields(),
       slots,
       librariesLoaded: () => this.programs.functions.adopt(),
-      ended: (ok) => this.replication.primarySide.saved(ok),
       fatal: () => this.#fail('ERR_KVASIR_LOAD', 'The RDB file cannot be loaded.'),
       unsupported: (refusal) => {
         this.#host.onUnsupportedData?.(refusal);
@@ -409,7 +411,6 @@ export class Server implements ServerContext {
         this.#host.onRoleChange?.();
       },
       dataReplaced: () => this.cluster?.migrations.resynchronised(),
-      files: this.#snapshots,
       rewriting: () => aof.rewriting,
     });
   }

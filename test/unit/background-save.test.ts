@@ -6,6 +6,13 @@ import {
   type SaveState,
   saveStep,
 } from '../../src/persistence/background-save.js';
+import type { SnapshotOutcome } from '../../src/persistence/snapshot-jobs.js';
+
+const DONE = { kind: 'done' } as const;
+const FAILED = { kind: 'failed', failure: { operation: 'write', error: 'No space left on device' } } as const;
+const CANCELLED = { kind: 'cancelled', reason: 'replaced' } as const;
+const ended = (now: number, outcome: SnapshotOutcome) =>
+  ({ type: 'ended', now, target: 'disk', outcome }) as const;
 
 const texts = (effects: readonly SaveEffect[]): string[] =>
   effects.map((e) =>
@@ -21,8 +28,14 @@ function run(events: SaveEvent[], from: SaveState = NO_SAVE): { said: string[]; 
     state = step.state;
     said.push(...texts(step.effects));
     if (step.effects.some(({ type }) => type === 'start')) {
-      state = saveStep(state, { type: 'started', now: 'now' in event ? event.now : 100 }).state;
+      state = saveStep(state, {
+        type: 'started',
+        now: 'now' in event ? event.now : 100,
+        target: 'disk',
+      }).state;
     }
+    if (step.effects.some(({ type }) => type === 'abort'))
+      state = saveStep(state, ended(105, CANCELLED)).state;
   }
   return { said, state };
 }
@@ -41,7 +54,7 @@ const tick = {
 } as const;
 
 test('BGSAVE begins at once, and only one at a time', () => {
-  const { said, state } = run([request, request, { type: 'ended', now: 103, ok: true }]);
+  const { said, state } = run([request, request, ended(103, DONE)]);
   expect(said).toEqual([
     'start',
     '-Background save already in progress',
@@ -76,7 +89,7 @@ test('in a transaction it waits for the end of that', () => {
 });
 
 test('CANCEL ends what runs, or what is scheduled, or complains', () => {
-  const cancel = { type: 'cancel', now: 105 } as const;
+  const cancel = { type: 'cancel' } as const;
   const { said, state } = run([
     request,
     cancel,
@@ -105,21 +118,24 @@ test('a point of `save` is reached by changes and time', () => {
 });
 
 test('after a failure the next try waits a little', () => {
-  const failed = run([
-    { ...tick, changes: 100 },
-    { type: 'ended', now: 1002, ok: false },
-  ]);
+  const failed = run([{ ...tick, changes: 100 }, ended(1002, FAILED)]);
   expect(failed.state).toMatchObject({ lastOk: false, lastTry: 1002 });
   expect(run([{ ...tick, changes: 100, now: 1007 }], failed.state).said).toEqual([]);
   expect(run([{ ...tick, changes: 100, now: 1008 }], failed.state).said).toContain('start');
 });
 
-test('a save of no use any more is given up without a failure', () => {
-  const abandon = { type: 'abandon', now: 107, why: 'flushed' } as const;
-  expect(run([abandon]).said).toEqual([]);
-  const { said, state } = run([request, abandon]);
-  expect(said).toEqual(['start', 'flushed', 'abort']);
-  expect(state).toMatchObject({ began: null, lastOk: true, lastSeconds: 7 });
+test.each([true, false])('a cancelled save leaves the last status (%s) as it was', (lastOk) => {
+  const { state } = run([request, ended(107, CANCELLED)], { ...NO_SAVE, lastOk });
+  expect(state).toMatchObject({ began: null, lastOk, lastSeconds: 7 });
+});
+
+test('a diskless sync excludes BGSAVE, and its failure is no disk error', () => {
+  const { said, state } = run(
+    [{ type: 'started', now: 100, target: 'sockets' }, request, { ...ended(101, FAILED), target: 'sockets' }],
+    { ...NO_SAVE, scheduled: true },
+  );
+  expect(said).toEqual(['-Background save already in progress']);
+  expect(state).toMatchObject({ began: null, lastOk: true, scheduled: true });
 });
 
 test('what cannot even begin has failed', () => {

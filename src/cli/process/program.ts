@@ -149,7 +149,7 @@ function hostServer(
   // Signal handlers, Node itself and preloaded modules run outside the boundary. Their errors must not cost the data.
   process.on('uncaughtException', (error) => server.boundary.report('the process', 'continue', error));
   takeSignals(server, () => {
-    server.rdb.dropTemporary();
+    server.rdb.close();
     process.exit(1);
   });
   return server;

@@ -28,6 +28,13 @@ const WISHES: ReplicaWishes = {
   rdbOnly: false,
 };
 
+const DONE = { type: 'save-ended', outcome: { kind: 'done' } } as const;
+const FAILED = {
+  type: 'save-ended',
+  outcome: { kind: 'failed', failure: { operation: 'write', error: 'No space left on device' } },
+} as const;
+const CANCELLED = { type: 'save-ended', outcome: { kind: 'cancelled', reason: 'command' } } as const;
+
 class Machine {
   state: PrimaryState = NO_REPLICAS;
   settings = { ...SETTINGS };
@@ -90,7 +97,7 @@ describe('a save for replicas', () => {
     m.sync(1, { rdbVersion: 11 });
     m.sync(2);
     expect(m.saves(m.feed({ type: 'tick', now: 9000, busy: false }))).toEqual([['sockets', 1]]);
-    m.feed({ type: 'saved', ok: true });
+    m.feed(DONE);
     expect(m.saves(m.feed({ type: 'tick', now: 9001, busy: false }))).toEqual([['sockets', 2]]);
   });
 });
@@ -101,7 +108,7 @@ describe('a replica', () => {
     m.settings.diskless = false;
     m.sync(1);
     expect(m.sync(2)).toContainEqual({ type: 'join', client: 2, like: 1 });
-    const effects = m.feed({ type: 'saved', ok: true });
+    const effects = m.feed(DONE);
     expect(effects.filter((e) => e.type === 'send-file').map((e) => e.client)).toEqual([1, 2]);
     expect(m.feed({ type: 'sent', client: 2 })).toEqual([
       { type: 'stage', client: 2, stage: 'online', held: false },
@@ -119,7 +126,7 @@ describe('a replica', () => {
     const m = new Machine();
     m.settings.disklessDelay = 0;
     m.sync(1);
-    expect(m.feed({ type: 'saved', ok: true })).toEqual([
+    expect(m.feed(DONE)).toEqual([
       { type: 'send-mark', client: 1 },
       { type: 'stage', client: 1, stage: 'online', held: true },
     ]);
@@ -132,29 +139,35 @@ describe('a replica', () => {
     const m = new Machine();
     m.settings.disklessDelay = 0;
     m.sync(1, { rdbOnly: true });
-    expect(m.feed({ type: 'saved', ok: true }).map(({ type }) => type)).toEqual([
-      'send-mark',
-      'stage',
-      'finish',
-    ]);
+    expect(m.feed(DONE).map(({ type }) => type)).toEqual(['send-mark', 'stage', 'finish']);
   });
 
   test('is closed when the save failed, and refused when it could not begin', () => {
     const m = new Machine();
     m.settings.disklessDelay = 0;
     m.sync(1);
-    expect(m.feed({ type: 'saved', ok: false })).toEqual([{ type: 'close', client: 1 }]);
+    expect(m.feed(FAILED)).toEqual([{ type: 'close', client: 1 }]);
     m.feed({ type: 'gone', client: 1 });
     m.sync(2);
     expect(m.feed({ type: 'not-begun' }).map(({ type }) => type)).toEqual(['refuse']);
     expect(m.state.replicas.size).toBe(0);
   });
 
+  test('is closed when its save is cancelled, and is not served by the next one', () => {
+    const m = new Machine();
+    m.settings.diskless = false;
+    m.sync(1);
+    expect(m.feed(CANCELLED)).toEqual([{ type: 'close', client: 1 }]);
+    m.sync(2);
+    expect(m.feed(DONE).filter((e) => e.type === 'send-file')).toEqual([{ type: 'send-file', client: 2 }]);
+  });
+
   test('that was the last to wait for a save takes it along', () => {
     const m = new Machine();
     m.settings.disklessDelay = 0;
     m.sync(1);
-    expect(m.feed({ type: 'gone', client: 1 })).toEqual([{ type: 'abort', target: 'sockets' }]);
+    expect(m.feed({ type: 'gone', client: 1 })).toEqual([{ type: 'abort' }]);
+    expect(m.feed(CANCELLED)).toEqual([]);
     expect(m.state.save).toBeNull();
     m.settings.diskless = false;
     m.settings.keepsFiles = true;
