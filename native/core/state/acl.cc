@@ -213,7 +213,7 @@ void end_clients(Core& core, F ends) {
     if (ends(*c)) ended.push_back(c);
   }
   for (Client* c : ended) {
-    if (core.executing == c) {
+    if (core.executing() == c) {
       c->flags.close_after_reply = true;
     } else {
       core.hooks->close(*c);
@@ -250,6 +250,10 @@ bool listens_without_right(const Client& c, const std::vector<AclPattern>& allow
 
 AclVerdict check_selectors(const Core& core, const User& user, const Command& command,
                            std::span<const Slice> argv, int db) {
+  if (!command.accepts(argv.size())) {
+    const auto has_command = [&](const Selector& s) { return s.all_commands || s.has_bit(command); };
+    return std::ranges::any_of(user.selectors, has_command) ? AclVerdict{} : AclVerdict{Denied::kCommand, 0};
+  }
   Check check(core, command, argv, db);
   // Of what the selectors refuse, that is told which came closest to being allowed.
   AclVerdict worst{Denied::kDatabase, 0};

@@ -129,8 +129,8 @@ struct AclVerdict {
 AclVerdict check_selectors(const Core& core, const User& user, const Command& command,
                            std::span<const Slice> argv, int db);
 
-// Whether a user may run a command in a database. A null user may run everything. The arity must already be
-// checked.
+// Whether a user may run a command in a database. A null user may run everything. With a wrong number of
+// arguments, which only server.acl_check_cmd() lets through, the verdict is about the command's name alone.
 inline AclVerdict check_acl(const Core& core, const User* user, const Command& command,
                             std::span<const Slice> argv, int db) {
   if (user == nullptr || !user->restricted || user->selectors.front().plainly_allows(command, argv))
