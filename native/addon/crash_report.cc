@@ -106,7 +106,7 @@ const void* instruction(const void* context) {
 }
 
 void write_client(const Report& report, const Core& core) {
-  const Client* c = core.executing;
+  const Client* c = core.executing();
   if (c == nullptr) return;
   const bool hide = core.settings.hide_user_data_from_log;
   report.raw("\n------ CURRENT CLIENT INFO ------\n");

@@ -59,7 +59,7 @@ class Server {
     Command* xgroup = engine.core.table.add(std::move(container));
     add("xgroup", "xgroup|create", -5, 2, false, xgroup);
     add("xgroup", "xgroup|createconsumer", 5, 2, false, xgroup);
-    engine.update_clock();
+    engine.core.update_clock();
   }
 
   AofLoader::Status load(const std::string& text, uint64_t* valid = nullptr, std::string* error = nullptr) {

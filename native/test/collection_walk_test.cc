@@ -96,7 +96,7 @@ struct Bench : CommandBench {
   explicit Bench(size_t open_from = 16)
       : CommandBench({}), cycle(&core.keyspace, [] { return uint64_t{0}; }), upkeep(&core.keyspace) {
     handlers = all_handlers();
-    core.stream_active = false;
+    propagating = false;
     ks().snapshots().open_from = open_from;
     // Deadlines that are to come are still to come for who loads a file.
     ks().now_ms = wall_ms() + 1'000'000'000;

@@ -48,7 +48,6 @@ class CommandBench {
   explicit CommandBench(std::initializer_list<Register> groups)
       : core(2, false, &signals, &hooks, &propagation_stream), client(std::make_unique<Client>(1, &arena)) {
     for (const Register add : groups) add(handlers);
-    core.stream_active = true;
     core.keyspace.now_ms = kNow;
     core.keyspace.interest_notify = ~0U;
     core.keyspace.interest_modified = Keyspace::kWatchers;
@@ -78,11 +77,17 @@ class CommandBench {
     command.first_key = name == "msetex" ? 2 : 1;
     signals.events.clear();
     signals.modified.clear();
-    core.propagation.reset();
     const uint64_t dirty = core.keyspace.dirty;
     auto own = bufs;
-    Call call{core, *client, command, argv, own.data(), 0};
-    handlers.at(name)(call);
+    const AccessContext access = core.keyspace.access();
+    {
+      Execution execution(&core, client.get(), core.loading ? Origin::kFile : origin_of(*client), false);
+      Call call{core, execution, *client, command, argv, own.data(), 0, 0, propagating};
+      execution.call = &call;
+      handlers.at(name)(call);
+      propagation = std::move(call.effects);
+    }
+    core.keyspace.access() = access;
     changes = core.keyspace.dirty - dirty;
     stream = stream_of(words);
     return take_reply();
@@ -118,8 +123,10 @@ class CommandBench {
   std::unique_ptr<Client> client;
   HandlerMap handlers;
   Command command;
-  std::string stream;    // what replicas get for the last command, apart from what was due; empty: nothing
-  uint64_t changes = 0;  // how much the last command added to `dirty`
+  bool propagating = true;
+  Propagation propagation;  // of the last command
+  std::string stream;       // what replicas get for the last command, apart from what was due; empty: nothing
+  uint64_t changes = 0;     // how much the last command added to `dirty`
 
  private:
   static std::string lower(std::string s) {
@@ -133,7 +140,7 @@ class CommandBench {
       if (!out.empty()) out += first ? "|" : " ";
       out += word.str();
     };
-    const Propagation& p = core.propagation;
+    const Propagation& p = propagation;
     if (changes > 0 && !p.rewritten() && !p.suppressed()) {
       for (const std::string& w : words) append(w, false);
     }

@@ -36,7 +36,7 @@ class EngineFixture {
     add("exec", 1, 0, 0, true);
     add("wait", 3, kCmdBlocking, 0, false);
     add("replconf", -1, 0, 0, false);
-    engine.update_clock();
+    engine.core.update_clock();
   }
 
   // A client that may do everything; it leaves with the fixture.
@@ -59,8 +59,8 @@ class EngineFixture {
       p.request.argv = own.data();
       p.request.argc = static_cast<uint32_t>(own.size());
       p.request.wire_bytes = wire_size(own);
-      engine_.prepare(&p, nullptr);
-      return engine_.execute(*this, p);
+      engine_.dispatcher.prepare(&p, nullptr);
+      return engine_.dispatcher.execute(*this, p);
     }
     std::string replies() {
       std::string text;

@@ -137,8 +137,8 @@ class Session final : public Client {
   bool run(Request r) {
     Pending p;
     p.request = r;
-    engine_->prepare(&p, nullptr);
-    switch (engine_->execute(*this, p)) {
+    engine_->dispatcher.prepare(&p, nullptr);
+    switch (engine_->dispatcher.execute(*this, p)) {
       case Executed::kBlocked:
         saved_.emplace_front(p.request);
         if (waits != nullptr) {
@@ -295,7 +295,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::unique_ptr<Session> sessions[3];
   uint64_t ids = 1;
   for (auto& s : sessions) s = std::make_unique<Session>(&engine, ids++, &world.replies);
-  engine.update_clock();
+  engine.core.update_clock();
   int64_t later_ms = 0;
   for (int step = 0; step < 200 && !p.over(); step++) {
     engine.core.wall_ms += later_ms;
@@ -305,15 +305,15 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     switch (p.below(16)) {
       case 0:
         later_ms += p.byte() * 50;
-        engine.end_overdue_waits();
+        engine.waits.end_overdue();
         break;
       case 1:
         session.reset();
         session = std::make_unique<Session>(&engine, ids++, &world.replies);
         break;
       case 2:
-        engine.cron(10);
-        engine.between_turns();
+        engine.background.cron(10);
+        engine.background.between_turns();
         break;
       case 3:
         session->reply.resp = session->reply.resp == 2 ? 3 : 2;

@@ -18,7 +18,7 @@ struct Bench : CommandBench {
   // What precedes the command in the stream.
   std::string before() {
     std::string out;
-    for (const Propagation::Item& item : core.propagation.items_before()) {
+    for (const Propagation::Item& item : propagation.items_before()) {
       out += out.empty() ? "" : " | ";
       size_t at = 0;
       for (const uint32_t size : item.sizes) {

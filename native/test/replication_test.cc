@@ -113,7 +113,7 @@ TEST(half_a_transaction_counts_when_it_is_whole) {
   // The connection goes in the midst of the next: nothing of it is left.
   primary->run({"MULTI"});
   primary->run({"SET", "b", "1"});
-  f.engine.forget_primary();
+  f.engine.primary_stream.reset();
   primary->transaction.reset();
   primary->run({"SET", "c", "1"});
   CHECK_EQ(read_commands(reader), "SET c 1;");
@@ -178,10 +178,10 @@ TEST(wait_ends_when_enough_replicas_have_acknowledged) {
   CHECK(f.engine.core.replication.wants_acks);
   const std::string offset = std::to_string(f.engine.core.replication.offset());
   replica->run({"REPLCONF", "ACK", "10"});
-  f.engine.end_overdue_waits();
+  f.engine.waits.end_overdue();
   CHECK_EQ(c->replies(), "");
   replica->run({"REPLCONF", "ACK", offset.c_str()});
-  f.engine.end_overdue_waits();
+  f.engine.waits.end_overdue();
   CHECK_EQ(c->replies(), ":1\r\n");
   CHECK_EQ(replica->replies(), "");
   // Less than enough, when the time is over.
@@ -189,7 +189,7 @@ TEST(wait_ends_when_enough_replicas_have_acknowledged) {
   c->replies();
   CHECK(c->run({"WAIT", "1", "1"}) == Executed::kBlocked);
   f.engine.core.mono_ms += 2;
-  f.engine.end_overdue_waits();
+  f.engine.waits.end_overdue();
   CHECK_EQ(c->replies(), ":0\r\n");
 }
 

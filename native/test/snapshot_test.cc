@@ -89,7 +89,7 @@ class Watched : public SnapshotTarget {
 struct Bench : CommandBench {
   Bench() : CommandBench({}), cycle(&core.keyspace, [] { return uint64_t{0}; }), upkeep(&core.keyspace) {
     handlers = all_handlers();
-    core.stream_active = false;
+    propagating = false;
   }
   Keyspace& ks() { return core.keyspace; }
   ExpireCycle cycle;

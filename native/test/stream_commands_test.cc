@@ -193,8 +193,8 @@ TEST(a_waiter_that_runs_in_vain_keeps_its_place) {
   const auto first_of = [&b](const char* key) { return b.core.waiting.queue({0, key})[0]; };
   CHECK(first_of("s") == first.get());
   const auto what = b.core.waiting.unblock(first.get());
-  b.core.rerun_order = what->order;
-  first->flags.rerunning = true;
+  const ResumedWait resumed{what->deadline_ms, what->order, 0};
+  first->resumed = &resumed;
   first->blocked = Blocked::kNo;
   std::swap(b.client, first);
   b.run("XREAD BLOCK 0 STREAMS s t 5-0 0-0");

@@ -222,7 +222,8 @@ TEST(long_values_reply_by_reference_above_the_threshold) {
     Command& c = b.command;
     c.name = c.fullname = "get";
     const Slice argv[] = {"GET", line};
-    Call call{b.core, *b.client, c, argv, nullptr, 0};
+    Execution execution(&b.core, b.client.get(), Origin::kClient, false);
+    Call call{b.core, execution, *b.client, c, argv, nullptr, 0};
     b.handlers.at("get")(call);
     const size_t n = b.client->out.ref_bytes();
     b.client->out.clear();

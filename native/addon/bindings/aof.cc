@@ -45,7 +45,7 @@ AofWriterState AofBinding::state() {
           .error = aof.write_error(),
           .offset = engine.stream.offset(),
           .synced = aof.synced_offset(),
-          .nested = engine.nested()};
+          .nested = engine.dispatcher.nested()};
 }
 
 void AofBinding::begin_load(int fd, uint64_t offset) {

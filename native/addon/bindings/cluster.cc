@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "engine/redirect.h"
 #include "generated.h"
 
 namespace kvasir::js {
@@ -30,7 +31,7 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.myself = map.myself;
   state.primary = map.primary;
   state.up = map.up;
-  engine.cluster_changed(std::move(state));
+  apply_cluster_state(engine, std::move(state));
 }
 
 Number ClusterBinding::count_keys(int slot) { return core.keyspace.keys_in_slot(slot); }
@@ -89,12 +90,16 @@ void ClusterBinding::publish(const Napi::Buffer<char>& bytes, int channel_at, in
                       {data + message_at, static_cast<size_t>(end - message_at)}, nullptr, sharded);
 }
 
-void ClusterBinding::replicate_command() { core.propagation.force_to_replicas(); }
+void ClusterBinding::replicate_command() {
+  if (const Call* call = core.running_call()) call->propagation().force_to_replicas();
+}
 
-void ClusterBinding::propagate_command() { engine.propagate_running(); }
+void ClusterBinding::propagate_command() {
+  if (const Call* call = core.running_call()) call->propagation().force();
+}
 
 void ClusterBinding::propagate(const std::vector<std::string>& argv) {
-  engine.tell_followers(std::vector<Slice>(argv.begin(), argv.end()));
+  engine.propagator.record_control(std::vector<Slice>(argv.begin(), argv.end()));
 }
 
 std::string ClusterBinding::lock_file(const std::string& path) { return kept.cluster_lock.take(path); }

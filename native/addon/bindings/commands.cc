@@ -79,10 +79,12 @@ std::vector<std::string> CommandsBinding::load(const std::vector<NativeCommand>&
   return problems;
 }
 
-void CommandsBinding::redact(int argument) { core.redact(argument); }
+void CommandsBinding::redact(int argument) {
+  if (const Call* call = core.running_call()) call->redact(argument);
+}
 
 void CommandsBinding::answer_task(uint64_t client, uint64_t task, const std::string& reply) {
-  engine.answer(client, task, reply);
+  engine.waits.answer(client, task, reply);
   reactor.poller().wake();
 }
 

@@ -82,10 +82,11 @@ uint64_t LinksBinding::convert_to_primary(int id, int db) {
 std::optional<PrimaryClient> LinksBinding::primary() {
   const Client* c = core.replication.primary;
   if (c == nullptr) return std::nullopt;
-  return PrimaryClient{
-      .id = c->id, .idle = seconds_since(c->last_interaction_s), .ahead = engine.ahead_of_primary()};
+  return PrimaryClient{.id = c->id,
+                       .idle = seconds_since(c->last_interaction_s),
+                       .ahead = engine.primary_stream.unapplied_bytes()};
 }
 
-void LinksBinding::acknowledge() { engine.acknowledge(); }
+void LinksBinding::acknowledge() { engine.primary_stream.acknowledge(); }
 
 }  // namespace kvasir::js

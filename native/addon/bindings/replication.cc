@@ -175,7 +175,7 @@ void ReplicationBinding::close_after_reply(uint64_t client) {
 
 void ReplicationBinding::close_dataset_pipe() { reactor.replica_feed().close_dataset_pipe(); }
 
-void ReplicationBinding::ping() { engine.ping_replicas(); }
+void ReplicationBinding::ping() { engine.propagator.ping_replicas(); }
 
 void ReplicationBinding::force_select() { engine.stream.forget_db(); }
 
@@ -201,10 +201,10 @@ void ReplicationBinding::unpause(const PauseReason& reason) {
   reactor.poller().wake();
 }
 
-void ReplicationBinding::reject_blocked_clients() { engine.turn_away_blocked(); }
+void ReplicationBinding::reject_blocked_clients() { engine.waits.reject_for_demotion(); }
 
 void ReplicationBinding::append(const std::vector<std::string>& argv) {
-  engine.tell_replicas(std::vector<Slice>(argv.begin(), argv.end()));
+  engine.propagator.tell_replicas(std::vector<Slice>(argv.begin(), argv.end()));
   reactor.poller().wake();
 }
 

@@ -54,12 +54,12 @@ AofLoader::Status AofLoader::read_batch() {
 }
 
 bool AofLoader::check(const Item& item) {
-  error_ = engine_->unusable(item.pending.request, item.pending.command);
+  error_ = malformed_request_error(item.pending.request, item.pending.command);
   return error_.empty();
 }
 
 AofLoader::Status AofLoader::run(uint64_t us) {
-  engine_->update_clock();
+  engine_->core.update_clock();
   const uint64_t end = mono_us() + us;
   do {
     const Status status = read_batch();
@@ -67,14 +67,14 @@ AofLoader::Status AofLoader::run(uint64_t us) {
     for (Item& item : batch_) {
       item.pending.request.argv = argv_.data() + item.argv;
       item.pending.request.argc = static_cast<uint32_t>(item.argc);
-      engine_->prepare(&item.pending, nullptr);
+      engine_->dispatcher.prepare(&item.pending, nullptr);
     }
-    for (const Item& item : batch_) engine_->prefetch_bucket(item.pending, client_.db);
-    for (const Item& item : batch_) engine_->prefetch_entry(item.pending, client_.db);
+    for (const Item& item : batch_) engine_->prefetch.bucket(item.pending, client_.db);
+    for (const Item& item : batch_) engine_->prefetch.entry(item.pending, client_.db);
     for (Item& item : batch_) {
       if (!check(item)) return Status::kBadCommand;
       const bool had_transaction = client_.transaction != nullptr;
-      engine_->replay(client_, item.pending);
+      engine_->dispatcher.replay(client_, item.pending);
       if (!had_transaction && client_.transaction != nullptr) before_multi_ = valid_up_to_;
       valid_up_to_ = item.end;
     }

@@ -151,7 +151,7 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
   ks.stats.evicted++;
   ks.modified(*pick.db, pick.key);
   ks.notify(kNotifyEvicted, "evicted", pick.key, *pick.db);
-  engine_.propagate_delete(*pick.db, pick.key, lazy);
+  engine_.propagator.record_delete(pick.db->id(), pick.key, lazy);
   return freed;
 }
 

@@ -1,6 +1,5 @@
-// Isolates the MIGRATE in flight from other requests, and commits it. See state/migrate.h.
-//
-// Expiry and eviction may remove a key in flight. Its name stays locked, and the target has its deadlines.
+#include "engine/key_migration.h"
+
 #include <algorithm>
 
 #include "commands/generic/migrate_keys.h"
@@ -64,7 +63,7 @@ bool owns_migrating_keys(const Core& core, int slot) {
 
 }  // namespace
 
-bool Engine::waits_for_migration(const Client& c, const Pending& p) const {
+bool waits_for_migration(const Core& core, const Client& c, const Pending& p) {
   bool in_source_db = c.db == core.migration->source_db;
   if (c.transaction == nullptr) return conflicts_with_migration(core, *p.command, p.request, in_source_db);
   if (p.command->fullname != "exec") return false;
@@ -75,7 +74,9 @@ bool Engine::waits_for_migration(const Client& c, const Pending& p) const {
   return false;
 }
 
-bool Engine::finish_migration() {
+bool finish_migration(Engine& engine) {
+  Core& core = engine.core;
+  CHECK(core.migration != nullptr);
   KeyMigration& migration = *core.migration;
   const int slot = core.keyspace.ref(migration.keys.front()).slot;
   if (!owns_migrating_keys(core, slot)) {
@@ -83,22 +84,19 @@ bool Engine::finish_migration() {
     migration.accepted.clear();
     migration.error = "ERR MIGRATE aborted: the role, slots or data set of this server changed";
   } else if (!migration.done || core.pauses.scope() != PauseScope::kNone ||
-             (exports.any() && exports.gated(slot))) {
+             (engine.exports.any() && engine.exports.gated(slot))) {
     // A DEL during a failover or slot handover could miss the new owner, so the keys stay locked.
     return false;
   }
   const std::vector<Slice> del = delete_migrated_keys(core.keyspace, migration);
-  if (!del.empty()) {
-    note_second();
-    append(migration.source_db, del);
-  }
+  if (!del.empty()) engine.propagator.record(migration.source_db, del);
   if (const auto it = core.clients.find(migration.client_id); it != core.clients.end()) {
     Client& c = *it->second;
-    if (!del.empty()) c.write_offset = stream.offset();
-    answer(c.id, c.task->id, std::move(migration.error));
+    if (!del.empty()) c.write_offset = engine.stream.offset();
+    engine.waits.answer(c.id, c.task->id, std::move(migration.error));
   }
   core.migration.reset();
-  if (core.waiting.any_ready() && !core.loading) serve_ready();
+  if (core.waiting.any_ready()) engine.waits.serve_ready();
   return true;
 }
 

@@ -1,8 +1,7 @@
-// Cluster mode: which requests are served here, and where the others are sent. See state/cluster_map.h.
+#include "engine/redirect.h"
+
 #include "engine/engine.h"
-#include "persist/aof_object.h"
 #include "state/command_keys.h"
-#include "state/key_access.h"
 
 namespace kvasir {
 
@@ -36,7 +35,7 @@ int slot_of(const Transaction& t) {
   return slot;
 }
 
-// What is to be known of the keys of a request to a slot that is being moved key by key.
+// The state of a request's keys in a slot that is being moved key by key.
 struct MovingKeys {
   bool present = false, missing = false, several = false;
   bool unstable = false;  // it reaches into another database, where keys may be gone or still to come
@@ -95,48 +94,22 @@ constexpr const char* kUnstable = "TRYAGAIN Multiple keys request during rehashi
 
 }  // namespace
 
-int Engine::slot_of_command(std::span<const Slice> argv) const {
-  const Command* command = core.table.find(argv[0]);
+int slot_of_command(const CommandTable& table, std::span<const Slice> argv) {
+  const Command* command = table.find(argv[0]);
   if (command != nullptr && command->is_container && argv.size() > 1) {
     command = CommandTable::find_sub(command, argv[1]);
   }
   return command == nullptr ? kNoSlot : std::max(slot_of(*command, argv), kNoSlot);
 }
 
-void Engine::hand_over_keys(int db, std::span<const Slice> argv) {
-  const Command* command = core.table.find(argv[0]);
-  if (command == nullptr || command->single_key()) return;
-  std::vector<KeyAccess> keys;
-  find_keys(*command, argv, &keys);
-  for (const KeyAccess& key : keys)
-    core.keyspace.changing(core.keyspace.db(db), argv[static_cast<size_t>(key.at)]);
-}
-
-int Engine::slot_of_request(const Client& c, const Pending& p) {
+int slot_of_request(const Client& c, const Pending& p) {
   const Command& cmd = *p.command;
   if (cmd.fullname == "exec" && c.transaction != nullptr) return slot_of(*c.transaction);
   return p.hash != 0 && cmd.single_key() ? p.slot : slot_of(cmd, arguments(p.request));
 }
 
-void Engine::count_request(const Command& command, uint64_t wire_bytes) {
-  // MULTI had no slot when it came.
-  constexpr uint64_t kMulti = sizeof "*1\r\n$5\r\nmulti\r\n" - 1;
-  const uint64_t multi = command.fullname == "exec" ? kMulti : 0;
-  core.slot_stats.add(core.slot_stats.slot, {.bytes_in = wire_bytes + multi});
-}
-
-void Engine::count_replicated(uint64_t bytes, int db) {
-  if (stream.database() != db) {
-    // A SELECT belongs to no slot.
-    std::string select;
-    AofCommands commands(&select);
-    aof_write_select(commands, stream.database());
-    bytes -= std::min<uint64_t>(bytes, select.size());
-  }
-  core.slot_stats.add(core.slot_stats.slot, {.bytes_out = bytes * core.replication.replicas().size()});
-}
-
-std::string Engine::redirect_error(const Client& c, const Pending& p) const {
+std::string redirect_error(Engine& engine, const Client& c, const Pending& p) {
+  Core& core = engine.core;
   const Command& cmd = *p.command;
   const ClusterMap& map = core.cluster;
   const Transaction* run = cmd.fullname == "exec" ? c.transaction.get() : nullptr;
@@ -147,7 +120,7 @@ std::string Engine::redirect_error(const Client& c, const Pending& p) const {
   if (owner == ClusterMap::kNobody) return kUnbound;
 
   const uint64_t own =
-      cmd.program == Program::kNone ? cmd.flags : scripts.command_flags(cmd, arguments(p.request));
+      cmd.program == Program::kNone ? cmd.flags : engine.scripts.command_flags(cmd, arguments(p.request));
   const uint64_t flags = own | (run != nullptr ? run->command_flags : 0);
   const bool writes = (flags & kCmdWrite) != 0;
   const bool sharded = (flags & kCmdPubsub) != 0;  // other pub/sub has no keys
@@ -156,8 +129,7 @@ std::string Engine::redirect_error(const Client& c, const Pending& p) const {
   const bool importing = moves_here && !migrating && map.importing(slot);
   MovingKeys keys;
   if (migrating || importing) {
-    MovingKeysOf moving(const_cast<Core&>(core), c.db,
-                        !sharded && (c.transaction == nullptr || run != nullptr));
+    MovingKeysOf moving(core, c.db, !sharded && (c.transaction == nullptr || run != nullptr));
     if (run != nullptr) {
       for (const Transaction::Queued& q : run->queue) moving.add(*q.command, arguments(q.request.view()));
     } else {
@@ -185,25 +157,8 @@ std::string Engine::redirect_error(const Client& c, const Pending& p) const {
   return to_node("MOVED", slot, map.endpoints(owner), c);
 }
 
-bool Engine::redirect_slow(Client& c, const Pending& p) {
-  const std::string where = redirect_error(c, p);
-  if (where.empty()) return false;
-  refer(c, p.command, where);
-  return true;
-}
-
-void Engine::refer(Client& c, Command* cmd, const std::string& error) {
-  // EXEC, too, is told where to go, and not that it failed.
-  const bool ends = c.transaction != nullptr && cmd->fullname == "exec";
-  if (ends) {
-    core.watched.unwatch(&c);
-    c.transaction.reset();
-  }
-  reject(c, ends ? nullptr : cmd, error);
-  if (ends) cmd->rejected++;
-}
-
-void Engine::cluster_changed(ClusterMap::State state) {
+void apply_cluster_state(Engine& engine, ClusterMap::State state) {
+  Core& core = engine.core;
   if (core.slot_stats.on()) {
     // By endpoints: nodes have other numbers now.
     const auto owner = [](const ClusterMap::State& s, size_t slot) {
@@ -217,7 +172,7 @@ void Engine::cluster_changed(ClusterMap::State state) {
   }
   core.cluster.set(std::move(state));
   const ClusterMap& map = core.cluster;
-  // Those who wait for keys of slots that are served elsewhere now would wait in vain.
+  // A wait for a key that is served elsewhere now could never end.
   std::vector<std::pair<Client*, std::string>> away;
   for (const auto& [id, c] : core.clients) {
     if (c->blocked != Blocked::kKeys || c->waits->places.empty()) continue;
@@ -234,10 +189,10 @@ void Engine::cluster_changed(ClusterMap::State state) {
     away.emplace_back(
         c, owner == ClusterMap::kNobody ? kUnbound : to_node("MOVED", slot, map.endpoints(owner), *c));
   }
-  for (const auto& [c, error] : away) turn_away(*c, error);
+  for (const auto& [c, error] : away) engine.waits.reject(*c, error);
   core.pubsub.leave_shard_channels(
       [&](Slice channel) { return !map.in_shard(static_cast<int>(key_slot(channel))); });
-  sweeper.finish([&](int slot) { return map.owner(slot) == map.state().myself; });
+  engine.sweeper.finish([&](int slot) { return map.owner(slot) == map.state().myself; });
 }
 
 }  // namespace kvasir

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/engine.h"
+#include "engine/redirect.h"
 #include "state/acl.h"
 
 namespace kvasir {
@@ -114,10 +115,10 @@ uint64_t Scripts::command_flags(const Command& command, std::span<const Slice> a
 
 // What a program that declares itself, or runs inside a transaction, is told before it begins. The engine has
 // looked at the same for requests of clients, by command_flags().
-std::string Scripts::not_now(const Client& c) const {
+std::string Scripts::not_now(const Execution& execution) const {
   const Core& core = engine_.core;
   const bool silent = (flags_ & kProgramSilent) != 0;
-  const bool obeying = core.loading || c.client_class() == ClientClass::kPrimary;
+  const bool obeying = execution.is_replay();
   if (!silent && (flags_ & kProgramNoCluster) != 0 && core.keyspace.clustered()) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
@@ -134,7 +135,7 @@ std::string Scripts::not_now(const Client& c) const {
       return "READONLY Can not run script with write flag on readonly replica";
     }
   }
-  if (out_of_memory_ && !obeying && (flags_ & (kProgramAllowOom | kProgramNoWrites)) == 0) {
+  if (execution.out_of_memory && !obeying && (flags_ & (kProgramAllowOom | kProgramNoWrites)) == 0) {
     return "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
   }
   return {};
@@ -143,7 +144,7 @@ std::string Scripts::not_now(const Client& c) const {
 std::optional<ProgramCall> Scripts::begin(const Call& call) {
   Core& core = engine_.core;
   // Monitors see the call before what it brings about.
-  if (core.monitors.any() && !core.loading) core.monitors.feed(call.client, call.argv, core.redacted_args);
+  if (core.monitors.any() && !core.loading) core.monitors.feed(call.client, call.argv, call.redacted_args);
   const bool by_name = call.command.program != Program::kSource;
   const DeclaredProgram* program = by_name ? find(call.command, call.argv[1]) : nullptr;
   const bool is_function = call.command.program == Program::kFunction;
@@ -164,16 +165,14 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   if (by_name && program == nullptr) return refuse(call, "NOSCRIPT No matching script.");
   flags_ = by_name ? program->flags : flags_of(call.command, call.argv);
   read_only_ = (call.command.flags & kCmdReadonly) != 0;
-  out_of_memory_ = engine_.out_of_memory();
-  const std::string error = not_now(call.client);
+  const std::string error = not_now(call.execution);
   if (!error.empty()) return refuse(call, error);
   if ((flags_ & kProgramSilent) == 0 && (flags_ & kProgramNoWrites) != 0) read_only_ = true;
-  caller_ = &call.client;
+  execution_ = &call.execution;
   argv_ = call.argv;
   // What is propagated are its commands.
   call.propagation().suppress();
   written_ = false;
-  to_ = kToAll;
   if (runner_ == nullptr) runner_ = std::make_unique<Runner>();
   Client& c = runner_->client;
   c.db = call.client.db;
@@ -184,19 +183,21 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   c.flags.asking = call.client.flags.asking;
   c.flags.no_touch = call.client.flags.no_touch;
   c.flags.import_source = call.client.flags.import_source;
-  slot_ = core.keyspace.clustered() ? engine_.slot_of_command(call.argv) : -1;
+  slot_ = core.keyspace.clustered() ? slot_of_command(core.table, call.argv) : -1;
   return ProgramCall{
       .number = by_name ? program->number : -1, .keys = static_cast<uint32_t>(keys), .text = text};
 }
 
-void Scripts::end() { caller_ = nullptr; }
+void Scripts::end() {
+  CHECK(running());
+  std::exchange(execution_, nullptr)->targets = kToAll;
+}
 
 std::string Scripts::redirect_error(const Pending& p) {
   const Core& core = engine_.core;
-  if (!core.keyspace.clustered() || core.loading || caller_->client_class() == ClientClass::kPrimary)
-    return {};
-  if (!engine_.redirect_error(runner_->client, p).empty()) return kNonLocal;
-  const int slot = Engine::slot_of_request(runner_->client, p);
+  if (!core.keyspace.clustered() || execution_->is_replay()) return {};
+  if (!kvasir::redirect_error(engine_, runner_->client, p).empty()) return kNonLocal;
+  const int slot = slot_of_request(runner_->client, p);
   if (slot < 0) return {};
   if ((flags_ & (kProgramSilent | kProgramAllowCrossSlot)) == 0 && slot_ >= 0 && slot_ != slot)
     return kOtherSlot;
@@ -214,23 +215,22 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
   if (cmd == nullptr || (cmd->is_container && argv.size() > 1)) {
     return "ERR Unknown command called from script";
   }
-  const int argc = static_cast<int>(argv.size());
-  if ((cmd->arity > 0 && argc != cmd->arity) || argc < -cmd->arity) {
+  if (!cmd->accepts(argv.size())) {
     return "ERR Wrong number of args calling command from script";
   }
   if ((cmd->flags & kCmdNoscript) != 0 && !allow_all_commands) {
     return "ERR This Valkey command is not allowed from script";
   }
-  const bool obeying = core.loading || caller_->client_class() == ClientClass::kPrimary;
+  const bool obeying = execution_->is_replay();
   if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !obeying &&
       (cmd->flags & kCmdStale) == 0) {
     return "ERR Can not execute the command on a stale replica";
   }
-  if (!obeying && caller_->user != nullptr && caller_->user->restricted) [[unlikely]] {
+  if (!obeying && execution_->client.user != nullptr && execution_->client.user->restricted) [[unlikely]] {
     Core& mutable_core = engine_.core;
-    const AclVerdict verdict = check_acl(core, caller_->user, *cmd, argv, runner_->client.db);
+    const AclVerdict verdict = check_acl(core, execution_->client.user, *cmd, argv, runner_->client.db);
     if (!verdict.allowed()) {
-      return kDenied + acl_denied(mutable_core, *caller_, *cmd, argv, verdict, AclContext::kScript);
+      return kDenied + acl_denied(mutable_core, execution_->client, *cmd, argv, verdict, AclContext::kScript);
     }
   }
   if (read_only_ && (cmd->flags & (kCmdWrite | kCmdMayReplicate)) != 0) return kReadOnly;
@@ -239,11 +239,11 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
       return "READONLY You can't write against a read only replica.";
     }
     // What it has begun it may end.
-    if (!written_ && engine_.disk_failed()) return engine_.disk_error();
+    if (!written_ && engine_.admission.disk_failed()) return engine_.admission.disk_error();
     if (!written_ && !core.enough_good_replicas()) return "NOREPLICAS Not enough good replicas to write.";
   }
   // Half of its work is worse than a little more memory.
-  if (out_of_memory_ && !written_ && !obeying && (cmd->flags & kCmdDenyoom) != 0 &&
+  if (execution_->out_of_memory && !written_ && !obeying && (cmd->flags & kCmdDenyoom) != 0 &&
       (flags_ & kProgramAllowOom) == 0) {
     return "OOM command not allowed when used memory > 'maxmemory'.";
   }
@@ -254,17 +254,18 @@ std::optional<bool> Scripts::may_run(std::span<const Slice> argv) const {
   const Command* cmd = engine_.core.table.find(argv[0]);
   if (cmd != nullptr && cmd->is_container && argv.size() > 1) cmd = CommandTable::find_sub(cmd, argv[1]);
   if (cmd == nullptr) return {};
-  return check_acl(engine_.core, caller_->user, *cmd, argv, runner_->client.db).allowed();
+  return check_acl(engine_.core, execution_->client.user, *cmd, argv, runner_->client.db).allowed();
 }
 
 Slice Scripts::call(std::span<const Slice> argv) {
+  CHECK(running() && engine_.core.execution == execution_);
   Client& c = runner_->client;
   c.out.clear();
   runner_->replies.reset();
   Pending p;
   p.request.argv = const_cast<Slice*>(argv.data());
   p.request.argc = static_cast<uint32_t>(argv.size());
-  engine_.prepare(&p, nullptr);
+  engine_.dispatcher.prepare(&p, nullptr);
   const std::string error = refusal(p, argv);
   if (!error.empty()) {
     if (p.command != nullptr) p.command->rejected++;
@@ -276,15 +277,15 @@ Slice Scripts::call(std::span<const Slice> argv) {
     } else {
       c.reply.error(error);
     }
-    engine_.count_errors(c, nullptr);
+    engine_.stats.count_errors(c, nullptr);
   } else {
     if ((p.command->flags & kCmdWrite) != 0) written_ = true;
     // WAIT is about what the caller has written.
-    c.write_offset = caller_->write_offset;
+    c.write_offset = execution_->client.write_offset;
     // The script's own time since its last command is not this command's.
-    engine_.last_ticks_ = ticks();
-    engine_.run_nested(c, p);
-    caller_->commands++;
+    engine_.core.last_ticks = ticks();
+    engine_.dispatcher.run_nested(c, p);
+    execution_->client.commands++;
   }
   iovec parts[2];
   const int n = c.out.peek(parts, 2);

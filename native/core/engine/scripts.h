@@ -35,9 +35,6 @@ enum ProgramFlag : uint32_t {
   kProgramText = 1 << 6,
 };
 
-// Who gets the changes that a program makes; the numbers are those of its API (server.set_repl).
-enum ReplicateTo : uint8_t { kToNobody = 0, kToAof = 1, kToReplicas = 2, kToAll = 3 };
-
 // A program that the control plane keeps, under a number of its own.
 struct DeclaredProgram {
   int32_t number = -1;
@@ -78,8 +75,8 @@ class Scripts {
   // The running command calls a program. Nothing: it may not run, and the client has been told why.
   std::optional<ProgramCall> begin(const Call& call);
   void end();
-  [[nodiscard]] bool running() const { return caller_ != nullptr; }
-  [[nodiscard]] const Client* caller() const { return caller_; }
+  [[nodiscard]] bool running() const { return execution_ != nullptr; }
+  [[nodiscard]] const Client* caller() const { return running() ? &execution_->client : nullptr; }
   // The command that called the program. Precondition: running().
   [[nodiscard]] std::span<const Slice> called_by() const { return argv_; }
 
@@ -90,8 +87,10 @@ class Scripts {
   [[nodiscard]] std::optional<bool> may_run(std::span<const Slice> argv) const;
   // The protocol of replies, 2 or 3.
   void speak(uint8_t resp) { runner_->client.reply.resp = resp; }
-  void replicate_to(uint8_t whom) { to_ = whom; }
-  [[nodiscard]] uint8_t replicates_to() const { return running() ? to_ : static_cast<uint8_t>(kToAll); }
+  // The targets (ReplicateTo) of its effects from now on.
+  void replicate_to(uint8_t targets) {
+    if (running()) execution_->targets = targets;
+  }
   // It has changed something, so that it cannot be stopped without leaving half of its work.
   [[nodiscard]] bool has_written() const { return written_; }
   // DEBUG SET-DISABLE-DENY-SCRIPTS: commands that are not for scripts are.
@@ -100,7 +99,7 @@ class Scripts {
  private:
   [[nodiscard]] const DeclaredProgram* find(const Command& command, Slice name) const;
   [[nodiscard]] uint32_t flags_of(const Command& command, std::span<const Slice> argv) const;
-  [[nodiscard]] std::string not_now(const Client& c) const;
+  [[nodiscard]] std::string not_now(const Execution& execution) const;
   [[nodiscard]] std::string refusal(const Pending& p, std::span<const Slice> argv);
   [[nodiscard]] std::string redirect_error(const Pending& p);
 
@@ -113,13 +112,11 @@ class Scripts {
 
   Engine& engine_;
   std::unique_ptr<Runner> runner_;
-  Client* caller_ = nullptr;
+  Execution* execution_ = nullptr;  // of the running script
   std::span<const Slice> argv_;
   uint32_t flags_ = kProgramSilent;
-  uint8_t to_ = kToAll;
   bool read_only_ = false;
   bool written_ = false;
-  bool out_of_memory_ = false;
   int slot_ = -1;  // of the keys that it has used
 };
 

@@ -9,6 +9,7 @@
 #include "engine/export_snapshot.h"
 #include "persist/aof_object.h"
 #include "state/events.h"
+#include "state/key_access.h"
 
 namespace kvasir {
 
@@ -23,6 +24,16 @@ constexpr uint64_t kShareOfRoom = 64;
 constexpr std::string_view kPlaceWord = "kvasir-at";  // src/cluster/migration/job.ts, PLACE
 
 uint64_t free_below(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
+
+// Makes the walks deliver the keys of a command, which an export's target needs before the command.
+void hand_over_keys(Core& core, int db, std::span<const Slice> argv) {
+  const Command* command = core.table.find(argv[0]);
+  if (command == nullptr || command->single_key()) return;
+  std::vector<KeyAccess> keys;
+  find_keys(*command, argv, &keys);
+  for (const KeyAccess& key : keys)
+    core.keyspace.changing(core.keyspace.db(db), argv[static_cast<size_t>(key.at)]);
+}
 
 }  // namespace
 
@@ -258,7 +269,7 @@ void SlotExports::changed(int db, int slot, std::span<const Slice> argv) {
     if (job->client == nullptr || !job->slots.test(static_cast<size_t>(slot))) continue;
     // What the command has changed the walk has handed over before; what it has only read may be missing
     // there.
-    if (job->walk != nullptr) engine_.hand_over_keys(db, argv);
+    if (job->walk != nullptr) hand_over_keys(engine_.core, db, argv);
     std::string& bytes = job->piece();
     const size_t before = bytes.size();
     AofCommands out(&bytes);

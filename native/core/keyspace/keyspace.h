@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "keyspace/access_context.h"
 #include "keyspace/database.h"
 #include "keyspace/snapshot.h"
 
@@ -85,7 +86,7 @@ enum class Expiry : uint8_t {
   kDeleted,  // was due and is gone
 };
 
-class Keyspace {
+class Keyspace : public AccessContext {
  public:
   Keyspace(int databases, bool clustered, Signals* signals);
   ~Keyspace();
@@ -100,8 +101,7 @@ class Keyspace {
     return {key, hash_bytes(key), clustered_ ? static_cast<int>(key_slot(key)) : 0};
   }
 
-  // --- the clock of the running command: expiry is judged by one time for a whole command ---
-  int64_t now_ms = 0;
+  AccessContext& access() { return *this; }
 
   // --- lookups ---
   // kNoExpire: a key past its deadline is treated as absent, but stays.
@@ -303,15 +303,11 @@ class Keyspace {
   bool lfu = false;        // maxmemory-policy is an LFU one
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;
-  bool no_touch = false;    // the running command's client has CLIENT NO-TOUCH on
   bool loading = false;     // nothing expires while a file is loaded
   bool is_replica = false;  // deadlines are the primary's to enforce
   bool replica_read_only = true;
   bool expire_paused = false;  // CLIENT PAUSE, failover
   bool import_mode = false;    // deadlines are the import source's to enforce (import-mode)
-  // The running command comes from a client that we obey (our primary, the import source): no key is past its
-  // deadline.
-  bool ignore_expiry = false;
   bool lazyfree_expire = true, lazyfree_server_del = true;
   bool time_expiry = false;  // the latency monitor is on
   uint32_t interest_notify = 0;

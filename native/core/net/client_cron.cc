@@ -32,7 +32,7 @@ void ClientCron::run(int64_t hz) {
     if (core.mono_s - c.last_interaction_s > 1 || c.query_free() > kMaxLentQueryRoom) io_threads_.recall(c);
     adjust_buffers(core, c);
     core.client_memory.update(c);
-    engine_->enforce_output_limit(c);
+    engine_->client_limits.enforce_output_limit(c);
   }
 }
 

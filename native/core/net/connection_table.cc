@@ -184,7 +184,7 @@ void ConnectionTable::free_closed() {
 void ConnectionTable::measure_touched() {
   Core& core = engine_->core;
   for (Connection* c : touched_) {
-    if (!c->closing && c != core.executing) core.client_memory.update(*c);
+    if (!c->closing && c != core.executing()) core.client_memory.update(*c);
   }
 }
 
@@ -194,7 +194,7 @@ void ConnectionTable::limit_client_memory() {
     if (!c->closing) engine_->core.client_memory.update(*c);
   }
   touched_.clear();
-  engine_->evict_clients();
+  engine_->client_limits.evict_clients();
 }
 
 }  // namespace kvasir

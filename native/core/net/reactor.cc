@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "engine/key_migration.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -57,7 +58,7 @@ void Reactor::on_ready(Connection& c, bool readable, bool writable, bool ended) 
 
 void Reactor::on_output(Connection& c) {
   writer_.queue_flush(c);
-  engine_->client_changed(c);
+  engine_->client_limits.client_changed(c);
 }
 
 void Reactor::on_close(Connection& c) {
@@ -67,7 +68,7 @@ void Reactor::on_close(Connection& c) {
 
 void Reactor::turn() {
   turn_.running = true;
-  engine_->update_clock();
+  engine_->core.update_clock();
   io_threads_.apply_settings();
   reader_.receive();
   links_.run();
@@ -89,13 +90,13 @@ void Reactor::turn() {
 }
 
 void Reactor::resume_waiting_clients() {
-  if (engine_->pause_loosened()) runner_.resume_postponed();
+  if (engine_->admission.pause_loosened()) runner_.resume_postponed();
   if (engine_->core.migration != nullptr && !turn_.halted) {
     if (migrate_links_.run()) poller_->wake();
-    if (engine_->finish_migration()) runner_.resume_postponed();
+    if (finish_migration(*engine_)) runner_.resume_postponed();
   }
-  engine_->end_overdue_waits();
-  if (engine_->has_answers()) engine_->run_answered();
+  engine_->waits.end_overdue();
+  if (engine_->waits.has_answers()) engine_->waits.run_answered();
 }
 
 // Hands the executed writes to the AOF and the replicas. Returns false if no reply may be sent.
@@ -104,7 +105,7 @@ bool Reactor::commit() {
   engine_->commands_done();
   if (engine_->aof.active() && !persist()) return false;
   // Uses this turn's ACKs and fsync.
-  if (!core.replication.waiting().empty()) engine_->serve_waiting_for_replicas();
+  if (!core.replication.waiting().empty()) engine_->waits.serve_waiting_for_replicas();
   if (!core.replication.replicas().empty()) replica_feed_.queue_flushes();
   return true;
 }
@@ -113,7 +114,7 @@ bool Reactor::commit() {
 bool Reactor::persist() {
   Core& core = engine_->core;
   const uint64_t before = mono_us();
-  const bool safe = engine_->persist();
+  const bool safe = engine_->propagator.persist();
   core.counters.eventloop_persist_us += mono_us() - before;
   if (safe) return true;
   drop_connections();
@@ -145,7 +146,7 @@ void Reactor::finish_turn() {
     for (Connection* c : connections_.touched()) io_threads_.place(*c);
   }
   release_turn_memory();
-  const bool more = engine_->between_turns();
+  const bool more = engine_->background.between_turns();
   // Output of background work is sent now. In the next turn, invalidations of evicted keys would count as
   // used memory and cause more evictions.
   if (engine_->wants_turn() || writer_.has_queued()) {
@@ -159,7 +160,7 @@ void Reactor::finish_turn() {
   const bool poll = stats_.active() && !io_threads_.active();
   poller_->allow_busy_poll(poll ? static_cast<uint32_t>(engine_->core.settings.busy_poll_us) : 0);
   stats_.end_turn();
-  if (engine_->pause_loosened()) runner_.resume_postponed();
+  if (engine_->admission.pause_loosened()) runner_.resume_postponed();
   if (cron_due()) run_cron();
   wake_for_deadlines();
   io_threads_.submit();
@@ -168,8 +169,9 @@ void Reactor::finish_turn() {
 void Reactor::serve_while_busy() {
   // Files are loaded between turns and may contain scripts.
   const bool between_turns = !std::exchange(turn_.running, true);
-  auto* busy = const_cast<Connection*>(dynamic_cast<const Connection*>(engine_->core.pushes.current()));
-  const Engine::Aside aside(engine_);
+  Execution* const execution = engine_->core.execution;
+  auto* busy = execution == nullptr ? nullptr : dynamic_cast<Connection*>(&execution->client);
+  const SuspendedExecution suspended(&engine_->core);
   const ReplyArena::Mark replies = replies_.mark(), shared = replies_.shared().mark();
   io_threads_.recall_all();
   runner_.run_remaining_except(busy);
@@ -243,10 +245,10 @@ void Reactor::run_cron() {
   cron_timer_set_ = false;
   listeners_.resume();
   if (core.debug.cron_paused) return;
-  engine_->cron(cron_hz_);
+  engine_->background.cron(cron_hz_);
   engine_->load.cron(core.counters, cron_hz_);
   core.client_peaks.advance(core.mono_s);
-  if (engine_->pause_loosened()) runner_.resume_postponed();
+  if (engine_->admission.pause_loosened()) runner_.resume_postponed();
   io_threads_.cron();
   client_cron_.run(cron_hz_);
   mem_upkeep(began);
@@ -257,7 +259,7 @@ void Reactor::run_cron() {
   }
   if (core.tracking.clients() > 0) core.tracking.limit_keys();
   // The cron may have started background work.
-  if (!engine_->at_rest()) poller_->wake();
+  if (!engine_->background.at_rest()) poller_->wake();
   // Writes the deletions of expired keys and runs a due fsync.
   if (engine_->aof.active()) persist();
   stats_.count_cron(mono_us() - began);

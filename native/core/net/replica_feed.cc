@@ -30,7 +30,7 @@ void ReplicaFeed::queue_flushes() {
     if (client.replica->streams()) {
       writer_->queue_flush(static_cast<Connection&>(client));
     } else {
-      engine_->enforce_output_limit(client);
+      engine_->client_limits.enforce_output_limit(client);
     }
   }
 }

@@ -31,7 +31,7 @@ void ReplyWriter::flush_and_settle(Connection& c) {
     events_.watch(c);
   }
   c.out.settle();
-  engine_->enforce_output_limit(c);
+  engine_->client_limits.enforce_output_limit(c);
 }
 
 // `n` is the result of sendmsg(). Returns false if the socket takes no more for now.

@@ -225,7 +225,7 @@ void RequestReader::read_shaped(Connection& c) {
   switch (c.parser.adopt(p, shape, value.get(), got, limits, &args_, &item.pending.request)) {
     case RequestParser::Adopted::kRequest:
       static_cast<void>(value.take());
-      engine_->prepare(&item.pending, c.last_command);
+      engine_->dispatcher.prepare(&item.pending, c.last_command);
       queue_.push_back(item);
       c.turn_requests++;
       if (more > 0) {
@@ -285,7 +285,7 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
       if (r == ParseResult::kMore) break;
       continue;
     }
-    engine_->prepare(&item.pending, c.last_parsed);
+    engine_->dispatcher.prepare(&item.pending, c.last_parsed);
     c.last_parsed = item.pending.command;
     c.turn_requests++;
     // Shapes are not guessed for pipelines.
@@ -323,7 +323,7 @@ void RequestReader::parse_rest(Connection& c) {
       if (r == ParseResult::kMore) break;
       continue;
     }
-    engine_->prepare(&item.pending, hint);
+    engine_->dispatcher.prepare(&item.pending, hint);
     hint = item.pending.command;
     c.turn_requests++;
     if (c.parser.pending().size == 0 && c.turn_requests == 1 && item.pending.request.bufs != nullptr) {
@@ -359,7 +359,7 @@ Pending RequestReader::take_saved(Connection& c) {
   SavedRequest saved = std::move(c.saved.front());
   c.saved.pop_front();
   p.request = saved.restore(&args_);
-  engine_->prepare(&p, nullptr);
+  engine_->dispatcher.prepare(&p, nullptr);
   return p;
 }
 

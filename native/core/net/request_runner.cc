@@ -60,9 +60,9 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
       prefetch_buckets(end + batch, end + 2 * batch);
       prefetch_entries(end, end + batch);
       for (size_t j = i; j < end; j++) {
-        engine_->prefetch_value(&running_[j].pending, running_[j].connection->db);
+        engine_->prefetch.add_value(&running_[j].pending, running_[j].connection->db);
       }
-      engine_->run_prefetch();
+      engine_->prefetch.run_values();
     }
     for (size_t j = i; j < end; j++) {
       if (prefetching && j + kBytesLookahead < running_.size()) prefetch_bytes(running_[j + kBytesLookahead]);
@@ -77,7 +77,7 @@ void RequestRunner::prefetch_buckets(size_t from, size_t end) {
   end = std::min(end, running_.size());
   for (; from < end; from++) {
     const QueuedRequest& item = running_[from];
-    engine_->prefetch_bucket(item.pending, item.connection->db);
+    engine_->prefetch.bucket(item.pending, item.connection->db);
     if (item.from_io_thread)
       prefetch_range(item.pending.request.argv, item.pending.request.argc * sizeof(Slice));
   }
@@ -92,7 +92,7 @@ void RequestRunner::prefetch_entries(size_t from, size_t end) {
   for (; from < end; from++) {
     const Pending& p = running_[from].pending;
     entries += p.hash != 0 ? 1 : 0;
-    engine_->prefetch_entry(p, running_[from].connection->db);
+    engine_->prefetch.entry(p, running_[from].connection->db);
   }
   n.prefetch_entries += entries;
 }
@@ -156,7 +156,7 @@ void RequestRunner::execute(Connection& c, Pending& p) {
     postpone(c, p);
     return;
   }
-  switch (engine_->execute(c, p)) {
+  switch (engine_->dispatcher.execute(c, p)) {
     case Executed::kPostponed:
       postpone(c, p);
       return;
@@ -176,10 +176,10 @@ void RequestRunner::finish_request(Connection& c, Pending& p) {
   if (c.flags.replica && !c.flags.monitor && !c.out.empty()) [[unlikely]]
     replica_feed_.close_if_replied(c);
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
-  engine_->client_changed(c);
+  engine_->client_limits.client_changed(c);
   // A pipeline must not pile up replies beyond the limit before the turn's end.
   if ((c.out.bytes() > Client::kExemptOutput || engine_->core.settings.enforce_reply_list) &&
-      engine_->enforce_output_limit(c)) {
+      engine_->client_limits.enforce_output_limit(c)) {
     return;
   }
   if (c.has_rest) {
@@ -191,7 +191,7 @@ void RequestRunner::finish_request(Connection& c, Pending& p) {
 void RequestRunner::report_protocol_error(Connection& c) {
   Core& core = engine_->core;
   c.reply.error(parse_error_reply(c.parser.error(), c.parser.got()));
-  engine_->count_errors(c, nullptr);
+  engine_->stats.count_errors(c, nullptr);
   const LogLevel level = c.flags.primary ? LogLevel::kWarning : LogLevel::kVerbose;
   if (!core.logs(level)) {
     // Nothing to format.
@@ -242,7 +242,7 @@ void RequestRunner::block(Connection& c, Pending& p) {
 
 void RequestRunner::run_saved(Connection& c, Pending& p) {
   if (begin_request(c, p)) {
-    switch (engine_->execute(c, p)) {
+    switch (engine_->dispatcher.execute(c, p)) {
       case Executed::kBlocked:
         block(c, p);
         return;

@@ -36,6 +36,13 @@ enum class Blocked : uint8_t {
   kReplicas,   // waits for replicas, or for our own disk (replication.h)
 };
 
+// What a blocked command keeps when it runs again.
+struct ResumedWait {
+  int64_t deadline_ms;
+  uint64_t order;   // its place among the clients that wait for the same key
+  uint64_t run_ns;  // time spent in the command so far
+};
+
 struct ClientFlags {
   bool authenticated : 1;
   bool ever_authenticated : 1;
@@ -56,7 +63,6 @@ struct ClientFlags {
   bool used_transactions : 1;
   // Inside EXEC or a script: a command that would block answers as if its time was over.
   bool no_blocking : 1;
-  bool rerunning : 1;  // runs again the command that it was blocked in
   bool monitor : 1;
   bool pubsub : 1;
   bool replica : 1;  // receives our replication log
@@ -83,6 +89,7 @@ struct Client {
   Blocked blocked = Blocked::kNo;
   User* user = nullptr;
   const Command* last_command = nullptr;
+  const ResumedWait* resumed = nullptr;  // while the command in which it was blocked runs again
 
   // --- accounting (CLIENT LIST, INFO) ---
   int64_t created_ms = 0;

@@ -112,6 +112,10 @@ struct alignas(64) Command {
   Command* parent = nullptr;
   std::unordered_map<std::string, Command*> subcommands;  // by lower-case name
 
+  // Whether it takes this many arguments, its name included.
+  [[nodiscard]] bool accepts(size_t argc) const {
+    return arity > 0 ? argc == static_cast<size_t>(arity) : argc >= static_cast<size_t>(-arity);
+  }
   // Its first key is its only one, always.
   [[nodiscard]] bool single_key() const {
     return first_key > 0 && last_key == first_key && (flags & kCmdMovableKeys) == 0;

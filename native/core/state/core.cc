@@ -40,59 +40,17 @@ size_t Client::transaction_memory() const {
   return n;
 }
 
-BlockedOnKeys& Call::block(Type type, std::vector<std::string> keys, int64_t deadline_ms,
-                           bool unblock_on_gone) const {
-  auto what = std::make_unique<BlockedOnKeys>();
-  what->type = type;
-  what->unblock_on_gone = unblock_on_gone;
-  what->deadline_ms = client.flags.rerunning ? core.rerun_deadline_ms : deadline_ms;
-  what->order = client.flags.rerunning ? core.rerun_order : 0;
-  core.waiting.block(&client, client.db, std::move(keys), std::move(what));
-  client.blocked = Blocked::kKeys;
-  core.keyspace.interest_ready = true;
-  return *client.waits;
-}
-
-void Call::start_task() const {
-  client.task = std::make_unique<Task>();
-  client.task->id = ++core.last_task_id;
-  client.blocked = Blocked::kTask;
-}
-
-Propagation::Item Propagation::item(std::span<const Slice> argv) {
-  Item item;
-  for (const Slice& s : argv) {
-    item.bytes.append(s.data, s.size);
-    item.sizes.push_back(static_cast<uint32_t>(s.size));
-  }
-  return item;
-}
-
-void Propagation::rewrite(std::span<const Slice> argv) {
-  if (rewritten_) {
-    items_[0] = item(argv);
-  } else {
-    items_.insert(items_.begin(), item(argv));
-    rewritten_ = true;
-  }
-}
-
-void Propagation::rewrite(std::initializer_list<Slice> argv) {
-  rewrite(std::span<const Slice>(argv.begin(), argv.size()));
-}
-
-void Propagation::also(std::span<const Slice> argv) { items_.push_back(item(argv)); }
-
-void Propagation::also(std::initializer_list<Slice> argv) {
-  also(std::span<const Slice>(argv.begin(), argv.size()));
-}
-
-void Propagation::before(int db, std::initializer_list<Slice> argv) {
-  before(db, std::span(argv.begin(), argv.size()));
-}
-void Propagation::before(int db, std::span<const Slice> argv) {
-  before_.push_back(item(argv));
-  before_.back().db = db;
+void Core::update_clock() {
+  wall_us = kvasir::wall_us();
+  wall_ms = wall_us / 1000;
+  wall_s = wall_ms / 1000;
+  mono_us = kvasir::mono_us();
+  mono_ms = static_cast<int64_t>(mono_us / 1000);
+  mono_s = mono_ms / 1000;
+  if (execution == nullptr) keyspace.now_ms = wall_ms;
+  keyspace.lru_clock = static_cast<uint32_t>(mono_s) & 0xffffff;
+  keyspace.lfu_clock = static_cast<uint32_t>(mono_s / 60);
+  last_ticks = ticks();
 }
 
 void Core::log(LogLevel level, const char* format, ...) {

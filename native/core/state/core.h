@@ -1,8 +1,5 @@
-// The state of one server's data plane and the context in which a command runs.
-//
-// Core holds what commands work on: the keyspace, the clients, the settings and the counters. Call is one
-// execution of one command. What commands need from above (the engine, the reactor, JavaScript) they reach
-// through Hooks.
+// The state of one server's data plane: the keyspace, the clients, the settings and the counters. Commands
+// reach the layers above (the engine, the reactor, JavaScript) through Hooks and Executor.
 #pragma once
 
 #include <algorithm>
@@ -13,8 +10,10 @@
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/collation.h"
 #include "base/log_level.h"
@@ -29,6 +28,7 @@
 #include "state/cluster_map.h"
 #include "state/command.h"
 #include "state/error_stats.h"
+#include "state/execution.h"
 #include "state/migrate.h"
 #include "state/monitors.h"
 #include "state/pause.h"
@@ -218,105 +218,6 @@ struct DebugSwitches {
   bool skip_checksum_validation = false;
 };
 
-class Core;
-
-// The propagation of one command: what AOF and replicas get instead of the command as it came. Empty means
-// the command itself when it changed something.
-class Propagation {
- public:
-  // Replaces the command.
-  void rewrite(std::initializer_list<Slice> argv);
-  void rewrite(std::span<const Slice> argv);
-  // Adds a command after the (possibly rewritten) command.
-  void also(std::initializer_list<Slice> argv);
-  void also(std::span<const Slice> argv);
-  // Adds a command before it: what had to happen first, such as deleting a key that was due. In database db,
-  // which need not be the client's.
-  void before(int db, std::initializer_list<Slice> argv);
-  void before(int db, std::span<const Slice> argv);
-  void suppress() { suppressed_ = true; }
-  void force() { forced_ = true; }
-  // The same for replicas; the AOF does not get it.
-  void force_to_replicas() { forced_ = replicas_only_ = true; }
-  [[nodiscard]] bool suppressed() const { return suppressed_; }
-  [[nodiscard]] bool forced() const { return forced_; }
-  [[nodiscard]] bool replicas_only() const { return replicas_only_; }
-  [[nodiscard]] bool rewritten() const { return rewritten_; }
-  struct Item {
-    std::string bytes;            // arguments, one after the other
-    std::vector<uint32_t> sizes;  // their lengths
-    int db = -1;                  // -1: the client's
-  };
-  [[nodiscard]] const std::vector<Item>& items() const { return items_; }
-  [[nodiscard]] const std::vector<Item>& items_before() const { return before_; }
-  [[nodiscard]] bool empty() const { return items_.empty() && before_.empty(); }
-  void reset() {
-    items_.clear();
-    before_.clear();
-    suppressed_ = forced_ = replicas_only_ = rewritten_ = false;
-  }
-
- private:
-  static Item item(std::span<const Slice> argv);
-  std::vector<Item> before_;
-  std::vector<Item> items_;  // items_[0] is the rewritten command if rewritten_
-  bool suppressed_ = false, forced_ = false, replicas_only_ = false, rewritten_ = false;
-};
-
-struct Call {
-  Core& core;
-  Client& client;
-  Command& command;
-  std::span<const Slice> argv;
-  StrBuf** bufs;        // see Request
-  uint64_t first_hash;  // hash of argv[command.first_key], computed when the command was parsed; 0 if there
-                        // is none
-  uint64_t element_hash = 0;  // of argument Command::element, if it was needed already
-
-  [[nodiscard]] int argc() const { return static_cast<int>(argv.size()); }
-  [[nodiscard]] Slice arg(int i) const { return argv[static_cast<size_t>(i)]; }
-  Reply& reply() const { return client.reply; }
-  [[nodiscard]] Keyspace& ks() const;
-  [[nodiscard]] Database& db() const;
-  // The hash of the element that argument i names, 0 if it is not known.
-  [[nodiscard]] uint64_t known_hash(int i) const { return i == command.element ? element_hash : 0; }
-  // The key at argument i with its hash and slot.
-  [[nodiscard]] KeyRef key(int i) const;
-  // The argument's own buffer, if it came in one, with a reference for the caller. The request keeps its own:
-  // the arguments stay readable until the command is done (propagation, logs), whatever happens to the key
-  // meanwhile.
-  [[nodiscard]] StrBuf* take_buffer(int i) const {
-    return bufs == nullptr || bufs[i] == nullptr ? nullptr : bufs[i]->retain();
-  }
-  // Commands from the primary or from a file must succeed as they did there: no limits of our own apply.
-  [[nodiscard]] bool must_obey() const;
-  // True when somebody reads the replication log, so that preparing a rewritten form is worth the work.
-  [[nodiscard]] bool propagating() const;
-  Propagation& propagation() const;
-
-  // False inside EXEC and scripts: a command that would block answers as if its time was over.
-  [[nodiscard]] bool may_block() const { return !client.flags.no_blocking; }
-  // Ends the command without a reply and lets the client wait until one of the keys may serve it; see
-  // blocking.h. The deadline is ignored when the command is run again. Returns what it waits for, to set more
-  // of it.
-  BlockedOnKeys& block(Type type, std::vector<std::string> keys, int64_t deadline_ms,
-                       bool unblock_on_gone = false) const;
-
-  // Ends the command without a reply and lets the client wait for Engine::answer(); see task.h. Precondition:
-  // may_block().
-  void start_task() const;
-
-  // Asked between the elements of a reply that may have any length: false when the client is not to get more.
-  [[nodiscard]] bool goes_on() const;
-
-  // Common replies.
-  void wrong_type() const {
-    reply().error("WRONGTYPE Operation against a key holding the wrong kind of value");
-  }
-  void syntax_error() const { reply().error("ERR syntax error"); }
-  void not_an_integer() const { reply().error("ERR value is not an integer or out of range"); }
-};
-
 class Core {
  public:
   // The stream is where changes are recorded.
@@ -349,17 +250,15 @@ class Core {
   PubSub pubsub;
   Monitors monitors;
   Tracking tracking;
-  // Of the client that runs a blocked command again: the deadline and the place it had, and the time the
-  // command has taken.
-  int64_t rerun_deadline_ms = kNoDeadline;
-  uint64_t rerun_order = 0;
-  uint64_t rerun_ns = 0;
   ClientPeaks client_peaks;
   Collation collation;  // locale-collate
   RetiredBuffers retired;
   ClientMemory client_memory;
 
-  // --- time, read once a turn and again when a command was long ---
+  // --- time ---
+  // Called once a turn, and after a long execution. A running execution keeps its own time.
+  void update_clock();
+  uint64_t last_ticks = 0;  // when the previous command of this turn ended, and so the next one begins
   int64_t wall_s = 0;
   int64_t wall_ms = 0;
   int64_t wall_us = 0;
@@ -384,8 +283,6 @@ class Core {
   std::unique_ptr<KeyMigration> migration;  // the MIGRATE in flight
   MigrateTransport* migrate_transport = nullptr;
 
-  Propagation propagation;
-  bool stream_active = false;  // somebody reads the replication log
   bool loading = false;
   bool loading_aside = false;  // a data set is loaded that is not the one which clients see
   Replication replication;
@@ -401,14 +298,32 @@ class Core {
   const char* busy = nullptr;
   // Sources of function libraries, as files brought them.
   std::vector<std::string> libraries;
-  Client* executing = nullptr;
-  // Arguments of the running command that must not appear in logs: bit i for argument i.
-  uint64_t redacted_args = 0;
-  void redact(int arg) { redacted_args |= 1ULL << (arg < 63 ? arg : 63); }
+  Execution* execution = nullptr;  // the running one
+  // The innermost running command, or nullptr.
+  [[nodiscard]] Call* running_call() const { return execution == nullptr ? nullptr : execution->call; }
+  // Its client, or nullptr.
+  [[nodiscard]] Client* executing() const {
+    const Call* call = running_call();
+    return call == nullptr ? nullptr : &call->client;
+  }
 
   [[nodiscard]] bool logs(LogLevel level) const { return level >= settings.loglevel; }
   void log(LogLevel level, const char* format, ...) __attribute__((format(printf, 3, 4)));
 };
+
+inline Execution::Execution(Core* core, Client* client, Origin origin, bool out_of_memory)
+    : client(*client),
+      wall_us(core->wall_us),
+      origin(origin),
+      out_of_memory(out_of_memory),
+      core_(*core),
+      outer_(std::exchange(core->execution, this)) {}
+
+inline Execution::~Execution() {
+  DCHECK(core_.execution == this && group == nullptr);
+  core_.execution = outer_;
+  core_.keyspace.no_touch = core_.keyspace.ignore_expiry = false;
+}
 
 inline Keyspace& Call::ks() const { return core.keyspace; }
 inline Database& Call::db() const { return core.keyspace.db(client.db); }
@@ -418,16 +333,11 @@ inline KeyRef Call::key(int i) const {
   if (i == command.first_key && first_hash != 0) return {k, first_hash, slot};
   return {k, hash_bytes(k), slot};
 }
-inline bool Call::must_obey() const {
-  return core.loading || client.flags.slot_import || client.client_class() == ClientClass::kPrimary;
-}
 inline bool Call::goes_on() const {
   if (client.flags.close_asap) return false;
   const uint64_t most =
       core.settings.output_limits[static_cast<size_t>(client.client_class()) % 3].hard_bytes;
   return most == 0 || client.out.bytes() < most || !core.executor->enforce_output_limit(client);
 }
-inline bool Call::propagating() const { return core.stream_active; }
-inline Propagation& Call::propagation() const { return core.propagation; }
 
 }  // namespace kvasir

@@ -50,7 +50,7 @@ void select_command(Call& call) {
 
 void auth_command(Call& call) {
   if (call.argc() > 3) return call.syntax_error();
-  call.core.redact(1);
+  call.redact(1);
   Slice user = call.core.users.standard().name;
   Slice password = call.arg(1);
   if (call.argc() == 2) {
@@ -62,7 +62,7 @@ void auth_command(Call& call) {
       return;
     }
   } else {
-    call.core.redact(2);
+    call.redact(2);
     user = call.arg(1);
     password = call.arg(2);
   }
@@ -128,8 +128,8 @@ void hello_command(Call& call) {
     const int more = call.argc() - 1 - i;
     if (equals_nocase(call.arg(i), "auth") && more >= 2) {
       auth = i + 1;
-      call.core.redact(auth);
-      call.core.redact(auth + 1);
+      call.redact(auth);
+      call.redact(auth + 1);
       i += 2;
     } else if (equals_nocase(call.arg(i), "setname") && more >= 1) {
       name = ++i;

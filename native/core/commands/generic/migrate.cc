@@ -22,7 +22,7 @@ struct Options {
 
 bool parse_options(const Call& call, Options* o) {
   const auto secret = [&](int i) {
-    call.core.redact(i);
+    call.redact(i);
     return call.arg(i);
   };
   for (int i = 6; i < call.argc(); i++) {

@@ -24,7 +24,7 @@ bool flush(Call& call, int db) {
   }
   call.ks().dirty += call.ks().flush(db, async);
   // Replicas flush even when there was nothing here: theirs may differ.
-  if (call.propagating()) call.propagation().force();
+  call.propagation().force();
   call.reply().ok();
   return true;
 }
@@ -50,7 +50,7 @@ void swapdb_command(Call& call) {
 
 void time_command(Call& call) {
   // The clock is frozen during a script.
-  const int64_t us = call.client.flags.fake ? call.core.wall_us : wall_us();
+  const int64_t us = call.client.flags.fake ? call.execution.wall_us : wall_us();
   call.reply().array(2);
   call.reply().bulk_integer(us / 1000000);
   call.reply().bulk_integer(us % 1000000);

@@ -1,0 +1,299 @@
+#include "engine/admission.h"
+
+#include <cstdio>
+#include <cstring>
+
+#include "engine/engine.h"
+#include "engine/key_migration.h"
+#include "engine/redirect.h"
+#include "state/events.h"
+
+namespace kvasir {
+
+namespace {
+
+bool is_exec(const Client& c, const Command& command) {
+  return c.transaction != nullptr && command.fullname == "exec";
+}
+
+// EXEC has a permitting flag only if all of its queued commands have it.
+bool is_permitted(const Client& c, const Command& command, uint64_t flags, uint64_t flag) {
+  return (flags & flag) != 0 && (!is_exec(c, command) || (c.transaction->common_flags & flag) != 0);
+}
+
+constexpr const char* kNoAuth = "NOAUTH Authentication required.";
+constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
+
+}  // namespace
+
+std::string malformed_request_error(const Request& r, const Command* command) {
+  const bool container = command != nullptr && command->is_container && r.argc > 1;
+  if (command != nullptr && !container) {
+    if (command->accepts(r.argc)) return {};
+    return "wrong number of arguments for '" + command->fullname + "' command";
+  }
+  char text[512];
+  if (container) {
+    std::string upper = command->name;
+    for (char& ch : upper) {
+      if (ch >= 'a' && ch <= 'z') ch = static_cast<char>(ch - 32);
+    }
+    snprintf(text, sizeof text, "unknown subcommand '%.128s'. Try %s HELP.", r.argv[1].str().c_str(),
+             upper.c_str());
+  } else {
+    std::string args;
+    for (uint32_t i = 1; i < r.argc && args.size() < 128; i++) {
+      char one[160];
+      snprintf(one, sizeof one, "'%.*s' ", 128 - static_cast<int>(args.size()), r.argv[i].str().c_str());
+      args += one;
+    }
+    snprintf(text, sizeof text, "unknown command '%.128s', with args beginning with: %s",
+             r.argv[0].str().c_str(), args.c_str());
+  }
+  // Valkey does not cut trailing blanks, but ends the line at the first line break that an argument brings.
+  for (char* p = text; *p != 0; p++) {
+    if (*p == '\r' || *p == '\n') *p = ' ';
+  }
+  return text;
+}
+
+Admission::Admission(Engine* engine) : engine_(*engine), core_(engine->core) {}
+
+[[gnu::always_inline]] inline bool Admission::refuse_invalid(Client& c, const Pending& p) {
+  const Command& cmd = *p.command;
+  if (core_.settings.auth_required && !c.flags.authenticated && (cmd.flags & kCmdNoAuth) == 0)
+    return reject(c, p, kNoAuth);
+  // Nothing before this line may read an argument.
+  if (!cmd.accepts(p.request.argc)) return reject(c, p, "ERR " + malformed_request_error(p.request, &cmd));
+  if ((cmd.flags & kCmdProtected) != 0 && refuse_protected(c, p)) [[unlikely]]
+    return true;
+  if (c.transaction != nullptr && (cmd.flags & kCmdNoMulti) != 0) {
+    return reject(c, p, "ERR Command '" + cmd.fullname + "' not allowed inside a transaction");
+  }
+  return c.user != nullptr && c.user->restricted && !c.flags.primary && refuse_by_acl(c, p);
+}
+
+[[gnu::always_inline]] inline bool Admission::refuse_by_state(Client& c, const Pending& p, uint64_t flags) {
+  const Command& cmd = *p.command;
+  if (c.flags.pubsub && c.reply.resp == 2 && !cmd.subscriber_may) [[unlikely]] {
+    return reject(
+        c, p,
+        "ERR Can't execute '" + cmd.fullname +
+            "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+  }
+  if (core_.loading && !is_permitted(c, cmd, flags, kCmdLoading)) return reject(c, p, kLoadingError);
+  if (core_.loading_aside && (flags & kCmdNoAsyncLoading) != 0) return reject(c, p, kLoadingError);
+  if (core_.busy != nullptr && (flags & kCmdAllowBusy) == 0) return reject(c, p, core_.busy);
+  if ((c.flags.monitor || c.flags.replica) && (flags & (kCmdWrite | kCmdReadonly | kCmdMayReplicate)) != 0)
+      [[unlikely]] {
+    const char* error = "ERR Replica can't interact with the keyspace";
+    reject(c, p, error);
+    if (!c.flags.monitor) engine_.stats.report_unexpected_error(c, error);
+    return true;
+  }
+  return false;
+}
+
+Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
+  if (p.command == nullptr || (p.command->is_container && p.request.argc > 1)) [[unlikely]] {
+    refuse_unknown(c, p);
+    return Verdict::kRefused;
+  }
+  const Command& cmd = *p.command;
+  const bool from_client = origin == Origin::kClient;
+  c.last_command = &cmd;
+  if (refuse_invalid(c, p)) return Verdict::kRefused;
+  // Before the redirect: ASK for a key that expired in flight would let a write overtake its RESTORE.
+  if (core_.migration != nullptr && waits_for_migration(core_, c, p)) [[unlikely]]
+    return Verdict::kPostponed;
+  if (core_.keyspace.clustered() && from_client && !c.flags.fake) {
+    const bool served = p.hash != 0 && cmd.single_key() && core_.cluster.served(p.slot);
+    if (!served && refuse_other_slot(c, p)) return Verdict::kRefused;
+  }
+
+  // A script has the flags that it declares, and EXEC the union of its queued commands' flags.
+  uint64_t flags = cmd.flags;
+  if (cmd.program != Program::kNone) [[unlikely]]
+    flags = engine_.scripts.command_flags(cmd, p.args());
+  if (is_exec(c, cmd)) flags |= c.transaction->command_flags;
+  const bool writes = (flags & kCmdWrite) != 0;
+
+  if (core_.replica && c.flags.capa_redirect && from_client && !core_.keyspace.clustered()) [[unlikely]] {
+    if (writes || ((flags & kCmdReadonly) != 0 && !c.flags.readonly)) {
+      // During FAILOVER it is not yet known which of the two servers will be the primary.
+      if (core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone) return Verdict::kPostponed;
+      redirect(c, p, "REDIRECT " + core_.primary_address);
+      return Verdict::kRefused;
+    }
+  }
+  // Clients are evicted before keys are, perhaps this one.
+  if (core_.settings.maxmemory_clients != 0) [[unlikely]] {
+    engine_.client_limits.evict_clients();
+    if (c.flags.close_asap) return Verdict::kRefused;
+  }
+  // No key is evicted in the middle of a busy script.
+  const bool out_of_memory =
+      core_.settings.maxmemory != 0 && core_.busy == nullptr && engine_.eviction.run() == EvictResult::kFail;
+  if (out_of_memory && (flags & kCmdDenyoom) != 0 && origin != Origin::kPrimary) {
+    reject(c, p, "OOM command not allowed when used memory > 'maxmemory'.");
+    return Verdict::kRefused;
+  }
+  if (disk_failed() && refuse_by_disk(c, p, flags)) [[unlikely]]
+    return Verdict::kRefused;
+  if (writes && !core_.enough_good_replicas()) [[unlikely]] {
+    reject(c, p, "NOREPLICAS Not enough good replicas to write.");
+    return Verdict::kRefused;
+  }
+  if (core_.replica && from_client && refuse_on_replica(c, p, flags)) [[unlikely]]
+    return Verdict::kRefused;
+  if (refuse_by_state(c, p, flags)) return Verdict::kRefused;
+  if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]]
+    return Verdict::kPostponed;
+  if (engine_.exports.any() && from_client && waits_for_export(c, p, flags)) [[unlikely]]
+    return Verdict::kPostponed;
+  return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
+}
+
+void Admission::refuse_unknown(Client& c, const Pending& p) {
+  const Request& r = p.request;
+  c.last_command = nullptr;
+  // A browser or proxy has been pointed at this port.
+  if (p.command == nullptr && (equals_nocase(r.argv[0], "host:") || equals_nocase(r.argv[0], "post"))) {
+    core_.log(LogLevel::kWarning,
+              "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands "
+              "to Valkey. This is likely due to an attacker attempting to use Cross Protocol Scripting to "
+              "compromise your Valkey instance. Connection from %s aborted.",
+              c.peer_address().c_str());
+    return core_.hooks->close(c);
+  }
+  // No command's statistics count it, not even the container's.
+  const Pending unknown{r};
+  const bool authenticated = !core_.settings.auth_required || c.flags.authenticated;
+  reject(c, unknown, authenticated ? "ERR " + malformed_request_error(r, p.command) : kNoAuth);
+}
+
+// DEBUG, and the subcommands of MODULE.
+bool Admission::refuse_protected(Client& c, const Pending& p) {
+  const bool debug = p.command->parent == nullptr;
+  const Access access = debug ? core_.settings.debug_command : core_.settings.module_command;
+  if (access == Access::kAnybody || (access == Access::kLocal && c.peer_is_loopback())) return false;
+  const std::string container = debug ? "DEBUG" : "MODULE";
+  const std::string setting = debug ? "enable-debug-command" : "enable-module-command";
+  return reject(
+      c, p,
+      "ERR " + container + " command not allowed. If the " + setting +
+          " option is set to \"local\", you can run it from a local connection, otherwise you need to set "
+          "this option in the configuration file, and then restart the server.");
+}
+
+bool Admission::refuse_by_acl(Client& c, const Pending& p) {
+  const bool queueing = c.transaction != nullptr;
+  const AclVerdict verdict =
+      check_acl(core_, c.user, *p.command, p.args(), queueing ? c.transaction->db : c.db);
+  if (verdict.allowed()) return false;
+  const AclContext context = queueing ? AclContext::kMulti : AclContext::kToplevel;
+  return reject(c, p, "NOPERM " + acl_denied(core_, c, *p.command, p.args(), verdict, context));
+}
+
+bool Admission::refuse_other_slot(Client& c, const Pending& p) {
+  const std::string error = redirect_error(engine_, c, p);
+  if (error.empty()) return false;
+  redirect(c, p, error);
+  return true;
+}
+
+bool Admission::refuse_by_disk(Client& c, const Pending& p, uint64_t flags) {
+  const bool ping = p.command->fullname == "ping";
+  if ((flags & kCmdWrite) == 0 && !ping) return false;
+  // A replica still serves reads, so its clients' PING succeeds.
+  if (!c.flags.primary) return !(core_.replica && ping) && reject(c, p, disk_error());
+  if (!core_.settings.replica_ignore_disk_write_errors) {
+    core_.log(LogLevel::kWarning, "Replica was unable to write command to disk.");
+    core_.hooks->emit(PanicEvent{});
+  }
+  return false;
+}
+
+bool Admission::refuse_on_replica(Client& c, const Pending& p, uint64_t flags) {
+  if ((flags & kCmdWrite) != 0 && core_.keyspace.replica_read_only) {
+    return reject(c, p, "READONLY You can't write against a read only replica.");
+  }
+  if (core_.primary_alive || core_.settings.replica_serve_stale_data ||
+      is_permitted(c, *p.command, flags, kCmdStale))
+    return false;
+  return reject(c, p, "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.");
+}
+
+// No command is exempt, not even CLIENT UNPAUSE. Replicas and slot migrations go on, or no failover could
+// end.
+bool Admission::is_paused(const Client& c, uint64_t flags) const {
+  if (c.flags.fake || c.flags.replica || c.flags.slot_import || c.flags.slot_export) return false;
+  return core_.pauses.scope() == PauseScope::kAll || (flags & (kCmdWrite | kCmdMayReplicate)) != 0;
+}
+
+bool Admission::waits_for_export(const Client& c, const Pending& p, uint64_t flags) const {
+  if ((flags & (kCmdWrite | kCmdMayReplicate)) == 0 || c.flags.fake) return false;
+  const int slot = slot_of_request(c, p);
+  if (engine_.exports.gated(slot)) return true;
+  if (engine_.handovers.empty()) return false;
+  // FLUSHALL and scripts, also inside a transaction, can write to slots that the request does not name.
+  return (slot < 0 && (flags & kCmdWrite) != 0) || p.command->program != Program::kNone ||
+         p.command->fullname == "exec";
+}
+
+bool Admission::reject(Client& c, const Pending& p, Slice error) {
+  if (p.command != nullptr) p.command->rejected++;
+  if (c.transaction != nullptr) {
+    c.transaction->refused = true;
+    c.transaction->drop_queue();
+  }
+  if (p.command != nullptr && p.command->fullname == "exec") {
+    core_.watched.unwatch(&c);
+    c.transaction.reset();
+    const std::string text = error.str();
+    c.reply.error("EXECABORT Transaction discarded because of: " +
+                  (text.starts_with("ERR ") ? text.substr(4) : text));
+    // Monitors saw MULTI, so they are shown the end of the transaction.
+    if (core_.monitors.any()) core_.monitors.feed(c, p.args(), 0);
+  } else {
+    c.reply.error(error);
+  }
+  engine_.stats.count_errors(c, nullptr);
+  return true;
+}
+
+void Admission::redirect(Client& c, const Pending& p, const std::string& error) {
+  if (!is_exec(c, *p.command)) {
+    reject(c, p, error);
+    return;
+  }
+  core_.watched.unwatch(&c);
+  c.transaction.reset();
+  p.command->rejected++;
+  c.reply.error(error);
+  engine_.stats.count_errors(c, nullptr);
+}
+
+bool Admission::disk_failed() const {
+  return core_.settings.saves_failed || (engine_.aof.active() && engine_.aof.write_error() != 0);
+}
+
+std::string Admission::disk_error() const {
+  if (!core_.settings.saves_failed) {
+    return std::string("MISCONF Errors writing to the AOF file: ") + strerror(engine_.aof.write_error());
+  }
+  return "MISCONF Valkey is configured to save RDB snapshots, but it's currently unable to persist to disk. "
+         "Commands that may modify the data set are disabled, because this instance is configured to report "
+         "errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check "
+         "the Valkey logs for details about the RDB error.";
+}
+
+bool Admission::pause_loosened() {
+  core_.update_pauses();
+  const PauseScope before = pause_scope_;
+  pause_scope_ = core_.pauses.scope();
+  const bool opened = engine_.exports.opened();
+  return pause_scope_ < before || opened;
+}
+
+}  // namespace kvasir

@@ -1,0 +1,61 @@
+// Decides whether a request may run now, and answers it if it may not. The order of the checks is interface:
+// it decides which error a client gets when several apply.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+enum class Verdict : uint8_t {
+  kAdmitted,
+  kAdmittedOutOfMemory,  // memory is above maxmemory, and eviction cannot help
+  kRefused,              // the client has its error, or is being closed
+  kPostponed,            // the request must be kept and given again
+};
+
+// The error, without its code, for an unknown command or a wrong number of arguments. Empty if there is none.
+std::string malformed_request_error(const Request& r, const Command* command);
+
+class Admission {
+ public:
+  explicit Admission(Engine* engine);
+
+  // May evict keys and clients, to get below the memory limits.
+  Verdict check(Client& c, const Pending& p, Origin origin);
+
+  // Writes are refused until the disk works again.
+  [[nodiscard]] bool disk_failed() const;
+  [[nodiscard]] std::string disk_error() const;
+  // Follows the pauses as time goes by. True if postponed requests should be tried again.
+  bool pause_loosened();
+
+ private:
+  // These return true if they have refused the request. `flags` are the command's, or those of the script or
+  // transaction that it runs.
+  bool refuse_invalid(Client& c, const Pending& p);
+  bool refuse_protected(Client& c, const Pending& p);
+  bool refuse_by_acl(Client& c, const Pending& p);
+  bool refuse_other_slot(Client& c, const Pending& p);
+  bool refuse_by_disk(Client& c, const Pending& p, uint64_t flags);
+  bool refuse_on_replica(Client& c, const Pending& p, uint64_t flags);
+  bool refuse_by_state(Client& c, const Pending& p, uint64_t flags);
+  void refuse_unknown(Client& c, const Pending& p);
+  [[nodiscard]] bool is_paused(const Client& c, uint64_t flags) const;
+  [[nodiscard]] bool waits_for_export(const Client& c, const Pending& p, uint64_t flags) const;
+
+  // Answers with the error, and makes the client's transaction fail. Returns true.
+  [[gnu::cold]] bool reject(Client& c, const Pending& p, Slice error);
+  // As reject(), but EXEC gets the redirection itself and not EXECABORT.
+  [[gnu::cold]] void redirect(Client& c, const Pending& p, const std::string& error);
+
+  Engine& engine_;
+  Core& core_;
+  PauseScope pause_scope_ = PauseScope::kNone;  // as pause_loosened() saw it last
+};
+
+}  // namespace kvasir

@@ -1,0 +1,77 @@
+#include "engine/background.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "engine/engine.h"
+#include "state/events.h"
+
+namespace kvasir {
+
+Background::Background(Engine* engine)
+    : engine_(*engine),
+      core_(engine->core),
+      expire_cycle_(&core_.keyspace, mono_us),
+      replica_keys_(&core_.keyspace),
+      snapshot_upkeep_(&core_),
+      dicts_(&core_.keyspace) {}
+
+void Background::cron(int64_t hz) {
+  core_.update_clock();
+  Keyspace& ks = core_.keyspace;
+  if (expires_actively()) {
+    expire_cycle_.effort = static_cast<int>(core_.settings.active_expire_effort);
+    engine_.latency_sample("expire-cycle", static_cast<int64_t>(expire_cycle_.begin(hz)));
+  }
+  if (core_.debug.active_expire) {
+    if (ks.is_replica) {
+      replica_keys_.run();
+    } else {
+      ks.replica_keys.clear();
+    }
+  }
+  snapshot_upkeep_.cron();
+  // A load has sized the tables for keys that are still to come.
+  if (!core_.loading) dicts_.run(core_.settings.activerehashing, hz);
+  if (!core_.loading) engine_.defrag.cron(core_.mono_us);
+}
+
+bool Background::between_turns() {
+  DCHECK(core_.execution == nullptr);
+  if (std::exchange(flushed_, false)) core_.hooks->emit(FlushedEvent{});
+  bool more = engine_.loading.run();
+  if (engine_.saves.run()) more = true;
+  if (engine_.sweeper.run()) more = true;
+  if (engine_.exports.run()) more = true;
+  if (snapshot_upkeep_.run()) more = true;
+  if (engine_.defrag.is_due(core_.mono_us)) {
+    if (core_.loading) {
+      engine_.defrag.stop();
+    } else {
+      engine_.latency_sample("active-defrag-cycle", static_cast<int64_t>(engine_.defrag.run_slice()));
+    }
+  }
+  if (engine_.eviction.running() && engine_.eviction.run() == EvictResult::kRunning) more = true;
+  if (core_.waiting.any_ready() && !core_.loading) {
+    // Eviction and expiry can end a wait. That client goes on in the next turn.
+    engine_.waits.serve_ready();
+    more = true;
+  }
+  if (!expire_cycle_.wants_time()) return more;
+  if (!expires_actively()) {
+    expire_cycle_.cancel();
+    return more;
+  }
+  engine_.latency_sample("expire-cycle", static_cast<int64_t>(expire_cycle_.between_turns()));
+  return expire_cycle_.unfinished() || more;
+}
+
+bool Background::at_rest() const {
+  return !flushed_ && engine_.loading.at_rest() && !engine_.saves.any() && !snapshot_upkeep_.unfinished() &&
+         !engine_.sweeper.any() && !engine_.exports.any() && !engine_.eviction.running() &&
+         !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !engine_.defrag.is_due(core_.mono_us) &&
+         !engine_.wants_turn();
+}
+
+}  // namespace kvasir

@@ -1,0 +1,45 @@
+// Work that no request asks for. It runs in slices, between the turns and in the cron.
+#pragma once
+
+#include <cstdint>
+
+#include "engine/snapshot_upkeep.h"
+#include "keyspace/dict_upkeep.h"
+#include "keyspace/expire_cycle.h"
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+class Background {
+ public:
+  explicit Background(Engine* engine);
+
+  // Periodic work on the data, hz times a second: expiry, table sizes, defragmentation.
+  void cron(int64_t hz);
+  // The slice at the end of a turn. True: there is more, and the loop should turn again soon.
+  bool between_turns();
+  // There is no work and no message to send.
+  [[nodiscard]] bool at_rest() const;
+  // Reports a flush to the control plane between turns: a load, which flushes, runs on a fiber that must not
+  // enter JavaScript.
+  void report_flush() { flushed_ = true; }
+
+ private:
+  // Whether this server deletes expired keys at the moment.
+  [[nodiscard]] bool expires_actively() const {
+    const Keyspace& ks = core_.keyspace;
+    return core_.debug.active_expire && !ks.is_replica && !ks.import_mode && !ks.expire_paused && !ks.loading;
+  }
+
+  Engine& engine_;
+  Core& core_;
+  ExpireCycle expire_cycle_;
+  ReplicaKeyExpiry replica_keys_;
+  SnapshotUpkeep snapshot_upkeep_;
+  DictUpkeep dicts_;
+  bool flushed_ = false;
+};
+
+}  // namespace kvasir

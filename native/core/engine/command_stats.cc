@@ -1,0 +1,129 @@
+#include "engine/command_stats.h"
+
+#include <algorithm>
+#include <string>
+
+#include "engine/engine.h"
+#include "persist/aof_object.h"
+#include "state/events.h"
+
+namespace kvasir {
+
+CommandStats::CommandStats(Engine* engine) : engine_(*engine), core_(engine->core) {}
+
+void CommandStats::count_call(const Call& call, CommandCost cost) {
+  Client& c = call.client;
+  Command& cmd = call.command;
+  const Settings& s = core_.settings;
+  if (c.resumed != nullptr) [[unlikely]]
+    cost.ns += c.resumed->run_ns;
+  if (c.blocked != Blocked::kNo) [[unlikely]] {
+    if (c.blocked == Blocked::kKeys) c.waits->run_ns = cost.ns;
+    if (c.blocked == Blocked::kReplicas) c.waits_for_replicas->run_ns = cost.ns;
+    if (c.blocked == Blocked::kTask) c.task->run_ns = cost.ns;
+    return;
+  }
+  const uint64_t us = cost.ns / 1000;
+  cmd.calls++;
+  cmd.nsec += cost.ns;
+  if (core_.slot_stats.on() && call.execution.depth == 0) [[unlikely]] {
+    core_.slot_stats.add(core_.slot_stats.slot, {.cpu_us = us, .bytes_out = cost.reply_bytes});
+  }
+  if (s.latency_tracking) cmd.histogram.record(static_cast<int64_t>(cost.ns));
+  if (c.reply.errors() != 0) [[unlikely]]
+    count_errors(c, &cmd);
+  c.commands++;
+  core_.counters.commands_processed++;
+  engine_.load.after_command(core_.counters.commands_processed, cost.ns);
+  // As unsigned numbers, limits of -1 are above everything.
+  if (us >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
+      cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||
+      cost.reply_bytes >= static_cast<uint64_t>(s.commandlog_reply_larger_than)) [[unlikely]] {
+    // A script's commands are logged under the client that called it.
+    log_command(call.execution.client, cmd, call.argv, call.redacted_args, cost);
+  }
+  if (s.latency_monitor_threshold_ms > 0) {
+    engine_.latency_sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command",
+                           static_cast<int64_t>(us));
+  }
+}
+
+void CommandStats::count_ended_wait(Client& c, uint64_t run_ns) {
+  if (auto* cmd = const_cast<Command*>(c.last_command)) {
+    cmd->calls++;
+    cmd->nsec += run_ns;
+    if (core_.settings.latency_tracking) cmd->histogram.record(static_cast<int64_t>(run_ns));
+  }
+  count_errors(c, nullptr);
+  c.commands++;
+  core_.counters.commands_processed++;
+}
+
+void CommandStats::count_errors(Client& c, Command* command) {
+  const uint64_t errors = c.reply.take_errors();
+  if (errors == 0) return;
+  core_.counters.total_error_replies += errors;
+  // Scripts can invent any number of error codes.
+  const bool from_script = command != nullptr && command->program != Program::kNone;
+  core_.counters.errors.add(c.reply.last_error(), errors, from_script);
+  if (command != nullptr) command->failed++;
+}
+
+void CommandStats::log_command(const Client& c, const Command& command, std::span<const Slice> argv,
+                               uint64_t redacted_args, const CommandCost& cost) {
+  if ((command.flags & kCmdSkipCommandlog) != 0) return;
+  const Settings& s = core_.settings;
+  const int64_t values[3] = {static_cast<int64_t>(cost.ns / 1000), static_cast<int64_t>(cost.request_bytes),
+                             static_cast<int64_t>(cost.reply_bytes)};
+  const int64_t limits[3] = {s.commandlog_execution_slower_than_us, s.commandlog_request_larger_than,
+                             s.commandlog_reply_larger_than};
+  const int64_t lengths[3] = {s.commandlog_slow_max_len, s.commandlog_large_request_max_len,
+                              s.commandlog_large_reply_max_len};
+  for (size_t i = 0; i < 3; i++) {
+    if (limits[i] < 0 || lengths[i] == 0 || values[i] < limits[i]) continue;
+    engine_.commandlog.push(static_cast<CommandLogType>(i), argv, redacted_args, values[i], core_.wall_s,
+                            c.peer_address(), c.name, static_cast<size_t>(lengths[i]));
+  }
+}
+
+void CommandStats::report_unexpected_error(Client& c, Slice error) {
+  // The primary, a replica, or else the file that is being replayed.
+  const bool primary = c.flags.primary, replica = c.flags.replica;
+  const char* from = primary ? "replica" : replica ? "primary" : "server";
+  const char* to = primary ? "primary" : replica ? "replica" : "AOF-loading-client";
+  const Slice name = c.last_command == nullptr ? Slice("<unknown>") : Slice(c.last_command->fullname);
+  core_.log(
+      LogLevel::kWarning,
+      "== CRITICAL == This %s is sending an error to its %s: '%.*s' after processing the command '%.*s'",
+      from, to, static_cast<int>(error.size), error.data, static_cast<int>(name.size), name.data);
+  core_.counters.unexpected_errors++;
+  if (primary) core_.replication.failed_commands++;
+  const bool panic =
+      (primary && core_.keyspace.replica_read_only && core_.settings.panic_on_replication_error) ||
+      (!primary && !replica && core_.settings.panic_on_aof_error);
+  if (!panic) return;
+  core_.log(LogLevel::kWarning,
+            "This %s panicked sending an error to its %s after processing the command '%.*s'", from, to,
+            static_cast<int>(name.size), name.data);
+  core_.hooks->emit(PanicEvent{});
+}
+
+void CommandStats::count_slot_request(const Command& command, uint64_t wire_bytes) {
+  // MULTI had no slot when it came.
+  constexpr uint64_t kMulti = sizeof "*1\r\n$5\r\nmulti\r\n" - 1;
+  const uint64_t multi = command.fullname == "exec" ? kMulti : 0;
+  core_.slot_stats.add(core_.slot_stats.slot, {.bytes_in = wire_bytes + multi});
+}
+
+void CommandStats::count_slot_replication(uint64_t bytes, int db) {
+  if (engine_.stream.database() != db) {
+    // A SELECT belongs to no slot.
+    std::string select;
+    AofCommands commands(&select);
+    aof_write_select(commands, engine_.stream.database());
+    bytes -= std::min<uint64_t>(bytes, select.size());
+  }
+  core_.slot_stats.add(core_.slot_stats.slot, {.bytes_out = bytes * core_.replication.replicas().size()});
+}
+
+}  // namespace kvasir

@@ -1,0 +1,46 @@
+// Accounts for commands: INFO commandstats and errorstats, the command log, latency samples and slot
+// statistics.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+struct CommandCost {
+  uint64_t ns;
+  uint64_t request_bytes;
+  uint64_t reply_bytes;
+};
+
+class CommandStats {
+ public:
+  explicit CommandStats(Engine* engine);
+
+  // After a handler has returned. A command that has blocked counts when its wait ends.
+  void count_call(const Call& call, CommandCost cost);
+  // A blocked command has been answered without running again.
+  void count_ended_wait(Client& c, uint64_t run_ns);
+  // Counts the errors replied since the last call, as failures of the command if one is given.
+  void count_errors(Client& c, Command* command);
+  // Adds the command to the command log if it was slow or large.
+  void log_command(const Client& c, const Command& command, std::span<const Slice> argv,
+                   uint64_t redacted_args, const CommandCost& cost);
+  // An error reply to the primary, a replica or the AOF loader, which means that copies of the data differ.
+  void report_unexpected_error(Client& c, Slice error);
+
+  // CLUSTER SLOT-STATS: a request that has been executed or queued.
+  void count_slot_request(const Command& command, uint64_t wire_bytes);
+  // CLUSTER SLOT-STATS: bytes added to the replication log, which was in database `db` before.
+  void count_slot_replication(uint64_t bytes, int db);
+
+ private:
+  Engine& engine_;
+  Core& core_;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,197 @@
+#include "engine/dispatcher.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/numbers.h"
+#include "engine/engine.h"
+#include "engine/redirect.h"
+#include "state/events.h"
+
+namespace kvasir {
+
+namespace {
+// After an execution that took longer than this, the clock is read again.
+constexpr uint64_t kLongExecutionNs = 500'000;
+}  // namespace
+
+Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {}
+
+[[gnu::always_inline]] inline uint64_t Dispatcher::run_call(Execution& execution, Client& c, Pending& p) {
+  Command& cmd = *p.command;
+  Keyspace& ks = core_.keyspace;
+  ks.no_touch = c.flags.no_touch;
+  ks.ignore_expiry = execution.origin == Origin::kPrimary || execution.origin == Origin::kSlotImport ||
+                     (c.flags.import_source && ks.import_mode && !ks.is_replica);
+  const bool has_readers =
+      engine_.propagator.has_readers() && !execution.is_replay() && execution.targets != kToNobody;
+  Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers};
+  Call* const outer = std::exchange(execution.call, &call);
+  const std::span<const Slice> outer_argv = std::exchange(c.argv, call.argv);
+  const uint64_t written = c.reply.written();
+  const uint64_t dirty = ks.dirty;
+  const uint64_t start = core_.last_ticks;
+  cmd.handler(call);
+  core_.last_ticks = ticks();
+  const bool changed = ks.dirty > dirty;
+  c.argv = outer_argv;
+  execution.call = outer;
+  if (execution.origin == Origin::kFile) [[unlikely]]
+    return 0;
+
+  execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
+  if (has_readers) engine_.propagator.propagate(call, changed && !c.waiting());
+  const uint64_t ns = ticks_to_ns(core_.last_ticks - start);
+  if (core_.monitors.any() && c.resumed == nullptr && !core_.loading &&
+      (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) [[unlikely]] {
+    core_.monitors.feed(c, call.argv, call.redacted_args);
+  }
+  // A tracking client has read the keys that its script reads, not those that the script declares.
+  if (execution.client.tracking != nullptr && (cmd.flags & (kCmdReadonly | kCmdSkipMonitor)) == kCmdReadonly)
+      [[unlikely]] {
+    core_.tracking.remember(execution.client, cmd, call.argv);
+  }
+  engine_.stats.count_call(
+      call, {.ns = ns, .request_bytes = p.request.wire_bytes, .reply_bytes = c.reply.written() - written});
+  return ns;
+}
+
+[[gnu::always_inline]] inline bool Dispatcher::run(Client& c, Pending& p, Origin origin, bool out_of_memory) {
+  bool changed;
+  uint64_t ns;
+  {
+    Execution execution(&core_, &c, origin, out_of_memory);
+    // A file may be replayed inside a command, which then keeps the pushes.
+    const bool owns_pushes = origin != Origin::kFile || core_.pushes.current() == nullptr;
+    if (owns_pushes) core_.pushes.begin(&c);
+    ns = run_call(execution, c, p);
+    if (execution.group != nullptr) engine_.propagator.commit(execution);
+    if (owns_pushes) {
+      if (core_.pushes.unfinished) [[unlikely]]
+        finish_pushes();
+      core_.pushes.begin(nullptr);
+    }
+    changed = execution.changed;
+  }
+  core_.counters.eventloop_cmd_ns += ns;
+  if (ns > kLongExecutionNs) [[unlikely]]
+    core_.update_clock();
+  return changed;
+}
+
+[[gnu::always_inline]] inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p,
+                                                                                Origin origin) {
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip || origin != Origin::kClient;
+  // The work of an answered task is done, so nothing may refuse or delay its reply.
+  const bool answered = c.resumed != nullptr && c.task != nullptr;
+  const Verdict verdict = answered ? Verdict::kAdmitted : engine_.admission.check(c, p, origin);
+  if (verdict == Verdict::kRefused) return {Executed::kDone, false};
+  if (verdict == Verdict::kPostponed) {
+    c.blocked = Blocked::kPostponed;
+    return {Executed::kPostponed, false};
+  }
+  if (core_.slot_stats.on()) [[unlikely]]
+    core_.slot_stats.slot = std::max(slot_of_request(c, p), SlotStats::kNoSlot);
+  bool changed = false;
+  if (c.transaction != nullptr && !p.command->ends_transaction) {
+    queue(c, p);
+  } else {
+    changed = run(c, p, origin, verdict == Verdict::kAdmittedOutOfMemory);
+    if (c.waiting()) return {Executed::kBlocked, changed};
+  }
+  if (core_.slot_stats.on()) [[unlikely]]
+    engine_.stats.count_slot_request(*p.command, p.request.wire_bytes);
+  return {Executed::kDone, changed};
+}
+
+Executed Dispatcher::execute(Client& c, Pending& p) {
+  DCHECK(core_.execution == nullptr);
+  if (core_.tracking.clients() > 0) [[unlikely]]
+    core_.tracking.limit_keys();
+  const Executed how = c.flags.primary || c.flags.slot_import ? execute_replicated(c, p)
+                                                              : admit_and_dispatch(c, p, Origin::kClient).how;
+  // A client that has just blocked cannot be served before its request has been saved.
+  if (how != Executed::kDone) return how;
+  if (c.tracking != nullptr) [[unlikely]]
+    Tracking::command_done(c, p.command);
+  if (c.flags.asking && c.transaction == nullptr) [[unlikely]]
+    c.flags.asking = p.command != nullptr && p.command->fullname == "asking";
+  if (core_.waiting.any_ready()) [[unlikely]]
+    engine_.waits.serve_ready();
+  return how;
+}
+
+Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
+  const Origin origin = origin_of(c);
+  std::string error;
+  c.reply.first_error = &error;
+  const Result result = admit_and_dispatch(c, p, origin);
+  c.reply.first_error = nullptr;
+  if (origin == Origin::kPrimary) {
+    if (!error.empty()) engine_.stats.report_unexpected_error(c, error);
+    if (result.how != Executed::kPostponed) engine_.primary_stream.applied(c, p, result.changed);
+  } else if (!error.empty()) {
+    const char* name = c.last_command == nullptr ? "<unknown>" : c.last_command->fullname.c_str();
+    core_.log(
+        LogLevel::kWarning,
+        "== CRITICAL == This slot-import-target is sending an error to its slot-import-source: '%s' after "
+        "processing the command '%s'",
+        error.c_str(), name);
+    core_.hooks->emit(ImportRefusedEvent{c.id, name, error});
+  }
+  return result.how;
+}
+
+void Dispatcher::replay(Client& c, Pending& p) {
+  if (c.transaction != nullptr && !p.command->ends_transaction) return queue(c, p);
+  std::string error;
+  c.reply.first_error = &error;
+  c.last_command = p.command;
+  run(c, p, Origin::kFile, false);
+  c.reply.first_error = nullptr;
+  if (!error.empty()) engine_.stats.report_unexpected_error(c, error);
+}
+
+void Dispatcher::run_nested(Client& c, Pending& p) {
+  CHECK(core_.execution != nullptr);
+  Execution& execution = *core_.execution;
+  const bool outer_no_blocking = c.flags.no_blocking;
+  c.flags.no_blocking = true;
+  execution.depth++;
+  if (p.hash == 0) p.hash_first_key(core_.keyspace.clustered());
+  run_call(execution, c, p);
+  execution.depth--;
+  c.flags.no_blocking = outer_no_blocking;
+}
+
+void Dispatcher::queue(Client& c, Pending& p) {
+  Transaction& t = *c.transaction;
+  if (int64_t db = 0; p.command->db_args == DbArgs::kSelect && parse_i64(p.request.argv[1], &db)) {
+    if (db >= 0 && db < core_.keyspace.databases()) t.db = static_cast<int>(db);
+  }
+  // A transaction that is bound to fail keeps no commands.
+  if (!t.refused && !(c.watching != nullptr && c.watching->changed)) {
+    if (t.queue.empty()) t.queue.reserve(Transaction::kUsualSize);
+    t.queue.push_back({SavedRequest(p.request), p.command, p.hash, p.slot});
+    t.bytes += t.queue.back().request.bytes() + t.queue.back().request.argc() * sizeof(void*);
+    const uint64_t flags = p.command->program == Program::kNone
+                               ? p.command->flags
+                               : engine_.scripts.command_flags(*p.command, p.args());
+    t.command_flags |= flags;
+    t.common_flags &= flags;
+  }
+  c.reply.status("QUEUED");
+}
+
+void Dispatcher::finish_pushes() {
+  core_.tracking.send_pending();
+  std::vector<Client*> lagging;
+  core_.pushes.end(&lagging);
+  for (Client* c : lagging) engine_.client_limits.enforce_output_limit(*c);
+}
+
+}  // namespace kvasir

@@ -1,0 +1,57 @@
+// Runs requests: admission, the handler inside an Execution, statistics, propagation, and then the clients
+// that the request has unblocked.
+#pragma once
+
+#include <cstdint>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+enum class Executed : uint8_t {
+  kDone,       // a reply was written, or none is due
+  kPostponed,  // the client is paused: the request must be kept and given again
+  kBlocked,    // the client waits: the request must be kept for Client::rerun()
+};
+
+class Dispatcher {
+ public:
+  explicit Dispatcher(Engine* engine);
+
+  // Looks the command up and hashes its first key.
+  void prepare(Pending* p, const Command* hint) const {
+    p->look_up(core_.table, hint);
+    p->hash_first_key(core_.keyspace.clustered());
+  }
+  Executed execute(Client& c, Pending& p);
+  // Runs a well-formed command from a file, without checks, statistics or propagation.
+  void replay(Client& c, Pending& p);
+  // Runs a well-formed command as part of the running execution, without admission.
+  void run_nested(Client& c, Pending& p);
+  // The running command is part of a transaction or script.
+  [[nodiscard]] bool nested() const { return core_.execution != nullptr && core_.execution->depth > 0; }
+
+ private:
+  struct Result {
+    Executed how;
+    bool changed;  // Execution::changed
+  };
+  Result admit_and_dispatch(Client& c, Pending& p, Origin origin);
+  // A request from the primary or from the source of a slot import. An error means that the two have
+  // diverged.
+  Executed execute_replicated(Client& c, Pending& p);
+  void queue(Client& c, Pending& p);
+  // Runs a request in a new execution. Returns Execution::changed.
+  bool run(Client& c, Pending& p, Origin origin, bool out_of_memory);
+  // Returns the time that it took, in nanoseconds.
+  uint64_t run_call(Execution& execution, Client& c, Pending& p);
+  // Sends what the execution pushed to its own client, and checks the limits of the other receivers.
+  void finish_pushes();
+
+  Engine& engine_;
+  Core& core_;
+};
+
+}  // namespace kvasir

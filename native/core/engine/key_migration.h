@@ -1,0 +1,18 @@
+// Isolates the MIGRATE in flight from other requests, and commits it. See state/migrate.h.
+//
+// Expiry and eviction may remove a key in flight. Its name stays locked, and the target has its deadlines.
+#pragma once
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+// Both need a MIGRATE in flight.
+// Whether the request could touch its keys.
+bool waits_for_migration(const Core& core, const Client& c, const Pending& p);
+// Commits or aborts it, if that is due. True: postponed requests may run.
+bool finish_migration(Engine& engine);
+
+}  // namespace kvasir

@@ -1,0 +1,59 @@
+#include "engine/primary_stream.h"
+
+#include "engine/engine.h"
+#include "persist/aof_object.h"
+
+namespace kvasir {
+
+namespace {
+// The buffer of a larger transaction is freed.
+constexpr size_t kKeptTransactionBytes = 64 * 1024;
+}  // namespace
+
+PrimaryStream::PrimaryStream(Engine* engine) : engine_(*engine), core_(engine->core) {}
+
+void PrimaryStream::applied(const Client& primary, const Pending& p, bool changed) {
+  const bool in_transaction = primary.transaction != nullptr || !transaction_.empty();
+  if (in_transaction) {
+    AofCommands commands(&transaction_);
+    commands.begin(p.request.argc);
+    for (const Slice& arg : p.args()) commands.arg(arg);
+    if (primary.transaction != nullptr) return;
+  }
+  ReplicationLog& stream = engine_.stream;
+  const uint64_t begin = stream.offset();
+  const bool belongs_to_aof = changed || (p.command != nullptr && p.command->db_args == DbArgs::kSelect);
+  if (changed) engine_.propagator.note_time();
+  if (!in_transaction) stream.append(-1, p.args());
+  core_.replication.pass_on(transaction_, primary.db);
+  if (!belongs_to_aof && engine_.aof.active()) engine_.aof.exclude(begin);
+  transaction_.clear();
+  if (transaction_.capacity() > kKeptTransactionBytes) std::string().swap(transaction_);
+}
+
+void PrimaryStream::reset() {
+  std::string().swap(transaction_);
+  core_.replication.owes_ack = false;
+}
+
+void PrimaryStream::acknowledge() {
+  core_.replication.owes_ack = false;
+  Client* primary = core_.replication.primary;
+  if (primary == nullptr || primary->flags.close_asap) return;
+  std::string text;
+  AofCommands out(&text);
+  out.begin(engine_.aof.active() ? 5 : 3);
+  out.arg(Slice("REPLCONF"));
+  out.arg(Slice("ACK"));
+  out.arg(core_.replication.offset());
+  if (engine_.aof.active()) {
+    out.arg(Slice("FACK"));
+    out.arg(core_.replication.offset_of(engine_.aof.synced_offset()));
+  }
+  primary->reply.muted = false;
+  primary->reply.raw(text);
+  primary->reply.muted = true;
+  primary->output_added();
+}
+
+}  // namespace kvasir

@@ -1,0 +1,38 @@
+// On a replica: passes the primary's commands on to the replication log, and so to the AOF and chained
+// replicas, and acknowledges them. The parser takes only arrays from a primary, so encoding a command again
+// gives the primary's bytes and offsets.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+class PrimaryStream {
+ public:
+  explicit PrimaryStream(Engine* engine);
+
+  // A command of the primary has been executed, queued or refused. A transaction is passed on when it is
+  // complete.
+  void applied(const Client& primary, const Pending& p, bool changed);
+  // Sends REPLCONF ACK.
+  void acknowledge();
+  // The primary's connection has gone. Drops its incomplete transaction.
+  void reset();
+  // Bytes that were received and are not applied yet. The primary must be connected.
+  [[nodiscard]] uint64_t unapplied_bytes() const {
+    CHECK(core_.replication.primary != nullptr);
+    return core_.replication.primary->unexecuted_bytes() + transaction_.size();
+  }
+
+ private:
+  Engine& engine_;
+  Core& core_;
+  std::string transaction_;  // encoded, from MULTI on
+};
+
+}  // namespace kvasir

@@ -1,0 +1,179 @@
+#include "engine/propagator.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "engine/engine.h"
+#include "engine/redirect.h"
+
+namespace kvasir {
+
+namespace {
+
+const Slice kMultiCommand[] = {{"MULTI", 5}};
+const Slice kExecCommand[] = {{"EXEC", 4}};
+
+Slice delete_command(bool lazy) { return lazy ? Slice("UNLINK", 6) : Slice("DEL", 3); }
+
+std::vector<Slice> arguments_of(const Propagation::Item& item) {
+  std::vector<Slice> argv;
+  argv.reserve(item.sizes.size());
+  const char* at = item.bytes.data();
+  for (const uint32_t size : item.sizes) {
+    argv.emplace_back(at, size);
+    at += size;
+  }
+  return argv;
+}
+
+}  // namespace
+
+Propagator::Propagator(Engine* engine) : engine_(*engine), core_(engine->core) {}
+
+bool Propagator::has_readers() const { return engine_.stream.active() || engine_.exports.any(); }
+
+template <class Append>
+void Propagator::append_for(Execution& execution, const Append& append_effects) {
+  const ReplicationLog& stream = engine_.stream;
+  const uint64_t before = stream.offset();
+  const int stream_db = stream.database();
+  note_time();
+  append_effects();
+  if (stream.offset() == before) return;
+  execution.client.write_offset = stream.offset();
+  if (core_.slot_stats.on()) [[unlikely]]
+    engine_.stats.count_slot_replication(stream.offset() - before, stream_db);
+}
+
+void Propagator::propagate(const Call& call, bool changed) {
+  const Propagation& p = call.effects;
+  if (!changed && !p.forced() && p.empty()) return;
+  Execution& execution = call.execution;
+  const ReplicationLog& stream = engine_.stream;
+  const bool unread = p.replicas_only() && stream.readers() == (engine_.aof.active() ? 1U : 0U);
+  const bool itself = (changed || (p.forced() && !unread)) && !p.suppressed() && !p.rewritten();
+  const size_t count = p.items_before().size() + p.items().size() + (itself ? 1 : 0);
+  if (count == 0) return;
+  const int db = call.client.db;
+  const uint8_t targets = execution.targets;
+  const auto each_effect = [&](const auto& visit) {
+    for (const auto& item : p.items_before()) visit(item.db, arguments_of(item), targets);
+    if (itself)
+      visit(db, call.argv, p.replicas_only() ? static_cast<uint8_t>(targets & kToReplicas) : targets);
+    for (const auto& item : p.items()) visit(db, arguments_of(item), targets);
+  };
+  if (count == 1 && execution.depth == 0 && execution.group == nullptr) [[likely]] {
+    append_for(execution, [&] {
+      each_effect([this](int in, std::span<const Slice> argv, uint8_t to) { append(in, argv, to); });
+    });
+  } else {
+    EffectGroup& group = group_of(execution);
+    each_effect([&group](int in, std::span<const Slice> argv, uint8_t to) { group.add(in, argv, to); });
+  }
+}
+
+EffectGroup& Propagator::group_of(Execution& execution) {
+  if (execution.group == nullptr)
+    execution.group = spare_group_ != nullptr ? std::move(spare_group_) : std::make_unique<EffectGroup>();
+  return *execution.group;
+}
+
+void Propagator::commit(Execution& execution) {
+  CHECK(execution.group != nullptr);
+  std::unique_ptr<EffectGroup> group = std::move(execution.group);
+  const bool wrapped = group->size() > 1;
+  append_for(execution, [&] {
+    if (wrapped) append(-1, kMultiCommand, kToAll);
+    group->drain([this](int db, std::span<const Slice> argv, uint8_t to) { append(db, argv, to); });
+    if (wrapped) append(-1, kExecCommand, kToAll);
+  });
+  spare_group_ = std::move(group);
+}
+
+void Propagator::record(int db, std::span<const Slice> argv) {
+  if (!has_readers()) return;
+  const auto append_it = [&] { append(db, argv, kToAll); };
+  Execution* const execution = core_.execution;
+  if (execution == nullptr) {
+    note_time();
+    append_it();
+  } else if (execution->is_replay()) {
+    // The primary's command, or the file's, repeats the change by itself.
+  } else if (execution->depth == 0 && execution->call != nullptr &&
+             (execution->call->command.flags & kCmdTouchesArbitraryKeys) != 0) {
+    // The keys that SCAN finds expired may be in several slots, and need not go together.
+    append_for(*execution, append_it);
+  } else {
+    // Whatever a script has passed to set_repl(): the other copies have no other way to lose the key.
+    group_of(*execution).add(db, argv, kToAll);
+  }
+}
+
+void Propagator::record_delete(int db, Slice key, bool lazy) {
+  const Slice argv[] = {delete_command(lazy), key};
+  record(db, argv);
+}
+
+void Propagator::record_field_delete(int db, Slice key, std::span<const Slice> fields, bool key_gone,
+                                     bool lazy) {
+  if (!has_readers()) return;
+  std::vector<Slice> argv{{"HDEL", 4}, key};
+  argv.insert(argv.end(), fields.begin(), fields.end());
+  // A replica's clients see both commands or neither.
+  const bool wrapped = key_gone && core_.execution == nullptr;
+  if (wrapped) record(-1, kMultiCommand);
+  record(db, argv);
+  if (key_gone) record_delete(db, key, lazy);
+  if (wrapped) record(-1, kExecCommand);
+}
+
+void Propagator::record_control(std::span<const Slice> argv) {
+  if (const Call* call = core_.running_call()) return call->propagation().also(argv);
+  record(-1, argv);
+}
+
+void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets) {
+  AofWriter& aof = engine_.aof;
+  ReplicationLog& stream = engine_.stream;
+  if (targets == kToNobody) return;
+  if (core_.replica) [[unlikely]] {
+    // A replica's own writes and evictions are local: its replicas get the primary's log unchanged.
+    if (aof.active() && (targets & kToAof) != 0) aof.insert(db, argv);
+    return;
+  }
+  if (engine_.exports.any() && targets != kToReplicas && db >= 0) [[unlikely]]
+    engine_.exports.changed(db, slot_of_command(core_.table, argv), argv);
+  if (!stream.active()) return;
+  if (targets == kToAof) [[unlikely]] {
+    if (aof.active()) aof.insert(db, argv);
+    return;
+  }
+  const uint64_t begin = stream.append(db, argv);
+  core_.replication.count_command();
+  if (targets == kToReplicas && aof.active()) aof.exclude(begin);
+}
+
+void Propagator::ping_replicas() {
+  static const Slice kPing[] = {{"PING", 4}};
+  tell_replicas(kPing);
+}
+
+void Propagator::ask_for_acks() {
+  core_.replication.wants_acks = false;
+  if (core_.replication.replicas().empty()) return;
+  static const Slice kGetAck[] = {{"REPLCONF", 8}, {"GETACK", 6}, {"*", 1}};
+  tell_replicas(kGetAck);
+}
+
+void Propagator::note_time() {
+  if (engine_.aof.timestamps && engine_.aof.active()) engine_.aof.note_time(core_.wall_s);
+}
+
+bool Propagator::persist() { return !engine_.aof.active() || engine_.aof.flush(core_.mono_us / 1000); }
+
+bool Propagator::is_durable(uint64_t stream_offset) const {
+  return core_.settings.aof_enabled && engine_.aof.active() && engine_.aof.synced_offset() >= stream_offset;
+}
+
+}  // namespace kvasir

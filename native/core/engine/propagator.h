@@ -1,0 +1,63 @@
+// The only writer of local changes to the replication log, the AOF and slot exports.
+//
+// A command at the top level is appended when it returns. The effects of a transaction or script, and keys
+// that expire during any command, collect in the execution's EffectGroup and are appended together when it
+// ends.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+class Propagator {
+ public:
+  explicit Propagator(Engine* engine);
+
+  // Without readers, nothing needs to be encoded.
+  [[nodiscard]] bool has_readers() const;
+  // Records the effects of a command that has returned.
+  void propagate(const Call& call, bool changed);
+  // Appends the execution's group, in MULTI/EXEC if it has several effects.
+  void commit(Execution& execution);
+
+  // Changes that no handler propagates: expiry, eviction, the end of a MIGRATE. Inside an execution they join
+  // its group, before the effects of the running command.
+  void record(int db, std::span<const Slice> argv);
+  void record_delete(int db, Slice key, bool lazy);
+  void record_field_delete(int db, Slice key, std::span<const Slice> fields, bool key_gone, bool lazy);
+  // A command of the control plane that belongs to no database. It follows the running command, if there is
+  // one.
+  void record_control(std::span<const Slice> argv);
+
+  // Commands for replicas alone.
+  void tell_replicas(std::span<const Slice> argv) { append(-1, argv, kToReplicas); }
+  void ping_replicas();
+  void ask_for_acks();
+
+  // The persist phase of a turn. False: the AOF cannot keep its promise, so no reply may be sent.
+  [[nodiscard]] bool persist();
+  // Whether the AOF is on disk up to this offset of the replication log.
+  [[nodiscard]] bool is_durable(uint64_t stream_offset) const;
+  // Dates the commands that follow in the AOF. Not inside MULTI.
+  void note_time();
+
+ private:
+  EffectGroup& group_of(Execution& execution);
+  // targets: ReplicateTo.
+  void append(int db, std::span<const Slice> argv, uint8_t targets);
+  // Calls append_effects(), and attributes what it appends to the execution's client and slot.
+  template <class Append>
+  void append_for(Execution& execution, const Append& append_effects);
+
+  Engine& engine_;
+  Core& core_;
+  std::unique_ptr<EffectGroup> spare_group_;  // saves the next transaction its allocations
+};
+
+}  // namespace kvasir

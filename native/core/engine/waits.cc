@@ -1,0 +1,192 @@
+#include "engine/waits.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/check.h"
+#include "engine/engine.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr const char* kUnblockedError = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
+void rerun_blocked_command(Client& c, const ResumedWait& wait) {
+  c.resumed = &wait;
+  c.blocked = Blocked::kNo;
+  c.rerun();
+  c.resumed = nullptr;
+}
+
+}  // namespace
+
+Waits::Waits(Engine* engine) : engine_(*engine), core_(engine->core) {}
+
+void Waits::serve_ready() {
+  // A command that runs again may make more keys ready. They come after those that were ready before.
+  if (serving_ || core_.busy != nullptr || core_.loading || core_.execution != nullptr) return;
+  serving_ = true;
+  while (core_.waiting.any_ready()) {
+    for (const DbKey& key : core_.waiting.take_ready()) serve(key);
+  }
+  serving_ = false;
+}
+
+void Waits::serve(const DbKey& key) {
+  // A client that blocks again returns to its place, and is not run a second time.
+  for (Client* c : core_.waiting.queue(key)) {
+    // An earlier client's command may have ended this wait.
+    if (c->blocked != Blocked::kKeys || c->waits == nullptr) continue;
+    const Entry* e = core_.keyspace.db(key.db).find(core_.keyspace.ref(key.name));
+    const bool exists = e != nullptr && !core_.keyspace.expired(*e);
+    if (!(exists && e->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
+    const std::unique_ptr<BlockedOnKeys> what = core_.waiting.unblock(c);
+    core_.keyspace.interest_ready = core_.waiting.clients() > 0;
+    rerun_blocked_command(*c, {what->deadline_ms, what->order, what->run_ns});
+  }
+}
+
+void Waits::end_overdue() {
+  core_.waiting.mark_due_retries(core_.mono_ms);
+  if (core_.waiting.any_ready()) serve_ready();
+  while (Client* c = core_.waiting.overdue(core_.mono_ms)) end(*c, WaitEnd::kTimeout);
+  if (!core_.replication.waiting().empty()) serve_waiting_for_replicas();
+}
+
+bool Waits::end(Client& c, WaitEnd how) {
+  if (c.blocked == Blocked::kReplicas) {
+    end_replica_wait(c, how == WaitEnd::kTimeout ? nullptr : kUnblockedError);
+    return true;
+  }
+  if (c.blocked != Blocked::kKeys) return false;
+  const SavedRequest* request = c.blocked_in();
+  if (core_.slot_stats.on() && !c.waits->places.empty()) {
+    const int slot = static_cast<int>(key_slot(c.waits->places.front().key->name));
+    core_.slot_stats.add(
+        slot, {.cpu_us = c.waits->run_ns / 1000, .bytes_in = request == nullptr ? 0 : request->wire_bytes()});
+  }
+  const std::unique_ptr<BlockedOnKeys> what = core_.waiting.unblock(&c);
+  core_.keyspace.interest_ready = core_.waiting.clients() > 0;
+  c.blocked = Blocked::kNo;
+  const uint64_t written = c.reply.written();
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
+  if (how == WaitEnd::kTimeout) {
+    c.reply.null_array();
+  } else {
+    c.reply.error(kUnblockedError);
+  }
+  if (auto* cmd = const_cast<Command*>(c.last_command)) {
+    if (how == WaitEnd::kError) cmd->rejected++;
+    if (request != nullptr) {
+      engine_.stats.log_command(c, *cmd, request->args(), 0,
+                                {what->run_ns, request->wire_bytes(), c.reply.written() - written});
+    }
+  }
+  engine_.stats.count_ended_wait(c, what->run_ns);
+  c.unblocked();
+  return true;
+}
+
+void Waits::reject(Client& c, const std::string& error) {
+  CHECK(c.blocked == Blocked::kKeys || c.blocked == Blocked::kReplicas);
+  if (c.blocked == Blocked::kKeys) {
+    core_.waiting.unblock(&c);
+  } else {
+    core_.replication.stop_waiting(&c);
+  }
+  core_.keyspace.interest_ready = core_.waiting.clients() > 0;
+  c.blocked = Blocked::kNo;
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
+  c.reply.error(error);
+  engine_.stats.count_errors(c, nullptr);
+  if (auto* cmd = const_cast<Command*>(c.last_command)) {
+    cmd->calls++;
+    cmd->rejected++;
+  }
+  c.unblocked();
+}
+
+void Waits::reject_for_demotion() {
+  std::vector<Client*> blocked;
+  for (const auto& [id, c] : core_.clients) {
+    // A READONLY client may go on waiting on a replica.
+    const bool stays =
+        c->flags.readonly && c->last_command != nullptr && (c->last_command->flags & kCmdWrite) == 0;
+    // In a cluster, apply_cluster_state() redirects the clients that wait for keys.
+    const bool keys = c->blocked == Blocked::kKeys && !core_.keyspace.clustered();
+    if ((keys || c->blocked == Blocked::kReplicas) && !stays) blocked.push_back(c);
+  }
+  for (Client* c : blocked) {
+    if (c->blocked == Blocked::kKeys && c->flags.capa_redirect) {
+      reject(*c, "REDIRECT " + core_.primary_address);
+    } else {
+      c->flags.close_after_reply = true;
+      reject(*c,
+             "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)");
+    }
+  }
+}
+
+bool Waits::reached(const WaitsForReplicas& what, int64_t* replicas, bool* synced) const {
+  *replicas = core_.replication.count_reached(what.offset, what.aof);
+  *synced = what.aof && engine_.propagator.is_durable(what.offset);
+  return *replicas >= what.replicas && (*synced || !what.local);
+}
+
+void Waits::serve_waiting_for_replicas() {
+  const std::vector<Client*> waiting = core_.replication.waiting();
+  for (Client* c : waiting) {
+    const WaitsForReplicas& what = *c->waits_for_replicas;
+    int64_t replicas = 0;
+    bool synced = false;
+    if (what.local && !core_.settings.aof_enabled) {
+      end_replica_wait(*c, "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
+    } else if (reached(what, &replicas, &synced) ||
+               (what.deadline_ms != kNoDeadline && what.deadline_ms <= core_.mono_ms)) {
+      end_replica_wait(*c, nullptr);
+    }
+  }
+}
+
+void Waits::end_replica_wait(Client& c, const char* error) {
+  const std::unique_ptr<WaitsForReplicas> what = core_.replication.stop_waiting(&c);
+  c.blocked = Blocked::kNo;
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
+  int64_t replicas = 0;
+  bool synced = false;
+  reached(*what, &replicas, &synced);
+  if (error != nullptr) {
+    c.reply.error(error);
+  } else if (what->aof) {
+    c.reply.array(2);
+    c.reply.integer(synced ? 1 : 0);
+    c.reply.integer(replicas);
+  } else {
+    c.reply.integer(replicas);
+  }
+  engine_.stats.count_ended_wait(c, what->run_ns);
+  c.unblocked();
+}
+
+void Waits::answer(uint64_t client_id, uint64_t task_id, std::string answer) {
+  const auto it = core_.clients.find(client_id);
+  if (it == core_.clients.end() || it->second->blocked != Blocked::kTask) return;
+  Task& task = *it->second->task;
+  if (task.id != task_id) return;
+  task.answer = std::move(answer);
+  answered_.push_back(client_id);
+}
+
+void Waits::run_answered() {
+  for (const uint64_t id : std::exchange(answered_, {})) {
+    const auto it = core_.clients.find(id);
+    if (it == core_.clients.end() || it->second->blocked != Blocked::kTask) continue;
+    Client& c = *it->second;
+    rerun_blocked_command(c, {kNoDeadline, 0, c.task->run_ns});
+    // If the request was dropped, its handler has not taken the answer.
+    if (c.blocked != Blocked::kTask) c.task.reset();
+  }
+}
+
+}  // namespace kvasir

@@ -1,0 +1,49 @@
+// Ends the waits of blocked clients: for keys (state/blocking.h), for tasks (state/task.h), and for replicas
+// or the AOF (WAIT, WAITAOF).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "state/core.h"
+
+namespace kvasir {
+
+class Engine;
+
+class Waits {
+ public:
+  explicit Waits(Engine* engine);
+
+  // Runs the commands again that wait for keys which have become ready. Does nothing during a load or a busy
+  // script.
+  void serve_ready();
+  // Answers WAIT and WAITAOF where enough copies have the write, or the time is over.
+  void serve_waiting_for_replicas();
+  void end_overdue();
+  // Answers a client that waits for keys or replicas. False: it does not.
+  bool end(Client& c, WaitEnd how);
+  // Ends such a wait with the given error.
+  void reject(Client& c, const std::string& error);
+  // The server is becoming a replica: rejects the clients whose waits cannot end here.
+  void reject_for_demotion();
+
+  // Stores the result of a client's task, for the next run_answered(). Ignored if the client has gone.
+  void answer(uint64_t client_id, uint64_t task_id, std::string answer);
+  [[nodiscard]] bool has_answers() const { return !answered_.empty(); }
+  void run_answered();
+
+ private:
+  void serve(const DbKey& key);
+  bool reached(const WaitsForReplicas& what, int64_t* replicas, bool* synced) const;
+  // Ends WAIT or WAITAOF with the error, or without one with the current counts.
+  void end_replica_wait(Client& c, const char* error);
+
+  Engine& engine_;
+  Core& core_;
+  std::vector<uint64_t> answered_;  // client ids
+  bool serving_ = false;            // serve_ready() is on the stack
+};
+
+}  // namespace kvasir

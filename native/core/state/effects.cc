@@ -1,0 +1,89 @@
+#include "state/effects.h"
+
+namespace kvasir {
+
+namespace {
+
+// A chunk of an EffectGroup takes effects up to this size. A larger effect has a chunk of its own.
+constexpr size_t kEffectChunkBytes = 8 * 1024;
+// An empty group keeps room for this many arguments and chunks.
+constexpr size_t kKeptEffectSlots = 64;
+
+Propagation::Item make_item(std::span<const Slice> argv, int db = -1) {
+  Propagation::Item item{.bytes = {}, .sizes = {}, .db = db};
+  size_t bytes = 0;
+  for (const Slice& s : argv) bytes += s.size;
+  item.bytes.reserve(bytes);
+  item.sizes.reserve(argv.size());
+  for (const Slice& s : argv) {
+    item.bytes.append(s.data, s.size);
+    item.sizes.push_back(static_cast<uint32_t>(s.size));
+  }
+  return item;
+}
+
+}  // namespace
+
+void Propagation::rewrite(std::span<const Slice> argv) {
+  if (rewritten_) {
+    items_[before_] = make_item(argv);
+  } else {
+    items_.insert(items_.begin() + before_, make_item(argv));
+    rewritten_ = true;
+  }
+}
+
+void Propagation::also(std::span<const Slice> argv) { items_.push_back(make_item(argv)); }
+
+void Propagation::before(int db, std::span<const Slice> argv) {
+  items_.insert(items_.begin() + before_++, make_item(argv, db));
+}
+
+void EffectGroup::add(int db, std::span<const Slice> argv, uint8_t targets) {
+  size_t bytes = sizeof(Header) + argv.size() * sizeof(size_t);
+  for (const Slice& s : argv) bytes += s.size;
+  if (chunks_.empty() || chunks_.back().size() + bytes > kEffectChunkBytes) chunks_.emplace_back();
+  std::string& chunk = chunks_.back();
+  const size_t start = chunk.size();
+  chunk.resize(start + bytes);
+  char* at = chunk.data() + start;
+  const auto put = [&at](const void* data, size_t size) {
+    if (size != 0) memcpy(at, data, size);
+    at += size;
+  };
+  const Header header{db, static_cast<uint32_t>(argv.size()), targets};
+  put(&header, sizeof header);
+  for (const Slice& s : argv) {
+    put(&s.size, sizeof(size_t));
+    put(s.data, s.size);
+  }
+  size_++;
+}
+
+EffectGroup::Header EffectGroup::decode(const char** at) {
+  Header header;
+  memcpy(&header, *at, sizeof header);
+  *at += sizeof header;
+  argv_.clear();
+  for (uint32_t i = 0; i < header.argc; i++) {
+    size_t size;
+    memcpy(&size, *at, sizeof size);
+    argv_.emplace_back(*at + sizeof size, size);
+    *at += sizeof size + size;
+  }
+  return header;
+}
+
+void EffectGroup::release(std::string* chunk) {
+  if (chunk == chunks_.data() && chunk->size() <= kEffectChunkBytes) return chunk->clear();
+  std::string().swap(*chunk);
+}
+
+void EffectGroup::reset() {
+  size_ = 0;
+  if (chunks_.size() > 1) chunks_.resize(1);
+  if (chunks_.capacity() > kKeptEffectSlots) chunks_ = std::vector<std::string>();
+  if (argv_.capacity() > kKeptEffectSlots) argv_ = std::vector<Slice>();
+}
+
+}  // namespace kvasir

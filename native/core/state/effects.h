@@ -1,0 +1,97 @@
+// The effects of commands: what the AOF, replicas and slot exports get in order to repeat a change.
+#pragma once
+
+#include <cstdint>
+#include <cstring>
+#include <initializer_list>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/slice.h"
+
+namespace kvasir {
+
+// The targets of an effect. The numbers are those of the scripting API (server.set_repl).
+enum ReplicateTo : uint8_t { kToNobody = 0, kToAof = 1, kToReplicas = 2, kToAll = 3 };
+
+// How one command is propagated. By default that is the command itself, if it changed the data set.
+class Propagation {
+ public:
+  struct Item {
+    std::string bytes;            // the arguments, concatenated
+    std::vector<uint32_t> sizes;  // their lengths
+    int db = -1;                  // -1: the client's
+  };
+
+  // Replaces the command.
+  void rewrite(std::span<const Slice> argv);
+  void rewrite(std::initializer_list<Slice> argv) { rewrite(std::span(argv.begin(), argv.size())); }
+  // Adds a command after it.
+  void also(std::span<const Slice> argv);
+  void also(std::initializer_list<Slice> argv) { also(std::span(argv.begin(), argv.size())); }
+  // Adds a command before it, in database `db`.
+  void before(int db, std::span<const Slice> argv);
+  void before(int db, std::initializer_list<Slice> argv) { before(db, std::span(argv.begin(), argv.size())); }
+  // Omits the command itself. Added commands are still propagated.
+  void suppress() { suppressed_ = true; }
+  // Propagates the command even if it changed nothing.
+  void force() { forced_ = true; }
+  // The same, but not to the AOF.
+  void force_to_replicas() { forced_ = replicas_only_ = true; }
+
+  [[nodiscard]] bool suppressed() const { return suppressed_; }
+  [[nodiscard]] bool forced() const { return forced_; }
+  [[nodiscard]] bool replicas_only() const { return replicas_only_; }
+  [[nodiscard]] bool rewritten() const { return rewritten_; }
+  [[nodiscard]] std::span<const Item> items_before() const { return std::span(items_).first(before_); }
+  // The rewritten command, if any, and those after it.
+  [[nodiscard]] std::span<const Item> items() const { return std::span(items_).subspan(before_); }
+  [[nodiscard]] bool empty() const { return items_.empty(); }
+
+ private:
+  std::vector<Item> items_;
+  uint32_t before_ = 0;  // how many of them precede the command
+  bool suppressed_ = false, forced_ = false, replicas_only_ = false, rewritten_ = false;
+};
+
+// The effects of one execution, held back until it ends. No reader of the replication log can therefore see
+// part of a transaction or script, whatever runs or fails meanwhile.
+class EffectGroup {
+ public:
+  void add(int db, std::span<const Slice> argv, uint8_t targets);
+  [[nodiscard]] size_t size() const { return size_; }
+
+  // Calls visit(db, argv, targets) for each effect in order, and empties the group. Memory is freed on the
+  // way, so that a large group is not held twice.
+  template <class Visit>
+  void drain(const Visit& visit) {
+    for (std::string& chunk : chunks_) {
+      for (const char* at = chunk.data(); at != chunk.data() + chunk.size();) {
+        const Header header = decode(&at);
+        visit(header.db, std::span<const Slice>(argv_), header.targets);
+      }
+      release(&chunk);
+    }
+    reset();
+  }
+
+ private:
+  // In a chunk, followed by each argument's length and bytes.
+  struct Header {
+    int32_t db;
+    uint32_t argc;
+    uint8_t targets;
+  };
+  // Reads one effect into argv_ and advances *at.
+  Header decode(const char** at);
+  // Empties a chunk. Only a small first chunk keeps its memory, for the next group.
+  void release(std::string* chunk);
+  void reset();
+
+  std::vector<std::string> chunks_;
+  std::vector<Slice> argv_;
+  size_t size_ = 0;
+};
+
+}  // namespace kvasir
