@@ -2,6 +2,7 @@
 import { freemem, totalmem } from 'node:os';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { hardMemoryLimit } from './cgroup.js';
 
 export const MB = 1024 * 1024;
 /** The rest of the heap is for garbage, for the server, and for what a script allocates between two checks. */
@@ -24,8 +25,8 @@ let standalone = false;
 let roomWithoutHeap = Infinity;
 let gc: (() => void) | undefined;
 
-/** The memory of the machine, or of the cgroup if that is less. */
-const systemMemory = (): number => Math.min(totalmem(), process.constrainedMemory() || Infinity);
+/** The memory of the machine, or the cgroup's hard limit if that is less. @throws if no file descriptor is free. */
+const systemMemory = (): number => Math.min(totalmem(), hardMemoryLimit());
 
 /** For the standalone server: the heap may grow with the system's memory, unless a flag of Node sets its size. */
 export function claimHeap(): void {
@@ -54,10 +55,10 @@ export const heapRoom = (): number => heapCapacity() - heapUsed();
 
 /** What the process can still allocate, less a reserve. */
 export function systemRoom(): number {
-  const total = systemMemory();
-  const reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
   const heap = heapInUse();
   try {
+    const total = systemMemory();
+    const reserve = Math.min(Math.max(total / 32, 64 * MB), 512 * MB);
     // process.availableMemory() would count a cgroup's page cache as used.
     roomWithoutHeap = Math.min(freemem(), total - process.memoryUsage.rss()) - reserve + heap;
   } catch {
