@@ -10,6 +10,7 @@ import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { addImportCommand } from './import/command.js';
+import { hideSecretArguments } from './process/title.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
 import { addShellCommand } from './shell/command.js';
 
@@ -71,5 +72,6 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 }
 
 export async function kvasirMain(argv: readonly string[], serve: Serve): Promise<void> {
+  hideSecretArguments(/^[a-z][a-z-]*$/.test(argv[2] ?? '') ? `kvasir ${argv[2]}` : 'kvasir', argv.slice(2));
   await createProgram(argv[1] ?? 'kvasir', serve).parseAsync(argv);
 }

@@ -10,6 +10,7 @@ import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { testMemory } from './memory-test.js';
 import { runSystemChecks } from './process/system-checks.js';
+import { hideSecretArguments } from './process/title.js';
 import { parseServerArgs, SERVER_USAGE } from './server-args.js';
 
 /** What a server is started from. */
@@ -106,6 +107,7 @@ function runByName(program: string, args: readonly string[]): number | null {
  * watches for, and exits with 1.
  */
 export async function serverMain(argv: readonly string[], serve: Serve): Promise<void> {
+  hideSecretArguments('kvasir-server', argv.slice(2));
   try {
     const checked = runByName(basename(argv[1] ?? ''), argv.slice(2));
     if (checked !== null) {

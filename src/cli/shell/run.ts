@@ -1,4 +1,5 @@
 /** Selects and runs the mode of `kvasir cli`. */
+
 import { readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
@@ -7,6 +8,7 @@ import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { splitWords } from '../../config/quoting.js';
 import { checkTlsOptions, withAskedPassword } from '../access.js';
+import { originalCommandLine } from '../process/title.js';
 import { downloadRdb } from '../rdb-download.js';
 import { writeFiles } from '../write-files.js';
 import { BatchShell } from './batch.js';
@@ -92,7 +94,7 @@ async function buildCommand(words: readonly string[], options: ShellOptions): Pr
 /** The last arguments of the process in latin1. Node replaces bytes that are not UTF-8, but the kernel still has them. */
 function originalBytes(words: readonly string[]): string[] {
   if (!words.some((word) => word.includes('\ufffd'))) return words.map(fromUtf8);
-  return readFileSync('/proc/self/cmdline', 'latin1')
+  return originalCommandLine()
     .split('\0')
     .slice(-words.length - 1, -1);
 }
