@@ -74,3 +74,24 @@ export function trimBytes(bytes: string, characters: string): string {
   while (from < to && characters.includes(bytes[to - 1]!)) to--;
   return bytes.slice(from, to);
 }
+
+const hexEscape = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
+/** replace() keeps a list of all its matches. */
+const ESCAPED_AT_ONCE = 1 << 16;
+
+function escapeMatches(bytes: string, pattern: RegExp): string {
+  let escaped = '';
+  for (let at = 0; at < bytes.length; at += ESCAPED_AT_ONCE)
+    escaped += bytes.slice(at, at + ESCAPED_AT_ONCE).replace(pattern, hexEscape);
+  return escaped;
+}
+
+/** Writes control characters other than tab as `\xHH`, so that a value cannot end its line or drive a terminal. */
+export function escapeControls(bytes: string): string {
+  return escapeMatches(bytes, /[^\t -~\x80-\uffff]/g);
+}
+
+/** For a value in a list such as `ip=...,port=...`: also escapes the separators. */
+export function escapeListValue(bytes: string): string {
+  return escapeMatches(bytes, /[^ -~\x80-\uffff]|[,=]/g);
+}

@@ -1,5 +1,5 @@
 /**
- * The server's log, line for line what Valkey 9.1.2 prints (server.c: serverLogRaw).
+ * The server's log, in the formats of Valkey 9.1.2.
  *
  * Invariants:
  * - A line is on its way to the kernel when the call returns: one synchronous O_APPEND write, no buffer of
@@ -7,12 +7,14 @@
  * - The log file is opened for every line. A file that logrotate moved, removed or truncated is followed at
  *   once, and nothing is ever truncated by us. (Keeping the descriptor and comparing inodes with stat costs
  *   the same 5 microseconds as opening it.)
+ * - A message is one line: control characters are escaped, unless it is raw.
  * - A log that cannot be written (disk full, folder gone, reader of the pipe gone) never stops the server.
  *
  * Messages are byte strings as in C: a message given as Uint8Array is written byte for byte, a string as
  * UTF-8; a message ends at its first NUL and at 1023 bytes (LOG_MAX_LEN) unless it is raw.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
+import { escapeControls } from './bytes.js';
 
 export type LogLevel = 'debug' | 'verbose' | 'notice' | 'warning' | 'nothing';
 export type LogFormat = 'legacy' | 'logfmt' | 'json';
@@ -105,9 +107,10 @@ export function escapeJson(text: string): string {
   return `"${escaped}"`;
 }
 
-/** logfmt has no escapes here: a double quote becomes a single one, a line end becomes a space. */
+/** As in Valkey, a double quote becomes a single one and a line end a space. A backslash could hide the closing quote. */
 export function filterLogfmt(text: string): string {
-  return text.replace(/["\n\r]/g, (c) => (c === '"' ? "'" : ' '));
+  const filtered = text.replace(/["\n\r]/g, (c) => (c === '"' ? "'" : ' '));
+  return escapeControls(filtered).replaceAll('\\', '\\\\');
 }
 
 /** A byte string as one character per byte, ended at NUL. */
@@ -212,7 +215,7 @@ export class Log {
     const rank = LEVELS[level];
     if (rank < this.#threshold || rank > LEVELS.warning) return;
     const text = toBytes(message).slice(0, MAX_MESSAGE_BYTES);
-    this.#emit(this.#format(rank, text), rank, text);
+    this.#emit(this.#format(rank, text), rank, escapeControls(text));
   }
 
   /** Prints text as it is: no timestamp, no line end, no limit (the banner, crash reports). */
@@ -253,7 +256,7 @@ export class Log {
     const timestamp = this.#timestamp();
     switch (this.#settings.format) {
       case 'legacy':
-        return `${this.pid}:${ROLE_CHARS[this.role]} ${timestamp} ${LEVEL_CHARS[rank]} ${text}\n`;
+        return `${this.pid}:${ROLE_CHARS[this.role]} ${timestamp} ${LEVEL_CHARS[rank]} ${escapeControls(text)}\n`;
       case 'logfmt':
         return `pid=${this.pid} role=${ROLE_WORDS[this.role]} timestamp="${timestamp}" level=${LEVEL_WORDS[rank]} message="${filterLogfmt(text)}"\n`;
       case 'json':

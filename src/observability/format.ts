@@ -1,4 +1,5 @@
 /** How INFO and the reports write values. */
+import { escapeControls } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
 
 const UNITS = ['K', 'M', 'G', 'T', 'P'] as const;
@@ -32,5 +33,9 @@ export function bulletList(items: readonly string[]): string {
 }
 
 export function formatFields(fields: readonly InfoField[]): string {
-  return fields.reduce((text, field) => `${text}${field[0]}:${field[1]}\r\n`, '');
+  return fields.reduce(
+    (text, field) =>
+      `${text}${field[0]}:${typeof field[1] === 'string' ? escapeControls(field[1]) : field[1]}\r\n`,
+    '',
+  );
 }

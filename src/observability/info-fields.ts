@@ -7,6 +7,7 @@
  */
 
 import { arch, machine, release, totalmem, type } from 'node:os';
+import { escapeControls, escapeListValue } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
 import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
 import { formatDouble } from '../config/numbers.js';
@@ -86,20 +87,20 @@ hz:${hz}\r
 configured_hz:${hz}\r
 clients_hz:${hz}\r
 lru_clock:${stats.lru_clock}\r
-executable:${server.executable}\r
-config_file:${config.file ?? ''}\r
+executable:${escapeControls(server.executable)}\r
+config_file:${escapeControls(config.file ?? '')}\r
 io_threads_active:${stats.io_threads_active}\r
-availability_zone:${config.str('availability-zone')}\r
+availability_zone:${escapeControls(config.str('availability-zone'))}\r
 `;
   if (server.shutdownRemainingMs !== null)
     fields += `shutdown_in_milliseconds:${server.shutdownRemainingMs}\r\n`;
   const addresses = config
     .value('bind')
-    .map((address) => `,bind=${address}`)
+    .map((address) => `,bind=${escapeListValue(address)}`)
     .join('');
   if (server.port !== 0) fields += `listener0:name=tcp${addresses},port=${server.port}\r\n`;
   const path = config.str('unixsocket');
-  if (path !== '') fields += `listener1:name=unix,bind=${path}\r\n`;
+  if (path !== '') fields += `listener1:name=unix,bind=${escapeListValue(path)}\r\n`;
   const tlsPort = config.int('tls-port');
   if (tlsPort !== 0) fields += `listener2:name=tls${addresses},port=${tlsPort}\r\n`;
   return fields;

@@ -2,7 +2,9 @@
  * Replication of a server: its place in a history of changes, those who follow it, and whom it follows. This joins the
  * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
  */
+
 import { randomBytes } from 'node:crypto';
+import { escapeListValue } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
@@ -338,7 +340,9 @@ function described(r: ReplicaFigures): string[] {
   const state = STATES[r.stage];
   if (state === undefined) return [];
   const type = r.rdbChannel ? 'rdb-channel' : r.stage === 'loads-apart' ? 'main-channel' : 'replica';
-  return [`ip=${r.address},port=${r.port},state=${state},offset=${r.ackOffset},lag=${lagOf(r)},type=${type}`];
+  return [
+    `ip=${escapeListValue(r.address)},port=${r.port},state=${state},offset=${r.ackOffset},lag=${lagOf(r)},type=${type}`,
+  ];
 }
 
 /** Replicas get time to catch up before a shutdown, unless NOW. */

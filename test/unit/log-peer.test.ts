@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
+import { escapeControls } from '../../src/base/bytes.js';
 import { Log, type LogFormat, type LogTimestampFormat } from '../../src/base/log.js';
 
 const server = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache/valkey-peer'), 'bin/valkey-server');
@@ -101,7 +102,11 @@ describe.skipIf(!existsSync(server))('beside valkey-server', () => {
         );
         log.pid = child!.pid!;
         log.warning(Buffer.concat([Buffer.from('DEBUG LOG: '), MESSAGES[i]!]));
-        expect(ours.toString('latin1')).toBe(line.toString('latin1'));
+        // Valkey leaves control characters, and backslashes in logfmt, unescaped.
+        let expected = line.toString('latin1').slice(0, -1);
+        if (format !== 'json') expected = escapeControls(expected);
+        if (format === 'logfmt') expected = expected.replaceAll('\\', '\\\\');
+        expect(ours.toString('latin1')).toBe(`${expected}\n`);
       }
     },
   );

@@ -47,7 +47,7 @@ describe('formats', () => {
     expect(lines).toEqual([
       'pid=42 role=primary timestamp="03 Nov 2026 04:05:06.007" level=info message="say \'x\'  end\ttab"\n',
     ]);
-    expect(filterLogfmt('plain \\ text')).toBe('plain \\ text');
+    expect(filterLogfmt('plain \\ text')).toBe('plain \\\\ text');
   });
 
   test('json escapes control characters, quotes and backslashes', () => {
