@@ -36,6 +36,8 @@ const byName = (a: User, b: User) => (a.name < b.name ? -1 : 1);
 
 export class Acl {
   readonly log = new AclLog();
+  /** By client id, the address of the HTTP peer for which an in-process client acts. */
+  readonly origins = new Map<number, string>();
   readonly #options: AclOptions;
   readonly #context: RuleContext;
   #users = new Map<string, User>();
@@ -43,17 +45,30 @@ export class Acl {
   constructor(options: AclOptions) {
     this.#options = options;
     this.#context = ruleContext(options.config, options.commands, (text) => options.log.warning(text));
-    this.#put(User.standard(this.#context));
-    this.followPassword();
+    this.#put(this.#withRequirepass(User.standard(this.#context)));
   }
 
   /** `requirepass` is the one password of the default user, or says that it needs none. */
   followPassword(): void {
+    this.#put(this.#withRequirepass(this.#users.get(DEFAULT_USER)!.clone()));
+  }
+
+  #withRequirepass(user: User): User {
     const password = this.#options.config.str('requirepass');
-    const user = this.#users.get(DEFAULT_USER)!.clone();
     user.apply('resetpass');
     user.apply(password === '' ? 'nopass' : `>${password}`);
-    this.#put(user);
+    return user;
+  }
+
+  #warnIfRequirepassIsOverridden(): void {
+    const { config, log } = this.#options;
+    const password = config.str('requirepass');
+    const user = this.#users.get(DEFAULT_USER)!;
+    if (password === '' || user.hasPassword(password)) return;
+    const open = user.enabled && user.flags.includes('nopass');
+    log.warning(
+      `WARNING: requirepass has no effect, because a 'user default' line overrides it.${open ? ' Clients need no password.' : ''}`,
+    );
   }
 
   /**
@@ -86,13 +101,18 @@ export class Acl {
       }
       this.#put(user);
     }
+    if (declared.length > 0) this.#warnIfRequirepassIsOverridden();
     const errors = file ? this.load() : null;
     if (errors !== null) throw new AclFatal(`Aborting Valkey startup because of ACL errors: ${errors}`);
   }
 
   /** The data plane refused something. */
   refused(refusal: Refusal): void {
-    this.log.add(refusal, Date.now(), this.#options.config.int('acllog-max-len'));
+    const clientInfo = refusal.clientInfo.replace(/^id=(\d+) addr=.*?(?= laddr=)/, (fields, id) => {
+      const origin = this.origins.get(Number(id));
+      return origin === undefined ? fields : `id=${id} addr=${origin}`;
+    });
+    this.log.add({ ...refusal, clientInfo }, Date.now(), this.#options.config.int('acllog-max-len'));
   }
 
   get(name: string): User | undefined {
@@ -138,11 +158,13 @@ export class Acl {
     }
     const users = parseAclFile(text, file, this.#context);
     if (typeof users === 'string') return users;
-    if (!users.has(DEFAULT_USER)) users.set(DEFAULT_USER, User.standard(this.#context));
+    if (!users.has(DEFAULT_USER))
+      users.set(DEFAULT_USER, this.#withRequirepass(User.standard(this.#context)));
     for (const name of [...this.#users.keys()]) {
       if (!users.has(name)) this.remove(name);
     }
     for (const user of users.values()) this.#put(user);
+    this.#warnIfRequirepassIsOverridden();
     return null;
   }
 

@@ -3,7 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { trimBytes } from '../base/bytes.js';
 import { type ReplaceStep, replaceTextFile } from '../base/text-file.js';
-import { joinSelectors, RULE_ERRORS } from './rules.js';
+import { hasPasswordHash } from '../config/secrets.js';
+import { hasSpaces, joinSelectors, RULE_ERRORS } from './rules.js';
 import type { RuleContext } from './selector.js';
 import { User } from './user.js';
 
@@ -20,6 +21,8 @@ export function parseAclFile(text: string, file: string, context: RuleContext): 
     const [keyword, name, ...args] = line.split(' ');
     if (keyword !== 'user' || name === undefined) {
       errors += `${place} should start with user keyword followed by the username. `;
+    } else if (hasSpaces(name)) {
+      errors += `'${place}: username '${name}' contains invalid characters. `;
     } else if (users.has(name)) {
       errors += `WARNING: Duplicate user '${name}' found on line ${i + 1}. `;
     } else {
@@ -62,6 +65,7 @@ const FAILURES: Record<ReplaceStep, string> = {
 /** Puts the text in place of the file, whole or not at all. Returns what failed and why, or null. */
 export function writeAclFile(path: string, text: string): string | null {
   const temporary = `${path}.tmp-${process.pid}-${randomBytes(4).toString('hex')}`;
-  const failure = replaceTextFile(path, text, { temporary, exclusive: true });
+  const access = hasPasswordHash(text) ? 'secret' : 'keep';
+  const failure = replaceTextFile(path, text, { temporary, exclusive: true, access });
   return failure && `${FAILURES[failure.step]} for ACL SAVE: ${failure.reason}`;
 }

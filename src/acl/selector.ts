@@ -24,6 +24,9 @@ export interface RuleContext {
 const READ = 1;
 const WRITE = 2;
 
+/** By kind of access. */
+const KEY_PREFIXES = ['', '%R~', '%W~', '~'];
+
 const MAX_DATABASE = 2 ** 31 - 1;
 
 export class Selector {
@@ -190,6 +193,8 @@ export class Selector {
     if (command.parent !== undefined) return 'firstArgOfSubcommand';
     if (part === '') return 'syntax';
     if (command.subcommands.size > 0) return this.#command(name, true);
+    // An ACL file has no quoting, so the rest would be read back as further rules.
+    if (hasSpaces(part)) return 'syntax';
     this.#context.warn(
       'Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and may get ' +
         `disabled in the future (offender: +${name})`,
@@ -225,8 +230,7 @@ export class Selector {
 
   get keyRules(): string {
     if (this.#allKeys) return '~*';
-    const sign = ['', '%R~', '%W~', '~'];
-    return [...this.#keys].map(([pattern, access]) => sign[access] + pattern).join(' ');
+    return [...this.#keys].map(([pattern, access]) => KEY_PREFIXES[access] + pattern).join(' ');
   }
 
   get channelRules(): string {
@@ -239,11 +243,17 @@ export class Selector {
     return this.#databases.length === 0 ? '' : `db=${this.#databases.join(',')}`;
   }
 
-  /** The rules that make a new selector this one. */
-  describe(): string {
-    const channels = this.#allChannels ? '&*' : `resetchannels ${this.channelRules}`.trimEnd();
-    const databases = this.#allDatabases ? '' : this.databaseRules || 'resetdbs';
-    return [this.keyRules, channels, databases, this.commandRules].filter((part) => part !== '').join(' ');
+  /** The rules that turn a new selector into this one. None contains a space. */
+  rules(): string[] {
+    // `~*` would be read back as `allkeys`, which excludes other patterns.
+    const keys = this.keyRules.split(' ').map((rule) => (rule === '~*' && !this.#allKeys ? '%RW~*' : rule));
+    return [
+      ...keys,
+      this.#allChannels ? '' : 'resetchannels',
+      ...this.channelRules.split(' '),
+      this.#allDatabases ? '' : this.databaseRules || 'resetdbs',
+      ...this.commandRules.split(' '),
+    ].filter((rule) => rule !== '');
   }
 
   compile(): CompiledSelector {

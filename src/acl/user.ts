@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { asciiLower, cString } from '../base/bytes.js';
-import { splitWords } from '../config/quoting.js';
+import { quote, quoteIfNeeded, splitWords } from '../config/quoting.js';
 import type { CompiledUser } from '../native/acl.js';
 import type { RuleError } from './rules.js';
 import { type RuleContext, Selector } from './selector.js';
@@ -13,6 +13,11 @@ export const DEFAULT_USER = 'default';
 /** As passwords are kept and shown: SHA-256 in hexadecimal. */
 function hashPassword(password: string): string {
   return createHash('sha256').update(password, 'latin1').digest('hex');
+}
+
+/** The inside of a selector is split like a configuration line, and a word that ends with `)` closes it. */
+function quoteInSelector(rule: string): string {
+  return rule.endsWith(')') ? quote(rule) : quoteIfNeeded(rule);
 }
 
 export class User {
@@ -107,6 +112,11 @@ export class User {
     return null;
   }
 
+  /** Whether this is one of the user's passwords. False for `nopass`. */
+  hasPassword(password: string): boolean {
+    return this.#passwords.has(hashPassword(password));
+  }
+
   get enabled(): boolean {
     return this.#enabled;
   }
@@ -128,11 +138,13 @@ export class User {
     return this.#selectors;
   }
 
-  /** The name and the rules that make a new user this one. */
+  /** The name and the rules that turn a new user into this one, separated by single spaces. */
   describe(): string {
     const passwords = this.passwords.map((hash) => `#${hash}`);
-    const selectors = this.#selectors.map((selector) => `(${selector.describe()})`);
-    return [this.name, ...this.flags, ...passwords, this.#root.describe(), ...selectors].join(' ');
+    const selectors = this.#selectors.map(
+      (selector) => `(${selector.rules().map(quoteInSelector).join(' ')})`,
+    );
+    return [this.name, ...this.flags, ...passwords, ...this.#root.rules(), ...selectors].join(' ');
   }
 
   compile(): CompiledUser {

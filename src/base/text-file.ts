@@ -1,5 +1,17 @@
 /** The server's small text files: configuration, ACL, nodes.conf and the AOF manifest. Paths and contents are latin1 bytes. */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fchmodSync,
+  fchownSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  type Stats,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 import { fromUtf8, toPath } from './bytes.js';
 import { strerror } from './errno.js';
@@ -29,21 +41,44 @@ export interface ReplaceOptions {
   readonly temporary: string;
   /** Fail if the temporary file exists. */
   readonly exclusive?: boolean;
+  /** Before the umask. */
   readonly mode?: number;
+  /**
+   * `keep`: the new file gets the owner, group and mode of the old one. `secret`: the same without any permission for
+   * others, and mode 600 if there is no old file. Both override `mode`.
+   */
+  readonly access?: 'keep' | 'secret';
   readonly sync?: boolean;
   readonly beforeRename?: () => void;
+}
+
+/** Copies as much as the process and the file system allow. What cannot be copied leaves the file more private. */
+function copyAccess(fd: number, { uid, gid, mode }: Stats, allowedBits: number): void {
+  const succeeds = (change: () => void): boolean => {
+    try {
+      change();
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  const sameGroup = succeeds(() => fchownSync(fd, uid, gid)) || succeeds(() => fchownSync(fd, -1, gid));
+  succeeds(() => fchmodSync(fd, mode & allowedBits & (sameGroup ? 0o777 : 0o707)));
 }
 
 /** Replaces a file atomically. Returns the step that failed and the text of errno, or null. Never throws. */
 export function replaceTextFile(
   path: string,
   text: string,
-  { temporary, exclusive = false, mode = 0o644, sync = true, beforeRename }: ReplaceOptions,
+  { temporary, exclusive = false, mode = 0o644, access, sync = true, beforeRename }: ReplaceOptions,
 ): { step: ReplaceStep; reason: string } | null {
   let step: ReplaceStep = 'open';
   try {
-    const fd = openSync(toPath(temporary), exclusive ? 'wx' : 'w', mode);
+    const old = access && statSync(toPath(path), { throwIfNoEntry: false });
+    const initialMode = old || access === 'secret' ? 0o600 : mode;
+    const fd = openSync(toPath(temporary), exclusive ? 'wx' : 'w', initialMode);
     try {
+      if (old) copyAccess(fd, old, access === 'secret' ? 0o770 : 0o777);
       step = 'write';
       writeFileSync(fd, text, 'latin1');
       step = 'sync';

@@ -81,3 +81,8 @@ export function quote(bytes: string): string {
     out += bytes.slice(at, at + QUOTED_AT_ONCE).replace(/[^ -~]|["\\]/g, escapeByte);
   return `${out}"`;
 }
+
+/** The bytes as they are if splitWords reads them back as one word, and quoted otherwise. */
+export function quoteIfNeeded(bytes: string): string {
+  return bytes === '' || /[\0- "'\x7f]/.test(bytes) ? quote(bytes) : bytes;
+}

@@ -3,7 +3,7 @@
 import { asciiLower, cString } from '../base/bytes.js';
 import { formatDouble, formatMemory, parseDouble, parseLoose, parseMemory } from './numbers.js';
 import type { Codec, Parsed, RewrittenLine } from './parameter.js';
-import { quote } from './quoting.js';
+import { quote, quoteIfNeeded } from './quoting.js';
 
 const WRONG_COUNT = 'wrong number of arguments';
 
@@ -65,7 +65,11 @@ export const save: Codec<readonly SavePoint[]> = {
     return { value: append && !clear ? [...previous, ...points] : points };
   },
   format: (points) => points.map((point) => `${point.seconds} ${point.changes}`).join(' '),
-  rewrite: (name, points) => forced(`${name} ${points.length > 0 ? save.format(points) : '""'}`),
+  rewrite(name, points) {
+    // A count of 2^31 or more is held as a negative number, which parse() would refuse.
+    const unsigned = points.map(({ seconds, changes }) => ({ seconds, changes: changes >>> 0 }));
+    return forced(`${name} ${points.length > 0 ? save.format(unsigned) : '""'}`);
+  },
 };
 
 type OutputClass = keyof OutputLimits;
@@ -194,13 +198,17 @@ export const keyspaceEvents: Codec<number> = {
     const all = (bits & ALL_KEYSPACE_EVENTS) === ALL_KEYSPACE_EVENTS;
     let out = all ? 'A' : '';
     for (const [letter, bit] of Object.entries(keyspaceEventBits)) {
-      // `A` hides `n` too although it does not include it, so CONFIG REWRITE loses it; Valkey does the same.
+      // As in Valkey, `A` hides `n` although it does not include it.
       if (all && (bit & ALL_KEYSPACE_EVENTS || letter === 'n')) continue;
       if (bits & bit) out += letter;
     }
     return out;
   },
-  rewrite: (name, bits) => [{ text: `${name} ${quote(keyspaceEvents.format(bits))}`, force: bits !== 0 }],
+  rewrite(name, bits) {
+    const shown = keyspaceEvents.format(bits);
+    const hidden = bits & keyspaceEventBits.n && !shown.includes('n') ? 'n' : '';
+    return [{ text: `${name} ${quote(shown + hidden)}`, force: bits !== 0 }];
+  },
 };
 
 const MAX_BIND_ADDRESSES = 16;
@@ -214,7 +222,8 @@ function bindCodec(
     default: initial,
     parse(words): Parsed<readonly string[]> {
       if (words.length > MAX_BIND_ADDRESSES) return { error: 'Too many bind addresses specified.' };
-      return { value: words.length === 1 && words[0] === '' ? [] : words.map(cString) };
+      const addresses = words.map(cString);
+      return { value: addresses.length === 1 && addresses[0] === '' ? [] : addresses };
     },
     format: (addresses) => addresses.join(' '),
     rewrite,
@@ -222,7 +231,9 @@ function bindCodec(
 }
 
 function bindLine(name: string, addresses: readonly string[]): readonly RewrittenLine[] {
-  return forced(`${name} ${addresses.length > 0 ? addresses.join(' ') : '""'}`);
+  const words = addresses.map(quoteIfNeeded).join(' ');
+  // The loader splits a lone argument a second time.
+  return forced(`${name} ${addresses.length > 1 ? words : quoteIfNeeded(words)}`);
 }
 
 /** Addresses or host names. CONFIG REWRITE leaves out the default. */
@@ -252,7 +263,8 @@ export const replicaOf: Codec<Address | null> = {
     return { value: { host, port: number } };
   },
   format: (address) => (address === null ? '' : `${address.host} ${address.port}`),
-  rewrite: (name, address) => (address === null ? [] : forced(`${name} ${address.host} ${address.port}`)),
+  rewrite: (name, address) =>
+    address === null ? [] : forced(`${name} ${quoteIfNeeded(address.host)} ${address.port}`),
 };
 
 export const percentiles: Codec<readonly number[]> = {
@@ -271,7 +283,13 @@ export const percentiles: Codec<readonly number[]> = {
     return { value: values };
   },
   format: (values) => values.map(formatDouble).join(' '),
-  rewrite: (name, values) => forced(`${name} ${values.length > 0 ? percentiles.format(values) : '""'}`),
+  rewrite(name, values) {
+    // formatDouble() rounds to six decimals.
+    const exact = values.map((value) =>
+      Number(formatDouble(value)) === value ? formatDouble(value) : value,
+    );
+    return forced(`${name} ${values.length > 0 ? exact.join(' ') : '""'}`);
+  },
 };
 
 /** The value is the working directory itself; reading it here is a change of directory. */

@@ -110,9 +110,10 @@ export function parseValue(
     case 'flags':
       return parseFlags(parameter, words);
     case 'text': {
-      const error = parameter.valid?.(words[0]!, context) ?? null;
-      if (error !== null) return { error };
       const value = parameter.binary ? words[0]! : cString(words[0]!);
+      // The part before a NUL is what the file will hold, so it has to be valid too.
+      const error = parameter.valid?.(words[0]!, context) ?? parameter.valid?.(value, context) ?? null;
+      if (error !== null) return { error };
       return { value: value === '' && parameter.default === null ? null : value };
     }
     case 'int':

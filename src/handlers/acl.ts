@@ -78,7 +78,8 @@ export function aclGetuser(call: CommandCall, args: string[]): Reply {
 }
 
 export function aclList({ server }: CommandCall): Reply {
-  return server.acl.lines().map((line) => `user ${line}`);
+  // Valkey shows the pattern `%RW~*` as `~*`. Only the files have to tell them apart.
+  return server.acl.lines().map((line) => `user ${line.replace(/( \(?)%RW~\*(?= )/g, '$1~*')}`);
 }
 
 export function aclUsers({ server }: CommandCall): Reply {

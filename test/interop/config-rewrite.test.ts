@@ -166,7 +166,8 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE beside Valkey 9.1.2', () => 
       }
       const ours = readFileSync(join(cwd, 'ours.conf'), 'latin1');
       const theirs = readFileSync(join(cwd, 'theirs.conf'), 'latin1');
-      expect(normal(ours)).toEqual(normal(theirs));
+      // Valkey loses the event class `n` when `A` is set.
+      expect(normal(ours.replace('"AKEmn"', '"AKEm"'))).toEqual(normal(theirs));
     } finally {
       await server.stop();
     }

@@ -230,7 +230,8 @@ describe('CONFIG REWRITE', () => {
     // Like Valkey, it keeps the empty line behind the last line break as a line of the file.
     expect(readFileSync(join(root, 'a.conf'), 'latin1')).toBe(`${first}\n`);
     expect(readdirSync(root)).toEqual(['a.conf']);
-    expect(statSync(join(root, 'a.conf')).mode & 0o777).toBe(0o644 & ~process.umask());
+    // It holds a password.
+    expect(statSync(join(root, 'a.conf')).mode & 0o777).toBe(0o660 & ~process.umask());
   });
 
   it('creates a file that has disappeared', () => {
