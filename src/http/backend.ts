@@ -17,6 +17,8 @@ export interface Backend {
   logError(message: string): void;
   /** @throws HttpError if the server would refuse a client on such a connection. */
   admit?(socket: Socket): void;
+  /** By client id, the HTTP peer that each connection to the server last served. The service fills it, for ACL LOG. */
+  readonly origins?: Map<number, string>;
   /** Why the server should get no traffic; null if it is ready. */
   notReadyReason?(): string | null;
   addMetrics?(metrics: Exposition): void;

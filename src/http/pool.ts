@@ -4,6 +4,7 @@ import { type Address, formatAddress } from '../client/address.js';
 import { Connection, dial, TEXT_REPLIES } from '../client/connection.js';
 import type { Backend } from './backend.js';
 import { HttpError } from './errors.js';
+import { recordOf } from './replies.js';
 
 const ACCESS = { user: null, password: null, timeoutMs: 5000 };
 /** Longer than the usual scrape intervals, so that scrapes keep their connection when `maxclients` is reached. */
@@ -15,6 +16,8 @@ interface Lease {
   readonly target: string;
   idle: boolean;
   bytesRead: number;
+  /** Known only for in-process connections. */
+  clientId?: number;
 }
 
 export class ConnectionPool {
@@ -41,6 +44,16 @@ export class ConnectionPool {
     throw new HttpError(503, 'The server is shutting down.');
   }
 
+  /** Records the HTTP peer that an acquired connection to the server itself now serves. */
+  async setOrigin(connection: Connection, origin: string): Promise<void> {
+    const { origins } = this.backend;
+    const lease = this.#leases.get(connection);
+    if (origins === undefined || lease === undefined) return;
+    // A new in-process connection needs no password yet. A failed login would not report the id.
+    lease.clientId ??= Number(recordOf(await connection.ask(['HELLO', 2])).id);
+    if (!connection.closed) origins.set(lease.clientId, origin);
+  }
+
   release(connection: Connection): void {
     const lease = this.#leases.get(connection);
     if (lease !== undefined) lease.idle = true;
@@ -55,7 +68,10 @@ export class ConnectionPool {
     const connection = new Connection(socket, address, ACCESS, TEXT_REPLIES);
     const lease: Lease = { target, idle: false, bytesRead: 0 };
     this.#leases.set(connection, lease);
-    connection.onClose = () => this.#leases.delete(connection);
+    connection.onClose = () => {
+      this.#leases.delete(connection);
+      if (lease.clientId !== undefined) this.backend.origins?.delete(lease.clientId);
+    };
     socket.unref().setTimeout(IDLE_MS, () => connection.close());
     socket.on('data', (chunk: Buffer) => {
       lease.bytesRead += chunk.length;

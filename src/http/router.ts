@@ -1,5 +1,6 @@
 /** Answers HTTP requests: the probes, /metrics, the console's page and its API. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { formatAddress } from '../client/address.js';
 import { findEndpoint } from './api/endpoints.js';
 import { Input } from './api/input.js';
 import type { Backend } from './backend.js';
@@ -34,6 +35,7 @@ export class Router {
 
   /** Never rejects. */
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (request.socket.destroyed) return;
     const path = request.url!.split('?', 1)[0]!;
     const {
       status = 200,
@@ -80,7 +82,9 @@ export class Router {
     if (this.#active >= MAX_ACTIVE_REQUESTS) throw new HttpError(503, 'Too many HTTP requests at once.');
     this.#active++;
     try {
-      return await Session.use(this.backend, this.pool, readCredentials(request), run);
+      const { remoteAddress: host = '?', remotePort: port = 0 } = request.socket;
+      const origin = formatAddress({ host, port });
+      return await Session.use(this.backend, this.pool, readCredentials(request), origin, run);
     } finally {
       this.#active--;
     }

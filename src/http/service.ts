@@ -6,10 +6,12 @@ import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import type { Address } from '../client/address.js';
 import type { Backend } from './backend.js';
+import { limitPipelining } from './pipelining.js';
 import { ConnectionPool } from './pool.js';
 import { Router } from './router.js';
 
 const MAX_CONNECTIONS = 256;
+const MAX_HEADERS = 100;
 const RECEIVE_TIMEOUT_MS = 10_000;
 const IDLE_TIMEOUT_MS = 30_000;
 
@@ -24,6 +26,7 @@ const LIMITS: ServerOptions = {
 export class HttpService {
   readonly #pool: ConnectionPool;
   readonly #router: Router;
+  readonly #options: ServerOptions = { ...LIMITS, ServerResponse: limitPipelining() };
   readonly #listeners: Server[] = [];
   readonly #sockets = new Set<Socket>();
 
@@ -37,8 +40,9 @@ export class HttpService {
    * @param tls returns the current certificates, as a new object after each reload.
    */
   async listen({ host, port }: Address, tls?: () => SecureContextOptions): Promise<Server> {
-    const listener = tls === undefined ? createServer(LIMITS) : this.#createTlsListener(tls);
+    const listener = tls === undefined ? createServer(this.#options) : this.#createTlsListener(tls);
     listener.maxConnections = MAX_CONNECTIONS;
+    listener.maxHeadersCount = MAX_HEADERS;
     listener.timeout = IDLE_TIMEOUT_MS;
     listener.on('request', (request, response) =>
       this.#router.handle(request, response).catch((error: Error) => {
@@ -65,7 +69,7 @@ export class HttpService {
   #createTlsListener(tls: () => SecureContextOptions): Server {
     let current = tls();
     const listener = createSecureServer({
-      ...LIMITS,
+      ...this.#options,
       ...current,
       handshakeTimeout: RECEIVE_TIMEOUT_MS,
       requestCert: Boolean(current.ca?.length),
@@ -77,6 +81,8 @@ export class HttpService {
         if (tls() === current) return;
         current = tls();
         listener.setSecureContext(current);
+        // setSecureContext() leaves this option as it was.
+        Object.assign(listener, { requestCert: Boolean(current.ca?.length) });
       } catch (error) {
         this.backend.logError(`HTTPS keeps its previous certificate: ${(error as Error).message}`);
       }

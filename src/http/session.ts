@@ -19,10 +19,12 @@ async function logIn(
   pool: ConnectionPool,
   peer: Address | null,
   credentials: Credentials | null,
+  origin?: string,
 ): Promise<Login> {
   const connection = await pool.acquire(peer);
   const auth = credentials === null ? [] : ['AUTH', credentials.user, credentials.password];
   try {
+    if (origin !== undefined) await pool.setOrigin(connection, origin);
     // RESET drops the previous user, the full rights of an in-process connection, and a certificate's user.
     const [, hello] = await connection.askAll([['RESET'], ['HELLO', 2, ...auth, 'SETNAME', CLIENT_NAME]]);
     return { connection, hello: recordOf(hello) };
@@ -57,14 +59,18 @@ export class Session {
     this.#acquired = [connection];
   }
 
-  /** @throws HttpError 401 if the server does not accept the credentials, or needs some. */
+  /**
+   * @param origin the address of the HTTP peer.
+   * @throws HttpError 401 if the server does not accept the credentials, or needs some.
+   */
   static async use<T>(
     backend: Backend,
     pool: ConnectionPool,
     credentials: Credentials | null,
+    origin: string,
     run: (session: Session) => Promise<T>,
   ): Promise<T> {
-    const session = new Session(backend, pool, credentials, await logIn(pool, null, credentials));
+    const session = new Session(backend, pool, credentials, await logIn(pool, null, credentials, origin));
     try {
       return await run(session);
     } finally {

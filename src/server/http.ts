@@ -81,6 +81,7 @@ function createBackend(server: HttpDependencies): Backend {
       ...config.value('http-allowed-hosts'),
     ],
     logError: (message) => log.warning(message),
+    origins: server.acl.origins,
     admit: (socket) => admit(server, socket),
     notReadyReason: () => notReadyReason(server),
   };
