@@ -3,6 +3,7 @@
  * long the certificates hold, and reads them again when they change (`tls-auto-reload-interval`).
  */
 
+import { constants } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import {
   createSecureContext,
@@ -73,6 +74,8 @@ export class Tls {
     this.#log = log;
     this.#native = native;
     config.onApply(CONFIGURED, () => (this.#wanted ? this.configure() : undefined));
+    // Without an authority, the next start would fail.
+    config.onApply('tls-auth-clients', () => (this.#wanted ? this.#missing() : undefined));
     const expect = () => {
       native.tls.setClientAuth(config.choice('tls-auth-clients'), config.choice('tls-auth-clients-user'));
     };
@@ -210,8 +213,13 @@ export class Tls {
       ciphers: lists.join(':'),
     });
     const own = client.certificate !== '' && client.key !== '';
-    const accepting = side(server);
-    const connecting = own ? side(client) : accepting;
+    const accepting: SecureContextOptions = {
+      ...side(server),
+      sessionTimeout: this.#config.int('tls-session-cache-timeout'),
+      // Node has no session cache of its own, so only tickets can resume.
+      secureOptions: this.#config.bool('tls-session-caching') ? 0 : constants.SSL_OP_NO_TICKET,
+    };
+    const connecting = side(own ? client : server);
     const fromFile = certificatesIn([caFile]);
     const create = (): PeerTls => {
       const ca = [...fromFile, ...trustedIn(caDirectory, this.#native.tls)];
