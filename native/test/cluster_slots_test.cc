@@ -4,6 +4,7 @@
 
 #include "check.h"
 #include "engine/engine.h"
+#include "key_helpers.h"
 #include "keyspace/slot_deletion.h"
 #include "no_hooks.h"
 #include "state/cluster_map.h"
@@ -38,9 +39,9 @@ struct Node {
   void fill(int n) {
     for (int i = 0; i < n; i++) {
       const std::string key = key_of(i);
-      ks.add(ks.db(i % 2), ks.ref(key), Entry::make_string(key, "v"));
+      put_key(ks, ks.db(i % 2), ks.ref(key), Entry::make_string(key, "v"));
       const std::string other = "other" + std::to_string(i);
-      ks.add(ks.db(0), ks.ref(other), Entry::make_string(other, "v"));
+      put_key(ks, ks.db(0), ks.ref(other), Entry::make_string(other, "v"));
     }
   }
   size_t seen(Database& db) {
@@ -130,11 +131,10 @@ TEST(hidden_slots_are_there_for_who_names_them) {
   Rng rng;
   CHECK(node.ks.random_entry(node.ks.db(1), rng) == nullptr);
   // What comes and goes meanwhile is hidden as well.
-  CHECK(node.ks.remove(node.ks.db(1), node.ks.ref(key_of(1)), false));
+  CHECK(remove_key(node.ks, node.ks.db(1), node.ks.ref(key_of(1))));
   const std::string more = key_of(1001);
-  node.ks.add(node.ks.db(1), node.ks.ref(more), Entry::make_string(more, "v"));
-  node.ks.set_expire(node.ks.db(1), node.ks.ref(more),
-                     node.ks.writable_slot(node.ks.db(1), node.ks.ref(more)), 1LL << 50);
+  put_key(node.ks, node.ks.db(1), node.ks.ref(more), Entry::make_string(more, "v"));
+  set_key_expire(node.ks, node.ks.db(1), node.ks.ref(more), 1LL << 50);
   CHECK_EQ(node.ks.db(1).size(), 0U);
   CHECK_EQ(node.ks.db(1).expires_size(), 0U);
   for (int i = 0; i < 2; i++) node.ks.db(i).hide(node.slot, false);
@@ -152,7 +152,7 @@ TEST(fields_of_hidden_slots_wait_for_their_owner) {
   Collection c = hash_make_big(1);
   hash_set(&c, node.engine.core.settings.encodings, "f", {Slice("v")}, 1500, false, {});
   const std::string key = key_of(0);
-  ks.add(db, ks.ref(key), Entry::make_collection(key, Type::kHash, c));
+  put_key(ks, db, ks.ref(key), Entry::make_collection(key, Type::kHash, c));
   db.hide(node.slot, true);
   const auto expire = [&] {
     size_t n = 0;
@@ -176,7 +176,11 @@ TEST(keys_of_a_slot_are_deleted_step_by_step) {
   node.fill(2000);
   SlotDeletion deletion(node.slot);
   size_t told = 0, steps = 1;
-  while (deletion.step(node.ks, false, 8, [&](Database&, Slice) { told++; })) steps++;
+  while (deletion.step(node.ks, false, 8, [&](KeyWriter& key) {
+    key.changed_without_event();
+    told++;
+  }))
+    steps++;
   CHECK_EQ(told, 2000U);
   CHECK(steps > 10);
   CHECK_EQ(node.ks.keys_in_slot(node.slot), 0U);
@@ -203,7 +207,7 @@ TEST(an_export_is_what_there_is_and_then_what_changes) {
   Node& node = exported.node;
   // A change before the first slice: the old value goes first, the change does not wait for the others.
   const std::string key = key_of(0);
-  Entry* e = node.ks.lookup_write(node.ks.db(0), node.ks.ref(key));
+  Entry* e = raw_entry(node.ks, node.ks.db(0), node.ks.ref(key));
   CHECK(e != nullptr);
   exported.change("new");
   const Slice elsewhere[] = {"SET", "other0", "new"};

@@ -77,7 +77,7 @@ class CommandBench {
     command.first_key = name == "msetex" ? 2 : 1;
     signals.events.clear();
     signals.modified.clear();
-    const uint64_t dirty = core.keyspace.dirty;
+    const uint64_t dirty = core.keyspace.dirty();
     auto own = bufs;
     const AccessContext access = core.keyspace.access();
     {
@@ -88,7 +88,7 @@ class CommandBench {
       propagation = std::move(call.effects);
     }
     core.keyspace.access() = access;
-    changes = core.keyspace.dirty - dirty;
+    changes = core.keyspace.dirty() - dirty;
     stream = stream_of(words);
     return take_reply();
   }

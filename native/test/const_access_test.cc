@@ -1,7 +1,7 @@
 // A read lookup gives no write access, so that a handler cannot change a value unseen by snapshots.
 #include <type_traits>
 
-#include "keyspace/keyspace.h"
+#include "keyspace/key_writer.h"
 #include "types/list/list.h"
 #include "types/set/set.h"
 #include "types/stream/stream.h"
@@ -17,11 +17,38 @@ template <class D>
 concept GivesWritableEntries = requires(D& db, KeyRef k) {
   db.find_slot(k);
 }
+|| requires(D& db, KeyRef k) { db.insert_expiring(k, nullptr); }
+|| requires(D& db, KeyRef k) { db.erase_expiring(k); }
 || requires(D& db) { db.mutable_slot(0); }
 || requires(D& db) { db.slot_for_insert(0); }
 || requires(D& db, KeyRef k) { db.find_or_prepare(k, nullptr); }
 || requires(D& db, KeyRef k) { db.slot(0)->keys.find_slot(k.key, k.hash); };
 static_assert(!GivesWritableEntries<Database>);
+
+// Only KeyWriter and KeyspaceLoader can change a key, count a change or announce one.
+template <class K>
+constexpr bool has_public_mutator() {
+  return requires(K & ks, Database & db, KeyRef k) { ks.find_or_prepare(db, k, nullptr); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.add(db, k, EntryRoom(), nullptr); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.load(db, k, nullptr); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.replace(db, k, EntrySlot(), nullptr); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.remove(db, k, false); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.take(db, k, EntrySlot()); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.set_expire(db, k, EntrySlot(), 0); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.delete_expired(db, k); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.notify(0, "", k.key, db); }
+  || requires(K & ks) { ks.empty_databases(0, false); }
+  || requires(K & ks) { ks.exchange(ks); }
+  || requires(K & ks) { ks.count_changes(1); };
+}
+static_assert(!has_public_mutator<Keyspace>());
+
+// A writer gives mutable access only through the functions that demand a declaration.
+void check_writer(KeyWriter& key) {
+  ASSERT_READ_ONLY(key.entry());
+  ASSERT_READ_ONLY(key.view().data);
+}
+static_assert(!std::is_move_constructible_v<KeyWriter>);
 
 static_assert(!std::is_constructible_v<Collection, CollectionView>);
 static_assert(!std::is_constructible_v<Listpack, ListpackView> &&

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "check.h"
 #include "command_bench.h"
+#include "key_helpers.h"
 #include "keyspace/digest.h"
 #include "keyspace/value.h"
 #include "types/stream/stream.h"
@@ -191,7 +192,7 @@ TEST(shared_buffers_and_open_collections_stay) {
   fill(store, 200);
   Keyspace& ks = store.core.keyspace;
   ConstStrRef reply(store.entry("string:31")->buffer()->retain());
-  auto walk = value_open_walk(*ks.lookup_write(ks.db(0), ks.ref("set")), 1);
+  auto walk = value_open_walk(*raw_entry(ks, ks.db(0), ks.ref("set")), 1);
   const StrBuf* const buffer = reply.get();
   const void* const set = store.entry("set")->pointer<void>();
   store.forced_pass();

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "check.h"
+#include "key_helpers.h"
 
 using namespace kvasir;
 
@@ -32,7 +33,7 @@ struct Fixture {
   }
   Entry* add(int db, const std::string& key, int64_t deadline = kNoExpiry) {
     Entry* e = Entry::make_string(key, "v", deadline);
-    ks.add(ks.db(db), ks.ref(key), e);
+    put_key(ks, ks.db(db), ks.ref(key), e);
     return e;
   }
   // Evicts up to n keys; returns their names, the first evicted first.
@@ -40,7 +41,7 @@ struct Fixture {
     std::vector<std::string> gone;
     EvictionSampler::Pick pick;
     while (gone.size() < n && sampler.pick(rule, samples, &pick)) {
-      CHECK(ks.remove(*pick.db, pick.ref(), false));
+      CHECK(remove_key(ks, *pick.db, pick.ref()));
       gone.push_back(pick.key);
     }
     return gone;

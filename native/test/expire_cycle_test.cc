@@ -3,6 +3,7 @@
 #include <string>
 
 #include "check.h"
+#include "key_helpers.h"
 #include "keyspace/dict_upkeep.h"
 
 using namespace kvasir;
@@ -39,8 +40,8 @@ struct Fixture {
     g_per_reading = 0;
   }
   void add(int db, const std::string& key, int64_t ttl_ms) {
-    ks.add(ks.db(db), ks.ref(key),
-           Entry::make_string(key, "value", ttl_ms == 0 ? kNoExpiry : ks.now_ms + ttl_ms));
+    put_key(ks, ks.db(db), ks.ref(key),
+            Entry::make_string(key, "value", ttl_ms == 0 ? kNoExpiry : ks.now_ms + ttl_ms));
   }
   void fill(int db, int n, int64_t ttl_ms, const std::string& prefix = "k") {
     for (int i = 0; i < n; i++) add(db, prefix + std::to_string(i), ttl_ms);
@@ -236,8 +237,7 @@ TEST(keys_of_a_writable_replica) {
   expiry.run();
   CHECK_EQ(f.ks.db(0).size(), 11U);
   CHECK_EQ(f.ks.replica_keys.size(), 1U);
-  f.ks.set_expire(f.ks.db(0), f.ks.ref("own-later"), f.ks.writable_slot(f.ks.db(0), f.ks.ref("own-later")),
-                  kNoExpiry);
+  set_key_expire(f.ks, f.ks.db(0), f.ks.ref("own-later"), kNoExpiry);
   expiry.run();
   CHECK_EQ(f.ks.replica_keys.size(), 0U);
 }

@@ -4,6 +4,7 @@
 
 #include "check.h"
 #include "command_bench.h"
+#include "key_helpers.h"
 
 namespace kvasir {
 namespace {
@@ -281,7 +282,7 @@ TEST(the_database_knows_its_dated_hashes) {
     const std::string key = name();
     const std::string field = "f" + std::to_string(rng.below(6));
     const KeyRef k = ks.ref(key);
-    const EntrySlot slot = ks.writable_slot(db, k);
+    Entry* const slot = raw_entry(ks, db, k);
     switch (rng.below(12)) {
       case 0:
         b.run("HDEL " + key + " " + field + " f0 f1");
@@ -293,22 +294,22 @@ TEST(the_database_knows_its_dated_hashes) {
         b.run("HSET " + key + " " + field + " v");
         break;
       case 3:
-        if (slot) ks.set_expire(db, k, slot, rng.below(2) == 0 ? kNoExpiry : kNow * 2);
+        if (slot) set_key_expire(ks, db, k, rng.below(2) == 0 ? kNoExpiry : kNow * 2);
         break;
       case 4:
-        ks.remove(db, k, false);
+        remove_key(ks, db, k);
         break;
       case 5:
-        if (slot) ks.set(db, k, Entry::make_string(key, "text"));
+        if (slot) put_key(ks, db, k, Entry::make_string(key, "text"));
         break;
       case 6: {  // RENAME
         const std::string to = name();
         if (!slot || to == key) break;
-        ks.remove(db, ks.ref(to), false);
-        Entry* shell = ks.take(db, k, ks.writable_slot(db, k));
+        remove_key(ks, db, ks.ref(to));
+        Entry* shell = take_key(ks, db, k);
         Entry* e = shell->rebuild(to, shell->expire_ms());
         Entry::free_shell(shell);
-        ks.add(db, ks.ref(to), e);
+        put_key(ks, db, ks.ref(to), e);
         break;
       }
       case 7:
@@ -319,7 +320,7 @@ TEST(the_database_knows_its_dated_hashes) {
         b.run("HSETEX " + key + " PX " + std::to_string(1 + rng.below(300)) + " FIELDS 1 " + field + " v");
     }
     if (slot && rng.below(50) == 0 && db.find(k) && db.find(k)->type() == Type::kString) {
-      ks.remove(db, k, false);
+      remove_key(ks, db, k);
     }
     if (step % 20 != 0) continue;
     size_t dated = 0;

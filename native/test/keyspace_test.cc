@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "base/background.h"
 #include "check.h"
+#include "key_helpers.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/digest.h"
 #include "keyspace/lazyfree.h"
@@ -37,10 +38,10 @@ struct Listener final : Signals {
 struct Fixture {
   explicit Fixture(bool clustered = false) : ks(4, clustered, &signals) { ks.now_ms = 1000; }
   void add(const std::string& key, int64_t deadline = kNoExpiry) {
-    ks.add(db, ks.ref(key), Entry::make_string(key, "v", deadline));
+    put_key(ks, db, ks.ref(key), Entry::make_string(key, "v", deadline));
   }
   bool reads(const std::string& key) { return ks.lookup_read(db, ks.ref(key)) != nullptr; }
-  bool writes(const std::string& key) { return ks.lookup_write(db, ks.ref(key)) != nullptr; }
+  bool writes(const std::string& key) { return KeyWriter(ks, db, ks.ref(key)).exists(); }
   Listener signals;
   Keyspace ks;
   Database& db = ks.db(0);
@@ -146,7 +147,7 @@ TEST(scan_keeps_its_promise_through_growth_and_shrinking) {
         if (n < 4000) {
           f.add(key);
         } else if (n < 8000) {
-          f.ks.remove(f.db, f.ks.ref(key), false);
+          remove_key(f.ks, f.db, f.ks.ref(key));
         }
       }
     } while (cursor != 0);
@@ -167,7 +168,7 @@ TEST(scan_of_slots) {
   CHECK_EQ(f.db.scan(KeyIndex::kAll, static_cast<uint64_t>(slot) + 1, slot, slot, false, [](const Entry*) {}),
            0U);
   for (int i = 0; i < 300; i++) {
-    f.ks.remove(f.db, f.ks.ref("k" + std::to_string(i) + "{tag" + std::to_string(i % 3) + "}"), false);
+    remove_key(f.ks, f.db, f.ks.ref("k" + std::to_string(i) + "{tag" + std::to_string(i % 3) + "}"));
   }
   CHECK_EQ(f.db.next_slot(KeyIndex::kAll, 0), -1);
 }
@@ -177,9 +178,9 @@ TEST(take_and_swap_and_flush) {
   f.add("a", 5000);
   f.add("b");
   const KeyRef a = f.ks.ref("a");
-  Entry* e = f.ks.take(f.db, a, f.ks.writable_slot(f.db, a));
+  Entry* e = take_key(f.ks, f.db, a);
   CHECK_EQ(f.db.expires_size(), 0U);
-  f.ks.add(f.ks.db(1), a, e);
+  put_key(f.ks, f.ks.db(1), a, e);
   CHECK_EQ(f.ks.db(1).expires_size(), 1U);
   f.ks.swap(0, 1);
   CHECK(f.signals.flushes == (std::vector<int>{0, 1}));
@@ -228,7 +229,7 @@ TEST(digest_is_valkeys) {
   Fixture f;
   CHECK_EQ(hex(digest_dataset(f.ks)), std::string(40, '0'));
   f.add("a");
-  f.ks.add(f.ks.db(1), f.ks.ref("n"), Entry::make_int("n", 12345, 99999));
+  put_key(f.ks, f.ks.db(1), f.ks.ref("n"), Entry::make_int("n", 12345, 99999));
   CHECK_EQ(hex(digest_dataset(f.ks)), std::string("7bbbbac18ecab02935387339f887d21d86292faa"));
   Sha1::Digest one{};
   digest_entry(&one, *f.db.find(f.ks.ref("a")));
@@ -278,7 +279,7 @@ TEST(table_usage_equals_the_sum_over_the_dicts) {
         if (i < 4000) {
           f.add(key(i), i % 2 == 0 ? 5000 : kNoExpiry);
         } else {
-          f.ks.remove(f.db, f.ks.ref(key(i - 4000)), false);
+          remove_key(f.ks, f.db, f.ks.ref(key(i - 4000)));
         }
         if (!clustered || i % 150 == 0) check_table_usage(f.db);
       }
@@ -299,7 +300,7 @@ TEST(what_a_growing_table_leaves_behind_holds_no_memory) {
   constexpr size_t kKeys = 500000;
   for (size_t i = 0; i < kKeys; i++) {
     snprintf(key, sizeof key, "key:%012zu", i);
-    f.ks.add(f.db, f.ks.ref(key), Entry::make_string(key, "a value of 16 by"));
+    put_key(f.ks, f.db, f.ks.ref(key), Entry::make_string(key, "a value of 16 by"));
   }
   CHECK(!f.db.slot(0)->keys.rehashing());
   const MemStats now = mem_stats();

@@ -6,6 +6,7 @@
 
 #include "base/crc64.h"
 #include "check.h"
+#include "key_helpers.h"
 #include "rdb_fixture.h"
 
 using namespace kvasir;
@@ -414,7 +415,7 @@ TEST(use_of_keys) {
     data.ks.lfu = other.ks.lfu = lfu;
     data.ks.lru_clock = other.ks.lru_clock = 100000;
     data.string(0, "a", "1");
-    data.ks.set_access(data.ks.writable_slot(data.ks.db(0), data.ks.ref("a")).get(), 77, 5000);
+    data.ks.set_access(raw_entry(data.ks, data.ks.db(0), data.ks.ref("a")), 77, 5000);
     const std::string bytes = saved(data, {true, true, lfu ? RdbAccess::kFrequency : RdbAccess::kIdle});
     CHECK(load_file(other, bytes).result == RdbLoadResult::kOk);
     const Entry& e = *other.ks.db(0).find(other.ks.ref("a"));

@@ -11,6 +11,7 @@
 #include "command_bench.h"
 #include "commands/handlers.h"
 #include "engine/rehearsal.h"
+#include "key_helpers.h"
 #include "keyspace/dict_upkeep.h"
 #include "keyspace/digest.h"
 #include "keyspace/expire_cycle.h"
@@ -327,7 +328,7 @@ TEST(a_rehearsal_is_taken_back) {
       std::unique_ptr<Watched> watched;
       if (round % 3 == 0) watched = std::make_unique<Watched>(b.ks());
       const Image before = image_of(b.ks());
-      const uint64_t dirty = b.ks().dirty;
+      const uint64_t dirty = b.ks().dirty();
       const size_t expires = b.ks().db(0).expires_size(), dated = b.ks().db(0).dated_hashes();
       std::unique_ptr<Rehearsal> rehearsal = Rehearsal::begin(&b.ks());
       CHECK(rehearsal != nullptr);
@@ -339,7 +340,7 @@ TEST(a_rehearsal_is_taken_back) {
       rehearsal.reset();
       writer.whole_databases = true;
       CHECK(image_of(b.ks()) == before);
-      CHECK_EQ(b.ks().dirty, dirty);
+      CHECK_EQ(b.ks().dirty(), dirty);
       CHECK_EQ(b.ks().db(0).expires_size(), expires);
       CHECK_EQ(b.ks().db(0).dated_hashes(), dated);
       if (watched != nullptr) watched->finish();
@@ -359,7 +360,7 @@ TEST(some_slots_of_a_cluster) {
   Keyspace ks(2, true, &signals);
   for (int i = 0; i < 3000; i++) {
     const std::string key = "k" + std::to_string(i);
-    ks.add(ks.db(i % 2), ks.ref(key), Entry::make_string(key, "v"));
+    put_key(ks, ks.db(i % 2), ks.ref(key), Entry::make_string(key, "v"));
   }
   struct Counted : SnapshotTarget {
     explicit Counted(Keyspace* k) : ks(k) {}
@@ -381,7 +382,7 @@ TEST(some_slots_of_a_cluster) {
   // What is written is delivered if it is wanted, and never twice.
   for (int i = 0; i < 3000; i++) {
     const std::string key = "k" + std::to_string(i);
-    if (i % 3 == 0) ks.remove(ks.db(i % 2), ks.ref(key), false);
+    if (i % 3 == 0) remove_key(ks, ks.db(i % 2), ks.ref(key));
   }
   while (walk->step(0)) {
   }

@@ -1,6 +1,7 @@
 // Implements src/native/aof.ts.
 #include "base/clock.h"
 #include "generated.h"
+#include "keyspace/keyspace_loader.h"
 
 namespace kvasir::js {
 
@@ -26,7 +27,7 @@ void AofBinding::discard() { engine.aof.discard(); }
 
 void AofBinding::clear_errors() { engine.aof.forget_errors(); }
 
-void AofBinding::clear_keyspace() { core.keyspace.flush(-1, false); }
+void AofBinding::clear_keyspace() { KeyspaceLoader(core.keyspace).clear(false); }
 
 void AofBinding::set_loading(bool loading, uint64_t total_bytes) {
   if (loading) {

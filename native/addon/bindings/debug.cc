@@ -8,6 +8,7 @@
 #include "dict/table.h"
 #include "generated.h"
 #include "keyspace/digest.h"
+#include "keyspace/key_writer.h"
 #include "keyspace/value.h"
 #include "persist/rdb_object.h"
 #include "simd/kernels.h"
@@ -89,12 +90,12 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
     const std::string number = std::to_string(i);
     // Valkey builds the name in 128 bytes.
     const std::string key = (prefix + number).substr(0, 127);
-    const KeyRef k = ks.ref(key);
-    if (ks.find_write(db, k)) continue;
+    KeyWriter writer(ks, db, ks.ref(key));
+    if (writer.exists()) continue;
     value = "value:" + number;
     if (size != 0) value.resize(size, '\0');
-    ks.set(db, k, Entry::make_string(key, value));
-    ks.modified(db, key);
+    writer.set(Entry::make_string(key, value));
+    writer.changed_uncounted();
   }
 }
 

@@ -1,5 +1,6 @@
 // Implements src/native/links.ts.
 #include "generated.h"
+#include "keyspace/keyspace_loader.h"
 #include "net/payload_sinks.h"
 
 namespace kvasir::js {
@@ -64,7 +65,7 @@ void LinksBinding::swap_in_loaded() { engine.loading.take_aside(); }
 void LinksBinding::discard_loaded() { engine.loading.drop_aside(); }
 
 void LinksBinding::clear_dataset(bool lazily) {
-  core.keyspace.flush(-1, lazily);
+  KeyspaceLoader(core.keyspace).clear(lazily);
   core.libraries.clear();
 }
 

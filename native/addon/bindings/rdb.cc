@@ -146,9 +146,7 @@ std::variant<int, SaveFailure> RdbBinding::begin_sync(const std::vector<uint64_t
 
 void RdbBinding::cancel_save(int save) { engine.saves.cancel(save); }
 
-void RdbBinding::mark_saved(uint64_t changes) {
-  core.keyspace.dirty -= std::min<uint64_t>(core.keyspace.dirty, changes);
-}
+void RdbBinding::mark_saved(uint64_t changes) { core.keyspace.forget_changes(changes); }
 
 std::optional<std::variant<RdbLoadResult, OpenFailure>> RdbBinding::load(const std::string& path,
                                                                          const LoadOptions& how) {

@@ -41,7 +41,7 @@ void ReactorBinding::cron(int64_t hz) { reactor.cron(hz); }
 std::optional<std::variant<Number, std::monostate>> ReactorBinding::changes() {
   if (core.debug.cron_paused) return std::nullopt;
   if (core.loading || core.loading_aside) return std::monostate();
-  return Number(core.keyspace.dirty);
+  return Number(core.keyspace.dirty());
 }
 
 void ReactorBinding::halt() { reactor.halt(); }

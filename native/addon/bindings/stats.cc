@@ -13,7 +13,7 @@ NativeStats StatsBinding::counters() {
       .current_save_keys_total = saving.keys,
       .rdb_last_cow_size = engine.saves.last_peak_memory().rdb,
       .aof_last_cow_size = engine.saves.last_peak_memory().aof,
-      .dirty = core.keyspace.dirty,
+      .dirty = core.keyspace.dirty(),
       .server_time_usec = core.wall_us,
       .mem_snapshots = snapshots.used(),
       .mem_snapshots_peak = snapshots.peak(),

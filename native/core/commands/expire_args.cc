@@ -156,16 +156,12 @@ void invalid_expire_time(const Call& call) {
   call.reply().errorf("ERR invalid expire time in '%s' command", call.command.fullname.c_str());
 }
 
-void delete_past_deadline(const Call& call, const KeyRef& k) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const bool lazy = ks.lazyfree_expire;
-  ks.remove(db, k, lazy);
-  ks.dirty++;
-  if (call.propagating()) call.propagation().rewrite({lazy ? "UNLINK" : "DEL", k.key});
-  ks.modified(db, k.key);
-  ks.notify(kNotifyExpired, "expired", k.key, db);
-  ks.stats.expired++;
+void delete_past_deadline(const Call& call, KeyWriter& key) {
+  const bool lazy = call.ks().lazyfree_expire;
+  key.remove(lazy);
+  key.changed(kNotifyExpired, "expired");
+  call.ks().stats.expired++;
+  if (call.propagating()) call.propagation().rewrite({lazy ? "UNLINK" : "DEL", key.name()});
 }
 
 }  // namespace kvasir

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 
+#include "commands/found_value.h"
 #include "state/core.h"
 
 namespace kvasir {
@@ -75,8 +76,8 @@ inline bool deadline_is_past(const Call& call, int64_t deadline_ms) {
 // What is left of a deadline, or the deadline itself, as TTL and its kin give it; seconds are rounded.
 int64_t deadline_as_reply(int64_t deadline_ms, TimeUnit unit, bool remaining, int64_t now_ms);
 
-// Deletes the existing key k because the command gave it a deadline that is past, with statistics and
+// Deletes the existing key because the command gave it a deadline that is past, with statistics and
 // notification; the command is propagated as DEL or UNLINK. Replies nothing.
-void delete_past_deadline(const Call& call, const KeyRef& k);
+void delete_past_deadline(const Call& call, KeyWriter& key);
 
 }  // namespace kvasir

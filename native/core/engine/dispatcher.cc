@@ -33,11 +33,11 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   Call* const outer = std::exchange(execution.call, &call);
   const std::span<const Slice> outer_argv = std::exchange(c.argv, call.argv);
   const uint64_t written = c.reply.written();
-  const uint64_t dirty = ks.dirty;
+  const uint64_t dirty = ks.dirty();
   const uint64_t start = core_.last_ticks;
   cmd.handler(call);
   core_.last_ticks = ticks();
-  const bool changed = ks.dirty > dirty;
+  const bool changed = ks.dirty() > dirty;
   c.argv = outer_argv;
   execution.call = outer;
   if (execution.origin == Origin::kFile) [[unlikely]]

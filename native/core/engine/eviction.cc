@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "engine/engine.h"
+#include "keyspace/key_writer.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/memory.h"
 
@@ -145,12 +146,14 @@ int64_t Eviction::evict_key(const EvictionSampler::Pick& pick) {
     return static_cast<int64_t>(used_memory() - ks.snapshots().total_retained_bytes());
   };
   const int64_t before = counted();
-  ks.remove(*pick.db, pick.ref(), lazy);
+  KeyWriter key(ks, *pick.db, pick.ref(), Lookup::kRaw);
+  key.remove(lazy);
   const int64_t freed = before - counted();
   if (timed) engine_.latency_sample("eviction-del", static_cast<int64_t>(mono_us() - began_us));
   ks.stats.evicted++;
-  ks.modified(*pick.db, pick.key);
-  ks.notify(kNotifyEvicted, "evicted", pick.key, *pick.db);
+  key.changed_uncounted();
+  key.add_event(kNotifyEvicted, "evicted");
+  key.finish();
   engine_.propagator.record_delete(pick.db->id(), pick.key, lazy);
   return freed;
 }

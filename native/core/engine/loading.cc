@@ -8,6 +8,7 @@
 
 #include "base/file_size.h"
 #include "engine/engine.h"
+#include "keyspace/keyspace_loader.h"
 #include "persist/rdb_load.h"
 #include "state/events.h"
 
@@ -170,7 +171,7 @@ void Loading::cancel() {
 
 void Loading::take_aside() {
   Core& core = engine_.core;
-  core.keyspace.exchange(*aside_);
+  KeyspaceLoader(core.keyspace).exchange(*aside_);
   core.libraries.swap(libraries_aside_);
   drop_aside();
 }
@@ -229,7 +230,7 @@ void Loading::finish() {
   expects_pushes_ = false;
   if (pushed_) {
     // A file of our own would no longer agree with the data.
-    engine_.core.keyspace.dirty++;
+    KeyspaceLoader(engine_.core.keyspace).mark_unsaved();
     end();
   }
   pushed_ = false;

@@ -1,5 +1,6 @@
 #include "engine/rehearsal.h"
 
+#include "keyspace/key_writer.h"
 #include "keyspace/value.h"
 
 namespace kvasir {
@@ -13,20 +14,24 @@ Rehearsal::Rehearsal(Keyspace* ks) : ks_(*ks), walk_(ks->start_walk(this)) {
   if (walk_ == nullptr) return;
   signals_ = ks_.tell(this);
   interest_notify_ = std::exchange(ks_.interest_notify, kNotifyNew);
-  dirty_ = ks_.dirty;
+  dirty_ = ks_.dirty();
 }
 
 Rehearsal::~Rehearsal() {
   if (walk_ == nullptr) return;
   walk_.reset();
-  for (const auto& [db, key] : added_) ks_.remove(ks_.db(db), ks_.ref(key), false);
+  for (const auto& [db, key] : std::exchange(added_, {}))
+    KeyWriter(ks_, ks_.db(db), ks_.ref(key), Lookup::kRaw).del(false);
   for (const Kept& kept : kept_) {
-    ks_.set(ks_.db(kept.db), ks_.ref(kept.copy->key()), kept.copy);
+    const std::string name = kept.copy->key().str();
+    KeyWriter key(ks_, ks_.db(kept.db), ks_.ref(name), Lookup::kRaw);
+    key.set(kept.copy);
+    key.changed_uncounted();
     kept.copy->set_lru(kept.access);
   }
   ks_.tell(signals_);
   ks_.interest_notify = interest_notify_;
-  ks_.dirty = dirty_;
+  if (ks_.dirty() > dirty_) ks_.forget_changes(ks_.dirty() - dirty_);
 }
 
 bool Rehearsal::entry(int db, int /*slot*/, const Entry& e) {

@@ -36,9 +36,10 @@ void SlotSweeper::forget() {
 bool SlotSweeper::step(SlotDeletion& deletion) {
   Keyspace& ks = core_->keyspace;
   const bool lazy = ks.lazyfree_server_del;
-  return deletion.step(ks, lazy, kChainsPerStep, [&](Database& db, Slice key) {
-    signals_->propagate_delete(db, key, lazy);
-    ks.modified(db, key, false);
+  return deletion.step(ks, lazy, kChainsPerStep, [&](KeyWriter& key) {
+    signals_->propagate_delete(ks.db(key.db().id()), key.name(), lazy);
+    key.attribute_to_server();
+    key.changed_without_event();
   });
 }
 

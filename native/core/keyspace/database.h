@@ -111,18 +111,6 @@ class Database {
   void reserve(KeyIndex i, int s, size_t n) {
     if (n > 0) slot_for_insert(s).dict(i).try_expand(n);
   }
-  void insert_expiring(const KeyRef& k, Entry* e) {
-    slot_for_insert(k.slot).expires.insert_new(e, k.hash);
-    expires_++;
-    if (clustered_) inserted(KeyIndex::kExpiring, k.slot);
-  }
-  bool erase_expiring(const KeyRef& k) {
-    SlotDicts* d = mutable_slot(k.slot);
-    if (d == nullptr || d->expires.erase(k.key, k.hash) == nullptr) return false;
-    expires_--;
-    if (clustered_) erased(KeyIndex::kExpiring, k.slot, *d);
-    return true;
-  }
 
   // The first slot from s on whose dict is not empty and that is not hidden; -1 if there is none.
   [[nodiscard]] int next_slot(KeyIndex i, int s) const;
@@ -211,6 +199,20 @@ class Database {
   friend class Snapshots;
   friend class DictUpkeep;
   friend class DefragScan;
+  friend class KeyWriter;
+
+  void insert_expiring(const KeyRef& k, Entry* e) {
+    slot_for_insert(k.slot).expires.insert_new(e, k.hash);
+    expires_++;
+    if (clustered_) inserted(KeyIndex::kExpiring, k.slot);
+  }
+  bool erase_expiring(const KeyRef& k) {
+    SlotDicts* d = mutable_slot(k.slot);
+    if (d == nullptr || d->expires.erase(k.key, k.hash) == nullptr) return false;
+    expires_--;
+    if (clustered_) erased(KeyIndex::kExpiring, k.slot, *d);
+    return true;
+  }
   [[nodiscard]] SlotDicts* mutable_slot(int s) { return const_cast<SlotDicts*>(slot(s)); }
   SlotDicts& slot_for_insert(int s) {
     if (!clustered_) return *single_;

@@ -35,15 +35,15 @@ void Keyspace::unfile(Database& db, int slot, Entry* e) {
   db.count_dated_hash(slot, false);
 }
 
-void Keyspace::refile(Database& db, const KeyRef& k, Entry* e, int64_t deadline) {
+void Keyspace::refile(Database& db, int slot, Entry* e) {
   BigHash& h = big(e);
   if (h.filed_ms == kNoExpiry) {
-    if (!h.deadlines.empty()) file(db, k.slot, e);
+    if (!h.deadlines.empty()) file(db, slot, e);
   } else if (h.deadlines.empty()) {
-    unfile(db, k.slot, e);
-  } else if (deadline != kNoExpiry && deadline < h.filed_ms) {
+    unfile(db, slot, e);
+  } else if (const int64_t earliest = h.deadlines.earliest(); earliest < h.filed_ms) {
     db.hash_deadlines_.remove(e, h.filed_ms);
-    h.filed_ms = deadline;
+    h.filed_ms = earliest;
     db.hash_deadlines_.add(e);
   }
 }

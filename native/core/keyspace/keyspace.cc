@@ -1,5 +1,6 @@
 #include "keyspace/keyspace.h"
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "keyspace/lazyfree.h"
 #include "keyspace/value.h"
@@ -34,9 +35,8 @@ Expiry Keyspace::expire_if_due(Database& db, const KeyRef& k, const Entry& e) {
 
 // A write must not find the old entry in its way, so that a paused server, too, lets it go here: only a
 // transaction that paused the server itself gets this far.
-bool Keyspace::expire_for_write(Database& db, const KeyRef& k) {
+void Keyspace::expire_for_write(Database& db, const KeyRef& k) {
   if (!is_replica || !replica_read_only) delete_expired(db, k);
-  return true;
 }
 
 void Keyspace::delete_expired(Database& db, const KeyRef& k) {
@@ -52,7 +52,10 @@ void Keyspace::delete_expired(Database& db, const KeyRef& k) {
   signals_->propagate_delete(db, key, lazyfree_expire);
 }
 
-void Keyspace::added(Database& db, const KeyRef& k, Entry* e) {
+void Keyspace::add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* e) {
+  table_version_++;
+  init_access(e);
+  db.insert_at(k, room, e);
   if (snapshots_.active()) [[unlikely]]
     snapshots_.added(db.mutable_slot(k.slot), k.slot, *e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry) {
@@ -64,19 +67,8 @@ void Keyspace::added(Database& db, const KeyRef& k, Entry* e) {
   notify(kNotifyNew, "new", k.key, db);
 }
 
-void Keyspace::add(Database& db, const KeyRef& k, Entry* e) {
-  init_access(e);
-  db.insert(k, e);
-  added(db, k, e);
-}
-
-void Keyspace::add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* e) {
-  init_access(e);
-  db.insert_at(k, room, e);
-  added(db, k, e);
-}
-
 bool Keyspace::load(Database& db, const KeyRef& k, Entry* e) {
+  DCHECK(open_writers_.empty());
   EntryRoom room;
   if (db.find_or_prepare(k, &room)) return false;
   init_access(e);
@@ -110,24 +102,13 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   free_entry(old, lazyfree_server_del);
 }
 
-void Keyspace::set(Database& db, const KeyRef& k, Entry* e) {
-  const EntrySlot slot = db.find_slot(k);
-  if (!slot) {
-    add(db, k, e);
-  } else {
-    replace(db, k, slot, e);
-  }
-}
-
-bool Keyspace::remove(Database& db, const KeyRef& k, bool lazy) {
-  const EntrySlot slot = db.find_slot(k);
-  if (!slot) return false;
-  remove_at(db, k, slot, lazy);
-  return true;
+void Keyspace::remove(Database& db, const KeyRef& k, bool lazy) {
+  if (const EntrySlot slot = db.find_slot(k)) free_entry(take(db, k, slot), lazy);
 }
 
 Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
   changing(db, k, slot.get());
+  table_version_++;
   Entry* e = db.erase_at(k, slot);
   if (may_be_filed(*e)) unfile(db, k.slot, e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry)
@@ -177,6 +158,13 @@ void Keyspace::remember_replica_key(const Database& db, const Entry& e) {
 }
 
 size_t Keyspace::flush(int db, bool async) {
+  const size_t removed = empty_databases(db, async);
+  if (removed > 0) count_changes(removed);
+  return removed;
+}
+
+size_t Keyspace::empty_databases(int db, bool async) {
+  DCHECK(open_writers_.empty());
   // While the keys are still there.
   signals_->flushed(db);
   if (db == -1) replica_keys.clear();
@@ -196,6 +184,8 @@ size_t Keyspace::flush(int db, bool async) {
 }
 
 void Keyspace::swap(int a, int b) {
+  DCHECK(open_writers_.empty());
+  count_changes(1);
   if (a == b) return;
   signals_->swapping(a, b);
   db(a).swap(db(b));

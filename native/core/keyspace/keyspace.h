@@ -1,12 +1,10 @@
-// The keyspace: all databases and the rules of reading and writing keys in them - expiry on access, access
-// statistics, LRU/LFU, the count of changes (`dirty`), and telling those who watch.
+// The keyspace: all databases, with expiry on access, access statistics and LRU/LFU.
 //
-// Every change of a key goes through here, so that four things hold for all commands alike: an entry a
-// snapshot walk has not reached is handed over first, `dirty` counts it, watchers and trackers hear of it,
-// and the deadline index agrees with the entry. The compiler enforces the first: a read lookup returns a
-// const Entry, which gives out only read-only handles (native/test/const_access_test.cc).
+// Lookups return a const Entry, which gives out only read-only handles. The functions that change a key are
+// private: commands use KeyWriter, and loaders KeyspaceLoader (native/test/const_access_test.cc).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -86,6 +84,8 @@ enum class Expiry : uint8_t {
   kDeleted,  // was due and is gone
 };
 
+class KeyWriter;
+
 class Keyspace : public AccessContext {
  public:
   Keyspace(int databases, bool clustered, Signals* signals);
@@ -116,48 +116,6 @@ class Keyspace : public AccessContext {
     }
     return lookup_read_slow(db, k, slot, flags);
   }
-  // For commands that count as reads (hits, misses, expiry) and may also write: XACK, HGETEX.
-  Entry* lookup_read_write(Database& db, const KeyRef& k) {
-    auto* e = const_cast<Entry*>(lookup_read(db, k));
-    if (e != nullptr) changing(db, k, e);
-    return e;
-  }
-  // Write access without expiry, statistics or access time, typically to a key that was looked up before.
-  EntrySlot writable_slot(Database& db, const KeyRef& k) {
-    const EntrySlot slot = db.find_slot(k);
-    if (slot) changing(db, k, slot.get());
-    return slot;
-  }
-  // For a change: a key past its deadline is deleted first, on a writable replica and in import mode as well;
-  // no hit or miss is counted. The caller may change the value in place and must call modified() afterwards.
-  Entry* lookup_write(Database& db, const KeyRef& k, uint32_t flags = 0) {
-    const EntrySlot slot = find_write(db, k, flags);
-    return slot ? slot.get() : nullptr;
-  }
-  // The same, giving the place in the dict, for replacing the entry at once; valid until the next change of
-  // the dict. Nothing here means that the key may be added.
-  EntrySlot find_write(Database& db, const KeyRef& k, uint32_t flags = 0) {
-    const EntrySlot slot = db.find_slot(k);
-    if (!slot) return slot;
-    if (expired(*slot.get()) && expire_for_write(db, k)) return {};
-    changing(db, k, slot.get());
-    if (!(flags & kNoTouch) && !no_touch) touch(slot.get());
-    return slot;
-  }
-  // As find_write, for a command that writes the key whether it is there or not: without a slot, *room is
-  // where add() puts the new entry without looking for a place again, provided that nothing changes the dict
-  // before.
-  EntrySlot find_or_prepare(Database& db, const KeyRef& k, EntryRoom* room) {
-    const EntrySlot slot = db.find_or_prepare(k, room);
-    if (!slot) return slot;
-    if (expired(*slot.get())) [[unlikely]] {
-      expire_for_write(db, k);
-      return db.find_or_prepare(k, room);
-    }
-    changing(db, k, slot.get());
-    if (!no_touch) touch(slot.get());
-    return slot;
-  }
   // Past its deadline, in the eyes of the running command. The deadline itself is still a valid moment.
   [[nodiscard]] bool expired(const Entry& e) const {
     return e.has_expiry_slot() && e.expire_ms() != kNoExpiry && now_ms > e.expire_ms() && !loading &&
@@ -180,59 +138,20 @@ class Keyspace : public AccessContext {
   // Lets a key that is past its deadline go, if the state of the server allows it.
   Expiry expire_if_due(Database& db, const KeyRef& k, const Entry& e);
 
-  // --- changes ---
-  // Inserts a key that is not there. Takes e. Its deadline, if it has one, is indexed.
-  void add(Database& db, const KeyRef& k, Entry* e);
-  void add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* e);
-  // Inserts a key that a file brings: nobody is told. False: there is one with that name, and e is still the
-  // caller's.
-  bool load(Database& db, const KeyRef& k, Entry* e);
-  // A key, or fields of it, that a file brings past their deadlines and that are not loaded: who follows the
-  // stream is told.
-  void tell_expired(Database& db, Slice key) { signals_->propagate_delete(db, key, lazyfree_expire); }
-  void tell_fields_expired(Database& db, Slice key, std::span<const Slice> fields) {
-    signals_->propagate_field_delete(db, key, fields, false, lazyfree_expire);
-  }
-  // Replaces the entry at slot by e: the deadline index follows, access data carries over, the old entry is
-  // freed (lazily when lazyfree_server_del says so and it is large).
-  void replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e);
-  // Sets or inserts. The new entry carries the deadline it shall have.
-  void set(Database& db, const KeyRef& k, Entry* e);
-  // Deletes; false if it was not there. The deadline is taken care of; no notification, no dirty.
-  bool remove(Database& db, const KeyRef& k, bool lazy);
-  // Deletes the key at a place that find_write() or writable_slot() gave.
-  void remove_at(Database& db, const KeyRef& k, const EntrySlot& slot, bool lazy) {
-    free_entry(take(db, k, slot), lazy);
-  }
-  // Takes the key out without freeing it (RENAME, MOVE): the entry is the caller's.
-  Entry* take(Database& db, const KeyRef& k, const EntrySlot& slot);
-  // Changes the deadline; kNoExpiry removes it. May move the entry: returns where it is now.
-  Entry* set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64_t expire_ms);
   // Hands a key to the snapshots that still need it, as a write to it would.
   void changing(Database& db, Slice key) {
-    if (snapshots_.active()) [[unlikely]]
-      writable_slot(db, ref(key));
+    if (!snapshots_.active()) [[likely]]
+      return;
+    const KeyRef k = ref(key);
+    if (const EntrySlot slot = db.find_slot(k)) changing(db, k, slot.get());
   }
-  // After an in-place change or any of the above: watchers and trackers hear of it.
-  void modified(Database& db, Slice key, bool by_client = true) {
-    if (interest_modified != 0) signals_->key_modified(db, key, by_client);
-  }
-  // After adding to a collection for which somebody may wait. What add() inserts it reports itself.
-  void ready(Database& db, Slice key, Type type) {
-    if (interest_ready) signals_->key_ready(db, key, type);
-  }
-  void notify(uint32_t klass, const char* event, Slice key, const Database& db) {
-    if ((klass & interest_notify) != 0) signals_->notify(klass, event, key, db.id());
-  }
-  // Deletes the key because its deadline passed, with statistics, notification and propagation.
-  void delete_expired(Database& db, const KeyRef& k);
+
+  // Changes since the last save, as rdb_changes_since_last_save.
+  [[nodiscard]] uint64_t dirty() const { return dirty_; }
+  // Subtracts changes that were saved or undone.
+  void forget_changes(uint64_t count) { dirty_ -= std::min(dirty_, count); }
 
   // --- deadlines of fields (field_expiry.cc) ---
-  // After deadlines of fields of the hash e were set or removed, or fields that had one: the index of such
-  // hashes follows. `deadline`: the earliest that was set, if any.
-  void fields_changed(Database& db, const KeyRef& k, Entry* e, int64_t deadline = kNoExpiry) {
-    if (e->encoding() == Encoding::kHashtable) refile(db, k, e, deadline);
-  }
   // Removes up to `max` fields (at most kMostFields) that are past their deadlines from the hash of the
   // database that is to be looked at next, with all that follows. Returns how many; *looked is false if no
   // hash of the database can have any.
@@ -260,13 +179,11 @@ class Keyspace : public AccessContext {
   // Who hears of changes from now on; returns who did until now.
   Signals* tell(Signals* signals) { return std::exchange(signals_, signals); }
 
-  // Empties a database (or all: -1). Returns the number of keys removed. async: freed on the background
-  // thread.
+  // FLUSHDB, or FLUSHALL for -1. Counts a change for each key and returns their number. `async`: they are
+  // freed in the background.
   size_t flush(int db, bool async);
-  // SWAPDB.
+  // SWAPDB. Counts one change.
   void swap(int a, int b);
-  // All databases with those of another keyspace, as many and of the same kind.
-  void exchange(Keyspace& other);
   // A key that is not past its deadline, or nullptr if there is none. Where such keys may not be deleted it
   // gives up after a number of tries and returns one.
   const Entry* random_entry(Database& db, Rng& rng);
@@ -315,7 +232,6 @@ class Keyspace : public AccessContext {
   enum Interest : uint8_t { kWatchers = 1, kTrackers = 2 };
   uint8_t interest_modified = 0;
   bool interest_ready = false;  // somebody waits for keys
-  uint64_t dirty = 0;           // changes since the last save, as rdb_changes_since_last_save
   KeyspaceStats stats;
 
   // Keys with a deadline that were written on a writable replica: its primary knows nothing of them and will
@@ -323,12 +239,61 @@ class Keyspace : public AccessContext {
   std::set<std::pair<int, std::string>> replica_keys;
 
  private:
+  friend class ExpireCycle;
+  friend class KeyspaceLoader;
+  friend class KeyWriter;
+  friend class ReplicaKeyExpiry;
+
+  // Every change is counted here. `count` is not 0.
+  void count_changes(uint64_t count) { dirty_ += count; }
+
+  // Finds a key for writing. If it is missing, *room is its place until the table changes.
+  EntrySlot find_or_prepare(Database& db, const KeyRef& k, EntryRoom* room) {
+    table_version_++;
+    EntrySlot slot = db.find_or_prepare(k, room);
+    if (!slot) return slot;
+    if (expired(*slot.get())) [[unlikely]] {
+      expire_for_write(db, k);
+      slot = db.find_or_prepare(k, room);
+      if (!slot) return slot;
+    }
+    changing(db, k, slot.get());
+    if (!no_touch) touch(slot.get());
+    return slot;
+  }
+  // Inserts a missing key and indexes its deadline. Takes e.
+  void add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* e);
+  // add() without events. False: the key exists, and e is still the caller's.
+  bool load(Database& db, const KeyRef& k, Entry* e);
+  // Replaces the entry at slot by e, which inherits its access data, and frees the old one.
+  void replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e);
+  // Deletes the key if it exists.
+  void remove(Database& db, const KeyRef& k, bool lazy);
+  // Removes the key from the table and the indexes, and gives its entry to the caller.
+  Entry* take(Database& db, const KeyRef& k, const EntrySlot& slot);
+  // kNoExpiry removes the deadline. Returns the entry, which may have moved.
+  Entry* set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64_t expire_ms);
+  // Deletes an expired key, with statistics, event and propagation.
+  void delete_expired(Database& db, const KeyRef& k);
+  size_t empty_databases(int db, bool async);
+  void exchange(Keyspace& other);
+
+  void modified(Database& db, Slice key, bool by_client) {
+    if (interest_modified != 0) signals_->key_modified(db, key, by_client);
+  }
+  void ready(Database& db, Slice key, Type type) {
+    if (interest_ready) signals_->key_ready(db, key, type);
+  }
+  void notify(uint32_t klass, const char* event, Slice key, const Database& db) {
+    if ((klass & interest_notify) != 0) signals_->notify(klass, event, key, db.id());
+  }
   // Hands the entry to the snapshots that still need it. Precedes every write access.
   void changing(const Database& db, const KeyRef& k, Entry* e) {
     if (snapshots_.active()) [[unlikely]]
       Snapshots::hand_over(*db.slot(k.slot), e);
   }
-  void refile(Database& db, const KeyRef& k, Entry* e, int64_t deadline);
+  // Updates the index of hashes with expiring fields after an edit of e.
+  void refile(Database& db, int slot, Entry* e);
   void file(Database& db, int slot, Entry* e);
   // Takes it out of the index if it is in it.
   void unfile(Database& db, int slot, Entry* e);
@@ -336,11 +301,9 @@ class Keyspace : public AccessContext {
     return e.type() == Type::kHash && e.encoding() == Encoding::kHashtable;
   }
   const Entry* lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot, uint32_t flags);
-  // True: the key counts as absent and is gone from the dict, or (read-only replica) must not be written
-  // anyway.
-  bool expire_for_write(Database& db, const KeyRef& k);
+  // Deletes an expired key, except on a read-only replica.
+  void expire_for_write(Database& db, const KeyRef& k);
   void remember_replica_key(const Database& db, const Entry& e);
-  void added(Database& db, const KeyRef& k, Entry* e);
   void touch_lfu(Entry* e);
   [[nodiscard]] uint32_t lfu_decayed(uint32_t lru) const;
   [[nodiscard]] uint32_t lfu_minutes() const { return lfu_clock & 0xffff; }
@@ -349,6 +312,10 @@ class Keyspace : public AccessContext {
   Snapshots snapshots_;
   bool clustered_;
   Signals* signals_;
+  uint64_t dirty_ = 0;
+  // Increases whenever entries may have moved within a table, which invalidates an EntrySlot or EntryRoom.
+  uint64_t table_version_ = 1;
+  std::vector<const KeyWriter*> open_writers_;  // checked builds only
 };
 
 }  // namespace kvasir

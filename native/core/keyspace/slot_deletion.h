@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "keyspace/keyspace.h"
+#include "keyspace/key_writer.h"
 
 namespace kvasir {
 
@@ -15,9 +15,10 @@ class SlotDeletion {
   explicit SlotDeletion(int slot) : slot_(slot) {}
   [[nodiscard]] int slot() const { return slot_; }
 
-  // So many chains of a dict; told(db, key) is called after each key that is deleted. False: all are done.
+  // Deletes the keys of up to `chains` chains of a dict. declare(KeyWriter&) must declare each deletion.
+  // False: no key is left.
   template <class F>
-  bool step(Keyspace& ks, bool lazy, size_t chains, F told) {
+  bool step(Keyspace& ks, bool lazy, size_t chains, F declare) {
     std::vector<std::string> found;
     for (; chains > 0 && db_ < ks.databases(); chains--) {
       Database& db = ks.db(db_);
@@ -31,9 +32,10 @@ class SlotDeletion {
       // At the end it begins anew: keys may have come meanwhile.
       cursor_ = dicts->keys.scan(cursor_, [&](const Entry* e) { found.push_back(e->key().str()); });
       for (const std::string& key : found) {
-        if (!ks.remove(db, ks.ref(key), lazy)) continue;
-        ks.dirty++;
-        told(db, Slice(key));
+        KeyWriter writer(ks, db, ks.ref(key), Lookup::kRaw);
+        if (!writer.exists()) continue;
+        writer.remove(lazy);
+        declare(writer);
       }
     }
     return db_ < ks.databases();

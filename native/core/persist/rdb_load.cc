@@ -12,6 +12,7 @@
 #include <limits>
 
 #include "base/clock.h"
+#include "keyspace/keyspace_loader.h"
 #include "keyspace/value.h"
 #include "persist/rdb_unsupported.h"
 #include "types/hash/hash.h"
@@ -152,7 +153,7 @@ RdbLoadResult RdbLoader::load() {
   }
   if (options_.empty_first) {
     log(LogLevel::kNotice, "RDB signature and version check passed. Flushing old data");
-    ks_.flush(-1, options_.empty_lazily);
+    KeyspaceLoader(ks_).clear(options_.empty_lazily);
     libraries_.clear();
   }
   db_ = &ks_.db(0);
@@ -488,7 +489,7 @@ bool RdbLoader::drop_due_fields(Entry* e) {
       std::vector<Slice> names;
       names.reserve(n);
       for (size_t i = 0; i < n; i++) names.push_back(due[i]->field());
-      ks_.tell_fields_expired(*db_, key_, names);
+      KeyspaceLoader(ks_).propagate_expired_fields(*db_, key_, names);
     }
     for (size_t i = 0; i < n; i++) HashField::destroy(due[i]);
   }
@@ -502,13 +503,13 @@ RdbLoader::Step RdbLoader::add(const KeyRef& k, Entry* e) {
   if (options_.drop_expired) {
     if (!drop_due_fields(e)) return Step::kNext;
     if (e->expire_ms() != kNoExpiry && e->expire_ms() < began_ms_) {
-      if (options_.propagate_expired) ks_.tell_expired(*db_, key_);
+      if (options_.propagate_expired) KeyspaceLoader(ks_).propagate_expired(*db_, key_);
       value_destroy(e);
       progress_.keys_expired++;
       return Step::kNext;
     }
   }
-  if (!ks_.load(*db_, k, e)) {
+  if (!KeyspaceLoader(ks_).insert(*db_, k, e)) {
     if (!options_.replace_duplicates) {
       value_destroy(e);
       if (options_.hide_user_data) {
@@ -519,8 +520,8 @@ RdbLoader::Step RdbLoader::add(const KeyRef& k, Entry* e) {
       log(LogLevel::kWarning, "Duplicated key found in RDB file");
       return end_with(RdbLoadResult::kExit);
     }
-    ks_.remove(*db_, k, false);
-    ks_.load(*db_, k, e);
+    KeyspaceLoader(ks_).remove(*db_, k);
+    KeyspaceLoader(ks_).insert(*db_, k, e);
   }
   progress_.keys_loaded++;
   ks_.set_access(e, attributes_.frequency, attributes_.idle_s);

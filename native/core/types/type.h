@@ -2,8 +2,7 @@
 //
 // A collection is two words that its entry keeps: how it is encoded and where it is. The functions of a type
 // (types/list/list.h, types/hash/hash.h, ...) read through a CollectionView and write through a Collection. A
-// write may move the collection or change its encoding, so the caller stores it again
-// (Entry::set_collection).
+// write may move the collection or change its encoding, so KeyWriter stores it again.
 #pragma once
 
 #include <cstddef>
@@ -81,6 +80,8 @@ struct Collection {
 // The in-memory operations of a collection type (keyspace/value.h). Its file formats are in its
 // TypeDescriptor.
 struct CollectionOps {
+  // The number of elements; a key is deleted when it reaches 0. nullptr: the type keeps empty values.
+  size_t (*size)(CollectionView c);
   // An independent copy in the same encoding.
   Collection (*duplicate)(CollectionView c);
   // Any thread, once nobody else can reach it.

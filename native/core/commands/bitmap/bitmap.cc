@@ -30,15 +30,10 @@ bool parse_bit_offset(const Call& call, int arg, unsigned width, uint64_t* offse
   return true;
 }
 
-WritableBits prepare_bits(const Call& call, const KeyRef& k, uint64_t last) {
-  const EntrySlot slot = call.ks().find_write(call.db(), k);
-  if (slot && slot.get()->type() != Type::kString) {
-    call.wrong_type();
-    return {};
-  }
-  const size_t old_size = slot ? slot.get()->string_size() : 0;
+WritableBits prepare_bits(KeyWriter& key, uint64_t last) {
+  const size_t old_size = key.exists() ? key.entry()->string_size() : 0;
   const size_t needed = (last >> 3) + 1;
-  const StringEditor editor(call, k, slot, needed);
+  const StringEditor editor(key, needed);
   editor.fill_zero(old_size, needed);
   return {editor.bytes(), editor, needed > old_size};
 }
@@ -57,17 +52,13 @@ void setbit_command(Call& call) {
   if (!parse_i64(call.arg(3), &value) || (value & ~1) != 0) {
     return call.reply().error("ERR bit is not an integer or out of range");
   }
-  const KeyRef k = call.key(1);
-  const WritableBits bits = prepare_bits(call, k, offset);
-  if (bits.bytes.empty()) return;
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kString)) return;
+  const WritableBits bits = prepare_bits(key, offset);
   const uint64_t old = bitmap::field(bits.bytes, offset, 1);
-  if (bits.grown || old != static_cast<uint64_t>(value)) {
-    bits.set_field(offset, 1, static_cast<uint64_t>(value));
-    Keyspace& ks = call.ks();
-    ks.modified(call.db(), k.key);
-    ks.notify(kNotifyString, "setbit", k.key, call.db());
-    ks.dirty++;
-  }
+  const bool differs = bits.grown || old != static_cast<uint64_t>(value);
+  if (differs) bits.set_field(offset, 1, static_cast<uint64_t>(value));
+  key.changed(kNotifyString, "setbit", differs ? 1 : 0);
   call.reply().integer(static_cast<int64_t>(old));
 }
 

@@ -17,11 +17,11 @@ bool parse_bit_offset(const Call& call, int arg, unsigned width, uint64_t* offse
 struct WritableBits {
   void set_field(uint64_t offset, unsigned width, uint64_t value) const;
 
-  Slice bytes;  // empty: the key has another type, and an error was replied
+  Slice bytes;
   StringEditor editor;
   bool grown = false;  // the key is new, or its string became longer
 };
-// With zeros behind what was there, so that bit `last` is in it.
-WritableBits prepare_bits(const Call& call, const KeyRef& k, uint64_t last);
+// With zeros behind what was there, so that bit `last` is in it. The key must be a string or missing.
+WritableBits prepare_bits(KeyWriter& key, uint64_t last);
 
 }  // namespace kvasir

@@ -115,6 +115,21 @@ bool write_field(const Call& call, const FieldOperation& op, const WritableBits&
   return bits.grown || value != old;
 }
 
+// Runs the `count` subcommands and replies. Returns the number of changes.
+uint64_t run_field_operations(const Call& call, int64_t count, const WritableBits& bits) {
+  call.reply().array(count);
+  uint64_t changes = 0;
+  FieldOperation op;
+  for (FieldOperations run(call); run.next(&op);) {
+    if (op.action == FieldAction::kGet) {
+      call.reply().integer(bitmap::read_as(op.type, bitmap::field(bits.bytes, op.offset, op.type.width)));
+    } else if (write_field(call, op, bits)) {
+      changes++;
+    }
+  }
+  return changes;
+}
+
 void bitfield_generic(Call& call, bool read_only) {
   int64_t count = 0;
   uint64_t last_written = 0;
@@ -129,38 +144,27 @@ void bitfield_generic(Call& call, bool read_only) {
   if (check.failed()) return;
 
   const KeyRef k = call.key(1);
-  char tmp[24];
-  WritableBits bits;
   if (!writes) {
-    const Entry* e = call.ks().lookup_read(call.db(), k);
-    if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
-    if (e != nullptr) bits.bytes = e->string_value(tmp);
-  } else if (read_only) {
-    return call.reply().error("ERR BITFIELD_RO only supports the GET subcommand");
-  } else {
-    bits = prepare_bits(call, k, last_written);
-    if (bits.bytes.empty()) return;
+    const FoundValue found = expect_type(call, call.ks().lookup_read(call.db(), k), Type::kString);
+    if (found.wrong) return;
+    char tmp[24];
+    WritableBits bits;
+    if (found) bits.bytes = found.entry->string_value(tmp);
+    run_field_operations(call, count, bits);
+    return;
   }
+  if (read_only) return call.reply().error("ERR BITFIELD_RO only supports the GET subcommand");
 
-  call.reply().array(count);
-  uint64_t changes = 0;
-  for (FieldOperations run(call); run.next(&op);) {
-    if (op.action == FieldAction::kGet) {
-      call.reply().integer(bitmap::read_as(op.type, bitmap::field(bits.bytes, op.offset, op.type.width)));
-      continue;
-    }
-    if (write_field(call, op, bits)) changes++;
-  }
-  if (changes == 0) {
-    if (!bits.grown) return;
+  KeyWriter key = write_key(call, k);
+  if (!check_type(call, key, Type::kString)) return;
+  const WritableBits bits = prepare_bits(key, last_written);
+  uint64_t changes = run_field_operations(call, count, bits);
+  if (changes == 0 && bits.grown) {
     // Every write overflowed, but the string grew. Valkey would not count this BITFIELD as a change.
     changes = 1;
     if (call.propagating()) call.propagation().rewrite({"SETBIT", k.key, std::to_string(last_written), "0"});
   }
-  Keyspace& ks = call.ks();
-  ks.modified(call.db(), k.key);
-  ks.notify(kNotifyString, "setbit", k.key, call.db());
-  ks.dirty += changes;
+  key.changed(kNotifyString, "setbit", changes);
 }
 
 void bitfield_command(Call& call) { bitfield_generic(call, false); }

@@ -138,12 +138,7 @@ void bitop_command(Call& call) {
 
   const KeyRef target = call.key(2);
   if (size == 0) {
-    if (ks.remove(db, target, ks.lazyfree_server_del)) {
-      if (propagate_result) propagate_overwrite(call, target.key);
-      ks.modified(db, target.key);
-      ks.notify(kNotifyGeneric, "del", target.key, db);
-      ks.dirty++;
-    }
+    if (delete_destination(call, target) && propagate_result) propagate_overwrite(call, target.key);
     return call.reply().integer(0);
   }
   Entry* result;
@@ -158,10 +153,9 @@ void bitop_command(Call& call) {
   if (propagate_result)
     propagate_string(call, target.key,
                      result->embedded() ? result->embedded_value() : result->buffer()->slice());
-  ks.set(db, target, result);
-  ks.modified(db, target.key);
-  ks.notify(kNotifyString, "set", target.key, db);
-  ks.dirty++;
+  KeyWriter key = write_key(call, target, Lookup::kUpsert);
+  key.set(result);
+  key.changed(kNotifyString, "set");
   call.reply().integer(static_cast<int64_t>(size));
 }
 

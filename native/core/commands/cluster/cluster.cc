@@ -74,9 +74,8 @@ void flushslot_command(Call& call) {
   Keyspace& ks = call.ks();
   // The command itself is propagated, whether there were keys or not.
   call.propagation().force();
-  SlotDeletion(static_cast<int>(slot)).step(ks, lazy, SIZE_MAX, [&](Database& db, Slice key) {
-    ks.modified(db, key);
-    ks.notify(kNotifyGeneric, "del", key, db);
+  SlotDeletion(static_cast<int>(slot)).step(ks, lazy, SIZE_MAX, [](KeyWriter& key) {
+    key.changed(kNotifyGeneric, "del");
   });
   call.reply().ok();
 }

@@ -63,7 +63,7 @@ void restore_command(Call& call) {
   const KeyRef k = call.key(1);
   RestoreOptions options;
   if (!parse_restore_options(call, &options)) return;
-  if (!options.replace && ks.lookup_write(db, k) != nullptr) {
+  if (!options.replace && write_key(call, k).exists()) {
     return reply.error("BUSYKEY Target key name already exists.");
   }
   int64_t deadline_ms;
@@ -101,22 +101,19 @@ void restore_command(Call& call) {
                   payload.size - kPayloadFooterBytes - in.left(), in.refusal());
     return reply.error("ERR Bad data format");
   }
-  const bool deleted = options.replace && ks.remove(db, k, ks.lazyfree_server_del);
+  KeyWriter key = write_key(call, k, Lookup::kRaw);
   if (expires && ks.deadline_passed(deadline_ms)) {
     ks.free_entry(e, false);
-    if (deleted) {
-      if (call.propagating()) call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
-      ks.modified(db, k.key);
-      ks.notify(kNotifyGeneric, "del", k.key, db);
-      ks.dirty++;
-    }
+    if (key.del(ks.lazyfree_server_del) && call.propagating())
+      call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
     return reply.ok();
   }
   // Replicas and the AOF get Valkey's formats only.
   const std::string converted = is_redis_version(version) && call.propagating()
                                     ? portable_payload(*e, call.core.settings.rdb_compression)
                                     : "";
-  ks.add(db, k, e);
+  if (key.exists()) key.remove(ks.lazyfree_server_del);
+  key.set(e);
   ks.set_access(e, options.freq, options.idle_s);
   const bool relative = expires && !options.absttl;
   if ((relative || !converted.empty()) && call.propagating()) {
@@ -127,9 +124,7 @@ void restore_command(Call& call) {
     if (relative) argv.emplace_back("ABSTTL");
     call.propagation().rewrite(std::span<const Slice>(argv));
   }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyGeneric, "restore", k.key, db);
-  ks.dirty++;
+  key.changed(kNotifyGeneric, "restore");
   reply.ok();
 }
 

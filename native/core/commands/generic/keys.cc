@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/found_value.h"
 #include "commands/handlers.h"
 #include "commands/key_batch.h"
 #include "keyspace/value.h"
@@ -39,18 +40,9 @@ namespace {
 constexpr char kSameObject[] = "ERR source and destination objects are the same";
 
 void delete_keys(Call& call, bool lazy) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   int64_t deleted = 0;
   for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {
-    const EntrySlot slot = ks.writable_slot(db, k);
-    // A due key that may not be expired here can still be deleted.
-    if (!slot || ks.expire_if_due(db, k, *slot.get()) == Expiry::kDeleted) return true;
-    ks.remove_at(db, k, slot, lazy);
-    ks.modified(db, k.key);
-    ks.notify(kNotifyGeneric, "del", k.key, db);
-    ks.dirty++;
-    deleted++;
+    if (write_key(call, k, Lookup::kDelete).del(lazy)) deleted++;
     return true;
   });
   call.reply().integer(deleted);
@@ -89,29 +81,30 @@ void randomkey_command(Call& call) {
   }
 }
 
+// Both keys changed, which counts as one change.
+void declare_move(KeyWriter& source, const char* source_event, KeyWriter& target, const char* target_event) {
+  source.changed(kNotifyGeneric, source_event);
+  source.finish();
+  target.changed_uncounted();
+  target.add_event(kNotifyGeneric, target_event);
+}
+
 void rename(Call& call, bool only_if_new) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef from = call.key(1);
-  const KeyRef to = call.key(2);
-  if (ks.lookup_write(db, from) == nullptr) return call.reply().error(kNoSuchKey);
+  KeyWriter source = write_key(call, 1);
+  if (!source.exists()) return call.reply().error(kNoSuchKey);
   const auto done = [&](bool renamed) {
     only_if_new ? call.reply().integer(renamed ? 1 : 0) : call.reply().ok();
   };
-  if (from.key == to.key) return done(false);
-  if (const EntrySlot old = ks.find_write(db, to)) {
+  if (call.arg(1) == call.arg(2)) return done(false);
+  KeyWriter target = write_key(call, 2);
+  if (target.exists()) {
     if (only_if_new) return done(false);
-    ks.remove_at(db, to, old, ks.lazyfree_server_del);
+    target.remove(call.ks().lazyfree_server_del);
   }
-  Entry* shell = ks.take(db, from, ks.writable_slot(db, from));
-  Entry* e = shell->rebuild(to.key, shell->expire_ms());
+  Entry* shell = source.take();
+  target.set(shell->rebuild(target.name(), shell->expire_ms()));
   Entry::free_shell(shell);
-  ks.add(db, to, e);
-  ks.modified(db, from.key);
-  ks.modified(db, to.key);
-  ks.notify(kNotifyGeneric, "rename_from", from.key, db);
-  ks.notify(kNotifyGeneric, "rename_to", to.key, db);
-  ks.dirty++;
+  declare_move(source, "rename_from", target, "rename_to");
   done(true);
 }
 
@@ -126,14 +119,12 @@ void move_command(Call& call) {
   Database& to = ks.db(id);
   if (&from == &to) return call.reply().error(kSameObject);
   const KeyRef k = call.key(1);
-  const EntrySlot slot = ks.find_write(from, k);
-  if (!slot || ks.find_write(to, k)) return call.reply().integer(0);
-  ks.add(to, k, ks.take(from, k, slot));
-  ks.modified(from, k.key);
-  ks.modified(to, k.key);
-  ks.notify(kNotifyGeneric, "move_from", k.key, from);
-  ks.notify(kNotifyGeneric, "move_to", k.key, to);
-  ks.dirty++;
+  KeyWriter source(ks, from, k);
+  if (!source.exists()) return call.reply().integer(0);
+  KeyWriter target(ks, to, k);
+  if (target.exists()) return call.reply().integer(0);
+  target.set(source.take());
+  declare_move(source, "move_from", target, "move_to");
   call.reply().integer(1);
 }
 
@@ -157,14 +148,12 @@ void copy_command(Call& call) {
   if (&from == &to && source.key == target.key) return call.reply().error(kSameObject);
   const Entry* e = ks.lookup_read(from, source);
   if (e == nullptr) return call.reply().integer(0);
-  const EntrySlot old = ks.find_write(to, target);
-  if (old && !replace) return call.reply().integer(0);
+  KeyWriter key(ks, to, target);
+  if (key.exists() && !replace) return call.reply().integer(0);
   Entry* copy = value_duplicate(*e, target.key, e->expire_ms());
-  if (old) ks.remove_at(to, target, old, ks.lazyfree_server_del);
-  ks.add(to, target, copy);
-  ks.modified(to, target.key);
-  ks.notify(kNotifyGeneric, "copy_to", target.key, to);
-  ks.dirty++;
+  if (key.exists()) key.remove(ks.lazyfree_server_del);
+  key.set(copy);
+  key.changed(kNotifyGeneric, "copy_to");
   call.reply().integer(1);
 }
 

@@ -24,19 +24,14 @@ void expire(Call& call, TimeUnit unit, int64_t base_ms) {
   int64_t when;
   if (!parse_conditions(call, 3, call.argc(), &conditions)) return;
   if (!parse_deadline(call, 2, unit, base_ms, std::numeric_limits<int64_t>::min(), &when)) return;
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = ks.find_write(db, k);
-  if (!slot || !condition_holds(conditions, slot.get()->expire_ms(), when)) return call.reply().integer(0);
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists() || !condition_holds(conditions, key.expire_ms(), when)) return call.reply().integer(0);
   if (deadline_is_past(call, when)) {
-    delete_past_deadline(call, k);
+    delete_past_deadline(call, key);
     return call.reply().integer(1);
   }
-  ks.set_expire(db, k, slot, when);
-  ks.modified(db, k.key);
-  ks.notify(kNotifyGeneric, "expire", k.key, db);
-  ks.dirty++;
+  key.set_expire(when);
+  key.changed(kNotifyGeneric, "expire");
   if (call.propagating()) propagate_deadline(call, when);
   call.reply().integer(1);
 }
@@ -61,15 +56,10 @@ void expiretime_command(Call& call) { report_deadline(call, TimeUnit::kSeconds, 
 void pexpiretime_command(Call& call) { report_deadline(call, TimeUnit::kMilliseconds, false); }
 
 void persist_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = ks.find_write(db, k);
-  if (!slot || slot.get()->expire_ms() == kNoExpiry) return call.reply().integer(0);
-  ks.set_expire(db, k, slot, kNoExpiry);
-  ks.modified(db, k.key);
-  ks.notify(kNotifyGeneric, "persist", k.key, db);
-  ks.dirty++;
+  KeyWriter key = write_key(call, 1);
+  if (key.expire_ms() == kNoExpiry) return call.reply().integer(0);
+  key.set_expire(kNoExpiry);
+  key.changed(kNotifyGeneric, "persist");
   call.reply().integer(1);
 }
 

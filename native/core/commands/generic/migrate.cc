@@ -1,6 +1,7 @@
 #include "state/migrate.h"
 
 #include "base/numbers.h"
+#include "commands/found_value.h"
 #include "commands/generic/dump.h"
 #include "commands/generic/migrate_keys.h"
 #include "commands/handlers.h"
@@ -133,10 +134,8 @@ std::vector<Slice> delete_migrated_keys(Keyspace& ks, const KeyMigration& migrat
   std::vector<Slice> del;
   for (size_t i = 0; i < migration.accepted.size(); i++) {
     const Slice key = migration.keys[i];
-    if (!migration.accepted[i] || !ks.remove(db, ks.ref(key), ks.lazyfree_server_del)) continue;
-    ks.modified(db, key);
-    ks.notify(kNotifyGeneric, "del", key, db);
-    ks.dirty++;
+    if (!migration.accepted[i] || !KeyWriter(ks, db, ks.ref(key), Lookup::kRaw).del(ks.lazyfree_server_del))
+      continue;
     if (del.empty()) del.emplace_back("DEL");
     del.push_back(key);
   }

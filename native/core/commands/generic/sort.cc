@@ -5,6 +5,7 @@
 
 #include "base/crc16.h"
 #include "base/numbers.h"
+#include "commands/found_value.h"
 #include "commands/generic/sort_pattern.h"
 #include "commands/handlers.h"
 #include "commands/propagation_batch.h"
@@ -217,11 +218,10 @@ void Sort::load_set(CollectionView c) {
 void Sort::load_zset(CollectionView c) {
   // The original sorts no listpack and leaves the set as it then is, which OBJECT ENCODING shows.
   if (c.encoding == Encoding::kListpack) {
-    Entry* e = call_.ks().writable_slot(call_.db(), call_.key(1)).get();
-    Collection converted = e->collection();
-    zset_make_skiplist(&converted);
-    e->set_collection(converted);
-    c = converted;
+    KeyWriter key = write_key(call_, 1, Lookup::kRaw);
+    zset_make_skiplist(&key.edit());
+    key.unchanged();
+    c = key.view();
   }
   const size_t n = zset_size(c);
   window(n);
@@ -352,20 +352,13 @@ void propagate_list(const Call& call, Slice key, CollectionView list) {
 }
 
 void Sort::store() {
-  Keyspace& ks = call_.ks();
-  Database& db = call_.db();
   const EncodingLimits& limits = call_.core.settings.encodings;
   const KeyRef k = call_.key(o_.store);
   const size_t n = size() * std::max<size_t>(o_.get.size(), 1);
   // A replica would see expired hash fields, and might order elements of equal weight differently.
   const bool propagate_result = call_.propagating() && o_.reads_other_keys();
   if (n == 0) {
-    if (ks.remove(db, k, ks.lazyfree_server_del)) {
-      if (propagate_result) propagate_overwrite(call_, k.key);
-      ks.modified(db, k.key);
-      ks.notify(kNotifyGeneric, "del", k.key, db);
-      ks.dirty++;
-    }
+    if (delete_destination(call_, k) && propagate_result) propagate_overwrite(call_, k.key);
     return call_.reply().integer(0);
   }
   // A quicklist from the start, as there, so that its nodes are the same.
@@ -373,10 +366,9 @@ void Sort::store() {
   results([&](const SortValue& v) { list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits); });
   list_settle(list, limits);
   if (propagate_result) propagate_list(call_, k.key, list);
-  ks.set(db, k, Entry::make_collection(k.key, Type::kList, list));
-  ks.modified(db, k.key);
-  ks.notify(kNotifyList, "sortstore", k.key, db);
-  ks.dirty += n;
+  KeyWriter key = write_key(call_, k, Lookup::kUpsert);
+  key.set(Entry::make_collection(k.key, Type::kList, list));
+  key.changed(kNotifyList, "sortstore", n);
   call_.reply().integer(static_cast<int64_t>(n));
 }
 

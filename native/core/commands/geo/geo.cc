@@ -65,9 +65,7 @@ void geoadd_command(Call& call) {
   }
   // ZADD, which does the rest, wants a pair at least.
   if (members.empty()) return call.syntax_error();
-  const uint64_t before = call.ks().dirty;
-  add_members(call, options, members);
-  if (!call.propagating() || call.ks().dirty == before) return;
+  if (!add_members(call, options, members) || !call.propagating()) return;
   std::vector<Slice> argv = {"ZADD"};
   argv.insert(argv.end(), call.argv.begin() + 1, call.argv.begin() + first);
   std::vector<std::string> scores;

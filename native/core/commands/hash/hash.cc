@@ -29,17 +29,17 @@ class Pairs {
   }
   [[nodiscard]] size_t count() const { return static_cast<size_t>(call_.argc() - 2) / 2; }
 
-  void prepare(HashEdit* edit) const {
+  void prepare(HashWriter& hash) const {
     const EncodingLimits& limits = call_.core.settings.encodings;
-    if (edit->exists()) {
-      hash_expect(&edit->c, limits, count(), longest_, bytes_);
+    if (hash.exists()) {
+      hash_expect(&hash.edit(), limits, count(), longest_, bytes_);
       return;
     }
     // As much room as they take, in one allocation.
     size_t room = 0;
     for (int i = 2; i < call_.argc() && bytes_ <= kSingleAllocation; i++)
       room += Listpack::cost(call_.arg(i));
-    edit->c = hash_make(limits, count(), longest_, room);
+    hash.create(Type::kHash, hash_make(limits, count(), longest_, room));
   }
 
  private:
@@ -53,22 +53,20 @@ int64_t set_pairs(const Call& call) {
     call.reply().errorf("ERR wrong number of arguments for '%s' command", call.command.fullname.c_str());
     return -1;
   }
-  HashEdit edit(call);
-  if (!edit.find_or_prepare()) return -1;
+  HashWriter hash(call, Lookup::kUpsert);
+  if (!check_type(call, hash, Type::kHash)) return -1;
   const Pairs pairs(call);
-  pairs.prepare(&edit);
+  pairs.prepare(hash);
   int64_t added = 0;
   size_t revived = 0;
   for (int i = 2; i < call.argc(); i += 2) {
-    const HashStored stored = edit.set(call.arg(i), edit.input(i + 1), kNoExpiry, false, call.known_hash(i));
+    const HashStored stored =
+        hash.set_field(call.arg(i), hash.input(i + 1), kNoExpiry, false, call.known_hash(i));
     if (stored != HashStored::kUpdated) added++;
     if (stored == HashStored::kRevived) revived++;
   }
-  edit.store();
-  edit.modified();
-  edit.expired(revived);
-  edit.notify("hset");
-  call.ks().dirty += pairs.count();
+  hash.report_expired(revived);
+  hash.changed(kNotifyHash, "hset", pairs.count());
   return added;
 }
 
@@ -82,21 +80,17 @@ void hmset_command(Call& call) {
 }
 
 void hsetnx_command(Call& call) {
-  HashEdit edit(call);
-  if (!edit.find_or_prepare()) return;
+  HashWriter hash(call, Lookup::kUpsert);
+  if (!check_type(call, hash, Type::kHash)) return;
   const Slice field = call.arg(2);
-  if (edit.exists() && hash_exists(edit.c, field, edit.clock(), call.known_hash(2)))
-    return call.reply().integer(0);
-  Pairs(call).prepare(&edit);
-  const HashStored stored = edit.set(field, edit.input(3), kNoExpiry, false, call.known_hash(2));
-  edit.store();
-  edit.modified();
-  edit.expired(stored == HashStored::kRevived ? 1 : 0);
-  edit.notify("hset");
-  call.ks().dirty++;
+  if (hash.has_field(field, call.known_hash(2))) return call.reply().integer(0);
+  Pairs(call).prepare(hash);
+  const HashStored stored = hash.set_field(field, hash.input(3), kNoExpiry, false, call.known_hash(2));
+  hash.report_expired(stored == HashStored::kRevived ? 1 : 0);
+  hash.changed(kNotifyHash, "hset");
   // A replica may still have the field, if that had expired here.
-  if (edit.had_deadlines() && call.propagating()) {
-    call.propagation().rewrite({"HSET", edit.key().key, field, call.arg(3)});
+  if (hash.had_deadlines() && call.propagating()) {
+    call.propagation().rewrite({"HSET", hash.name(), field, call.arg(3)});
   }
   call.reply().integer(1);
 }
@@ -242,23 +236,17 @@ void hscan_command(Call& call) {
 // ------------------------------------------------------------------ removing
 
 void hdel_command(Call& call) {
-  HashEdit edit(call);
-  if (!edit.find()) return;
-  if (!edit.exists()) return call.reply().integer(0);
-  ChangedFields deleted(call, edit.had_deadlines());
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
+  if (!hash.exists()) return call.reply().integer(0);
+  ChangedFields deleted(call, hash.had_deadlines());
   for (int i = 2; i < call.argc(); i++) {
-    if (!hash_remove(&edit.c, call.arg(i), edit.clock(), call.known_hash(i))) continue;
+    if (!hash.remove_field(call.arg(i), call.known_hash(i))) continue;
     deleted.add(call.arg(i));
-    if (hash_size(edit.c) == 0) break;
+    if (hash_size(hash.view()) == 0) break;
   }
-  if (deleted.count() > 0) {
-    deleted.propagate_removal();
-    const bool gone = edit.store_or_delete();
-    edit.modified();
-    edit.notify("hdel");
-    if (gone) edit.notify("del", kNotifyGeneric);
-    call.ks().dirty += deleted.count();
-  }
+  hash.changed(kNotifyHash, "hdel", deleted.count());
+  if (deleted.count() > 0) deleted.propagate_removal();
   call.reply().integer(static_cast<int64_t>(deleted.count()));
 }
 

@@ -9,20 +9,17 @@ namespace kvasir {
 
 namespace {
 
-// Stores the sum, keeping the field's deadline, and signals the change.
-void store_sum(const Call& call, HashEdit* edit, Slice digits, int64_t deadline, const char* event) {
-  if (!edit->exists()) edit->c = hash_make(call.core.settings.encodings, 1, 0);
-  const HashStored stored = edit->set(call.arg(2), {digits}, deadline, false, call.known_hash(2));
-  edit->store(deadline);
-  edit->modified();
-  edit->expired(stored == HashStored::kRevived ? 1 : 0);
-  edit->notify(event);
-  call.ks().dirty++;
+// Stores the sum, keeping the field's deadline, and declares the change.
+void store_sum(const Call& call, HashWriter& hash, Slice digits, int64_t deadline, const char* event) {
+  if (!hash.exists()) hash.create(Type::kHash, hash_make(call.core.settings.encodings, 1, 0));
+  const HashStored stored = hash.set_field(call.arg(2), {digits}, deadline, false, call.known_hash(2));
+  hash.report_expired(stored == HashStored::kRevived ? 1 : 0);
+  hash.changed(kNotifyHash, event);
 }
 
 // The result itself, and the deadline: a replica may have the field still or no more.
-void propagate_sum(const Call& call, const HashEdit& edit, Slice digits, int64_t deadline) {
-  const Slice key = edit.key().key;
+void propagate_sum(const Call& call, const HashWriter& hash, Slice digits, int64_t deadline) {
+  const Slice key = hash.name();
   if (deadline == kNoExpiry) return call.propagation().rewrite({"HSET", key, call.arg(2), digits});
   char text[kInt64Chars];
   const Slice time(text, format_i64(text, deadline));
@@ -36,11 +33,11 @@ void propagate_sum(const Call& call, const HashEdit& edit, Slice digits, int64_t
 void hincrby_command(Call& call) {
   int64_t delta;
   if (!parse_i64(call.arg(3), &delta)) return call.not_an_integer();
-  HashEdit edit(call);
-  if (!edit.find_or_prepare()) return;
+  HashWriter hash(call, Lookup::kUpsert);
+  if (!check_type(call, hash, Type::kHash)) return;
   int64_t sum = 0;
   HashValue value;
-  if (edit.exists() && hash_get(edit.c, call.arg(2), edit.clock(), &value, call.known_hash(2))) {
+  if (hash.get_field(call.arg(2), &value, call.known_hash(2))) {
     sum = value.number;
     if (!value.is_int && !parse_i64(value.text, &sum)) {
       return call.reply().error("ERR hash value is not an integer");
@@ -51,20 +48,20 @@ void hincrby_command(Call& call) {
   }
   char text[kInt64Chars];
   const Slice digits(text, format_i64(text, sum));
-  store_sum(call, &edit, digits, value.deadline, "hincrby");
+  store_sum(call, hash, digits, value.deadline, "hincrby");
   call.reply().integer(sum);
-  if (edit.had_deadlines() && call.propagating()) propagate_sum(call, edit, digits, value.deadline);
+  if (hash.had_deadlines() && call.propagating()) propagate_sum(call, hash, digits, value.deadline);
 }
 
 void hincrbyfloat_command(Call& call) {
   long double delta;
   if (!parse_long_double(call.arg(3), &delta)) return call.reply().error("ERR value is not a valid float");
   if (std::isnan(delta) || std::isinf(delta)) return call.reply().error("ERR value is NaN or Infinity");
-  HashEdit edit(call);
-  if (!edit.find_or_prepare()) return;
+  HashWriter hash(call, Lookup::kUpsert);
+  if (!check_type(call, hash, Type::kHash)) return;
   long double sum = 0;
   HashValue value;
-  if (edit.exists() && hash_get(edit.c, call.arg(2), edit.clock(), &value, call.known_hash(2))) {
+  if (hash.get_field(call.arg(2), &value, call.known_hash(2))) {
     if (value.is_int) {
       sum = static_cast<long double>(value.number);
     } else if (!parse_long_double(value.text, &sum)) {
@@ -77,10 +74,10 @@ void hincrbyfloat_command(Call& call) {
   }
   char text[kLongDoubleChars];
   const Slice digits(text, format_long_double_human(text, sum));
-  store_sum(call, &edit, digits, value.deadline, "hincrbyfloat");
+  store_sum(call, hash, digits, value.deadline, "hincrbyfloat");
   call.reply().bulk(digits);
   // Whatever deadlines there are: other arithmetic elsewhere shall make no difference.
-  if (call.propagating()) propagate_sum(call, edit, digits, value.deadline);
+  if (call.propagating()) propagate_sum(call, hash, digits, value.deadline);
 }
 
 }  // namespace

@@ -9,24 +9,24 @@
 
 namespace kvasir {
 
-FieldDated date_field(HashEdit* edit, Slice field, int64_t deadline, uint32_t conditions) {
+FieldDated date_field(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
   HashValue value;
-  if (!edit->exists() || !hash_get(edit->c, field, edit->clock(), &value)) return FieldDated::kAbsent;
+  if (!hash.get_field(field, &value)) return FieldDated::kAbsent;
   if (!condition_holds(conditions, value.deadline, deadline)) return FieldDated::kConditionFailed;
-  if (edit->clock().past(deadline)) {
-    hash_remove(&edit->c, field, edit->clock());
+  if (hash.clock().past(deadline)) {
+    hash.remove_field(field);
     return FieldDated::kExpired;
   }
-  hash_to_big(&edit->c);
-  hash_redate(edit->c, field, deadline);
+  hash_to_big(&hash.edit());
+  hash_redate(hash.edit(), field, deadline);
   return FieldDated::kDated;
 }
 
-FieldPersisted persist_field(HashEdit* edit, Slice field) {
+FieldPersisted persist_field(HashWriter& hash, Slice field) {
   HashValue value;
-  if (!edit->exists() || !hash_get(edit->c, field, edit->clock(), &value)) return FieldPersisted::kAbsent;
+  if (!hash.get_field(field, &value)) return FieldPersisted::kAbsent;
   if (value.deadline == kNoExpiry) return FieldPersisted::kNoDeadline;
-  hash_redate(edit->c, field, kNoExpiry);
+  hash_redate(hash.edit(), field, kNoExpiry);
   return FieldPersisted::kPersisted;
 }
 
@@ -61,29 +61,25 @@ void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
   if (!check_field_count(call, list, 1, kFieldCountMismatch)) return;
   int64_t deadline;
   if (!parse_deadline(call, 2, unit, base_ms, 0, &deadline)) return;
-  HashEdit edit(call);
-  if (!edit.find()) return;
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
 
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
   for (int i = list.first; i < call.argc(); i++) {
-    const FieldDated dated = date_field(&edit, call.arg(i), deadline, conditions);
+    const FieldDated dated = date_field(hash, call.arg(i), deadline, conditions);
     if (dated == FieldDated::kDated || dated == FieldDated::kExpired) changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(dated));
   }
   if (changed.count() == 0) return;
-  const bool expired = edit.clock().past(deadline);
-  const bool gone = expired ? edit.store_or_delete() : (edit.store(deadline), false);
+  const bool expired = hash.clock().past(deadline);
   if (expired) {
     call.ks().stats.expired_fields += changed.count();
     changed.propagate_removal();
   } else {
     changed.propagate_deadline(deadline);
   }
-  edit.notify(expired ? "hexpired" : "hexpire");
-  call.ks().dirty += changed.count();
-  edit.modified();
-  if (gone) edit.notify("del", kNotifyGeneric);
+  hash.changed(kNotifyHash, expired ? "hexpired" : "hexpire", changed.count());
 }
 
 void hexpire_command(Call& call) { expire_hash_fields(call, TimeUnit::kSeconds, call.ks().now_ms); }
@@ -95,21 +91,18 @@ void hpexpireat_command(Call& call) { expire_hash_fields(call, TimeUnit::kMillis
 void hpersist_command(Call& call) {
   FieldList list;
   if (!parse_field_list(call, kFieldCountMismatch, &list)) return;
-  HashEdit edit(call);
-  if (!edit.find()) return;
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
   for (int i = list.first; i < call.argc(); i++) {
-    const FieldPersisted persisted = persist_field(&edit, call.arg(i));
+    const FieldPersisted persisted = persist_field(hash, call.arg(i));
     if (persisted == FieldPersisted::kPersisted) changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(persisted));
   }
   if (changed.count() == 0) return;
-  edit.store();
   changed.propagate_deadline(kNoExpiry);
-  call.ks().dirty += changed.count();
-  edit.notify("hpersist");
-  edit.modified();
+  hash.changed(kNotifyHash, "hpersist", changed.count());
 }
 
 // HTTL key FIELDS numfields field ...: -2: no such field, -1: no deadline.

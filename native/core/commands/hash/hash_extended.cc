@@ -20,15 +20,17 @@ struct DeadlineDigits {
 // HSETEX key [NX | XX] [FNX | FXX] [EX | PX | EXAT | PXAT time | KEEPTTL] FIELDS numfields field value ...
 class SetWithDeadline {
  public:
-  explicit SetWithDeadline(const Call& call) : call_(call), edit_(call) {}
+  explicit SetWithDeadline(const Call& call) : call_(call) {}
 
   void run() {
-    if (!parse() || !edit_.find_or_prepare()) return;
-    const bool exists = edit_.exists();
+    if (!parse()) return;
+    HashWriter hash(call_, Lookup::kUpsert);
+    if (!check_type(call_, hash, Type::kHash)) return;
+    const bool exists = hash.exists();
     if ((options_.has(kOptNx) && exists) || (options_.has(kOptXx) && !exists)) return refuse();
     if (!parse_time()) return;
-    if (!field_conditions_hold()) return refuse();
-    edit_.clock().past(deadline_) ? remove() : set();
+    if (!field_conditions_hold(hash)) return refuse();
+    hash.clock().past(deadline_) ? remove(hash) : set(hash);
     call_.reply().integer(1);
   }
 
@@ -53,78 +55,66 @@ class SetWithDeadline {
 
   void refuse() const { call_.reply().integer(0); }
 
-  bool field_conditions_hold() {
+  bool field_conditions_hold(const HashWriter& hash) {
     if (!options_.has(kOptFnx | kOptFxx)) return true;
     const bool wanted = options_.has(kOptFxx);
     for (int i = list_.first; i < call_.argc(); i += 2) {
-      if ((edit_.exists() && hash_exists(edit_.c, call_.arg(i), edit_.clock())) != wanted) return false;
+      if (hash.has_field(call_.arg(i)) != wanted) return false;
     }
     return true;
   }
 
-  void set() {
+  void set(HashWriter& hash) {
     const auto fields = static_cast<size_t>(call_.argc() - list_.first) / 2;
-    if (!edit_.exists()) {
-      edit_.c =
-          deadline_ != kNoExpiry ? hash_make_big(fields) : hash_make(call_.core.settings.encodings, 1, 0);
+    if (!hash.exists()) {
+      hash.create(Type::kHash, deadline_ != kNoExpiry ? hash_make_big(fields)
+                                                      : hash_make(call_.core.settings.encodings, 1, 0));
     }
     const bool keep = options_.has(kOptKeepTtl);
     std::vector<Slice> revived;
     for (int i = list_.first; i < call_.argc(); i += 2) {
-      const HashStored stored = edit_.set(call_.arg(i), edit_.input(i + 1), deadline_, keep);
+      const HashStored stored = hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep);
       if (stored == HashStored::kRevived) revived.push_back(call_.arg(i));
     }
-    edit_.store(deadline_);
-    edit_.expired(revived.size());
+    hash.report_expired(revived.size());
     if (call_.propagating()) {
       // A replica would keep the old deadlines of these.
-      if (keep && !revived.empty()) propagate_expiry(revived);
+      if (keep && !revived.empty()) propagate_expiry(hash, revived);
       propagate_set();
     }
-    edit_.modified();
-    call_.ks().dirty += fields;
-    edit_.notify("hset");
-    if (options_.has(kOptAnyTime)) edit_.notify("hexpire");
+    hash.changed(kNotifyHash, "hset", fields);
+    if (options_.has(kOptAnyTime)) hash.add_event(kNotifyHash, "hexpire");
   }
 
   // The deadline is past: what there is of the fields goes.
-  void remove() {
+  void remove(HashWriter& hash) {
     const auto fields = static_cast<size_t>(call_.argc() - list_.first) / 2;
     ChangedFields removed(call_);
-    if (edit_.exists()) {
+    if (hash.exists()) {
       for (int i = list_.first; i < call_.argc(); i += 2) {
-        if (hash_remove(&edit_.c, call_.arg(i), {})) removed.add(call_.arg(i));
+        if (hash_remove(&hash.edit(), call_.arg(i), {})) removed.add(call_.arg(i));
       }
     }
     call_.ks().stats.expired_fields += fields;
-    bool gone = false;
-    if (removed.count() > 0) {
-      gone = edit_.store_or_delete();
-      removed.propagate_removal();
-      edit_.modified();
-      call_.ks().dirty += removed.count();
-    } else if (!edit_.exists()) {
-      // As if the hash had been made for them.
-      edit_.notify("new", kNotifyNew);
-      gone = true;
-    }
-    edit_.notify("hset");
-    edit_.notify("hexpire");
-    edit_.notify("hexpired");
-    if (gone) edit_.notify("del", kNotifyGeneric);
+    hash.changed_without_event(removed.count());
+    if (removed.count() > 0) removed.propagate_removal();
+    // For a missing key, the events are those of a hash that was created and emptied.
+    if (!hash.exists()) hash.add_event(kNotifyNew, "new");
+    for (const char* event : {"hset", "hexpire", "hexpired"}) hash.add_event(kNotifyHash, event);
+    if (!hash.exists()) hash.add_event(kNotifyGeneric, "del");
   }
 
   // HDEL in front of the command, in pieces as long as those of the expiry cycle.
-  void propagate_expiry(const std::vector<Slice>& fields) {
+  void propagate_expiry(const HashWriter& hash, const std::vector<Slice>& fields) {
     for (size_t i = 0; i < fields.size(); i += Keyspace::kMostFields) {
-      std::vector<Slice> argv{"HDEL", edit_.key().key};
+      std::vector<Slice> argv{"HDEL", call_.arg(1)};
       const size_t end = std::min(fields.size(), i + Keyspace::kMostFields);
       for (size_t j = i; j < end; j++) argv.push_back(fields[j]);
       call_.propagation().before(call_.db().id(), argv);
     }
     // If those were all the fields, HDEL deletes the replica's key together with its deadline.
-    if (edit_.key_deadline() != kNoExpiry) {
-      call_.propagation().also({"PEXPIREAT", edit_.key().key, DeadlineDigits(edit_.key_deadline()).slice()});
+    if (hash.expire_ms() != kNoExpiry) {
+      call_.propagation().also({"PEXPIREAT", call_.arg(1), DeadlineDigits(hash.expire_ms()).slice()});
     }
   }
 
@@ -132,7 +122,7 @@ class SetWithDeadline {
   void propagate_set() {
     if (!options_.has(kOptNx | kOptXx | kOptFnx | kOptFxx | kOptEx | kOptPx | kOptExat)) return;
     const DeadlineDigits digits(deadline_);
-    std::vector<Slice> argv{call_.arg(0), edit_.key().key};
+    std::vector<Slice> argv{call_.arg(0), call_.arg(1)};
     if (options_.has(kOptKeepTtl)) argv.emplace_back("KEEPTTL");
     if (options_.has(kOptAnyTime)) argv.insert(argv.end(), {"PXAT", digits.slice()});
     for (int i = list_.token; i < call_.argc(); i++) argv.push_back(call_.arg(i));
@@ -140,7 +130,6 @@ class SetWithDeadline {
   }
 
   const Call& call_;
-  HashEdit edit_;
   FieldList list_;
   SetOptions options_;
   int64_t deadline_ = kNoExpiry;
@@ -155,18 +144,20 @@ void hsetex_command(Call& call) {
 // HGETEX key [EX | PX | EXAT | PXAT time | PERSIST] FIELDS numfields field ...
 class GetWithDeadline {
  public:
-  explicit GetWithDeadline(const Call& call) : call_(call), edit_(call) {}
+  explicit GetWithDeadline(const Call& call) : call_(call) {}
 
   void run() {
-    if (!parse() || !edit_.find_to_read() || !parse_time()) return;
+    if (!parse()) return;
+    HashWriter hash(call_, Lookup::kRead);
+    if (!check_type(call_, hash, Type::kHash) || !parse_time(hash.clock())) return;
     call_.reply().array(call_.argc() - list_.first);
     ChangedFields changed(call_);
     for (int i = list_.first; i < call_.argc(); i++) {
       const Slice field = call_.arg(i);
-      reply_field(call_, edit_.c, field, edit_.clock());
-      if (change(field)) changed.add(field);
+      reply_field(call_, hash.view_or_none(), field, hash.clock());
+      if (change(hash, field)) changed.add(field);
     }
-    if (changed.count() > 0) finish(changed);
+    finish(hash, changed);
   }
 
  private:
@@ -181,42 +172,41 @@ class GetWithDeadline {
            check_field_count(call_, list_, 1, kFieldCountMismatch);
   }
 
-  bool parse_time() {
+  bool parse_time(const FieldClock& clock) {
     if (options_.has(kOptPersist)) action_ = Action::kPersist;
     if (!options_.has(kOptAnyTime)) return true;
     const TimeUnit unit = options_.has(kOptEx | kOptExat) ? TimeUnit::kSeconds : TimeUnit::kMilliseconds;
     const int64_t base = options_.has(kOptEx | kOptPx) ? call_.ks().now_ms : 0;
     if (!parse_deadline(call_, options_.time_arg, unit, base, 0, &deadline_)) return false;
-    action_ = edit_.clock().past(deadline_) ? Action::kRemove : Action::kDate;
+    action_ = clock.past(deadline_) ? Action::kRemove : Action::kDate;
     return true;
   }
 
-  bool change(Slice field) {
+  bool change(HashWriter& hash, Slice field) {
     switch (action_) {
       case Action::kNone:
         return false;
       case Action::kDate:
-        return date_field(&edit_, field, deadline_, 0) == FieldDated::kDated;
+        return date_field(hash, field, deadline_, 0) == FieldDated::kDated;
       case Action::kRemove:
-        return edit_.exists() && hash_remove(&edit_.c, field, edit_.clock());
+        return hash.remove_field(field);
       case Action::kPersist:
-        return persist_field(&edit_, field) == FieldPersisted::kPersisted;
+        return persist_field(hash, field) == FieldPersisted::kPersisted;
     }
     return false;
   }
 
-  void finish(const ChangedFields& changed) {
-    const bool gone = edit_.store_or_delete(action_ == Action::kDate ? deadline_ : kNoExpiry);
+  void finish(HashWriter& hash, const ChangedFields& changed) {
+    const char* event = action_ == Action::kRemove ? "hexpired"
+                        : action_ == Action::kDate ? "hexpire"
+                                                   : "hpersist";
+    hash.changed(kNotifyHash, event, changed.count());
+    if (changed.count() == 0) return;
     if (action_ == Action::kRemove) call_.ks().stats.expired_fields += changed.count();
     action_ == Action::kRemove ? changed.propagate_removal() : changed.propagate_deadline(deadline_);
-    edit_.notify(action_ == Action::kRemove ? "hexpired" : action_ == Action::kDate ? "hexpire" : "hpersist");
-    call_.ks().dirty += changed.count();
-    edit_.modified();
-    if (gone) edit_.notify("del", kNotifyGeneric);
   }
 
   const Call& call_;
-  HashEdit edit_;
   FieldList list_;
   SetOptions options_;
   int64_t deadline_ = kNoExpiry;
@@ -231,21 +221,16 @@ void hgetex_command(Call& call) { GetWithDeadline(call).run(); }
 void hgetdel_command(Call& call) {
   FieldList list;
   if (!parse_field_list(call, kFieldCountMismatch, &list)) return;
-  HashEdit edit(call);
-  if (!edit.find()) return;
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
   call.reply().array(call.argc() - list.first);
-  ChangedFields deleted(call, edit.had_deadlines());
+  ChangedFields deleted(call, hash.had_deadlines());
   for (int i = list.first; i < call.argc(); i++) {
-    reply_field(call, edit.c, call.arg(i), edit.clock());
-    if (edit.exists() && hash_remove(&edit.c, call.arg(i), edit.clock())) deleted.add(call.arg(i));
+    reply_field(call, hash.view_or_none(), call.arg(i), hash.clock());
+    if (hash.remove_field(call.arg(i))) deleted.add(call.arg(i));
   }
-  if (deleted.count() == 0) return;
-  deleted.propagate_removal();
-  const bool gone = edit.store_or_delete();
-  edit.modified();
-  edit.notify("hdel");
-  if (gone) edit.notify("del", kNotifyGeneric);
-  call.ks().dirty += deleted.count();
+  hash.changed(kNotifyHash, "hdel", deleted.count());
+  if (deleted.count() > 0) deleted.propagate_removal();
 }
 
 }  // namespace

@@ -6,42 +6,6 @@
 
 namespace kvasir {
 
-bool HashEdit::found(Entry* e) {
-  if (e == nullptr) return true;
-  if (e->type() != Type::kHash) {
-    call_.wrong_type();
-    return false;
-  }
-  entry_ = e;
-  c = e->collection();
-  had_deadlines_ = hash_has_deadlines(c);
-  return true;
-}
-
-bool HashEdit::find() { return found(ks_.lookup_write(db_, key_)); }
-bool HashEdit::find_to_read() { return found(ks_.lookup_read_write(db_, key_)); }
-bool HashEdit::find_or_prepare() {
-  const EntrySlot slot = ks_.find_or_prepare(db_, key_, &room_);
-  return found(slot ? slot.get() : nullptr);
-}
-
-void HashEdit::store(int64_t deadline) {
-  if (entry_ == nullptr) {
-    ks_.add(db_, key_, room_, Entry::make_collection(key_.key, Type::kHash, c));
-    return;
-  }
-  entry_->set_collection(c);
-  if (had_deadlines_ || deadline != kNoExpiry) ks_.fields_changed(db_, key_, entry_, deadline);
-}
-
-bool HashEdit::store_or_delete(int64_t deadline) {
-  store(deadline);
-  if (hash_size(c) > 0) return false;
-  ks_.remove(db_, key_, ks_.lazyfree_server_del);
-  return true;
-}
-bool HashEdit::store_or_delete() { return store_or_delete(kNoExpiry); }
-
 void ChangedFields::propagate_removal() const {
   if (!rewrite_) return;
   std::vector<Slice> argv{"HDEL", call_.arg(1)};

@@ -1,4 +1,4 @@
-// What the hash commands share: finding the hash, changing it and putting it back, replying with its values,
+// What the hash commands share: finding the hash, changing it, replying with its values,
 // and the list of fields that the commands about deadlines end with.
 #pragma once
 
@@ -10,69 +10,53 @@
 
 namespace kvasir {
 
-using FoundHash = FoundValue<const Entry>;
+using FoundHash = FoundValue;
 inline FoundHash read_hash(const Call& call, int key_arg) {
   return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kHash);
 }
 
-// The hash under argument 1 while it is changed: `c` may move and change its encoding, and goes back into its
-// entry by store().
-class HashEdit {
+// A writer for the hash under argument 1, with the clock by which its fields expire.
+class HashWriter : public KeyWriter {
  public:
-  explicit HashEdit(const Call& call)
-      : call_(call), ks_(call.ks()), db_(call.db()), key_(call.key(1)), clock_(ks_.field_clock()) {}
+  explicit HashWriter(const Call& call, Lookup lookup = Lookup::kWrite)
+      : KeyWriter(call.ks(), call.db(), call.key(1), lookup),
+        call_(call),
+        clock_(call.ks().field_clock()),
+        had_deadlines_(exists() && entry()->type() == Type::kHash && hash_has_deadlines(view())) {}
 
-  // Each looks the hash up. False: there is something else, and the error was replied.
-  bool find();
-  // As a reading command does, with its statistics.
-  bool find_to_read();
-  // Where there is none, store() will add it.
-  bool find_or_prepare();
-
-  [[nodiscard]] bool exists() const { return entry_ != nullptr; }
-  [[nodiscard]] const KeyRef& key() const { return key_; }
   [[nodiscard]] const FieldClock& clock() const { return clock_; }
-  // Of the hash as it was found.
-  [[nodiscard]] int64_t key_deadline() const { return exists() ? entry_->expire_ms() : kNoExpiry; }
+  // Whether a field had a deadline when the hash was looked up.
   [[nodiscard]] bool had_deadlines() const { return had_deadlines_; }
+  // Without data if the key is missing.
+  [[nodiscard]] CollectionView view_or_none() const { return exists() ? view() : CollectionView{}; }
 
+  bool get_field(Slice field, HashValue* value, uint64_t hash = 0) const {
+    return exists() && hash_get(view(), field, clock_, value, hash);
+  }
+  [[nodiscard]] bool has_field(Slice field, uint64_t hash = 0) const {
+    return exists() && hash_exists(view(), field, clock_, hash);
+  }
   [[nodiscard]] HashInput input(int arg) const {
     return {call_.arg(arg), call_.bufs == nullptr ? nullptr : call_.bufs[arg]};
   }
-  HashStored set(Slice field, const HashInput& value, int64_t deadline = kNoExpiry, bool keep = false,
-                 uint64_t hash = 0) {
-    return hash_set(&c, call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
+  HashStored set_field(Slice field, const HashInput& value, int64_t deadline = kNoExpiry, bool keep = false,
+                       uint64_t hash = 0) {
+    return hash_set(&edit(), call_.core.settings.encodings, field, value, deadline, keep, clock_, hash);
   }
-  // `deadline`: the earliest that a field was given.
-  void store(int64_t deadline = kNoExpiry);
-  // Instead of store(), after fields were removed: deletes the key if none is left. True: it is gone.
-  bool store_or_delete();
-  // The same for what may also have added or redated fields.
-  bool store_or_delete(int64_t deadline);
-
-  // Signals the change to WATCH and client tracking.
-  void modified() { ks_.modified(db_, key_.key); }
-  void notify(const char* event, uint32_t klass = kNotifyHash) { ks_.notify(klass, event, key_.key, db_); }
-  // Fields that were past their deadline were overwritten: as if they had expired now.
-  void expired(size_t fields) {
+  bool remove_field(Slice field, uint64_t hash = 0) {
+    return exists() && hash_remove(&edit(), field, clock_, hash);
+  }
+  // Reports expired fields that were overwritten, as if they had expired now.
+  void report_expired(size_t fields) {
     if (fields == 0) return;
-    ks_.stats.expired_fields += fields;
-    notify("hexpired");
+    call_.ks().stats.expired_fields += fields;
+    add_event(kNotifyHash, "hexpired");
   }
-
-  Collection c{};  // valid if the hash exists, or once the caller has made it
 
  private:
-  bool found(Entry* e);
-
   const Call& call_;
-  Keyspace& ks_;
-  Database& db_;
-  KeyRef key_;
   FieldClock clock_;
-  Entry* entry_ = nullptr;
-  EntryRoom room_;
-  bool had_deadlines_ = false;
+  bool had_deadlines_;
 };
 
 // The fields that a command changed. Only these are propagated: a replica ignores deadlines while it applies

@@ -22,20 +22,13 @@ bool check_hll(const Call& call, const Entry* e) {
 
 void corrupt_hll(const Call& call) { call.reply().error("INVALIDOBJ Corrupted HLL object detected"); }
 
-HllValue HllValue::add(const Call& call, const KeyRef& k) {
-  add_raw_string(call.ks(), call.db(), k, hll::kEmptySize);
-  HllValue v(call, k, call.ks().writable_slot(call.db(), k));
-  hll::write_empty(v.data);
-  return v;
-}
-
-HllValue::HllValue(const Call& call, const KeyRef& k, EntrySlot slot)
-    : ks_(call.ks()), db_(call.db()), key_(k), slot_(slot) {
-  HllValue::resize(slot.get()->string_size());
+HllValue::HllValue(KeyWriter& key) : key_(key) {
+  if (!key.exists()) hll::write_empty(reinterpret_cast<uint8_t*>(add_raw_string(key, hll::kEmptySize)));
+  HllValue::resize(key.entry()->string_size());
 }
 
 void HllValue::resize(size_t n) {
-  data = reinterpret_cast<uint8_t*>(resize_string(ks_, db_, key_, slot_, n));
+  data = reinterpret_cast<uint8_t*>(resize_string(key_, n));
   size = n;
 }
 
@@ -45,29 +38,19 @@ size_t sparse_limit(const Call& call) {
 
 namespace {
 
-void hyperloglog_changed(const Call& call, const KeyRef& k, uint64_t changes) {
-  Keyspace& ks = call.ks();
-  ks.modified(call.db(), k.key);
-  ks.notify(kNotifyString, "pfadd", k.key, call.db());
-  ks.dirty += changes;
-}
-
 void pfadd_command(Call& call) {
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = call.ks().find_write(call.db(), k);
-  if (slot && !check_hll(call, slot.get())) return;
-  HllValue value = slot ? HllValue(call, k, slot) : HllValue::add(call, k);
-  uint64_t changes = slot ? 0 : 1;
+  KeyWriter key = write_key(call, 1);
+  if (key.exists() && !check_hll(call, key.entry())) return;
+  uint64_t changes = key.exists() ? 0 : 1;
+  HllValue value(key);
   int i = 2;
   for (; i < call.argc(); i++) {
     const hll::Change c = hll::add(value, call.arg(i), sparse_limit(call));
     if (c == hll::Change::kCorrupt) break;
     if (c == hll::Change::kChanged) changes++;
   }
-  if (changes != 0) {
-    hll::invalidate_cardinality(value.data);
-    hyperloglog_changed(call, k, changes);
-  }
+  if (changes != 0) hll::invalidate_cardinality(value.data);
+  key.changed(kNotifyString, "pfadd", changes);
   if (i < call.argc()) {
     // The elements before the corrupt register were added.
     if (changes != 0 && call.propagating())
@@ -120,13 +103,12 @@ void pfcount_command(Call& call) {
     if (!cached && !hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
   } else if (!cached || e->encoding() != Encoding::kRaw) {
     // As in Valkey the string is raw from here on, whether or not it is written to.
-    const HllValue value(call, k, ks.find_write(db, k, Keyspace::kNoTouch));
-    if (!cached) {
-      if (!hll::cardinality(value.slice(), &cardinality)) return corrupt_hll(call);
-      hll::cache_cardinality(value.data, cardinality);
-      ks.modified(db, k.key);
-      ks.dirty++;
-    }
+    KeyWriter key = write_key(call, k, Lookup::kRaw);
+    const HllValue value(key);
+    const bool computed = !cached && hll::cardinality(value.slice(), &cardinality);
+    if (computed) hll::cache_cardinality(value.data, cardinality);
+    key.changed_without_event(computed ? 1 : 0);
+    if (!cached && !computed) return corrupt_hll(call);
   }
   call.reply().integer(static_cast<int64_t>(cardinality));
 }
@@ -136,9 +118,8 @@ void pfmerge_command(Call& call) {
   bool dense = false;
   if (!merge_keys(call, raw, &dense)) return;
 
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = call.ks().find_write(call.db(), k);
-  HllValue value = slot ? HllValue(call, k, slot) : HllValue::add(call, k);
+  KeyWriter key = write_key(call, 1);
+  HllValue value(key);
   if (dense) {
     if (value.size != hll::kDenseSize) value.resize(hll::kDenseSize);
     value.data[4] = static_cast<uint8_t>(hll::Encoding::kDense);
@@ -149,7 +130,7 @@ void pfmerge_command(Call& call) {
     }
   }
   hll::invalidate_cardinality(value.data);
-  hyperloglog_changed(call, k, 1);
+  key.changed(kNotifyString, "pfadd");
   call.reply().ok();
 }
 

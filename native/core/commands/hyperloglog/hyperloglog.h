@@ -18,16 +18,12 @@ size_t sparse_limit(const Call& call);
 // The HyperLogLog of a key, made to be written to.
 class HllValue : public hll::String {
  public:
-  HllValue(const Call& call, const KeyRef& k, EntrySlot slot);
-  // At a key that is not there.
-  static HllValue add(const Call& call, const KeyRef& k);
+  // Adds an empty HyperLogLog if the key is missing.
+  explicit HllValue(KeyWriter& key);
   void resize(size_t n) override;
 
  private:
-  Keyspace& ks_;
-  Database& db_;
-  KeyRef key_;
-  EntrySlot slot_;
+  KeyWriter& key_;
 };
 
 }  // namespace kvasir

@@ -29,13 +29,11 @@ void switch_kernels(Call& call) {
 
 // The encoding changes the key, without notice to watchers: the command is propagated so that replicas
 // follow.
-bool make_dense(const Call& call, HllValue& value) {
-  if (!hll::to_dense(value)) {
-    corrupt_hll(call);
-    return false;
-  }
-  call.ks().dirty++;
-  return true;
+bool make_dense(const Call& call, KeyWriter& key, HllValue& value) {
+  const bool converted = hll::to_dense(value);
+  key.changed_metadata(converted ? 1 : 0);
+  if (!converted) corrupt_hll(call);
+  return converted;
 }
 
 void reply_runs(const Call& call, Slice s) {
@@ -55,14 +53,14 @@ void pfdebug_command(Call& call) {
   const Slice name = call.arg(1);
   if (equals_nocase(name, "SIMD")) return switch_kernels(call);
 
-  const KeyRef k = call.key(2);
-  const EntrySlot slot = call.ks().find_write(call.db(), k);
-  if (!slot) return call.reply().error("ERR The specified key does not exist");
-  if (!check_hll(call, slot.get())) return;
-  HllValue value(call, k, slot);
+  KeyWriter key = write_key(call, 2);
+  if (!key.exists()) return call.reply().error("ERR The specified key does not exist");
+  if (!check_hll(call, key.entry())) return;
+  HllValue value(key);
+  key.unchanged();
   const bool sparse = hll::encoding_of(value.slice()) == hll::Encoding::kSparse;
   if (equals_nocase(name, "GETREG")) {
-    if (sparse && !make_dense(call, value)) return;
+    if (sparse && !make_dense(call, key, value)) return;
     call.reply().array(hll::kRegisters);
     for (size_t i = 0; i < hll::kRegisters; i++) {
       call.reply().integer(hll::dense_register(value.data + hll::kHeaderSize, i));
@@ -73,7 +71,7 @@ void pfdebug_command(Call& call) {
   } else if (equals_nocase(name, "ENCODING")) {
     call.reply().status(sparse ? "sparse" : "dense");
   } else if (equals_nocase(name, "TODENSE")) {
-    if (sparse && !make_dense(call, value)) return;
+    if (sparse && !make_dense(call, key, value)) return;
     call.reply().integer(sparse ? 1 : 0);
   } else {
     call.reply().errorf("ERR Unknown PFDEBUG subcommand '%s'", name.str().c_str());

@@ -19,19 +19,6 @@ void reply_items(const Call& call, CollectionView list, size_t start, size_t cou
   for (; count > 0 && reader.next(); count--) reply_item(call, reader.item());
 }
 
-void list_after_removal(const Call& call, const KeyRef& k, const EntrySlot& slot, Collection c) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  if (list_size(c) > 0) {
-    list_shrunk(c, encoding_limits(call));
-    slot.get()->set_collection(c);
-    return;
-  }
-  slot.get()->set_collection(c);
-  ks.remove_at(db, k, slot, ks.lazyfree_server_del);
-  ks.notify(kNotifyGeneric, "del", k.key, db);
-}
-
 namespace {
 
 // ------------------------------------------------------------------ pushing
@@ -40,43 +27,27 @@ namespace {
 constexpr size_t kSingleListAllocation = 1024;
 
 void push(Call& call, ListEnd end, bool only_existing) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  EntryRoom room;
-  const EntrySlot slot = only_existing ? ks.find_write(db, k) : ks.find_or_prepare(db, k, &room);
-  if (slot && slot.get()->type() != Type::kList) return call.wrong_type();
-  if (!slot && only_existing) {
-    call.reply().integer(0);
-    return;
-  }
+  KeyWriter key = write_key(call, 1, only_existing ? Lookup::kWrite : Lookup::kUpsert);
+  if (!check_type(call, key, Type::kList)) return;
+  if (!key.exists() && only_existing) return call.reply().integer(0);
   const EncodingLimits& limits = encoding_limits(call);
   const int count = call.argc() - 2;
   size_t bytes = 0;
   for (int i = 2; i < call.argc(); i++) bytes += call.arg(i).size;
 
-  Collection c;
-  if (slot) {
-    c = slot.get()->collection();
-  } else {
+  if (!key.exists()) {
     // As much room as they take, in one allocation, unless they will be cut into nodes.
     size_t cost = 0;
     for (int i = 2; i < call.argc() && bytes <= kSingleListAllocation; i++)
       cost += Listpack::cost(call.arg(i));
-    c = list_make(cost);
+    key.create(Type::kList, list_make(cost));
   }
+  Collection& c = key.edit();
   list_prepare(c, bytes, static_cast<size_t>(count), limits);
   for (int i = 2; i < call.argc(); i++) {
     list_push(c, end, {call.arg(i), call.bufs == nullptr ? nullptr : call.bufs[i]}, limits);
   }
-  if (slot) {
-    slot.get()->set_collection(c);
-  } else {
-    ks.add(db, k, room, Entry::make_collection(k.key, Type::kList, c));
-  }
-  ks.dirty += static_cast<uint64_t>(count);
-  ks.modified(db, k.key);
-  ks.notify(kNotifyList, end == ListEnd::kHead ? "lpush" : "rpush", k.key, db);
+  key.changed(kNotifyList, end == ListEnd::kHead ? "lpush" : "rpush", static_cast<uint64_t>(count));
   call.reply().integer(static_cast<int64_t>(list_size(c)));
 }
 
@@ -88,30 +59,17 @@ void rpushx_command(Call& call) { push(call, ListEnd::kTail, true); }
 void linsert_command(Call& call) {
   const bool after = equals_nocase(call.arg(2), "AFTER");
   if (!after && !equals_nocase(call.arg(2), "BEFORE")) return call.syntax_error();
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  Entry* e = ks.lookup_write(db, k);
-  if (e == nullptr) {
-    call.reply().integer(0);
-    return;
-  }
-  if (e->type() != Type::kList) return call.wrong_type();
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists()) return call.reply().integer(0);
+  if (!check_type(call, key, Type::kList)) return;
   const EncodingLimits& limits = encoding_limits(call);
-  Collection c = e->collection();
+  Collection& c = key.edit();
   // Like Valkey, before it is known whether the pivot is there.
   list_prepare(c, call.arg(4).size, 1, limits);
   const bool inserted = list_insert(c, call.arg(3), after,
                                     {call.arg(4), call.bufs == nullptr ? nullptr : call.bufs[4]}, limits);
-  e->set_collection(c);
-  if (!inserted) {
-    call.reply().integer(-1);
-    return;
-  }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyList, "linsert", k.key, db);
-  ks.dirty++;
-  call.reply().integer(static_cast<int64_t>(list_size(c)));
+  key.changed(kNotifyList, "linsert", inserted ? 1 : 0);
+  call.reply().integer(inserted ? static_cast<int64_t>(list_size(c)) : -1);
 }
 
 // ------------------------------------------------------------------ reading
@@ -246,19 +204,13 @@ void lpos_command(Call& call) {
 // ------------------------------------------------------------------ changing
 
 void lset_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  Entry* e = ks.lookup_write(db, k);
-  if (e == nullptr) {
-    call.reply().error("ERR no such key");
-    return;
-  }
-  if (e->type() != Type::kList) return call.wrong_type();
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists()) return call.reply().error("ERR no such key");
+  if (!check_type(call, key, Type::kList)) return;
   int64_t index;
   if (!parse_i64(call.arg(2), &index)) return call.not_an_integer();
   const EncodingLimits& limits = encoding_limits(call);
-  Collection c = e->collection();
+  Collection& c = key.edit();
   list_prepare(c, call.arg(3).size, 1, limits);
   size_t at;
   const bool there = resolve_index(c, index, &at);
@@ -266,66 +218,41 @@ void lset_command(Call& call) {
     list_replace(c, at, {call.arg(3), call.bufs == nullptr ? nullptr : call.bufs[3]}, limits);
     list_shrunk(c, limits);
   }
-  e->set_collection(c);
-  if (!there) {
-    call.reply().error("ERR index out of range");
-    return;
-  }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyList, "lset", k.key, db);
-  ks.dirty++;
-  call.reply().ok();
+  key.changed(kNotifyList, "lset", there ? 1 : 0);
+  there ? call.reply().ok() : call.reply().error("ERR index out of range");
 }
 
 void lrem_command(Call& call) {
   constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
   int64_t count;
   if (!parse_in_range(call, 2, -kMax, kMax, &count)) return;
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = ks.find_write(db, k);
-  if (!slot) {
-    call.reply().integer(0);
-    return;
-  }
-  if (slot.get()->type() != Type::kList) return call.wrong_type();
-  Collection c = slot.get()->collection();
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists()) return call.reply().integer(0);
+  if (!check_type(call, key, Type::kList)) return;
+  Collection& c = key.edit();
   const size_t removed = list_remove(c, call.arg(3), static_cast<size_t>(count < 0 ? -count : count),
                                      count < 0 ? ListEnd::kTail : ListEnd::kHead);
-  if (removed > 0) {
-    slot.get()->set_collection(c);
-    ks.dirty += removed;
-    ks.notify(kNotifyList, "lrem", k.key, db);
-    list_after_removal(call, k, slot, c);
-    ks.modified(db, k.key);
-  }
+  if (removed > 0) shrink_list(call, c);
+  key.changed(kNotifyList, "lrem", removed);
   call.reply().integer(static_cast<int64_t>(removed));
 }
 
 void ltrim_command(Call& call) {
   int64_t first, last;
   if (!parse_i64(call.arg(2), &first) || !parse_i64(call.arg(3), &last)) return call.not_an_integer();
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = ks.find_write(db, k);
-  if (!slot) {
-    call.reply().ok();
-    return;
-  }
-  if (slot.get()->type() != Type::kList) return call.wrong_type();
-  Collection c = slot.get()->collection();
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists()) return call.reply().ok();
+  if (!check_type(call, key, Type::kList)) return;
+  Collection& c = key.edit();
   const size_t size = list_size(c);
   size_t start, count;
   resolve_range(first, last, size, &start, &count);
   list_erase(c, start + count, size - start - count);
   list_erase(c, 0, start);
-  slot.get()->set_collection(c);
-  ks.notify(kNotifyList, "ltrim", k.key, db);
-  list_after_removal(call, k, slot, c);
-  if (count < size) ks.modified(db, k.key);
-  ks.dirty += size - count;
+  shrink_list(call, c);
+  key.changed_without_event(size - count);
+  // Valkey sends this event even if nothing was trimmed.
+  key.add_event(kNotifyList, "ltrim");
   call.reply().ok();
 }
 

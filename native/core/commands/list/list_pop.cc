@@ -17,33 +17,26 @@ namespace {
 const char* pop_event(ListEnd end) { return end == ListEnd::kHead ? "lpop" : "rpop"; }
 const char* pop_name(ListEnd end) { return end == ListEnd::kHead ? "LPOP" : "RPOP"; }
 
-// What taking `count` elements from an end of the list leaves to do.
-void popped(const Call& call, const KeyRef& k, const EntrySlot& slot, Collection c, ListEnd end,
-            size_t count) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  slot.get()->set_collection(c);
-  ks.notify(kNotifyList, pop_event(end), k.key, db);
-  list_after_removal(call, k, slot, c);
-  ks.modified(db, k.key);
-  ks.dirty += count;
+void declare_pop(const Call& call, KeyWriter& key, ListEnd end, size_t count) {
+  shrink_list(call, key.edit());
+  key.changed(kNotifyList, pop_event(end), count);
 }
 
 // Replies with the first or last element and takes it.
-void pop_one(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd end) {
-  Collection c = slot.get()->collection();
+void pop_one(const Call& call, KeyWriter& key, ListEnd end) {
+  Collection& c = key.edit();
   const size_t at = end == ListEnd::kHead ? 0 : list_size(c) - 1;
   {
     ListReader reader(c, at, ListEnd::kTail);
     if (reader.next()) reply_item(call, reader.item());
   }
   list_erase(c, at, 1);
-  popped(call, k, slot, c, end, 1);
+  declare_pop(call, key, end, 1);
 }
 
 // The same with an array of `count` elements, which are there.
-void pop_many(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd end, size_t count) {
-  Collection c = slot.get()->collection();
+void pop_many(const Call& call, KeyWriter& key, ListEnd end, size_t count) {
+  Collection& c = key.edit();
   const size_t size = list_size(c);
   if (end == ListEnd::kHead) {
     reply_items(call, c, 0, count, ListEnd::kTail);
@@ -52,7 +45,7 @@ void pop_many(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd 
     reply_items(call, c, size - 1, count, ListEnd::kHead);
     list_erase(c, size - count, count);
   }
-  popped(call, k, slot, c, end, count);
+  declare_pop(call, key, end, count);
 }
 
 void pop(Call& call, ListEnd end) {
@@ -63,19 +56,18 @@ void pop(Call& call, ListEnd end) {
   const bool several = call.argc() == 3;
   int64_t count = 1;
   if (several && !parse_positive(call, 2, &count)) return;
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = call.ks().find_write(call.db(), k);
-  if (!slot) {
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists()) {
     several ? call.reply().null_array() : call.reply().null();
     return;
   }
-  if (slot.get()->type() != Type::kList) return call.wrong_type();
+  if (!check_type(call, key, Type::kList)) return;
   if (!several) {
-    pop_one(call, k, slot, end);
+    pop_one(call, key, end);
   } else if (count == 0) {
     call.reply().array(0);
   } else {
-    pop_many(call, k, slot, end, std::min(static_cast<size_t>(count), list_size(slot.get()->collection())));
+    pop_many(call, key, end, std::min(static_cast<size_t>(count), list_size(key.view())));
   }
 }
 
@@ -96,15 +88,12 @@ bool parse_end(const Call& call, int arg, ListEnd* end) {
   return true;
 }
 
-void pushed(const Call& call, const KeyRef& k, ListEnd end) {
-  call.ks().modified(call.db(), k.key);
-  call.ks().notify(kNotifyList, end == ListEnd::kHead ? "lpush" : "rpush", k.key, call.db());
-}
+const char* push_event(ListEnd end) { return end == ListEnd::kHead ? "lpush" : "rpush"; }
 
 // From one end of a list to one of the same.
-void rotate(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd from, ListEnd to) {
+void rotate(const Call& call, KeyWriter& key, ListEnd from, ListEnd to) {
   const EncodingLimits& limits = encoding_limits(call);
-  Collection c = slot.get()->collection();
+  Collection& c = key.edit();
   const size_t at = from == ListEnd::kHead ? 0 : list_size(c) - 1;
   std::string text;
   ConstStrRef buffer;
@@ -126,29 +115,25 @@ void rotate(const Call& call, const KeyRef& k, const EntrySlot& slot, ListEnd fr
   list_erase(c, at, 1);
   list_prepare(c, counted, 1, limits);
   list_push(c, to, {buffer ? buffer->slice() : Slice(text), buffer.get()}, limits);
-  slot.get()->set_collection(c);
-  pushed(call, k, to);
-  popped(call, k, slot, c, from, 1);
+  key.add_event(kNotifyList, push_event(to));
+  declare_pop(call, key, from, 1);
 }
 
-void move_element(Call& call, ListEnd from, ListEnd to) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef source = call.key(1);
-  EntrySlot slot = ks.find_write(db, source);
-  if (!slot) {
+// False: no element was moved, and null or an error was replied.
+bool move_element(Call& call, ListEnd from, ListEnd to) {
+  KeyWriter source = write_key(call, 1);
+  if (!source.exists()) {
     call.reply().null();
-    return;
+    return false;
   }
-  if (slot.get()->type() != Type::kList) return call.wrong_type();
-  if (call.arg(1) == call.arg(2)) return rotate(call, source, slot, from, to);
-
-  const KeyRef target = call.key(2);
-  Entry* destination = ks.lookup_write(db, target);
-  if (destination != nullptr && destination->type() != Type::kList) return call.wrong_type();
-  // Looking for the target may have deleted it because of its deadline.
-  slot = ks.writable_slot(db, source);
-  Collection c = slot.get()->collection();
+  if (!check_type(call, source, Type::kList)) return false;
+  if (call.arg(1) == call.arg(2)) {
+    rotate(call, source, from, to);
+    return true;
+  }
+  KeyWriter target = write_key(call, 2);
+  if (!check_type(call, target, Type::kList)) return false;
+  Collection& c = source.edit();
   const size_t at = from == ListEnd::kHead ? 0 : list_size(c) - 1;
   {
     ListReader reader(c, at, ListEnd::kTail);
@@ -159,20 +144,17 @@ void move_element(Call& call, ListEnd from, ListEnd to) {
     // Like Valkey, which has the numbers of a quicklist as numbers here and counts only texts.
     const size_t counted = item.is_int && c.encoding == Encoding::kQuicklist ? 0 : value.text.size;
     const EncodingLimits& limits = encoding_limits(call);
-    Collection to_list = destination != nullptr ? destination->collection() : list_make();
+    Collection& to_list = target.exists() ? target.edit() : target.create(Type::kList, list_make());
     list_prepare(to_list, counted, 1, limits);
     list_push(to_list, to, value, limits);
     reply_item(call, item);
-    if (destination != nullptr) {
-      destination->set_collection(to_list);
-    } else {
-      ks.add(db, target, Entry::make_collection(target.key, Type::kList, to_list));
-      slot = ks.writable_slot(db, source);
-    }
   }
-  pushed(call, target, to);
+  target.changed_uncounted();
+  target.add_event(kNotifyList, push_event(to));
+  target.finish();
   list_erase(c, at, 1);
-  popped(call, source, slot, c, from, 1);
+  declare_pop(call, source, from, 1);
+  return true;
 }
 
 void lmove_command(Call& call) {
@@ -182,13 +164,11 @@ void lmove_command(Call& call) {
 
 void rpoplpush_command(Call& call) { move_element(call, ListEnd::kTail, ListEnd::kHead); }
 
-// True: the source is there, or an error or null was replied.
-bool source_decides(Call& call, int64_t deadline_ms) {
-  const Entry* e = call.ks().lookup_write(call.db(), call.key(1));
-  if (e != nullptr) {
-    if (e->type() == Type::kList) return true;
-    call.wrong_type();
-  } else if (!call.may_block()) {
+// True: the source is a list. Otherwise it replies or blocks the client.
+bool source_or_block(Call& call, int64_t deadline_ms) {
+  const KeyWriter key = write_key(call, 1);
+  if (key.exists()) return check_type(call, key, Type::kList);
+  if (!call.may_block()) {
     call.reply().null();
   } else {
     call.block(Type::kList, {call.arg(1).str()}, deadline_ms);
@@ -198,10 +178,8 @@ bool source_decides(Call& call, int64_t deadline_ms) {
 
 void move_or_block(Call& call, ListEnd from, ListEnd to, int timeout_arg, std::initializer_list<Slice> as) {
   int64_t deadline_ms;
-  if (!parse_block_seconds(call, timeout_arg, &deadline_ms) || !source_decides(call, deadline_ms)) return;
-  const uint64_t before = call.ks().dirty;
-  move_element(call, from, to);
-  if (call.ks().dirty != before && call.propagating()) call.propagation().rewrite(as);
+  if (!parse_block_seconds(call, timeout_arg, &deadline_ms) || !source_or_block(call, deadline_ms)) return;
+  if (move_element(call, from, to) && call.propagating()) call.propagation().rewrite(as);
 }
 
 void blmove_command(Call& call) {
@@ -220,26 +198,22 @@ void brpoplpush_command(Call& call) {
 // none is there; true also after an error.
 bool pop_from_any(Call& call, int first, int last, ListEnd end, int64_t count) {
   for (int i = first; i <= last; i++) {
-    const KeyRef k = call.key(i);
-    const EntrySlot slot = call.ks().find_write(call.db(), k);
-    if (!slot) continue;
-    if (slot.get()->type() != Type::kList) {
-      call.wrong_type();
-      return true;
-    }
+    KeyWriter key = write_key(call, i);
+    if (!key.exists()) continue;
+    if (!check_type(call, key, Type::kList)) return true;
     call.reply().array(2);
-    call.reply().bulk(k.key);
+    call.reply().bulk(key.name());
     if (count < 0) {
-      pop_one(call, k, slot, end);
-      if (call.propagating()) call.propagation().rewrite({pop_name(end), k.key});
+      pop_one(call, key, end);
+      if (call.propagating()) call.propagation().rewrite({pop_name(end), key.name()});
       return true;
     }
-    const size_t n = std::min(static_cast<size_t>(count), list_size(slot.get()->collection()));
-    pop_many(call, k, slot, end, n);
+    const size_t n = std::min(static_cast<size_t>(count), list_size(key.view()));
+    pop_many(call, key, end, n);
     if (call.propagating()) {
       char digits[kInt64Chars + 1];
       call.propagation().rewrite(
-          {pop_name(end), k.key, Slice(digits, format_i64(digits, static_cast<int64_t>(n)))});
+          {pop_name(end), key.name(), Slice(digits, format_i64(digits, static_cast<int64_t>(n)))});
     }
     return true;
   }

@@ -1,7 +1,7 @@
 // What the list commands share.
 #pragma once
 
-#include "state/core.h"
+#include "commands/found_value.h"
 #include "types/list/list.h"
 
 namespace kvasir {
@@ -21,7 +21,9 @@ inline void reply_item(const Call& call, const ListItem& item) {
 // An array of `count` elements from `start` on, towards an end. Precondition: they are there.
 void reply_items(const Call& call, CollectionView list, size_t start, size_t count, ListEnd towards);
 
-// After elements were removed from the list at slot, which now is c: the key goes if nothing is left.
-void list_after_removal(const Call& call, const KeyRef& k, const EntrySlot& slot, Collection c);
+// Lets a list from which elements were removed return to the compact encoding.
+inline void shrink_list(const Call& call, Collection& c) {
+  if (list_size(c) > 0) list_shrunk(c, encoding_limits(call));
+}
 
 }  // namespace kvasir

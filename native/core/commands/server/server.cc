@@ -22,7 +22,7 @@ bool flush(Call& call, int db) {
     call.syntax_error();
     return false;
   }
-  call.ks().dirty += call.ks().flush(db, async);
+  call.ks().flush(db, async);
   // Replicas flush even when there was nothing here: theirs may differ.
   call.propagation().force();
   call.reply().ok();
@@ -44,7 +44,6 @@ void swapdb_command(Call& call) {
   const int n = call.ks().databases();
   if (a < 0 || a >= n || b < 0 || b >= n) return call.reply().error(kDatabaseOutOfRange);
   call.ks().swap(a, b);
-  call.ks().dirty++;
   call.reply().ok();
 }
 

@@ -23,97 +23,47 @@ namespace {
 // ------------------------------------------------------------------ changing
 
 void sadd_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   const EncodingLimits& limits = call.core.settings.encodings;
   const std::span<const Slice> members = call.argv.subspan(2);
-  const KeyRef k = call.key(1);
-  EntryRoom room;
-  const EntrySlot slot = ks.find_or_prepare(db, k, &room);
-  Collection c;
-  if (slot) {
-    if (slot.get()->type() != Type::kSet) return call.wrong_type();
-    c = slot.get()->collection();
-    set_expect(&c, limits, members.size());
+  KeyWriter key = write_key(call, 1, Lookup::kUpsert);
+  if (!check_type(call, key, Type::kSet)) return;
+  if (key.exists()) {
+    set_expect(&key.edit(), limits, members.size());
   } else {
-    c = set_make(limits, members[0], members.size());
+    key.create(Type::kSet, set_make(limits, members[0], members.size()));
   }
-  const size_t added = set_add_all(&c, limits, members, call.known_hash(2));
-  if (slot) {
-    slot.get()->set_collection(c);
-  } else {
-    ks.add(db, k, room, Entry::make_collection(k.key, Type::kSet, c));
-  }
-  if (added > 0) {
-    ks.modified(db, k.key);
-    ks.notify(kNotifySet, "sadd", k.key, db);
-    ks.dirty += added;
-  }
+  const size_t added = set_add_all(&key.edit(), limits, members, call.known_hash(2));
+  key.changed(kNotifySet, "sadd", added);
   call.reply().integer(static_cast<int64_t>(added));
 }
 
 void srem_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const WritableSet found = write_set(call, k);
-  if (found.wrong) return;
-  if (!found) return call.reply().integer(0);
-  Collection c = found.collection();
-  const size_t removed = set_remove_all(&c, call.argv.subspan(2), call.known_hash(2));
-  found.entry->set_collection(c);
-  if (removed > 0) {
-    const bool gone = set_size(c) == 0;
-    if (gone) ks.remove(db, k, ks.lazyfree_server_del);
-    ks.modified(db, k.key);
-    ks.notify(kNotifySet, "srem", k.key, db);
-    if (gone) ks.notify(kNotifyGeneric, "del", k.key, db);
-    ks.dirty += removed;
-  }
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kSet)) return;
+  if (!key.exists()) return call.reply().integer(0);
+  const size_t removed = set_remove_all(&key.edit(), call.argv.subspan(2), call.known_hash(2));
+  key.changed(kNotifySet, "srem", removed);
   call.reply().integer(static_cast<int64_t>(removed));
 }
 
 void smove_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   const EncodingLimits& limits = call.core.settings.encodings;
-  const KeyRef from = call.key(1);
-  const KeyRef to = call.key(2);
   const Slice member = call.arg(3);
-  // Whichever of the two keys is due goes now: looking the second up may delete it, but not the first.
-  Entry* source = ks.lookup_write(db, from);
-  Entry* target = ks.lookup_write(db, to);
-  if (source == nullptr) return call.reply().integer(0);
-  if (source->type() != Type::kSet || (target != nullptr && target->type() != Type::kSet)) {
-    return call.wrong_type();
+  KeyWriter source = write_key(call, 1);
+  if (call.arg(1) == call.arg(2)) {
+    if (!check_type(call, source, Type::kSet)) return;
+    return call.reply().integer(source.exists() && set_contains(source.view(), member) ? 1 : 0);
   }
-  Collection c = source->collection();
-  if (source == target) return call.reply().integer(set_contains(c, member) ? 1 : 0);
-  const bool removed = set_remove(&c, member);
-  source->set_collection(c);
+  KeyWriter target = write_key(call, 2);
+  if (!source.exists()) return call.reply().integer(0);
+  if (!check_type(call, source, Type::kSet) || !check_type(call, target, Type::kSet)) return;
+  const bool removed = set_remove(&source.edit(), member);
+  source.changed(kNotifySet, "srem", removed ? 1 : 0);
+  source.finish();
   if (!removed) return call.reply().integer(0);
-  ks.notify(kNotifySet, "srem", from.key, db);
-  if (set_size(c) == 0) {
-    ks.remove(db, from, ks.lazyfree_server_del);
-    ks.notify(kNotifyGeneric, "del", from.key, db);
-  }
-  bool added = true;
-  if (target == nullptr) {
-    Collection fresh = set_make(limits, member, 1);
-    set_add(&fresh, limits, member);
-    ks.add(db, to, Entry::make_collection(to.key, Type::kSet, fresh));
-  } else {
-    Collection there = target->collection();
-    added = set_add(&there, limits, member);
-    target->set_collection(there);
-  }
-  ks.modified(db, from.key);
-  ks.dirty++;
-  if (added) {
-    ks.dirty++;
-    ks.modified(db, to.key);
-    ks.notify(kNotifySet, "sadd", to.key, db);
-  }
+  if (!target.exists()) target.create(Type::kSet, set_make(limits, member, 1));
+  const bool added = set_add(&target.edit(), limits, member);
+  target.changed(kNotifySet, "sadd", added ? 1 : 0);
   call.reply().integer(1);
 }
 

@@ -40,22 +40,15 @@ bool all_integers(const Sets& sets) {
 
 // Puts a set under the key in argument 1, or deletes that if the set is empty, and replies its size.
 void store_set(const Call& call, const Collection& c, const char* event) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   const KeyRef k = call.key(1);
   const size_t n = set_size(c);
   if (n > 0) {
-    ks.set(db, k, Entry::make_collection(k.key, Type::kSet, c));
-    ks.modified(db, k.key);
-    ks.notify(kNotifySet, event, k.key, db);
-    ks.dirty++;
+    KeyWriter key = write_key(call, k, Lookup::kUpsert);
+    key.set(Entry::make_collection(k.key, Type::kSet, c));
+    key.changed(kNotifySet, event);
   } else {
     set_destroy(c);
-    if (ks.remove(db, k, ks.lazyfree_server_del)) {
-      ks.modified(db, k.key);
-      ks.notify(kNotifyGeneric, "del", k.key, db);
-      ks.dirty++;
-    }
+    delete_destination(call, k);
   }
   call.reply().integer(static_cast<int64_t>(n));
 }

@@ -1,4 +1,4 @@
-// What the set commands share: finding their keys, showing members, ending a change.
+// What the set commands share: finding their keys and replying with members.
 #pragma once
 
 #include "commands/found_value.h"
@@ -6,13 +6,9 @@
 
 namespace kvasir {
 
-using FoundSet = FoundValue<const Entry>;
+using FoundSet = FoundValue;
 inline FoundSet read_set(const Call& call, int key_arg) {
   return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kSet);
-}
-using WritableSet = FoundValue<Entry>;
-inline WritableSet write_set(const Call& call, const KeyRef& k) {
-  return expect_type(call, call.ks().lookup_write(call.db(), k), Type::kSet);
 }
 
 inline void reply_member(const Call& call, const SetItem& item) {

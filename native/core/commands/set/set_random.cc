@@ -13,66 +13,50 @@ namespace kvasir {
 
 namespace {
 
-void remove_set_key(const Call& call, const KeyRef& k) {
-  Keyspace& ks = call.ks();
-  ks.remove(call.db(), k, ks.lazyfree_server_del);
-  ks.notify(kNotifyGeneric, "del", k.key, call.db());
-}
-
 void spop_count(const Call& call) {
   Keyspace& ks = call.ks();
-  Database& db = call.db();
   int64_t count;
   if (!parse_positive(call, 2, &count)) return;
-  const KeyRef k = call.key(1);
-  const WritableSet found = write_set(call, k);
-  if (found.wrong) return;
-  if (!found || count == 0) return call.reply().set(0);
-  Collection c = found.collection();
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kSet)) return;
+  if (!key.exists() || count == 0) return call.reply().set(0);
+  Collection& c = key.edit();
   const size_t size = set_size(c);
   const size_t n = std::min(static_cast<uint64_t>(count), static_cast<uint64_t>(size));
-  ks.notify(kNotifySet, "spop", k.key, db);
-  ks.dirty += n;
   if (n == size) {
     // The original reads the key like SUNION, and counts a hit.
     ks.stats.hits++;
     reply_members(call, c, true);
-    remove_set_key(call, k);
-    if (call.propagating()) call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
-    return ks.modified(db, k.key);
+    key.remove_all_elements();
+    if (call.propagating())
+      call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", key.name()});
+    return key.changed(kNotifySet, "spop", n);
   }
-  PropagationBatch removed(call, "SREM", k.key);
+  PropagationBatch removed(call, "SREM", key.name());
   call.reply().set(count);
   set_pop(&c, call.core.settings.encodings, call.core.rng, n, [&](const SetItem& item) {
     reply_member(call, item);
     char tmp[kInt64Chars + 1];
     if (call.propagating()) removed.add({item.str(tmp)});
   });
-  found.entry->set_collection(c);
   removed.flush();
-  ks.modified(db, k.key);
+  key.changed(kNotifySet, "spop", n);
 }
 
 void spop_command(Call& call) {
   if (call.argc() == 3) return spop_count(call);
   if (call.argc() > 3) return call.syntax_error();
-  Keyspace& ks = call.ks();
-  const KeyRef k = call.key(1);
-  const WritableSet found = write_set(call, k);
-  if (found.wrong) return;
-  if (!found) return call.reply().null();
-  Collection c = found.collection();
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kSet)) return;
+  if (!key.exists()) return call.reply().null();
+  Collection& c = key.edit();
   set_pop(&c, call.core.rng, [&](const SetItem& item) {
     reply_member(call, item);
     if (!call.propagating()) return;
     char tmp[kInt64Chars + 1];
-    call.propagation().rewrite({"SREM", k.key, item.str(tmp)});
+    call.propagation().rewrite({"SREM", key.name(), item.str(tmp)});
   });
-  found.entry->set_collection(c);
-  ks.notify(kNotifySet, "spop", k.key, call.db());
-  if (set_size(c) == 0) remove_set_key(call, k);
-  ks.modified(call.db(), k.key);
-  ks.dirty++;
+  key.changed(kNotifySet, "spop");
 }
 
 void srandmember_command(Call& call) {

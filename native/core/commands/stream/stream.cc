@@ -169,6 +169,19 @@ bool choose_id(const Call& call, const Stream& s, const AddArguments& a, StreamI
   return false;
 }
 
+// False: an error was replied, and the stream is unchanged.
+bool append_entry(const Call& call, Stream* s, const AddArguments& a, StreamId* id) {
+  if (s->last_id == StreamId::greatest()) {
+    call.reply().error("ERR The stream has exhausted the last possible ID, unable to add more items");
+    return false;
+  }
+  if (!choose_id(call, *s, a, id)) return false;
+  if (s->append(*id, call.argv.subspan(static_cast<size_t>(a.id_arg) + 1), call.core.settings.encodings))
+    return true;
+  call.reply().error("ERR Elements are too large to be stored");
+  return false;
+}
+
 void propagate_add(const Call& call, const AddArguments& a, const Stream& s, Slice id) {
   if (!call.propagating()) return;
   if (a.trim.policy != ReferencePolicy::kUnspecified) {
@@ -199,44 +212,31 @@ void xadd_command(Call& call) {
   }
   // Redis also propagates a duplicate that it did not add. Only then is the ID still "*".
   if (a.idempotent && !a.id_given) return reply.null();
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  EntryRoom room;
-  const EntrySlot slot = ks.find_or_prepare(db, k, &room);
-  Stream* s;
-  if (slot) {
-    if (slot.get()->type() != Type::kStream) return call.wrong_type();
-    s = &Stream::of(slot.get()->collection());
-  } else {
+  KeyWriter key = write_key(call, 1, Lookup::kUpsert);
+  if (!check_type(call, key, Type::kStream)) return;
+  const bool created = !key.exists();
+  if (created) {
     if (!a.create) return reply.null();
-    const Collection c = Stream::make();
-    s = &Stream::of(c);
-    ks.add(db, k, room, Entry::make_collection(k.key, Type::kStream, c));
+    key.create(Type::kStream, Stream::make());
   }
-  if (s->last_id == StreamId::greatest()) {
-    return reply.error("ERR The stream has exhausted the last possible ID, unable to add more items");
-  }
+  Stream* s = edit_stream(key);
   StreamId id;
-  if (!choose_id(call, *s, a, &id)) return;
-  const std::span<const Slice> data = call.argv.subspan(static_cast<size_t>(a.id_arg) + 1);
-  if (!s->append(id, data, call.core.settings.encodings)) {
-    if (!slot) ks.remove(db, k, false);
-    return reply.error("ERR Elements are too large to be stored");
+  if (!append_entry(call, s, a, &id)) {
+    if (created) key.remove(false);
+    return key.unchanged();
   }
   const StreamIdText text(id);
-  ks.notify(kNotifyStream, "xadd", k.key, db);
-  ks.dirty++;
   if (a.idempotent) {
     reply.errorf("ERR IDMP is not supported: the entry was added to '%.128s' without its idempotency ID",
-                 k.key.str().c_str());
+                 key.name().str().c_str());
   } else {
     reply.bulk(text.slice());
   }
-  if (trim_stream(call, s, a.trim.rule, a.trim.policy) > 0) ks.notify(kNotifyStream, "xtrim", k.key, db);
+  const uint64_t trimmed = trim_stream(call, key, a.trim.rule, a.trim.policy);
+  key.changed(kNotifyStream, "xadd");
+  if (trimmed > 0) key.add_event(kNotifyStream, "xtrim");
+  key.wake_blocked();
   propagate_add(call, a, *s, text.slice());
-  ks.modified(db, k.key);
-  ks.ready(db, k.key, Type::kStream);
 }
 
 // ------------------------------------------------------------------ XTRIM, XDEL, XSETID
@@ -249,38 +249,31 @@ void xtrim_command(Call& call) {
     if (!taken) return call.syntax_error();
   }
   if (!settle_limit(call, true, &a)) return;
-  const WritableStream s = write_stream(call, 1);
+  KeyWriter key = write_key(call, 1);
+  const FoundStream s = view_stream(call, key);
   if (s.wrong) return;
   if (!s) return call.reply().integer(0);
-  Keyspace& ks = call.ks();
-  const uint64_t gone = trim_stream(call, s.stream, a.rule, a.policy);
-  if (gone > 0) {
-    ks.notify(kNotifyStream, "xtrim", call.arg(1), call.db());
-    if (a.rule.whole_nodes && a.policy == ReferencePolicy::kUnspecified && call.propagating()) {
-      std::vector<Slice> argv(call.argv.begin(), call.argv.end());
-      std::string threshold;
-      rewrite_threshold(&argv, a, *s.stream, &threshold);
-      call.propagation().rewrite(std::span<const Slice>(argv));
-    }
-    ks.modified(call.db(), call.arg(1));
-    ks.dirty += gone;
+  const uint64_t gone = trim_stream(call, key, a.rule, a.policy);
+  key.changed(kNotifyStream, "xtrim", gone);
+  if (gone > 0 && a.rule.whole_nodes && a.policy == ReferencePolicy::kUnspecified && call.propagating()) {
+    std::vector<Slice> argv(call.argv.begin(), call.argv.end());
+    std::string threshold;
+    rewrite_threshold(&argv, a, *s.stream, &threshold);
+    call.propagation().rewrite(std::span<const Slice>(argv));
   }
   call.reply().integer(static_cast<int64_t>(gone));
 }
 
 void xdel_command(Call& call) {
-  const WritableStream s = write_stream(call, 1);
+  KeyWriter key = write_key(call, 1);
+  const FoundStream s = view_stream(call, key);
   if (s.wrong) return;
   if (!s) return call.reply().integer(0);
   StreamIds ids(static_cast<size_t>(call.argc() - 2));
   if (!parse_stream_ids(call, 2, &ids)) return;
   uint64_t deleted = 0;
-  for (const StreamId& id : ids) deleted += s->erase(id) ? 1 : 0;
-  if (deleted > 0) {
-    call.ks().modified(call.db(), call.arg(1));
-    call.ks().notify(kNotifyStream, "xdel", call.arg(1), call.db());
-    call.ks().dirty += deleted;
-  }
+  for (const StreamId& id : ids) deleted += edit_stream(key)->erase(id) ? 1 : 0;
+  key.changed(kNotifyStream, "xdel", deleted);
   call.reply().integer(static_cast<int64_t>(deleted));
 }
 
@@ -305,7 +298,8 @@ void xsetid_command(Call& call) {
       return call.syntax_error();
     }
   }
-  const WritableStream s = write_stream(call, 1);
+  KeyWriter key = write_key(call, 1);
+  const FoundStream s = view_stream(call, key);
   if (s.wrong) return;
   if (!s) return reply.error("ERR no such key");
   if (id < s->max_deleted_id) {
@@ -317,11 +311,12 @@ void xsetid_command(Call& call) {
   if (s->length > 0 && added != -1 && s->length > static_cast<uint64_t>(added)) {
     return reply.error("ERR The entries_added specified in XSETID is smaller than the target stream length");
   }
-  s->last_id = id;
-  if (added != -1) s->entries_added = static_cast<uint64_t>(added);
-  if (!max_deleted.is_zero()) s->max_deleted_id = max_deleted;
-  call.ks().dirty++;
-  call.ks().notify(kNotifyStream, "xsetid", call.arg(1), call.db());
+  Stream* edited = edit_stream(key);
+  edited->last_id = id;
+  if (added != -1) edited->entries_added = static_cast<uint64_t>(added);
+  if (!max_deleted.is_zero()) edited->max_deleted_id = max_deleted;
+  key.changed_metadata();
+  key.add_event(kNotifyStream, "xsetid");
   reply.ok();
 }
 

@@ -107,22 +107,14 @@ bool parse_stream_ids(const Call& call, int first, StreamIds* ids) {
 
 // ------------------------------------------------------------------ streams
 
-WritableStream as_stream(const Call& call, Entry* e) {
-  const auto found = expect_type(call, e, Type::kStream);
-  return {found ? &Stream::of(found.collection()) : nullptr, found.wrong};
-}
-
 FoundStream read_stream(const Call& call, int key_arg) {
   const auto found = expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kStream);
   return {found ? &Stream::of(found.collection()) : nullptr, found.wrong};
 }
 
-WritableStream write_stream(const Call& call, int key_arg) {
-  return as_stream(call, call.ks().lookup_write(call.db(), call.key(key_arg)));
-}
-
-WritableStream read_write_stream(const Call& call, int key_arg) {
-  return as_stream(call, call.ks().lookup_read_write(call.db(), call.key(key_arg)));
+FoundStream view_stream(const Call& call, const KeyWriter& key) {
+  if (!check_type(call, key, Type::kStream)) return {nullptr, true};
+  return {key.exists() ? &Stream::of(key.view()) : nullptr, false};
 }
 
 // ------------------------------------------------------------------ replies
@@ -162,24 +154,24 @@ void subcommand_syntax_error(const Call& call, const char* container) {
 
 // ------------------------------------------------------------------ consumers
 
-Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool claim_follows) {
+Consumer* seen_consumer(const Call& call, KeyWriter& key, StreamGroup* g, Slice name, bool claim_follows) {
   Consumer* c = g->consumer(name);
   if (c == nullptr) {
     c = g->add_consumer(name);
-    call.ks().dirty++;
+    key.changed_metadata();
     if (call.propagating() && !claim_follows) {
-      call.propagation().also({"XGROUP", "CREATECONSUMER", key, g->name(), name});
+      call.propagation().also({"XGROUP", "CREATECONSUMER", key.name(), g->name(), name});
     }
-    call.ks().notify(kNotifyStream, "xgroup-createconsumer", key, call.db());
+    key.add_event(kNotifyStream, "xgroup-createconsumer");
   }
   c->seen_ms = call.ks().now_ms;
   return c;
 }
 
-void record_delivery(const Call& call, Slice key, StreamGroup* g, const StreamId& id, PendingEntry* entry,
+void record_delivery(KeyWriter& key, StreamGroup* g, const StreamId& id, PendingEntry* entry,
                      int64_t delivered_ms) {
   g->set_delivery_time(id, entry, delivered_ms);
-  if (g->has_delivery_order()) call.ks().ready(call.db(), key, Type::kStream);
+  if (g->has_delivery_order()) key.wake_blocked();
 }
 
 void propagate_claim(const Call& call, Slice key, const StreamGroup& g, Slice id, const PendingEntry& p) {

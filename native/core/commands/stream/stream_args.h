@@ -49,20 +49,18 @@ using StreamIds = FewOrMany<StreamId>;
 bool parse_stream_ids(const Call& call, int first, StreamIds* ids);
 
 // --- streams ---
-template <class S>
-struct StreamLookup {
-  S* stream = nullptr;
+struct FoundStream {
+  const Stream* stream = nullptr;
   bool wrong = false;  // of another type: the error was replied
   explicit operator bool() const { return stream != nullptr; }
-  S* operator->() const { return stream; }
+  const Stream* operator->() const { return stream; }
 };
-using FoundStream = StreamLookup<const Stream>;
-using WritableStream = StreamLookup<Stream>;
-WritableStream as_stream(const Call& call, Entry* e);
 FoundStream read_stream(const Call& call, int key_arg);
-WritableStream write_stream(const Call& call, int key_arg);
-// See Keyspace::lookup_read_write().
-WritableStream read_write_stream(const Call& call, int key_arg);
+// Read-only access to the stream of a writer, for the checks that precede an edit.
+FoundStream view_stream(const Call& call, const KeyWriter& key);
+inline Stream* edit_stream(KeyWriter& key) { return &Stream::of(key.edit()); }
+// nullptr if the stream has no such group.
+inline StreamGroup* edit_group(KeyWriter& key, Slice name) { return edit_stream(key)->group(name); }
 
 // --- replies ---
 void reply_id(const Call& call, const StreamId& id);
@@ -77,9 +75,10 @@ void subcommand_syntax_error(const Call& call, const char* container);
 // --- consumers ---
 // Creates the consumer if it is not there, with event and propagation, and notes that it was seen.
 // `claim_follows`: the caller will propagate an XCLAIM for it, which creates it on replicas.
-Consumer* seen_consumer(const Call& call, Slice key, StreamGroup* g, Slice name, bool claim_follows = false);
+Consumer* seen_consumer(const Call& call, KeyWriter& key, StreamGroup* g, Slice name,
+                        bool claim_follows = false);
 // Sets the delivery time, and lets clients that are blocked with CLAIM recompute their wait.
-void record_delivery(const Call& call, Slice key, StreamGroup* g, const StreamId& id, PendingEntry* entry,
+void record_delivery(KeyWriter& key, StreamGroup* g, const StreamId& id, PendingEntry* entry,
                      int64_t delivered_ms);
 // The pending entry as replicas shall have it: XCLAIM with all that it says.
 void propagate_claim(const Call& call, Slice key, const StreamGroup& g, Slice id, const PendingEntry& p);

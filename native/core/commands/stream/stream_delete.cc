@@ -32,14 +32,15 @@ void propagate_ids(const Call& call, std::initializer_list<Slice> head, std::spa
   batch.flush();
 }
 
-void acknowledge_in_all_groups(const Call& call, Stream* s, std::span<const StreamId> ids) {
+void acknowledge_in_all_groups(const Call& call, KeyWriter& key, std::span<const StreamId> ids) {
+  Stream* s = edit_stream(key);
   for (auto p = s->first_group(); p; p.next()) {
     StreamGroup* g = s->group(p.key()->name());
     std::vector<StreamId> acknowledged;
     for (const StreamId& id : ids) {
       if (g->acknowledge(id)) acknowledged.push_back(id);
     }
-    call.ks().dirty += acknowledged.size();
+    key.changed_metadata(acknowledged.size());
     propagate_ids(call, {"XACK", call.arg(1), g->name()}, acknowledged);
   }
 }
@@ -129,10 +130,12 @@ void reply_none_found(const Call& call, const DeleteArguments& a) {
   for (int64_t i = 0; i < a.ids; i++) call.reply().integer(kEntryNotFound);
 }
 
-// With a group, only its pending entries are deleted, and they are acknowledged first.
-void delete_entries(const Call& call, Stream* s, StreamGroup* group, const DeleteArguments& a) {
+// `in_group`: only the group's pending entries are deleted, and they are acknowledged first.
+void delete_entries(const Call& call, KeyWriter& key, bool in_group, const DeleteArguments& a) {
   StreamIds ids(static_cast<size_t>(a.ids));
   if (!parse_stream_ids(call, a.first_id, &ids)) return;
+  Stream* s = edit_stream(key);
+  StreamGroup* group = in_group ? s->group(call.arg(2)) : nullptr;
   const bool only_acked = a.policy == ReferencePolicy::kAcked;
   const StreamId last_removable = only_acked ? read_by_all_groups(*s) : StreamId::greatest();
   std::vector<StreamId> selected, deleted;
@@ -147,33 +150,29 @@ void delete_entries(const Call& call, Stream* s, StreamGroup* group, const Delet
   call.reply().array(a.ids);
   for (const StreamId& id : ids) call.reply().integer(delete_one(id));
 
-  Keyspace& ks = call.ks();
-  const Slice key = call.arg(1);
   if (group != nullptr) {
-    ks.dirty += selected.size();
-    propagate_ids(call, {"XACK", key, group->name()}, selected);
+    key.changed_metadata(selected.size());
+    propagate_ids(call, {"XACK", key.name(), group->name()}, selected);
   }
-  if (a.policy == ReferencePolicy::kDelete) acknowledge_in_all_groups(call, s, selected);
-  if (deleted.empty()) return;
-  ks.dirty += deleted.size();
-  propagate_ids(call, {"XDEL", key}, deleted);
-  ks.modified(call.db(), key);
-  ks.notify(kNotifyStream, "xdel", key, call.db());
+  if (a.policy == ReferencePolicy::kDelete) acknowledge_in_all_groups(call, key, selected);
+  propagate_ids(call, {"XDEL", key.name()}, deleted);
+  key.changed(kNotifyStream, "xdel", deleted.size());
 }
 
 void xdelex_command(Call& call) {
-  const WritableStream s = write_stream(call, 1);
+  KeyWriter key = write_key(call, 1);
+  const FoundStream s = view_stream(call, key);
   DeleteArguments a;
   if (s.wrong || !parse_delete(call, 2, &a)) return;
-  s ? delete_entries(call, s.stream, nullptr, a) : reply_none_found(call, a);
+  s ? delete_entries(call, key, false, a) : reply_none_found(call, a);
 }
 
 void xackdel_command(Call& call) {
-  const WritableStream s = read_write_stream(call, 1);
+  KeyWriter key = write_key(call, 1, Lookup::kRead);
+  const FoundStream s = view_stream(call, key);
   DeleteArguments a;
   if (s.wrong || !parse_delete(call, 3, &a)) return;
-  StreamGroup* group = s ? s->group(call.arg(2)) : nullptr;
-  group != nullptr ? delete_entries(call, s.stream, group, a) : reply_none_found(call, a);
+  s && s->group(call.arg(2)) != nullptr ? delete_entries(call, key, true, a) : reply_none_found(call, a);
 }
 
 }  // namespace
@@ -186,13 +185,14 @@ bool parse_reference_policy(Slice word, ReferencePolicy* policy) {
   return *policy != ReferencePolicy::kUnspecified;
 }
 
-uint64_t trim_stream(const Call& call, Stream* s, const StreamTrim& rule, ReferencePolicy policy) {
+uint64_t trim_stream(const Call& call, KeyWriter& key, const StreamTrim& rule, ReferencePolicy policy) {
+  Stream* s = edit_stream(key);
   if (policy == ReferencePolicy::kUnspecified || rule.by == StreamTrim::By::kNothing) return s->trim(rule);
   call.propagation().suppress();
   if (policy == ReferencePolicy::kKeep) return trim_and_propagate(call, s, rule);
 
   const TrimPlan plan = plan_trim(*s, rule, policy == ReferencePolicy::kAcked);
-  acknowledge_in_all_groups(call, s, plan.pending);
+  acknowledge_in_all_groups(call, key, plan.pending);
   StreamTrim leading;
   leading.by = StreamTrim::By::kLength;
   leading.length = s->length - plan.leading;

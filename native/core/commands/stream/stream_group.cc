@@ -14,14 +14,14 @@ namespace {
 // ------------------------------------------------------------------ XGROUP
 
 struct GroupArguments {
-  Stream* stream = nullptr;
-  StreamGroup* group = nullptr;
+  const Stream* stream = nullptr;
+  const StreamGroup* group = nullptr;
   bool mkstream = false;
   int64_t entries_read = StreamGroup::kUnknown;
 };
 
-// Options, the key and the group. False: an error was replied.
-bool parse_group(const Call& call, bool creates, bool sets, bool needs_group, GroupArguments* a) {
+// False: an error was replied.
+bool parse_group_options(const Call& call, bool creates, bool sets, GroupArguments* a) {
   for (int i = 5; i < call.argc();) {
     if (creates && equals_nocase(call.arg(i), "mkstream")) {
       a->mkstream = true;
@@ -38,7 +38,12 @@ bool parse_group(const Call& call, bool creates, bool sets, bool needs_group, Gr
       return false;
     }
   }
-  const WritableStream found = write_stream(call, 2);
+  return true;
+}
+
+// Finds the stream and the group. False: an error was replied.
+bool find_stream_and_group(const Call& call, const KeyWriter& key, bool needs_group, GroupArguments* a) {
+  const FoundStream found = view_stream(call, key);
   if (found.wrong) return false;
   a->stream = found.stream;
   if (a->mkstream) return true;
@@ -57,15 +62,17 @@ bool parse_group(const Call& call, bool creates, bool sets, bool needs_group, Gr
   return true;
 }
 
-void changed(const Call& call, const char* event) {
-  call.ks().dirty++;
-  call.ks().notify(kNotifyStream, event, call.arg(2), call.db());
+void declare_group_change(KeyWriter& key, const char* event) {
+  key.changed_metadata();
+  key.add_event(kNotifyStream, event);
 }
 
 // XGROUP CREATE key group id|$ [MKSTREAM] [ENTRIESREAD n]
 void create_command(Call& call) {
   GroupArguments a;
-  if (!parse_group(call, true, false, false, &a)) return;
+  if (!parse_group_options(call, true, false, &a)) return;
+  KeyWriter key = write_key(call, 2);
+  if (!find_stream_and_group(call, key, false, &a)) return;
   if (call.argc() > 8) return subcommand_syntax_error(call, "XGROUP");
   StreamId id;
   if (is_sign(call.arg(4), '$')) {
@@ -74,23 +81,23 @@ void create_command(Call& call) {
     return;
   }
   if (a.stream == nullptr) {
-    const Collection c = Stream::make();
-    a.stream = &Stream::of(c);
-    const KeyRef k = call.key(2);
-    call.ks().add(call.db(), k, Entry::make_collection(k.key, Type::kStream, c));
-    call.ks().modified(call.db(), k.key);
+    key.create(Type::kStream, Stream::make());
+    key.changed_uncounted();
   }
-  if (a.stream->add_group(call.arg(3), id, a.entries_read) == nullptr) {
+  if (edit_stream(key)->add_group(call.arg(3), id, a.entries_read) == nullptr) {
+    key.unchanged();
     return call.reply().error("BUSYGROUP Consumer Group name already exists");
   }
-  changed(call, "xgroup-create");
+  declare_group_change(key, "xgroup-create");
   call.reply().ok();
 }
 
 // XGROUP SETID key group id|$ [ENTRIESREAD n]
 void setid_command(Call& call) {
   GroupArguments a;
-  if (!parse_group(call, false, true, true, &a)) return;
+  if (!parse_group_options(call, false, true, &a)) return;
+  KeyWriter key = write_key(call, 2);
+  if (!find_stream_and_group(call, key, true, &a)) return;
   if (call.argc() != 5 && call.argc() != 7) return subcommand_syntax_error(call, "XGROUP");
   StreamId id;
   if (is_sign(call.arg(4), '$')) {
@@ -98,52 +105,54 @@ void setid_command(Call& call) {
   } else if (!parse_stream_bound(call, 4, &id, 0)) {
     return;
   }
-  a.group->last_id = id;
-  a.group->entries_read = a.entries_read;
-  changed(call, "xgroup-setid");
+  StreamGroup* group = edit_group(key, call.arg(3));
+  group->last_id = id;
+  group->entries_read = a.entries_read;
+  declare_group_change(key, "xgroup-setid");
   call.reply().ok();
 }
 
 void destroy_command(Call& call) {
   GroupArguments a;
-  if (!parse_group(call, false, false, false, &a)) return;
+  if (!parse_group_options(call, false, false, &a)) return;
+  KeyWriter key = write_key(call, 2);
+  if (!find_stream_and_group(call, key, false, &a)) return;
   if (a.group == nullptr) return call.reply().integer(0);
-  a.stream->remove_group(a.group);
-  changed(call, "xgroup-destroy");
+  edit_stream(key)->remove_group(edit_group(key, call.arg(3)));
+  declare_group_change(key, "xgroup-destroy");
   call.reply().integer(1);
-  // Wakes the clients that are blocked on the group.
-  call.ks().ready(call.db(), call.arg(2), Type::kStream);
+  key.wake_blocked();
 }
 
 void createconsumer_command(Call& call) {
   GroupArguments a;
-  if (!parse_group(call, false, false, true, &a)) return;
-  Consumer* c = a.group->add_consumer(call.arg(4));
-  if (c != nullptr) {
-    c->seen_ms = call.ks().now_ms;
-    changed(call, "xgroup-createconsumer");
-  }
-  call.reply().integer(c != nullptr ? 1 : 0);
+  if (!parse_group_options(call, false, false, &a)) return;
+  KeyWriter key = write_key(call, 2);
+  if (!find_stream_and_group(call, key, true, &a)) return;
+  if (a.group->consumer(call.arg(4)) != nullptr) return call.reply().integer(0);
+  edit_group(key, call.arg(3))->add_consumer(call.arg(4))->seen_ms = call.ks().now_ms;
+  declare_group_change(key, "xgroup-createconsumer");
+  call.reply().integer(1);
 }
 
 void delconsumer_command(Call& call) {
   GroupArguments a;
-  if (!parse_group(call, false, false, true, &a)) return;
-  size_t pending = 0;
-  if (Consumer* c = a.group->consumer(call.arg(4))) {
-    pending = c->pending.size();
-    a.group->remove_consumer(c);
-    changed(call, "xgroup-delconsumer");
-  }
-  call.reply().integer(static_cast<int64_t>(pending));
+  if (!parse_group_options(call, false, false, &a)) return;
+  KeyWriter key = write_key(call, 2);
+  if (!find_stream_and_group(call, key, true, &a)) return;
+  if (a.group->consumer(call.arg(4)) == nullptr) return call.reply().integer(0);
+  StreamGroup* group = edit_group(key, call.arg(3));
+  Consumer* c = group->consumer(call.arg(4));
+  call.reply().integer(static_cast<int64_t>(c->pending.size()));
+  group->remove_consumer(c);
+  declare_group_change(key, "xgroup-delconsumer");
 }
 
 // ------------------------------------------------------------------ XACK, XPENDING
 
-// The group named by argument 2, as writable as its stream. nullptr: an error was replied.
-template <class S>
-auto* find_group(const Call& call, const StreamLookup<S>& found) {
-  auto* g = found ? found->group(call.arg(2)) : nullptr;
+// The group named by argument 2. nullptr: an error was replied.
+const StreamGroup* find_group(const Call& call, const FoundStream& found) {
+  const StreamGroup* g = found ? found->group(call.arg(2)) : nullptr;
   if (g == nullptr && !found.wrong) {
     call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s'", call.arg(1).str().c_str(),
                         call.arg(2).str().c_str());
@@ -152,15 +161,16 @@ auto* find_group(const Call& call, const StreamLookup<S>& found) {
 }
 
 void xack_command(Call& call) {
-  const WritableStream s = read_write_stream(call, 1);
+  KeyWriter key = write_key(call, 1, Lookup::kRead);
+  const FoundStream s = view_stream(call, key);
   if (s.wrong) return;
-  StreamGroup* g = s ? s->group(call.arg(2)) : nullptr;
-  if (g == nullptr) return call.reply().integer(0);
+  if (!s || s->group(call.arg(2)) == nullptr) return call.reply().integer(0);
   StreamIds ids(static_cast<size_t>(call.argc() - 3));
   if (!parse_stream_ids(call, 3, &ids)) return;
+  StreamGroup* g = edit_group(key, call.arg(2));
   int64_t acknowledged = 0;
   for (const StreamId& id : ids) acknowledged += g->acknowledge(id) ? 1 : 0;
-  call.ks().dirty += static_cast<uint64_t>(acknowledged);
+  key.changed_metadata(static_cast<uint64_t>(acknowledged));
   call.reply().integer(acknowledged);
 }
 
@@ -325,28 +335,32 @@ void reply_claimed(const Call& call, const Stream& s, const StreamId& id, bool j
   if (reader.next()) reply_entry(call, reader);
 }
 
-// Claims one entry for the consumer, or forgets it if it was deleted. True: it is in the reply.
-bool claim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, const StreamId& id, Slice id_text,
-           const ClaimArguments& a) {
-  const Slice key = call.arg(1);
+enum class Claimed : uint8_t {
+  kNo,
+  kYes,      // the entry is in the reply
+  kDropped,  // the entry was deleted from the stream, and is no longer pending
+};
+
+Claimed claim(const Call& call, KeyWriter& key, StreamGroup* g, Consumer* c, const StreamId& id,
+              Slice id_text, const ClaimArguments& a) {
+  const Stream& s = Stream::of(key.view());
   const PendingEntries::Place place = g->pending().find(id);
   if (!s.contains(id)) {
-    if (!place) return false;
-    propagate_claim(call, key, *g, id_text, place.value());
+    if (!place) return Claimed::kNo;
+    propagate_claim(call, key.name(), *g, id_text, place.value());
     g->acknowledge(id);
-    call.ks().dirty++;
-    return false;
+    return Claimed::kDropped;
   }
-  if (!place && !a.force) return false;
+  if (!place && !a.force) return Claimed::kNo;
   if (place && a.min_idle_ms != 0) {
     const auto idle = static_cast<int64_t>(static_cast<uint64_t>(call.ks().now_ms) -
                                            static_cast<uint64_t>(place.value().delivered_ms));
-    if (idle < a.min_idle_ms) return false;
+    if (idle < a.min_idle_ms) return Claimed::kNo;
   }
   bool added;
   PendingEntry& entry = g->assign(id, c, &added);
   if (added) entry.deliveries = 1;
-  record_delivery(call, key, g, id, &entry, a.delivered_ms);
+  record_delivery(key, g, id, &entry, a.delivered_ms);
   if (a.deliveries >= 0) {
     entry.deliveries = static_cast<uint64_t>(a.deliveries);
   } else if (!a.just_id) {
@@ -354,18 +368,17 @@ bool claim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, const
   }
   reply_claimed(call, s, id, a.just_id);
   c->active_ms = call.ks().now_ms;
-  propagate_claim(call, key, *g, id_text, entry);
-  call.ks().dirty++;
-  return true;
+  propagate_claim(call, key.name(), *g, id_text, entry);
+  return Claimed::kYes;
 }
 
 // XCLAIM key group consumer min-idle-time id ... [IDLE ms] [TIME ms] [RETRYCOUNT n] [FORCE] [JUSTID] [LASTID
 // id]
 void xclaim_command(Call& call) {
   ClaimArguments a;
-  const WritableStream s = read_write_stream(call, 1);
-  StreamGroup* g = find_group(call, s);
-  if (g == nullptr) return;
+  KeyWriter key = write_key(call, 1, Lookup::kRead);
+  const FoundStream s = view_stream(call, key);
+  if (find_group(call, s) == nullptr) return;
   if (!parse_min_idle(call, "ERR Invalid min-idle-time argument for XCLAIM", &a.min_idle_ms)) return;
   StreamIds ids(static_cast<size_t>(call.argc() - 5));
   // What is no id is the first option.
@@ -377,23 +390,26 @@ void xclaim_command(Call& call) {
   }
   Keyspace& ks = call.ks();
   call.propagation().suppress();
-  Consumer* c = seen_consumer(call, call.arg(1), g, call.arg(3));
-  bool advanced = a.last_id > g->last_id;
+  StreamGroup* g = edit_group(key, call.arg(2));
+  Consumer* c = seen_consumer(call, key, g, call.arg(3));
+  const bool advanced = a.last_id > g->last_id;
   if (advanced) g->last_id = a.last_id;
   // The primary's clock may be ahead of ours.
   if (a.delivered_ms < 0 || (a.delivered_ms > ks.now_ms && !call.must_obey())) a.delivered_ms = ks.now_ms;
   const Output::Mark head = call.reply().begin_aggregate();
   int64_t claimed = 0;
+  uint64_t changes = 0;
   for (int i = 0; i < a.ids; i++) {
-    const uint64_t dirty = ks.dirty;
-    if (claim(call, *s.stream, g, c, ids[static_cast<size_t>(i)], call.arg(5 + i), a)) claimed++;
-    // A claim that was propagated says how far the group has read.
-    if (ks.dirty != dirty) advanced = false;
+    const Claimed result = claim(call, key, g, c, ids[static_cast<size_t>(i)], call.arg(5 + i), a);
+    if (result == Claimed::kYes) claimed++;
+    if (result != Claimed::kNo) changes++;
   }
-  if (advanced) {
-    propagate_group_id(call, call.arg(1), *g);
-    ks.dirty++;
+  // A propagated claim already says how far the group has read.
+  if (advanced && changes == 0) {
+    propagate_group_id(call, key.name(), *g);
+    changes = 1;
   }
+  key.changed_metadata(changes);
   call.reply().end_array(head, claimed);
 }
 
@@ -434,9 +450,9 @@ struct Autoclaimed {
   StreamId next;  // the first pending entry that was not looked at; 0-0 at the end
 };
 
-void autoclaim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, const AutoclaimArguments& a,
+void autoclaim(const Call& call, KeyWriter& key, StreamGroup* g, Consumer* c, const AutoclaimArguments& a,
                Autoclaimed* out) {
-  const Slice key = call.arg(1);
+  const Stream& s = Stream::of(key.view());
   const int64_t now = call.ks().now_ms;
   int64_t wanted = a.count;
   PendingEntries::Place place = g->pending().at_or_after(a.start);
@@ -444,7 +460,7 @@ void autoclaim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, c
     const StreamId id = place.key();
     const StreamIdText text(id);
     if (!s.contains(id)) {
-      propagate_claim(call, key, *g, text.slice(), place.value());
+      propagate_claim(call, key.name(), *g, text.slice(), place.value());
       g->acknowledge(id);
       out->deleted.push_back(id);
       place = g->pending().at_or_after(id);
@@ -454,14 +470,13 @@ void autoclaim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, c
       place.next();
       if (a.min_idle_ms != 0 && idle < a.min_idle_ms) continue;
       PendingEntry& entry = g->assign(id, c);
-      record_delivery(call, key, g, id, &entry, now);
+      record_delivery(key, g, id, &entry, now);
       c->active_ms = now;
       if (!a.just_id) entry.deliveries++;
-      propagate_claim(call, key, *g, text.slice(), entry);
+      propagate_claim(call, key.name(), *g, text.slice(), entry);
       out->claimed.push_back(id);
     }
     wanted--;
-    call.ks().dirty++;
   }
   if (place) out->next = place.key();
 }
@@ -470,19 +485,20 @@ void autoclaim(const Call& call, const Stream& s, StreamGroup* g, Consumer* c, c
 void xautoclaim_command(Call& call) {
   AutoclaimArguments a;
   // (The key counts as read whatever the other arguments are.)
-  Entry* e = call.ks().lookup_read_write(call.db(), call.key(1));
+  KeyWriter key = write_key(call, 1, Lookup::kRead);
   if (!parse_autoclaim(call, &a)) return;
-  const WritableStream s = as_stream(call, e);
-  StreamGroup* g = find_group(call, s);
-  if (g == nullptr) return;
+  const FoundStream s = view_stream(call, key);
+  if (find_group(call, s) == nullptr) return;
   Reply& reply = call.reply();
   if (a.count >= kCountTooHigh) {
     return reply.error("ERR Insufficient memory, failed allocating transient memory, COUNT too high.");
   }
   call.propagation().suppress();
-  Consumer* c = seen_consumer(call, call.arg(1), g, call.arg(3));
+  StreamGroup* g = edit_group(key, call.arg(2));
+  Consumer* c = seen_consumer(call, key, g, call.arg(3));
   Autoclaimed done;
-  autoclaim(call, *s.stream, g, c, a, &done);
+  autoclaim(call, key, g, c, a, &done);
+  key.changed_metadata(done.claimed.size() + done.deleted.size());
   reply.array(3);
   reply_id(call, done.next);
   reply.array(static_cast<int64_t>(done.claimed.size()));

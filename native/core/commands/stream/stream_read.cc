@@ -34,10 +34,10 @@ struct ReadArguments {
 
 // One of the streams.
 struct StreamSource {
-  const Stream* stream = nullptr;  // nullptr: the key is not there
-  StreamGroup* group = nullptr;    // XREADGROUP
-  StreamId after;                  // what is wanted comes after it
-  bool undelivered = false;        // ">": what the group has not delivered
+  const Stream* stream = nullptr;      // nullptr: the key is not there
+  const StreamGroup* group = nullptr;  // XREADGROUP
+  StreamId after;                      // what is wanted comes after it
+  bool undelivered = false;            // ">": what the group has not delivered
 };
 using Sources = FewOrMany<StreamSource>;
 
@@ -143,14 +143,10 @@ bool parse_position(const Call& call, const ReadArguments& a, int i, StreamSourc
 bool find_sources(const Call& call, const ReadArguments& a, Sources* sources) {
   for (int i = 0; i < a.streams; i++) {
     StreamSource& from = (*sources)[static_cast<size_t>(i)];
-    if (!a.group_command) {
-      const FoundStream found = read_stream(call, a.key_arg(i));
-      if (found.wrong) return false;
-      from.stream = found.stream;
-    } else {
-      const WritableStream found = read_write_stream(call, a.key_arg(i));
-      if (found.wrong) return false;
-      from.stream = found.stream;
+    const FoundStream found = read_stream(call, a.key_arg(i));
+    if (found.wrong) return false;
+    from.stream = found.stream;
+    if (a.group_command) {
       from.group = found ? found->group(call.arg(a.group_arg)) : nullptr;
       if (from.group == nullptr) {
         call.reply().errorf("NOGROUP No such key '%s' or consumer group '%s' in XREADGROUP with GROUP option",
@@ -174,11 +170,11 @@ int64_t idle_since(const Call& call, int64_t delivered_ms) {
 bool is_claimable(const Stream& s, const StreamId& id) { return id >= s.first_id && s.contains(id); }
 
 // The pending entries that CLAIM takes now, longest idle first.
-std::vector<StreamId> find_idle_entries(const Call& call, const ReadArguments& a, const StreamSource& from) {
+std::vector<StreamId> find_idle_entries(const Call& call, const ReadArguments& a, const StreamSource& from,
+                                        StreamGroup& g) {
   std::vector<StreamId> ids;
   if (!a.claims_idle || !from.undelivered) return ids;
-  for (auto p = from.group->delivery_order().oldest(); p && (a.count == 0 || ids.size() < a.count);
-       p.next()) {
+  for (auto p = g.delivery_order().oldest(); p && (a.count == 0 || ids.size() < a.count); p.next()) {
     if (idle_since(call, p.key().delivered_ms) < a.min_idle_ms) break;
     if (is_claimable(*from.stream, p.value())) ids.push_back(p.value());
   }
@@ -192,23 +188,27 @@ void reply_entry_with_history(const Call& call, const StreamReader& reader, int6
   call.reply().integer(static_cast<int64_t>(deliveries));
 }
 
-void claim_idle_entry(const Call& call, Slice key, const StreamSource& from, Consumer* c,
+void claim_idle_entry(const Call& call, KeyWriter& key, const StreamSource& from, StreamGroup& g, Consumer* c,
                       const StreamId& id) {
   StreamReader reader(*from.stream, id, id);
   reader.next();
-  PendingEntry& entry = from.group->assign(id, c);
+  PendingEntry& entry = g.assign(id, c);
   reply_entry_with_history(call, reader, idle_since(call, entry.delivered_ms), entry.deliveries);
-  record_delivery(call, key, from.group, id, &entry, call.ks().now_ms);
+  record_delivery(key, &g, id, &entry, call.ks().now_ms);
   c->active_ms = call.ks().now_ms;
   if (entry.deliveries < INT64_MAX) entry.deliveries++;
-  propagate_claim(call, key, *from.group, StreamIdText(id).slice(), entry);
+  propagate_claim(call, key.name(), g, StreamIdText(id).slice(), entry);
 }
 
 // Schedules the blocked client to run again when the first pending entry reaches the idle time.
 void schedule_claim(const Call& call, const ReadArguments& a, Sources* sources) {
   int64_t longest_idle = -1;
-  for (const StreamSource& from : *sources) {
-    auto p = from.group->delivery_order().oldest();
+  for (int i = 0; i < a.streams; i++) {
+    const StreamSource& from = (*sources)[static_cast<size_t>(i)];
+    // delivery_order() builds its index on first use.
+    KeyWriter key = write_key(call, a.key_arg(i), Lookup::kRaw);
+    auto p = edit_group(key, call.arg(a.group_arg))->delivery_order().oldest();
+    key.unchanged();
     while (p && !is_claimable(*from.stream, p.value())) p.next();
     if (p) longest_idle = std::max(longest_idle, idle_since(call, p.key().delivered_ms));
   }
@@ -222,7 +222,7 @@ void schedule_claim(const Call& call, const ReadArguments& a, Sources* sources) 
 // ------------------------------------------------------------------ replying
 
 // What the consumer was given before and has not acknowledged, in the order of ids.
-void reply_history(const Call& call, Slice key, const Stream& s, StreamGroup& g, const Consumer& c,
+void reply_history(const Call& call, KeyWriter& key, const Stream& s, StreamGroup& g, const Consumer& c,
                    const StreamId& from, uint64_t count) {
   const Output::Mark head = call.reply().begin_aggregate();
   uint64_t n = 0;
@@ -237,19 +237,18 @@ void reply_history(const Call& call, Slice key, const Stream& s, StreamGroup& g,
     }
     reply_entry(call, reader);
     PendingEntry& entry = g.change(p.key());
-    record_delivery(call, key, &g, p.key(), &entry, call.ks().now_ms);
+    record_delivery(key, &g, p.key(), &entry, call.ks().now_ms);
     entry.deliveries++;
-    propagate_claim(call, key, g, StreamIdText(p.key()).slice(), entry);
+    propagate_claim(call, key.name(), g, StreamIdText(p.key()).slice(), entry);
   }
   call.reply().end_array(head, static_cast<int64_t>(n));
 }
 
 // Gives the consumer the `idle` pending entries, then those that the group has not delivered yet.
-void deliver(const Call& call, const ReadArguments& a, Slice key, const StreamSource& from, Consumer* c,
-             std::span<const StreamId> idle) {
+void deliver(const Call& call, const ReadArguments& a, KeyWriter& key, const StreamSource& from,
+             StreamGroup& g, Consumer* c, std::span<const StreamId> idle) {
   const Output::Mark head = call.reply().begin_aggregate();
-  for (const StreamId& id : idle) claim_idle_entry(call, key, from, c, id);
-  StreamGroup& g = *from.group;
+  for (const StreamId& id : idle) claim_idle_entry(call, key, from, g, c, id);
   StreamId start = from.after;
   const bool has_new = start.increment();
   StreamReader reader(*from.stream, start, StreamId::greatest());
@@ -265,12 +264,12 @@ void deliver(const Call& call, const ReadArguments& a, Slice key, const StreamSo
     if (a.acknowledged) continue;
     // After XGROUP SETID it may be pending already, for whomever.
     PendingEntry& entry = g.assign(reader.id(), c);
-    record_delivery(call, key, &g, reader.id(), &entry, call.ks().now_ms);
+    record_delivery(key, &g, reader.id(), &entry, call.ks().now_ms);
     c->active_ms = call.ks().now_ms;
     entry.deliveries = 1;
-    propagate_claim(call, key, g, StreamIdText(reader.id()).slice(), entry);
+    propagate_claim(call, key.name(), g, StreamIdText(reader.id()).slice(), entry);
   }
-  if (advanced) propagate_group_id(call, key, g);
+  if (advanced) propagate_group_id(call, key.name(), g);
   call.reply().end_array(head, static_cast<int64_t>(n));
 }
 
@@ -287,38 +286,43 @@ bool has_something(StreamSource* from) {
 // How many streams had something, which was replied, all but the header of the reply.
 int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Mark* head) {
   int served = 0;
+  const auto begin_stream = [&](int i) {
+    if (served++ == 0) *head = call.reply().begin_aggregate();
+    if (call.reply().resp == 2) call.reply().array(2);
+    call.reply().bulk(call.arg(a.key_arg(i)));
+  };
   for (int i = 0; i < a.streams; i++) {
     StreamSource& from = (*sources)[static_cast<size_t>(i)];
-    const Slice key = call.arg(a.key_arg(i));
     if (from.stream == nullptr) {
       // The original looks twice, and counts twice.
       call.ks().lookup_read(call.db(), call.key(a.key_arg(i)));
       continue;
     }
     call.ks().stats.hits++;
-    const std::vector<StreamId> idle = find_idle_entries(call, a, from);
-    const bool something = has_something(&from) || !idle.empty();
-    Consumer* c = nullptr;
-    const bool claims = something && from.undelivered && !a.acknowledged;
-    if (from.group != nullptr) c = seen_consumer(call, key, from.group, call.arg(a.group_arg + 1), claims);
-    if (!something) continue;
-    if (served++ == 0) *head = call.reply().begin_aggregate();
-    if (call.reply().resp == 2) call.reply().array(2);
-    call.reply().bulk(key);
     if (from.group == nullptr) {
+      if (!has_something(&from)) continue;
+      begin_stream(i);
       StreamId start = from.after;
       start.increment();
       reply_entries(call, *from.stream, start, StreamId::greatest(), a.count);
       continue;
     }
+    KeyWriter key = write_key(call, a.key_arg(i), Lookup::kRaw);
+    StreamGroup& g = *edit_group(key, call.arg(a.group_arg));
+    const std::vector<StreamId> idle = find_idle_entries(call, a, from, g);
+    const bool something = has_something(&from) || !idle.empty();
+    const bool claims = something && from.undelivered && !a.acknowledged;
+    Consumer* c = seen_consumer(call, key, &g, call.arg(a.group_arg + 1), claims);
+    key.changed_metadata(something ? 1 : 0);
+    if (!something) continue;
+    begin_stream(i);
     if (from.undelivered) {
-      deliver(call, a, key, from, c, idle);
+      deliver(call, a, key, from, g, c, idle);
     } else {
       StreamId start = from.after;
       start.increment();
-      reply_history(call, key, *from.stream, *from.group, *c, start, a.count);
+      reply_history(call, key, *from.stream, g, *c, start, a.count);
     }
-    call.ks().dirty++;
   }
   return served;
 }

@@ -23,8 +23,6 @@ struct Digits {
   size_t size;
 };
 
-int64_t deadline_of(const EntrySlot& slot) { return slot ? slot.get()->expire_ms() : kNoExpiry; }
-
 // ------------------------------------------------------------------ reading
 
 void get_command(Call& call) { reply_value_of(call, call.key(1)); }
@@ -110,22 +108,18 @@ void propagate_set_with_deadline(const Call& call, int value_arg, int64_t deadli
 
 // SET with options, SETNX, SETEX and PSETEX. `deadline_ms` is the one that the options or arguments ask for.
 void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t deadline_ms, SetReply kind) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   const KeyRef k = call.key(1);
   const bool get = options.has(kOptGet);
   if (get) {
-    const Entry* old = ks.lookup_read(db, k);
+    const Entry* old = call.ks().lookup_read(call.db(), k);
     if (old != nullptr && old->type() != Type::kString) return call.wrong_type();
   }
 
-  const EntrySlot slot = ks.find_write(db, k);
-  const bool found = static_cast<bool>(slot);
+  KeyWriter key = write_key(call, k);
+  const bool found = key.exists();
   bool set = !options.has(found ? kOptNx : kOptXx);
-  if (set && options.has(kOptAnyComparison) &&
-      !compare_string(call, found ? slot.get() : nullptr, options, &set))
-    return;
-  if (get) found ? reply_string(call, slot.get()) : call.reply().null();
+  if (set && options.has(kOptAnyComparison) && !compare_string(call, key.entry(), options, &set)) return;
+  if (get) found ? reply_string(call, key.entry()) : call.reply().null();
   if (!set) {
     if (!get) reply_set(call, kind, false);
     return;
@@ -133,15 +127,15 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
 
   const bool expires = deadline_ms != kNoExpiry;
   if (expires && deadline_is_past(call, deadline_ms)) {
-    if (found) delete_past_deadline(call, k);
+    if (found) delete_past_deadline(call, key);
     if (!get) call.reply().ok();
     return;
   }
-  if (options.has(kOptKeepTtl)) deadline_ms = deadline_of(slot);
-  store_string(call, k, slot, value_arg, deadline_ms);
-  ks.dirty++;
-  ks.notify(kNotifyString, "set", k.key, db);
-  if (expires) ks.notify(kNotifyGeneric, "expire", k.key, db);
+  if (options.has(kOptKeepTtl)) deadline_ms = key.expire_ms();
+  store_string(call, key, value_arg, deadline_ms);
+  key.changed(kNotifyString, "set");
+  if (expires) key.add_event(kNotifyGeneric, "expire");
+  key.finish();
   if (!get) reply_set(call, kind, true);
   if (!call.propagating()) return;
   if (options.has(kOptIfne | kOptIfdeq | kOptIfdne)) {
@@ -154,6 +148,12 @@ void set_generic(Call& call, int value_arg, const SetOptions& options, int64_t d
   }
 }
 
+[[gnu::always_inline]] inline void overwrite_string(const Call& call, const KeyRef& k, int value_arg) {
+  KeyWriter key = write_key(call, k, Lookup::kUpsert);
+  store_string(call, key, value_arg);
+  key.changed(kNotifyString, "set");
+}
+
 void set_command(Call& call) {
   if (call.argc() > 3) {
     SetOptions options;
@@ -163,10 +163,7 @@ void set_command(Call& call) {
     set_generic(call, 2, options, deadline_ms, SetReply::kStatus);
     return;
   }
-  const KeyRef k = call.key(1);
-  store_string(call, k, 2);
-  call.ks().dirty++;
-  call.ks().notify(kNotifyString, "set", k.key, call.db());
+  overwrite_string(call, call.key(1), 2);
   call.reply().ok();
 }
 
@@ -186,12 +183,9 @@ void setex_command(Call& call) { set_for_time(call, TimeUnit::kSeconds); }
 void psetex_command(Call& call) { set_for_time(call, TimeUnit::kMilliseconds); }
 
 void getset_command(Call& call) {
-  Keyspace& ks = call.ks();
   const KeyRef k = call.key(1);
   if (!reply_value_of(call, k)) return;
-  store_string(call, k, 2);
-  ks.notify(kNotifyString, "set", k.key, call.db());
-  ks.dirty++;
+  overwrite_string(call, k, 2);
   if (call.propagating()) call.propagation().rewrite({"SET", k.key, call.arg(2)});
 }
 
@@ -203,38 +197,6 @@ void getex_command(Call& call) {
   if (!parse_set_options(call, OptionsOf::kGetex, 2, call.argc(), &options)) return;
   if (!parse_deadline(call, options, &deadline_ms)) return;
 
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const Entry* e = ks.lookup_read(db, k);
-  if (e == nullptr) {
-    call.reply().null();
-    return;
-  }
-  if (e->type() != Type::kString) return call.wrong_type();
-  reply_string(call, e);
-
-  const char* event;
-  if (deadline_ms != kNoExpiry) {
-    // A time counted from now is never past, whatever deadline_is_past() makes of the present moment.
-    if (options.has(kOptPxat | kOptExat) && deadline_is_past(call, deadline_ms))
-      return delete_past_deadline(call, k);
-    ks.set_expire(db, k, ks.writable_slot(db, k), deadline_ms);
-    if (call.propagating()) call.propagation().rewrite({"PEXPIREAT", k.key, Digits(deadline_ms).slice()});
-    event = "expire";
-  } else if (options.has(kOptPersist) && e->expire_ms() != kNoExpiry) {
-    ks.set_expire(db, k, ks.writable_slot(db, k), kNoExpiry);
-    if (call.propagating()) call.propagation().rewrite({"PERSIST", k.key});
-    event = "persist";
-  } else {
-    return;
-  }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyGeneric, event, k.key, db);
-  ks.dirty++;
-}
-
-void getdel_command(Call& call) {
   const KeyRef k = call.key(1);
   const Entry* e = call.ks().lookup_read(call.db(), k);
   if (e == nullptr) {
@@ -243,20 +205,34 @@ void getdel_command(Call& call) {
   }
   if (e->type() != Type::kString) return call.wrong_type();
   reply_string(call, e);
-  delete_key(call, k);
+
+  if (deadline_ms == kNoExpiry && (!options.has(kOptPersist) || e->expire_ms() == kNoExpiry)) return;
+  KeyWriter key = write_key(call, k, Lookup::kRaw);
+  // A relative time is never past, whatever deadline_is_past() makes of the present moment.
+  if (options.has(kOptPxat | kOptExat) && deadline_is_past(call, deadline_ms))
+    return delete_past_deadline(call, key);
+  key.set_expire(deadline_ms);
+  key.changed(kNotifyGeneric, deadline_ms == kNoExpiry ? "persist" : "expire");
+  if (!call.propagating()) return;
+  if (deadline_ms == kNoExpiry) return call.propagation().rewrite({"PERSIST", k.key});
+  call.propagation().rewrite({"PEXPIREAT", k.key, Digits(deadline_ms).slice()});
+}
+
+void getdel_command(Call& call) {
+  KeyWriter key = write_key(call, 1, Lookup::kRead);
+  if (!key.exists()) return call.reply().null();
+  if (!check_type(call, key, Type::kString)) return;
+  reply_string(call, key.entry());
+  delete_key(call, key);
 }
 
 // ------------------------------------------------------------------ many keys
 
 void store_pairs(const Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   for_each_key(call, 1, call.argc(), 2, [&](int arg, const KeyRef& k) {
-    store_string(call, k, arg + 1);
-    ks.notify(kNotifyString, "set", k.key, db);
+    overwrite_string(call, k, arg + 1);
     return true;
   });
-  ks.dirty += static_cast<uint64_t>(call.argc() - 1) / 2;
 }
 
 bool check_pairs(const Call& call) {
@@ -273,8 +249,8 @@ void mset_command(Call& call) {
 
 void msetnx_command(Call& call) {
   if (!check_pairs(call)) return;
-  const bool none_exists = for_each_key(
-      call, 1, call.argc(), 2, [&](int, const KeyRef& k) { return !call.ks().find_write(call.db(), k); });
+  const bool none_exists = for_each_key(call, 1, call.argc(), 2,
+                                        [&](int, const KeyRef& k) { return !write_key(call, k).exists(); });
   if (none_exists) store_pairs(call);
   call.reply().integer(none_exists ? 1 : 0);
 }
@@ -292,13 +268,10 @@ void msetex_command(Call& call) {
   if (!parse_set_options(call, OptionsOf::kMsetex, end, call.argc(), &options)) return;
   if (!parse_deadline(call, options, &deadline_ms)) return;
 
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
   if (options.has(kOptNx | kOptXx)) {
     const bool wanted = options.has(kOptXx);
-    const bool go = for_each_key(call, 2, end, 2, [&](int, const KeyRef& k) {
-      return static_cast<bool>(ks.find_write(db, k)) == wanted;
-    });
+    const bool go = for_each_key(call, 2, end, 2,
+                                 [&](int, const KeyRef& k) { return write_key(call, k).exists() == wanted; });
     if (!go) {
       call.reply().integer(0);
       return;
@@ -308,15 +281,10 @@ void msetex_command(Call& call) {
   const bool keep = options.has(kOptKeepTtl);
   // A deadline in the past is stored too, and takes effect at the next lookup.
   for_each_key(call, 2, end, 2, [&](int arg, const KeyRef& k) {
-    if (keep) {
-      const EntrySlot slot = ks.find_write(db, k);
-      store_string(call, k, slot, arg + 1, deadline_of(slot));
-    } else {
-      store_string(call, k, arg + 1, deadline_ms);
-    }
-    ks.dirty++;
-    ks.notify(kNotifyString, "set", k.key, db);
-    if (expires) ks.notify(kNotifyGeneric, "expire", k.key, db);
+    KeyWriter key = write_key(call, k, Lookup::kUpsert);
+    store_string(call, key, arg + 1, keep ? key.expire_ms() : deadline_ms);
+    key.changed(kNotifyString, "set");
+    if (expires) key.add_event(kNotifyGeneric, "expire");
     return true;
   });
   if (expires && !options.has(kOptPxat) && call.propagating()) {
@@ -337,24 +305,19 @@ void msetex_command(Call& call) {
 // ------------------------------------------------------------------ parts of a string
 
 void append_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
   const Slice tail = call.arg(2);
   size_t size = tail.size;
-  const EntrySlot slot = ks.find_write(db, k);
-  if (!slot) {
-    store_string(call, k, slot, 2, kNoExpiry);
+  KeyWriter key = write_key(call, 1);
+  if (!key.exists()) {
+    store_string(call, key, 2);
   } else {
-    if (slot.get()->type() != Type::kString) return call.wrong_type();
-    const size_t old_size = slot.get()->string_size();
+    if (!check_type(call, key, Type::kString)) return;
+    const size_t old_size = key.entry()->string_size();
     if (!check_string_size(call, static_cast<int64_t>(old_size), tail.size)) return;
     size += old_size;
-    StringEditor(call, k, slot, size).write(old_size, tail);
-    ks.modified(db, k.key);
+    StringEditor(key, size).write(old_size, tail);
   }
-  ks.notify(kNotifyString, "append", k.key, db);
-  ks.dirty++;
+  key.changed(kNotifyString, "append");
   call.reply().integer(static_cast<int64_t>(size));
 }
 
@@ -365,13 +328,10 @@ void setrange_command(Call& call) {
     call.reply().error("ERR offset is out of range");
     return;
   }
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
   const Slice part = call.arg(3);
-  const EntrySlot slot = ks.find_write(db, k);
-  if (slot && slot.get()->type() != Type::kString) return call.wrong_type();
-  const size_t old_size = slot ? slot.get()->string_size() : 0;
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kString)) return;
+  const size_t old_size = key.exists() ? key.entry()->string_size() : 0;
   if (part.empty()) {
     call.reply().integer(static_cast<int64_t>(old_size));
     return;
@@ -379,12 +339,10 @@ void setrange_command(Call& call) {
   if (!check_string_size(call, offset, part.size)) return;
   const auto start = static_cast<size_t>(offset);
   const size_t size = std::max(old_size, start + part.size);
-  const StringEditor string(call, k, slot, size);
+  const StringEditor string(key, size);
   string.fill_zero(old_size, start);
   string.write(start, part);
-  ks.modified(db, k.key);
-  ks.notify(kNotifyString, "setrange", k.key, db);
-  ks.dirty++;
+  key.changed(kNotifyString, "setrange");
   call.reply().integer(static_cast<int64_t>(size));
 }
 

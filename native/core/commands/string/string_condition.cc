@@ -28,12 +28,12 @@ void string_digest_command(Call& call) {
 }
 
 void delifeq_command(Call& call) {
-  const KeyRef k = call.key(1);
-  const Entry* e = call.ks().lookup_write(call.db(), k);
+  KeyWriter key = write_key(call, 1);
+  const Entry* e = key.entry();
   if (e != nullptr && e->type() != Type::kString) return call.wrong_type();
   char tmp[24];
   const bool equal = e != nullptr && e->string_value(tmp) == call.arg(2);
-  if (equal) delete_key(call, k);
+  if (equal) delete_key(call, key);
   call.reply().integer(equal ? 1 : 0);
 }
 
@@ -43,8 +43,8 @@ void delex_command(Call& call) {
   const bool conditional = call.argc() == 4;
   if (!conditional && call.argc() != 2)
     return reply.error("ERR wrong number of arguments for 'delex' command");
-  const KeyRef k = call.key(1);
-  const Entry* e = call.ks().lookup_write(call.db(), k);
+  KeyWriter key = write_key(call, 1);
+  const Entry* e = key.entry();
   if (e == nullptr) return reply.integer(0);
   bool holds = true;
   if (conditional) {
@@ -55,7 +55,7 @@ void delex_command(Call& call) {
       return reply.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
     if (!compare_string(call, e, options, &holds)) return;
   }
-  if (holds) delete_key(call, k, !conditional && call.core.settings.lazyfree_lazy_user_del);
+  if (holds) delete_key(call, key, !conditional && call.core.settings.lazyfree_lazy_user_del);
   reply.integer(holds ? 1 : 0);
 }
 

@@ -3,22 +3,17 @@
 #include <limits>
 
 #include "base/numbers.h"
+#include "commands/found_value.h"
 #include "commands/handlers.h"
-#include "state/core.h"
 
 namespace kvasir {
 
 namespace {
 
 void incr_by(const Call& call, int64_t delta) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  EntryRoom room;
-  const EntrySlot slot = ks.find_or_prepare(db, k, &room);
+  KeyWriter key = write_key(call, 1, Lookup::kUpsert);
   int64_t value = 0;
-  if (slot) {
-    const Entry* e = slot.get();
+  if (const Entry* e = key.entry()) {
     if (e->type() != Type::kString) return call.wrong_type();
     if (e->is_int()) {
       value = e->int_value();
@@ -31,16 +26,12 @@ void incr_by(const Call& call, int64_t delta) {
     call.reply().error("ERR increment or decrement would overflow");
     return;
   }
-  if (!slot) {
-    ks.add(db, k, room, Entry::make_int(k.key, value));
-  } else if (slot.get()->is_int()) {
-    slot.get()->set_int_value(value);
+  if (key.exists() && key.entry()->is_int()) {
+    key.edit_string()->set_int_value(value);
   } else {
-    ks.replace(db, k, slot, Entry::make_int(k.key, value, slot.get()->expire_ms()));
+    key.set(Entry::make_int(key.name(), value, key.expire_ms()));
   }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyString, "incrby", k.key, db);
-  ks.dirty++;
+  key.changed(kNotifyString, "incrby");
   call.reply().integer(value);
 }
 
@@ -64,14 +55,10 @@ void decrby_command(Call& call) {
 }
 
 void incrbyfloat_command(Call& call) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = ks.find_write(db, k);
+  KeyWriter key = write_key(call, 1);
   long double value = 0;
   long double delta;
-  if (slot) {
-    const Entry* e = slot.get();
+  if (const Entry* e = key.entry()) {
     if (e->type() != Type::kString) return call.wrong_type();
     char tmp[24];
     if (e->is_int()) {
@@ -93,17 +80,11 @@ void incrbyfloat_command(Call& call) {
   char text[kLongDoubleChars];
   const Slice digits(text, format_long_double_human(text, value));
   // The result stays text even when it looks like an integer.
-  if (slot) {
-    ks.replace(db, k, slot, Entry::make_text(k.key, digits, slot.get()->expire_ms()));
-  } else {
-    ks.add(db, k, Entry::make_text(k.key, digits));
-  }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyString, "incrbyfloat", k.key, db);
-  ks.dirty++;
+  key.set(Entry::make_text(key.name(), digits, key.expire_ms()));
+  key.changed(kNotifyString, "incrbyfloat");
   call.reply().bulk(digits);
   // The result itself, so that other arithmetic elsewhere makes no difference.
-  if (call.propagating()) call.propagation().rewrite({"SET", k.key, digits, "KEEPTTL"});
+  if (call.propagating()) call.propagation().rewrite({"SET", key.name(), digits, "KEEPTTL"});
 }
 
 }  // namespace

@@ -94,45 +94,35 @@ void reply_counter(const Call& call, bool by_float, CounterValue value, CounterV
   }
 }
 
-void store_counter(const Call& call, const KeyRef& k, EntrySlot slot, const IncrexArguments& a,
-                   CounterValue value) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const int64_t old_deadline = slot ? slot.get()->expire_ms() : kNoExpiry;
+void store_counter(const Call& call, KeyWriter& key, const IncrexArguments& a, CounterValue value) {
+  const int64_t old_deadline = key.expire_ms();
   const bool expires = a.deadline_ms != kNoExpiry && !(a.keep_existing_deadline && old_deadline != kNoExpiry);
   const bool persists = a.expiry.has(kOptPersist) && old_deadline != kNoExpiry;
   if (expires && deadline_is_past(call, a.deadline_ms)) {
-    if (slot) delete_key(call, k);
+    if (key.exists()) delete_key(call, key);
     return;
   }
   const int64_t deadline = expires || persists ? a.deadline_ms : old_deadline;
   char text[kLongDoubleChars];
   const Slice digits(text, a.by_float ? format_long_double_human(text, value)
                                       : format_i64(text, static_cast<int64_t>(value)));
-  Entry* e = a.by_float ? Entry::make_text(k.key, digits, deadline)
-                        : Entry::make_int(k.key, static_cast<int64_t>(value), deadline);
-  if (slot) {
-    ks.replace(db, k, slot, e);
-  } else {
-    ks.add(db, k, e);
-  }
-  ks.modified(db, k.key);
-  ks.notify(kNotifyString, a.by_float ? "incrbyfloat" : "incrby", k.key, db);
-  if (expires || persists) ks.notify(kNotifyGeneric, expires ? "expire" : "persist", k.key, db);
-  ks.dirty++;
-  propagate_string(call, k.key, digits, deadline);
+  Entry* e = a.by_float ? Entry::make_text(key.name(), digits, deadline)
+                        : Entry::make_int(key.name(), static_cast<int64_t>(value), deadline);
+  key.set(e);
+  key.changed(kNotifyString, a.by_float ? "incrbyfloat" : "incrby");
+  if (expires || persists) key.add_event(kNotifyGeneric, expires ? "expire" : "persist");
+  propagate_string(call, key.name(), digits, deadline);
 }
 
 void increx_command(Call& call) {
   IncrexArguments a;
   if (!parse_increx(call, &a)) return;
-  const KeyRef k = call.key(1);
-  const EntrySlot slot = call.ks().find_write(call.db(), k);
+  KeyWriter key = write_key(call, 1);
   CounterValue old = 0;
-  if (slot) {
-    if (slot.get()->type() != Type::kString) return call.wrong_type();
+  if (key.exists()) {
+    if (key.entry()->type() != Type::kString) return call.wrong_type();
     char tmp[24];
-    if (!parse_counter_value(call, slot.get()->string_value(tmp), a.by_float, "value", &old)) return;
+    if (!parse_counter_value(call, key.entry()->string_value(tmp), a.by_float, "value", &old)) return;
     if (std::isinf(old)) return call.reply().error("ERR value cannot be Infinity");
   }
   const CounterValue sum = old + a.increment;
@@ -142,7 +132,7 @@ void increx_command(Call& call) {
   if (applied < a.type_min() || applied > a.type_max()) {
     return call.reply().errorf("ERR applied increment would %s", a.by_float ? "be Infinity" : "overflow");
   }
-  store_counter(call, k, slot, a, value);
+  store_counter(call, key, a, value);
   reply_counter(call, a.by_float, value, applied);
 }
 

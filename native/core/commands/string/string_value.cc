@@ -13,16 +13,6 @@ constexpr size_t kMaxWaste = 2;
 
 bool is_volatile(const Entry* e) { return e->has_expiry_slot() && e->expire_ms() != kNoExpiry; }
 
-// Gives the entry, which has room for a deadline if it needs one, this deadline.
-void update_deadline(Database& db, const KeyRef& k, Entry* e, int64_t deadline_ms) {
-  if (!e->has_expiry_slot()) return;
-  const bool had = e->expire_ms() != kNoExpiry;
-  const bool has = deadline_ms != kNoExpiry;
-  if (had && !has) db.erase_expiring(k);
-  e->set_expire_ms(deadline_ms);
-  if (!had && has) db.insert_expiring(k, e);
-}
-
 // Whether an embedded string may be overwritten by one of n bytes where it is.
 bool embedded_fits(const Entry* e, size_t n) {
   if (e->embedded_value().size == n) return true;
@@ -98,20 +88,6 @@ void name_encoding(Entry* e, bool had_deadline, bool has_deadline) {
   e->set_encoding(gains ? Entry::string_encoding_once_expiring(stored, value, key) : stored);
 }
 
-void overwrite(const Call& call, Database& db, const KeyRef& k, EntrySlot slot, const NewValue& v,
-               int64_t deadline_ms) {
-  Entry* e = slot.get();
-  const bool had = is_volatile(e);
-  const bool has = deadline_ms != kNoExpiry;
-  if (e->type() == Type::kString && (!has || e->has_expiry_slot()) && overwrite_in_place(call.core, e, v)) {
-    update_deadline(db, k, e, deadline_ms);
-  } else {
-    e = make_entry(k.key, v, deadline_ms);
-    call.ks().replace(db, k, slot, e);
-  }
-  name_encoding(e, had, has);
-}
-
 }  // namespace
 
 bool reply_value_of(const Call& call, const KeyRef& k) {
@@ -127,38 +103,25 @@ bool reply_value_of(const Call& call, const KeyRef& k) {
   return true;
 }
 
-void store_string(const Call& call, const KeyRef& k, int value_arg, int64_t deadline_ms) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  EntryRoom room;
-  const EntrySlot slot = ks.find_or_prepare(db, k, &room);
+void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadline_ms) {
   const NewValue v(call, value_arg);
-  if (slot) {
-    overwrite(call, db, k, slot, v, deadline_ms);
+  const Entry* old = key.entry();
+  const bool had = old != nullptr && is_volatile(old);
+  const bool has = deadline_ms != kNoExpiry;
+  Entry* e;
+  if (old != nullptr && old->type() == Type::kString && (!has || old->has_expiry_slot()) &&
+      overwrite_in_place(call.core, key.edit_string(), v)) {
+    if (had || has) key.set_expire(deadline_ms);
+    e = key.edit_string();
   } else {
-    Entry* e = make_entry(k.key, v, deadline_ms);
-    name_encoding(e, false, deadline_ms != kNoExpiry);
-    ks.add(db, k, room, e);
+    e = make_entry(key.name(), v, deadline_ms);
+    key.set(e);
   }
-  ks.modified(db, k.key);
+  name_encoding(e, had, has);
 }
 
-void store_string(const Call& call, const KeyRef& k, EntrySlot slot, int value_arg, int64_t deadline_ms) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const NewValue v(call, value_arg);
-  if (slot) {
-    overwrite(call, db, k, slot, v, deadline_ms);
-  } else {
-    Entry* e = make_entry(k.key, v, deadline_ms);
-    name_encoding(e, false, deadline_ms != kNoExpiry);
-    ks.add(db, k, e);
-  }
-  ks.modified(db, k.key);
-}
-
-char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot, size_t size) {
-  Entry* old = slot.get();
+char* resize_string(KeyWriter& key, size_t size) {
+  Entry* old = key.edit_string();
   if (old->has_buffer()) {
     StrBuf* b = StrBuf::ensure_capacity(old->buffer(), size);
     b->set_size(size);
@@ -176,41 +139,41 @@ char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot,
   Entry* e;
   char* data;
   if (size <= Entry::kMaxEmbedded) {
-    e = Entry::make_embedded(k.key, size, Encoding::kRaw, old->expire_ms());
+    e = Entry::make_embedded(key.name(), size, Encoding::kRaw, old->expire_ms());
     data = e->embedded_data();
   } else {
     StrBuf* b = StrBuf::create(size, size < StrBuf::kMaxSlack ? 2 * size : size);
-    e = Entry::make_buffer(k.key, b, old->expire_ms());
+    e = Entry::make_buffer(key.name(), b, old->expire_ms());
     data = b->data();
   }
   if (kept != 0) memcpy(data, bytes.data, kept);
-  ks.replace(db, k, slot, e);
+  key.set(e);
   return data;
 }
 
-char* add_raw_string(Keyspace& ks, Database& db, const KeyRef& k, size_t size) {
+char* add_raw_string(KeyWriter& key, size_t size) {
   if (size <= Entry::kMaxEmbedded) {
-    Entry* e = Entry::make_embedded(k.key, size, Encoding::kRaw);
-    ks.add(db, k, e);
+    Entry* e = Entry::make_embedded(key.name(), size, Encoding::kRaw);
+    key.set(e);
     return e->embedded_data();
   }
   StrBuf* b = StrBuf::create(size);
-  ks.add(db, k, Entry::make_buffer(k.key, b));
+  key.set(Entry::make_buffer(key.name(), b));
   return b->data();
 }
 
-StringEditor::StringEditor(const Call& call, const KeyRef& k, EntrySlot slot, size_t size)
-    : size_(slot ? std::max(size, slot.get()->string_size()) : size) {
-  if (!slot) {
-    data_ = add_raw_string(call.ks(), call.db(), k, size_);
-  } else if (Entry* e = slot.get(); e->has_buffer() && e->buffer()->pinned()) {
+StringEditor::StringEditor(KeyWriter& key, size_t size)
+    : size_(key.exists() ? std::max(size, key.entry()->string_size()) : size) {
+  if (!key.exists()) {
+    data_ = add_raw_string(key, size_);
+  } else if (Entry* e = key.edit_string(); e->has_buffer() && e->buffer()->pinned()) {
     StrBuf* const buffer = StringPin::ensure_capacity(e->buffer(), size_);
     buffer->set_size(size_);
     e->set_buffer(buffer);
     data_ = buffer->data();
     pinned_ = buffer;
   } else {
-    data_ = resize_string(call.ks(), call.db(), k, slot, size_);
+    data_ = resize_string(key, size_);
   }
 }
 
@@ -221,13 +184,9 @@ void propagate_string(const Call& call, Slice key, Slice value, int64_t deadline
   call.propagation().rewrite({"SET", key, value, "PXAT", Slice(digits, format_i64(digits, deadline_ms))});
 }
 
-void delete_key(const Call& call, const KeyRef& k, bool lazy) {
-  Keyspace& ks = call.ks();
-  ks.remove(call.db(), k, lazy);
-  if (call.propagating()) call.propagation().rewrite({lazy ? "UNLINK" : "DEL", k.key});
-  ks.modified(call.db(), k.key);
-  ks.notify(kNotifyGeneric, "del", k.key, call.db());
-  ks.dirty++;
+void delete_key(const Call& call, KeyWriter& key, bool lazy) {
+  key.del(lazy);
+  if (call.propagating()) call.propagation().rewrite({lazy ? "UNLINK" : "DEL", key.name()});
 }
 
 bool check_string_size(const Call& call, int64_t size, size_t more) {

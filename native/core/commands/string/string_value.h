@@ -12,7 +12,7 @@
 #pragma once
 
 #include "base/string_pin.h"
-#include "state/core.h"
+#include "commands/found_value.h"
 
 namespace kvasir {
 
@@ -31,31 +31,28 @@ inline void reply_string(const Call& call, const Entry* e) {
 // Replies with the string of k, or null. False: it is something else, and an error was replied.
 bool reply_value_of(const Call& call, const KeyRef& k);
 
-// Stores argument `value_arg` at k with the given deadline, replacing any value. Signals WATCH and tracking;
-// the caller counts the change and sends the keyspace event.
-void store_string(const Call& call, const KeyRef& k, int value_arg, int64_t deadline_ms = kNoExpiry);
-// The same when the key was looked up already: slot is where it is, or nothing if it is not there.
-void store_string(const Call& call, const KeyRef& k, EntrySlot slot, int value_arg, int64_t deadline_ms);
+// Stores argument `value_arg` with the given deadline, replacing any value. The caller declares the change.
+void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadline_ms = kNoExpiry);
 
 // Propagates the command as a SET of its result.
 void propagate_string(const Call& call, Slice key, Slice value, int64_t deadline_ms = kNoExpiry);
-// Deletes the existing key k, with the event and the propagation of DEL or, if `lazy`, UNLINK.
-void delete_key(const Call& call, const KeyRef& k, bool lazy = false);
+// Deletes the existing key, with the event and the propagation of DEL or, if `lazy`, UNLINK.
+void delete_key(const Call& call, KeyWriter& key, bool lazy = false);
 
-// Makes the string at `slot` raw, unshared and `size` bytes long, with room to grow, and returns its bytes.
-// Added bytes are not initialised. The entry may move, but `slot` stays valid.
-char* resize_string(Keyspace& ks, Database& db, const KeyRef& k, EntrySlot slot, size_t size);
+// Makes the string raw, unshared and `size` bytes long, with room to grow, and returns its bytes.
+// Added bytes are not initialised. The entry may move.
+char* resize_string(KeyWriter& key, size_t size);
 // Adds an absent key with a raw string of `size` bytes that the caller fills in; returns the bytes.
-char* add_raw_string(Keyspace& ks, Database& db, const KeyRef& k, size_t size);
+char* add_raw_string(KeyWriter& key, size_t size);
 
 // Changes parts of a string in place, at a cost that does not depend on its length. Valid until the next
 // change of the keyspace.
 class StringEditor {
  public:
   StringEditor() = default;
-  // Makes the string at `slot`, or a new one if the slot is empty, at least `size` bytes long. Added bytes
+  // Makes the string, or a new one if the key is missing, at least `size` bytes long. Added bytes
   // are not initialized.
-  StringEditor(const Call& call, const KeyRef& k, EntrySlot slot, size_t size);
+  StringEditor(KeyWriter& key, size_t size);
 
   [[nodiscard]] Slice bytes() const { return {data_, size_}; }
   // Returns the address at which these bytes, and no others, may be written.

@@ -81,30 +81,25 @@ void zincrby_command(Call& call) { zadd_generic(call, {kZaddIncrement, false}); 
 
 }  // namespace
 
-void add_members(const Call& call, const ZaddOptions& options, std::span<const ScoredArgument> members) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(1);
+bool add_members(const Call& call, const ZaddOptions& options, std::span<const ScoredArgument> members) {
   const EncodingLimits& limits = call.core.settings.encodings;
   const bool increment = options.flags & kZaddIncrement;
   Reply& reply = call.reply();
 
-  EntryRoom room;
-  const EntrySlot slot = ks.find_or_prepare(db, k, &room);
-  if (slot && slot.get()->type() != Type::kZset) return call.wrong_type();
-  if (!slot && (options.flags & kZaddXx)) {
+  KeyWriter key = write_key(call, 1, Lookup::kUpsert);
+  if (!check_type(call, key, Type::kZset)) return false;
+  if (!key.exists() && (options.flags & kZaddXx)) {
     increment ? reply.null() : reply.integer(0);
-    return;
+    return false;
   }
   size_t longest = 0;
   for (const ScoredArgument& m : members) longest = std::max(longest, m.member.size);
-  Collection c;
-  if (slot) {
-    c = slot.get()->collection();
-    zset_expect(&c, limits, members.size(), longest);
+  if (key.exists()) {
+    zset_expect(&key.edit(), limits, members.size(), longest);
   } else {
-    c = zset_make(limits, members.size(), longest);
+    key.create(Type::kZset, zset_make(limits, members.size(), longest));
   }
+  Collection& c = key.edit();
 
   int64_t added = 0, updated = 0;
   double score = 0;
@@ -116,20 +111,15 @@ void add_members(const Call& call, const ZaddOptions& options, std::span<const S
     if (result == ZaddResult::kAdded) added++;
     if (result == ZaddResult::kUpdated) updated++;
   }
-  if (slot) {
-    slot.get()->set_collection(c);
+  key.changed(kNotifyZset, increment ? "zincr" : "zadd", static_cast<uint64_t>(added + updated));
+  if (result == ZaddResult::kNan) {
+    reply.error(kNotANumber);
+  } else if (!increment) {
+    reply.integer(options.changed ? added + updated : added);
   } else {
-    ks.add(db, k, room, Entry::make_collection(k.key, Type::kZset, c));
+    result == ZaddResult::kSkipped ? reply.null() : reply.real(score);
   }
-  if (added + updated > 0) {
-    ks.dirty += static_cast<uint64_t>(added + updated);
-    ks.modified(db, k.key);
-    ks.notify(kNotifyZset, increment ? "zincr" : "zadd", k.key, db);
-  }
-  if (result == ZaddResult::kNan) return reply.error(kNotANumber);
-  if (!increment) return reply.integer(options.changed ? added + updated : added);
-  if (result == ZaddResult::kSkipped) return reply.null();
-  reply.real(score);
+  return added + updated > 0;
 }
 
 namespace {
@@ -137,44 +127,32 @@ namespace {
 // ------------------------------------------------------------------ removing
 
 void zrem_command(Call& call) {
-  const KeyRef k = call.key(1);
-  const WritableZset found = write_zset(call, k);
-  if (found.wrong) return;
-  if (!found) return call.reply().integer(0);
-  Collection c = found.collection();
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kZset)) return;
+  if (!key.exists()) return call.reply().integer(0);
+  Collection& c = key.edit();
   int64_t removed = 0;
   for (int i = 2; i < call.argc(); i++) {
     if (!zset_remove(&c, call.arg(i), call.known_hash(i))) continue;
     removed++;
     if (zset_size(c) == 0) break;
   }
-  if (removed > 0) {
-    call.ks().notify(kNotifyZset, "zrem", k.key, call.db());
-    finish_removal(call, k, found.entry, c);
-    call.ks().dirty += static_cast<uint64_t>(removed);
-  }
+  key.changed(kNotifyZset, "zrem", static_cast<uint64_t>(removed));
   call.reply().integer(removed);
 }
 
-void remove_interval(const Call& call, const KeyRef& k, const WritableZset& found, RankInterval ranks,
-                     const char* event) {
-  if (ranks.size() > 0) {
-    call.ks().notify(kNotifyZset, event, k.key, call.db());
-    remove_ranks(call, k, found.entry, ranks);
-    call.ks().dirty += ranks.size();
-  }
+void remove_interval(const Call& call, KeyWriter& key, RankInterval ranks, const char* event) {
+  remove_ranks(key, ranks, event);
   call.reply().integer(static_cast<int64_t>(ranks.size()));
 }
 
 void zremrangebyrank_command(Call& call) {
   int64_t start, end;
   if (!parse_integer(call, 2, &start) || !parse_integer(call, 3, &end)) return;
-  const KeyRef k = call.key(1);
-  const WritableZset found = write_zset(call, k);
-  if (found.wrong) return;
-  if (!found) return call.reply().integer(0);
-  remove_interval(call, k, found, rank_interval(start, end, zset_size(found.collection())),
-                  "zremrangebyrank");
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kZset)) return;
+  if (!key.exists()) return call.reply().integer(0);
+  remove_interval(call, key, rank_interval(start, end, zset_size(key.view())), "zremrangebyrank");
 }
 
 // By score or by bytes.
@@ -182,17 +160,16 @@ template <class Range>
 void remove_range(Call& call, bool (*parse)(const Call&, int, int, Range*), const char* event) {
   Range range;
   if (!parse(call, 2, 3, &range)) return;
-  const KeyRef k = call.key(1);
-  const WritableZset found = write_zset(call, k);
-  if (found.wrong) return;
-  if (!found) return call.reply().integer(0);
-  const RankInterval ranks = zset_interval(found.collection(), range);
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kZset)) return;
+  if (!key.exists()) return call.reply().integer(0);
+  const RankInterval ranks = zset_interval(key.view(), range);
   if (std::is_same_v<Range, LexRange> && call.propagating() && ranks.size() > 0 &&
-      !scores_are_equal(found.collection())) {
+      !scores_are_equal(key.view())) {
     call.propagation().rewrite(
-        {"ZREMRANGEBYRANK", k.key, std::to_string(ranks.first), std::to_string(ranks.end - 1)});
+        {"ZREMRANGEBYRANK", key.name(), std::to_string(ranks.first), std::to_string(ranks.end - 1)});
   }
-  remove_interval(call, k, found, ranks, event);
+  remove_interval(call, key, ranks, event);
 }
 
 void zremrangebyscore_command(Call& call) {

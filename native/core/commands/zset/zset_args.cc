@@ -126,49 +126,24 @@ void propagate_zset(const Call& call, int key_arg, CollectionView c) {
 }
 
 void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty) {
-  Keyspace& ks = call.ks();
-  Database& db = call.db();
-  const KeyRef k = call.key(key_arg);
+  KeyWriter key = write_key(call, key_arg);
   if (zset_size(c) == 0) {
     zset_destroy(c);
-    if (ks.lookup_write(db, k, Keyspace::kNoTouch) == nullptr) return;
-    ks.remove(db, k, ks.lazyfree_server_del);
-    ks.modified(db, k.key);
-    ks.notify(kNotifyGeneric, "del", k.key, db);
-    ks.dirty++;
+    key.del(call.ks().lazyfree_server_del);
     return;
   }
-  ks.set(db, k, Entry::make_collection(k.key, Type::kZset, c));
-  ks.modified(db, k.key);
-  ks.notify(kNotifyZset, event, k.key, db);
-  ks.dirty += dirty;
+  key.set(Entry::make_collection(key.name(), Type::kZset, c));
+  key.changed(kNotifyZset, event, dirty);
 }
 
-namespace {
-
-void remove_key(const Call& call, const KeyRef& k) {
-  Keyspace& ks = call.ks();
-  ks.remove(call.db(), k, ks.lazyfree_server_del);
-  ks.notify(kNotifyGeneric, "del", k.key, call.db());
-}
-
-}  // namespace
-
-void finish_removal(const Call& call, const KeyRef& k, Entry* e, const Collection& c) {
-  e->set_collection(c);
-  if (zset_size(c) == 0) remove_key(call, k);
-  call.ks().modified(call.db(), k.key);
-}
-
-void remove_ranks(const Call& call, const KeyRef& k, Entry* e, RankInterval ranks) {
-  Collection c = e->collection();
-  if (ranks.size() == zset_size(c)) {
-    remove_key(call, k);
+void remove_ranks(KeyWriter& key, RankInterval ranks, const char* event) {
+  if (ranks.size() == 0) return;
+  if (ranks.size() == zset_size(key.view())) {
+    key.remove_all_elements();
   } else {
-    zset_erase(&c, ranks);
-    e->set_collection(c);
+    zset_erase(&key.edit(), ranks);
   }
-  call.ks().modified(call.db(), k.key);
+  key.changed(kNotifyZset, event, ranks.size());
 }
 
 }  // namespace kvasir

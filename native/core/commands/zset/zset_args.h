@@ -20,13 +20,9 @@ bool parse_lex_range(const Call& call, int min, int max, LexRange* out);
 // Ranks as clients give them, negative from the end, made an interval; empty if nothing is there.
 RankInterval rank_interval(int64_t start, int64_t end, size_t size);
 
-using FoundZset = FoundValue<const Entry>;
+using FoundZset = FoundValue;
 inline FoundZset read_zset(const Call& call, int key_arg) {
   return expect_type(call, call.ks().lookup_read(call.db(), call.key(key_arg)), Type::kZset);
-}
-using WritableZset = FoundValue<Entry>;
-inline WritableZset write_zset(const Call& call, const KeyRef& k) {
-  return expect_type(call, call.ks().lookup_write(call.db(), k), Type::kZset);
 }
 
 // Puts a sorted set under a key instead of what is there, or deletes the key if it is empty. Takes it.
@@ -36,12 +32,8 @@ void store_zset(const Call& call, int key_arg, Collection c, const char* event, 
 void propagate_zset(const Call& call, int key_arg, CollectionView c);
 // Whether ranges by bytes are well defined. With unequal scores they depend on the layout in memory.
 bool scores_are_equal(CollectionView c);
-// After members were removed: deletes the key if none is left, else keeps the collection. The type's event
-// has been sent.
-void finish_removal(const Call& call, const KeyRef& k, Entry* e, const Collection& c);
-// Takes out the members of these ranks, of which there are some, and does what finish_removal() does. If
-// nothing would be left the key goes as it is, so that its members may be freed in the background.
-void remove_ranks(const Call& call, const KeyRef& k, Entry* e, RankInterval ranks);
+// Removes the members of these ranks, if any, and declares the change.
+void remove_ranks(KeyWriter& key, RankInterval ranks, const char* event);
 
 // Without scores an array of members. With them a flat array in RESP2, pairs in RESP3.
 class MemberReply {
@@ -71,6 +63,7 @@ struct ScoredArgument {
   Slice member;
   uint64_t hash = 0;  // of the member; 0: not known
 };
-void add_members(const Call& call, const ZaddOptions& options, std::span<const ScoredArgument> members);
+// Replies, and returns whether the sorted set changed.
+bool add_members(const Call& call, const ZaddOptions& options, std::span<const ScoredArgument> members);
 
 }  // namespace kvasir

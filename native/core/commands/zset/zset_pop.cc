@@ -36,13 +36,11 @@ void reply_head(const Call& call, const PopForm& form, Slice key, size_t members
 }
 
 // Pops up to `count` members, which is not 0, and replies. Returns how many.
-size_t pop_members(const Call& call, const KeyRef& k, Entry* e, const PopForm& form, uint64_t count) {
-  Keyspace& ks = call.ks();
-  const CollectionView c = e->collection();
+size_t pop_members(const Call& call, KeyWriter& key, const PopForm& form, uint64_t count) {
+  const CollectionView c = key.view();
   const size_t size = zset_size(c);
   const size_t n = std::min<uint64_t>(count, size);
-  ks.notify(kNotifyZset, form.end == End::kMin ? "zpopmin" : "zpopmax", k.key, call.db());
-  reply_head(call, form, k.key, n);
+  reply_head(call, form, key.name(), n);
   char tmp[kInt64Chars + 1];
   ZsetCursor at(c, form.end == End::kMin ? 0 : size - 1);
   for (size_t i = 0; i < n; i++) {
@@ -51,8 +49,8 @@ size_t pop_members(const Call& call, const KeyRef& k, Entry* e, const PopForm& f
     call.reply().real(at.score());
     form.end == End::kMin ? at.next() : at.prev();
   }
-  remove_ranks(call, k, e, form.end == End::kMin ? RankInterval{0, n} : RankInterval{size - n, size});
-  ks.dirty += n;
+  const bool min = form.end == End::kMin;
+  remove_ranks(key, min ? RankInterval{0, n} : RankInterval{size - n, size}, min ? "zpopmin" : "zpopmax");
   return n;
 }
 
@@ -71,12 +69,10 @@ void zpop_generic(const Call& call, End end) {
   int64_t count = 1;
   if (counted && !parse_integer_from(call, 2, 0, &count, "ERR value is out of range, must be positive"))
     return;
-  const KeyRef k = call.key(1);
-  const WritableZset found = write_zset(call, k);
-  if (found.wrong) return;
-  if (!found || count == 0) return call.reply().array(0);
-  pop_members(call, k, found.entry, {end, false, counted && call.reply().resp > 2},
-              static_cast<uint64_t>(count));
+  KeyWriter key = write_key(call, 1);
+  if (!check_type(call, key, Type::kZset)) return;
+  if (!key.exists() || count == 0) return call.reply().array(0);
+  pop_members(call, key, {end, false, counted && call.reply().resp > 2}, static_cast<uint64_t>(count));
 }
 
 void zpopmin_command(Call& call) { zpop_generic(call, End::kMin); }
@@ -88,12 +84,11 @@ enum class Popped : uint8_t { kYes, kNothing, kError };
 Popped pop_first(const Call& call, int first, int end, const PopForm& form, uint64_t count,
                  bool propagate_count) {
   for (int i = first; i < end; i++) {
-    const KeyRef k = call.key(i);
-    const WritableZset found = write_zset(call, k);
-    if (found.wrong) return Popped::kError;
-    if (!found) continue;
-    const size_t n = pop_members(call, k, found.entry, form, count);
-    propagate(call, form.end, k.key, propagate_count ? n : 0);
+    KeyWriter key = write_key(call, i);
+    if (!check_type(call, key, Type::kZset)) return Popped::kError;
+    if (!key.exists()) continue;
+    const size_t n = pop_members(call, key, form, count);
+    propagate(call, form.end, key.name(), propagate_count ? n : 0);
     return Popped::kYes;
   }
   return Popped::kNothing;

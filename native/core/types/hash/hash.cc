@@ -280,8 +280,8 @@ void prefetch_field(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kHashOps = {duplicate,   destroy,     free_effort,    bytes,
-                                mix,         walk_effort, open_walk,      walked,
-                                hash_defrag, table_stats, prefetch_field, mix_at};
+const CollectionOps kHashOps = {hash_size,   duplicate,      destroy,   free_effort, bytes,
+                                mix,         walk_effort,    open_walk, walked,      hash_defrag,
+                                table_stats, prefetch_field, mix_at};
 
 }  // namespace kvasir

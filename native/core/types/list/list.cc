@@ -54,8 +54,8 @@ void try_listpack(Collection& c, const ListNodeLimit& limit) {
 
 }  // namespace
 
-const CollectionOps kListOps = {duplicate,   destroy,   free_effort, bytes,      mix,
-                                walk_effort, open_walk, walked,      list_defrag};
+const CollectionOps kListOps = {list_size, duplicate,   destroy,   free_effort, bytes,
+                                mix,       walk_effort, open_walk, walked,      list_defrag};
 
 Collection list_make(size_t room) {
   return {Encoding::kListpack, Listpack::make(Listpack::kEmpty + room).data()};

@@ -333,8 +333,7 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kSetOps = {duplicate,  destroy,     free_effort,    bytes,
-                               mix,        walk_effort, open_walk,      walked,
-                               set_defrag, table_stats, prefetch_member};
+const CollectionOps kSetOps = {set_size,    duplicate, destroy, free_effort, bytes,       mix,
+                               walk_effort, open_walk, walked,  set_defrag,  table_stats, prefetch_member};
 
 }  // namespace kvasir

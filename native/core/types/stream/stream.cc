@@ -414,7 +414,7 @@ void mix(CollectionView c, Sha1::Digest* digest) {
 
 }  // namespace
 
-const CollectionOps kStreamOps = {duplicate,   destroy,   free_effort, bytes,        mix,
-                                  walk_effort, open_walk, walked,      stream_defrag};
+const CollectionOps kStreamOps = {nullptr, duplicate,   destroy,   free_effort, bytes,
+                                  mix,     walk_effort, open_walk, walked,      stream_defrag};
 
 }  // namespace kvasir

@@ -481,8 +481,7 @@ void prefetch_member(CollectionView c, uint64_t hash, unsigned step) {
 
 }  // namespace
 
-const CollectionOps kZsetOps = {duplicate,   destroy,     free_effort,    bytes,
-                                mix,         walk_effort, open_walk,      walked,
-                                zset_defrag, table_stats, prefetch_member};
+const CollectionOps kZsetOps = {zset_size,   duplicate, destroy, free_effort, bytes,       mix,
+                                walk_effort, open_walk, walked,  zset_defrag, table_stats, prefetch_member};
 
 }  // namespace kvasir

@@ -1,0 +1,110 @@
+#include "keyspace/key_writer.h"
+
+#include <utility>
+
+#include "keyspace/value.h"
+
+namespace kvasir {
+
+void KeyWriter::find(Lookup lookup) {
+  if (lookup == Lookup::kRead) {
+    entry_ = const_cast<Entry*>(ks_.lookup_read(db_, key_));
+  } else {
+    slot_ = db_.find_slot(key_);
+    if (!slot_) return;
+    Entry* const e = slot_.get();
+    if (lookup == Lookup::kWrite && ks_.expired(*e)) return ks_.expire_for_write(db_, key_);
+    if (lookup == Lookup::kDelete && ks_.expire_if_due(db_, key_, *e) == Expiry::kDeleted) return;
+    entry_ = e;
+    version_ = ks_.table_version_;
+  }
+  if (entry_ == nullptr) return;
+  ks_.changing(db_, key_, entry_);
+  if (lookup == Lookup::kWrite && !ks_.no_touch) ks_.touch(entry_);
+}
+
+EntrySlot KeyWriter::slot() const {
+  DCHECK(exists());
+  return version_ == ks_.table_version_ ? slot_ : db_.find_slot(key_);
+}
+
+void KeyWriter::add_or_replace(Entry* e) {
+  store_collection();
+  // A read-only replica hides an expired key, which is still in the table.
+  const EntrySlot old = exists() ? slot() : db_.find_or_prepare(key_, &room_);
+  if (old) {
+    if (!exists()) ks_.table_version_++;
+    ks_.replace(db_, key_, old, e);
+  } else {
+    ks_.add(db_, key_, room_, e);
+  }
+  entry_ = e;
+}
+
+void KeyWriter::set_expire(int64_t expire_ms) {
+  expect_declaration();
+  store_collection();
+  entry_ = ks_.set_expire(db_, key_, slot(), expire_ms);
+}
+
+Entry* KeyWriter::take() {
+  expect_declaration();
+  store_collection();
+  Entry* const e = ks_.take(db_, key_, slot());
+  entry_ = nullptr;
+  return e;
+}
+
+void KeyWriter::store_collection() {
+  if ((pending_ & kStore) == 0) return;
+  pending_ &= ~kStore;
+  entry_->set_collection(collection_);
+  if (Keyspace::may_be_filed(*entry_)) ks_.refile(db_, key_.slot, entry_);
+}
+
+void KeyWriter::queue_event(uint32_t event_class, const char* event) {
+  if ((pending_ & kEvents) == 0) event_count_ = 0;
+  pending_ |= kEvents;
+  CHECK(event_count_ < kMaxEvents);
+  events_[event_count_++] = {event_class, event};
+}
+
+void KeyWriter::finish_pending() {
+  bool emptied = false;
+  if ((pending_ & kStore) != 0) {
+    const CollectionOps& ops = *value_ops(entry_->type());
+    emptied = (pending_ & kEmptied) != 0 || (ops.size != nullptr && ops.size(collection_) == 0);
+    store_collection();
+    if (emptied) {
+      ks_.free_entry(ks_.take(db_, key_, slot()), ks_.lazyfree_server_del);
+      entry_ = nullptr;
+    }
+  }
+  const uint8_t pending = std::exchange(pending_, 0);
+  if ((pending & kInform) != 0) ks_.modified(db_, key_.key, (pending & kByServer) == 0);
+  if ((pending & kWake) != 0 && exists()) ks_.ready(db_, key_.key, entry_->type());
+  if ((pending & kEvents) != 0) {
+    for (size_t i = 0; i < event_count_; i++)
+      ks_.notify(events_[i].event_class, events_[i].name, key_.key, db_);
+  }
+  if (emptied) ks_.notify(kNotifyGeneric, "del", key_.key, db_);
+}
+
+void KeyWriter::register_open() {
+  for (const KeyWriter* other : ks_.open_writers_) CHECK(&other->db_ != &db_ || other->name() != name());
+  ks_.open_writers_.push_back(this);
+  undeclared_ = declared_change_ = false;
+}
+
+size_t KeyWriter::collection_size() const {
+  const auto size = value_ops(entry_->type())->size;
+  return size == nullptr || (pending_ & kEmptied) != 0 ? 0 : size(collection_);
+}
+
+void KeyWriter::verify_declaration() const {
+  if (undeclared_) fatal("ASSERTION FAILED: a key was edited without a declaration of the change");
+  if ((pending_ & kStore) != 0 && !declared_change_ && collection_size() != size_before_)
+    fatal("ASSERTION FAILED: a collection that was declared unchanged has a different size");
+}
+
+}  // namespace kvasir

@@ -1,0 +1,203 @@
+// KeyWriter is the only way to change a key, and the only source of a mutable value.
+//
+//   KeyWriter key(ks, db, k);                                   // looks up; snapshots get the old value
+//   const size_t removed = set_remove_all(&key.edit(), members);
+//   key.changed(kNotifySet, "srem", removed);                   // declares and counts the change
+//
+// The destructor stores the collection, deletes the key if the collection is empty, informs the observers
+// and sends the keyspace events.
+//
+// Every edit must be followed by a declaration, even if it changed nothing. A checked build aborts otherwise.
+// Several writers may be open at once, each on a different key.
+#pragma once
+
+#include <cstdint>
+
+#include "base/check.h"
+#include "keyspace/keyspace.h"
+
+namespace kvasir {
+
+// How a KeyWriter finds its key.
+enum class Lookup : uint8_t {
+  kWrite,   // deletes an expired key first, and updates the access time
+  kUpsert,  // kWrite that also reserves a place in the table, for commands that usually create a missing key
+  kRead,    // like Keyspace::lookup_read(), with hit and miss statistics: XACK, HGETEX
+  kDelete,  // deletes an expired key where expiry is allowed, and finds it otherwise
+  kRaw,     // no expiry, statistics or access time
+};
+
+class KeyWriter {
+ public:
+  // The bytes of k.key must outlive the writer, so they must not belong to the entry.
+  [[gnu::always_inline]] KeyWriter(Keyspace& ks, Database& db, const KeyRef& k,
+                                   Lookup lookup = Lookup::kWrite)
+      : ks_(ks), db_(db), key_(k) {
+    if constexpr (kCheckedBuild) register_open();
+    if (lookup == Lookup::kUpsert) {
+      slot_ = ks.find_or_prepare(db, k, &room_);
+      version_ = ks.table_version_;
+      if (slot_) entry_ = slot_.get();
+    } else {
+      find(lookup);
+    }
+  }
+  [[gnu::always_inline]] ~KeyWriter() {
+    finish();
+    if constexpr (kCheckedBuild) std::erase(ks_.open_writers_, this);
+  }
+  KeyWriter(const KeyWriter&) = delete;
+  KeyWriter& operator=(const KeyWriter&) = delete;
+
+  // --- reading ---
+  [[nodiscard]] bool exists() const { return entry_ != nullptr; }
+  // nullptr if the key does not exist. Use view() for a collection, which may have moved since edit().
+  [[nodiscard]] const Entry* entry() const { return entry_; }
+  [[nodiscard]] CollectionView view() const {
+    return (pending_ & kStore) != 0 ? CollectionView(collection_) : entry()->collection();
+  }
+  [[nodiscard]] int64_t expire_ms() const { return exists() ? entry_->expire_ms() : kNoExpiry; }
+  [[nodiscard]] Slice name() const { return key_.key; }
+  [[nodiscard]] const Database& db() const { return db_; }
+
+  // --- editing ---
+  // The collection of an existing key. It may be moved or converted through this reference.
+  Collection& edit() {
+    DCHECK(exists() && entry_->type() != Type::kString);
+    if ((pending_ & kStore) == 0) {
+      collection_ = entry_->collection();
+      pending_ |= kStore;
+      if constexpr (kCheckedBuild) size_before_ = collection_size();
+    }
+    expect_declaration();
+    return collection_;
+  }
+  // Adds the missing key with a collection that may still be empty, and edits it.
+  Collection& create(Type type, const Collection& c) {
+    DCHECK(!exists());
+    set(Entry::make_collection(key_.key, type, c));
+    return edit();
+  }
+  // The entry of an existing string, to change its value in place.
+  Entry* edit_string() {
+    DCHECK(exists() && entry_->type() == Type::kString);
+    expect_declaration();
+    return entry_;
+  }
+  // Takes e and adds it, or replaces the current entry with it. The key gets the expiry time of e.
+  void set(Entry* e) {
+    expect_declaration();
+    if (entry_ == nullptr && version_ == ks_.table_version_) {
+      ks_.add(db_, key_, room_, e);
+      entry_ = e;
+    } else {
+      add_or_replace(e);
+    }
+  }
+  // kNoExpiry makes the key persistent. May move the entry.
+  void set_expire(int64_t expire_ms);
+  // Deletes the existing key. `lazy`: a large value is freed in the background.
+  void remove(bool lazy) { ks_.free_entry(take(), lazy); }
+  // Deletes the existing key and gives its entry to the caller.
+  Entry* take();
+  // Has the effect of removing all elements, but lets them be freed in the background.
+  void remove_all_elements() {
+    edit();
+    pending_ |= kEmptied;
+  }
+  // Deletes the key if it exists, and declares that as one change with the event "del".
+  bool del(bool lazy) {
+    if (!exists()) return false;
+    remove(lazy);
+    changed(kNotifyGeneric, "del");
+    return true;
+  }
+
+  // --- declaring: `count` is added to rdb_changes_since_last_save; 0 declares that nothing changed ---
+  void changed(uint32_t event_class, const char* event, uint64_t count = 1) {
+    changed_without_event(count);
+    if (count > 0) add_event(event_class, event);
+  }
+  void changed_without_event(uint64_t count = 1) {
+    changed_metadata(count);
+    if (count > 0) inform_observers();
+  }
+  // A change that is saved and propagated, but that WATCH and tracking ignore: consumer groups.
+  void changed_metadata(uint64_t count = 1) {
+    declare(count > 0);
+    if (count > 0) ks_.count_changes(count);
+  }
+  // A change that another key of the command counts (RENAME), or that is not a command's (eviction).
+  void changed_uncounted() {
+    declare(true);
+    inform_observers();
+  }
+  // At most the encoding changed.
+  void unchanged() { declare(false); }
+
+  // Queues a further keyspace event. Events are sent in order, before the "del" of an emptied collection.
+  void add_event(uint32_t event_class, const char* event) {
+    if ((event_class & ks_.interest_notify) != 0) [[unlikely]]
+      queue_event(event_class, event);
+  }
+  // Lets the clients that block on this existing key try again. A new key does that by itself.
+  void wake_blocked() { pending_ |= kWake; }
+  // The server makes this change, not the running command's client, so NOLOOP does not hide it.
+  void attribute_to_server() { pending_ |= kByServer; }
+
+  // Does the destructor's work now. Commands with two keys use it to order their events.
+  [[gnu::always_inline]] void finish() {
+    if constexpr (kCheckedBuild) verify_declaration();
+    if (pending_ != 0) finish_pending();
+  }
+
+ private:
+  enum Pending : uint8_t { kStore = 1, kEmptied = 2, kInform = 4, kWake = 8, kEvents = 16, kByServer = 32 };
+  struct QueuedEvent {
+    uint32_t event_class;
+    const char* name;
+  };
+  static constexpr size_t kMaxEvents = 5;
+
+  void find(Lookup lookup);
+  void add_or_replace(Entry* e);
+  [[nodiscard]] EntrySlot slot() const;
+  void store_collection();
+  void queue_event(uint32_t event_class, const char* event);
+  void finish_pending();
+  void inform_observers() {
+    if (ks_.interest_modified != 0) pending_ |= kInform;
+  }
+
+  // Checked builds only.
+  void expect_declaration() {
+    if constexpr (kCheckedBuild) undeclared_ = true;
+  }
+  void declare(bool change) {
+    if constexpr (kCheckedBuild) {
+      undeclared_ = false;
+      declared_change_ |= change;
+    }
+  }
+  void register_open();
+  void verify_declaration() const;
+  [[nodiscard]] size_t collection_size() const;
+
+  Keyspace& ks_;
+  Database& db_;
+  const KeyRef key_;
+  Entry* entry_ = nullptr;
+  // While this equals the keyspace's table version, slot_ (key exists) or room_ (key is missing) is valid.
+  uint64_t version_ = 0;
+  uint8_t pending_ = 0;
+  EntrySlot slot_;
+  EntryRoom room_;
+  // The rest is initialized on first use, to keep SET cheap.
+  Collection collection_;  // with kStore
+  uint8_t event_count_;    // with kEvents
+  QueuedEvent events_[kMaxEvents];
+  bool undeclared_, declared_change_;
+  size_t size_before_;
+};
+
+}  // namespace kvasir

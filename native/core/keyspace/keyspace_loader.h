@@ -1,0 +1,37 @@
+// Fills or replaces a data set from a file or a full sync. Unlike KeyWriter it sends no keyspace events and
+// counts no changes, so command handlers must not use it (test/unit/native-layers.test.ts checks that).
+#pragma once
+
+#include <span>
+
+#include "keyspace/keyspace.h"
+
+namespace kvasir {
+
+class KeyspaceLoader {
+ public:
+  explicit KeyspaceLoader(Keyspace& ks) : ks_(ks) {}
+
+  // Takes e. False: the key exists, and e is still the caller's.
+  bool insert(Database& db, const KeyRef& k, Entry* e) { return ks_.load(db, k, e); }
+  void remove(Database& db, const KeyRef& k) { ks_.remove(db, k, false); }
+  // Empties all databases.
+  void clear(bool async) { ks_.empty_databases(-1, async); }
+  // Exchanges all databases with those of a keyspace that has as many, of the same kind.
+  void exchange(Keyspace& other) { ks_.exchange(other); }
+  // Counts one change, so that the loaded data set is saved.
+  void mark_unsaved() { ks_.count_changes(1); }
+
+  // Propagate the deletion of a key or of fields that had expired in the file and were skipped.
+  void propagate_expired(Database& db, Slice key) {
+    ks_.signals_->propagate_delete(db, key, ks_.lazyfree_expire);
+  }
+  void propagate_expired_fields(Database& db, Slice key, std::span<const Slice> fields) {
+    ks_.signals_->propagate_field_delete(db, key, fields, false, ks_.lazyfree_expire);
+  }
+
+ private:
+  Keyspace& ks_;
+};
+
+}  // namespace kvasir
