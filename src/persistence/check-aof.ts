@@ -2,7 +2,7 @@
  * `kvasir check-aof`: whether an append-only file, or the files of a manifest, are whole, and cutting off what is not.
  * Output, line by line, is that of valkey-check-aof, since scripts read it.
  */
-import { closeSync, fstatSync, ftruncateSync, openSync, readFileSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readFileSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
@@ -301,6 +301,7 @@ export class AofCheck {
     }
     try {
       ftruncateSync(fd, at);
+      fsyncSync(fd);
       return false;
     } catch {
       return this.#stop(`Failed to truncate AOF ${file} to timestamp ${truncateTo}\n`);
@@ -325,6 +326,7 @@ export class AofCheck {
     if (!/^y/i.test(ask())) this.#stop('Aborting...\n');
     try {
       ftruncateSync(fd, whole);
+      fsyncSync(fd);
       return 'truncated';
     } catch {
       return this.#stop(`Failed to truncate AOF ${name}\n`);

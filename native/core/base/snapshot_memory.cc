@@ -13,6 +13,7 @@
 #include "base/alloc.h"
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/sync_range.h"
 
 namespace kvasir {
 
@@ -62,7 +63,7 @@ class SpillFile {
   // Fails with ENOSPC unless the file system keeps `reserve` bytes free.
   bool append(Slice data, size_t reserve) {
     struct statvfs disk {};
-    if (fstatvfs(fd_, &disk) != 0) return false;
+    if (!intact() || fstatvfs(fd_, &disk) != 0) return false;
     if (disk.f_bavail * disk.f_frsize < reserve + data.size) {
       errno = ENOSPC;
       return false;
@@ -72,12 +73,24 @@ class SpillFile {
     return true;
   }
   bool read(uint64_t offset, size_t size, char* out) const {
-    return transfer_all(::pread, fd_, out, size, offset);
+    return transfer_all(::pread, fd_, out, size, offset) && intact();
   }
 
  private:
+  // After a failed write-back, a read can succeed and return bytes that were never written. Linux reports the
+  // failure once, to a wait for any range of the file; the range used here has no pages to wait for.
+  bool intact() const {
+    constexpr uint64_t kPastTheEnd = uint64_t{1} << 62;
+    const std::lock_guard lock(mutex_);
+    if (error_ == 0 && !sync_range(fd_, kPastTheEnd, 1, SYNC_FILE_RANGE_WAIT_BEFORE)) error_ = errno;
+    if (error_ != 0) errno = error_;
+    return error_ == 0;
+  }
+
   const int fd_;
   SnapshotCharge size_;
+  mutable std::mutex mutex_;
+  mutable int error_ = 0;  // of a write-back
 };
 
 bool SpillExtent::read(size_t offset, size_t size, char* out) const {
@@ -109,6 +122,7 @@ SpillExtent SnapshotMemory::spill(Slice data) {
   const size_t reserve = mem_used() + 3 * (bytes(Account::kSpilled) + data.size);
   if (file != nullptr && file->append(data, reserve)) return {file, file->size() - data.size, data.size};
   spill_error_ = errno;
+  file_.reset();
   spill_from_us_ = mono_us() + kSpillRetryUs;
   return {};
 }

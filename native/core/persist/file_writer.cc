@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/sync_range.h"
 #include "base/thread_cpus.h"
 
 namespace kvasir {
@@ -153,28 +154,28 @@ bool FileWriter::write_chunk(Chunk& chunk) { return coder_.code(chunk) || fail("
 bool FileWriter::write_bytes(Slice bytes) {
   while (!bytes.empty()) {
     const ssize_t n = ::write(fd_, bytes.data, std::min<size_t>(bytes.size, kSyncEvery));
-    if (n < 0) {
-      if (errno == EINTR) continue;
-      return false;
-    }
+    if (n < 0 && errno == EINTR) continue;
+    if (n == 0) errno = ENOSPC;
+    if (n <= 0) return false;
     bytes = {bytes.data + n, bytes.size - static_cast<size_t>(n)};
     written_.fetch_add(static_cast<uint64_t>(n), std::memory_order_relaxed);
-    if (options_.sync_as_it_goes && !options_.to_pipe && written() - synced_ >= kSyncEvery) bring_to_disk();
+    if (options_.sync_as_it_goes && !options_.to_pipe && written() - synced_ >= kSyncEvery && !write_back()) {
+      return fail("sync_file_range");
+    }
   }
   return true;
 }
 
-// Starts writing what is new and waits for what was started before. That a file system cannot do it is no
-// error: the final sync remains.
-void FileWriter::bring_to_disk() {
-  const uint64_t end = written();
-  sync_file_range(fd_, static_cast<off_t>(synced_), static_cast<off_t>(end - synced_), SYNC_FILE_RANGE_WRITE);
-  if (synced_ > 0) {
-    sync_file_range(fd_, 0, static_cast<off_t>(synced_),
-                    SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
-    if (!options_.keep_cache) posix_fadvise(fd_, 0, static_cast<off_t>(synced_), POSIX_FADV_DONTNEED);
-  }
-  synced_ = end;
+// Starts the write-back of the new bytes and waits for that of the earlier ones. Linux reports a write-back
+// error once per open file, so the final fsync would not repeat one that is reported here.
+bool FileWriter::write_back() {
+  const uint64_t begin = std::exchange(synced_, written());
+  if (!sync_range(fd_, begin, synced_ - begin, SYNC_FILE_RANGE_WRITE)) return false;
+  if (begin == 0) return true;
+  const unsigned wait = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+  if (!sync_range(fd_, 0, begin, wait)) return false;
+  if (!options_.keep_cache) posix_fadvise(fd_, 0, static_cast<off_t>(begin), POSIX_FADV_DONTNEED);
+  return true;
 }
 
 void FileWriter::close_file() {

@@ -87,7 +87,7 @@ class FileWriter {
   std::unique_ptr<Chunk> next();
   bool write_chunk(Chunk& chunk);
   bool write_bytes(Slice bytes);
-  void bring_to_disk();
+  bool write_back();
   void close_file();
   void install();
   bool take_place();
