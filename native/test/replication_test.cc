@@ -125,7 +125,7 @@ TEST(the_aof_of_a_replica_has_what_changes_its_data) {
   {
     EngineFixture f;
     const auto primary = primary_of(f);
-    f.engine.aof.open(fd, 0);
+    f.engine.aof.open(fd, 0, 0);
     primary->run({"SELECT", "2"});
     primary->run({"PING"});
     primary->run({"SET", "a", "1"});

@@ -9,11 +9,10 @@ export interface AofWriterState {
   pendingSyncs: number;
   /** Writes that waited in vain for a sync to end. */
   delayedSyncs: number;
-  /** errno of what failed last; 0: nothing did. */
+  /** errno of the failed write or fsync that is still unresolved, or 0. */
   error: number;
-  /** The end of the propagation stream, and what of it is on disk. */
-  offset: number;
-  synced: number;
+  /** An fsync has failed, and only a new base resolves that. */
+  needsRewrite: boolean;
   /** The running command is part of a transaction or a script. */
   nested: boolean;
 }
@@ -32,16 +31,32 @@ export interface AofLoadStep {
   error: string;
 }
 
+/** @cpp AofLock::Result */
+export type AofLockOutcome = 'acquired' | 'unsupported' | 'held' | 'busy' | 'failed';
+
+export interface AofLockResult {
+  outcome: AofLockOutcome;
+  /** The text of errno, with `failed`. */
+  error: string;
+}
+
 export interface AofBinding {
-  /** Takes over a descriptor that is open for appending. False: the current file ends in a torn command. */
-  open(fd: Int): boolean;
+  /** See native/core/persist/aof_lock.h. */
+  lock(directory: string, appendfilename: string): AofLockResult;
+  unlock(): void;
+  /** Takes over the descriptor of the next increment, which is open for appending and holds `size` synced bytes. */
+  open(fd: Int, size: Uint64): void;
+  /** A synced manifest names the current increment, after synced files that hold all earlier writes. */
+  markLoadable(): void;
   /** Writes all pending bytes. False: it failed, and the fsync policy forbids continuing. */
   flush(): boolean;
-  /** flush(), then fsync. */
+  /** flush(), then a background fsync. */
+  startSync(): void;
+  /** flush(), then fsync. False: some writes are not on disk. */
   sync(): boolean;
+  /** sync(), then closes. */
   stop(): void;
   discard(): void;
-  clearErrors(): void;
   /** Deletes all keys without propagating. */
   clearKeyspace(): void;
   /** Whether a snapshot is being written, for no-appendfsync-on-rewrite. */

@@ -1,14 +1,26 @@
 /**
- * The directory of the append-only file: reading and replacing the manifest, opening increments, deleting what is
- * history. Every function either succeeds or logs what failed, in Valkey's words, and says so.
+ * File operations in the AOF directory. A function that fails logs why, or returns the reason.
  *
- * Paths are latin1 bytes. Those that are logged are as the configuration has them; `root` makes them absolute.
+ * Paths are latin1 bytes. Logged paths are relative to `dir`; `root` makes them absolute.
  */
-import { constants, mkdirSync, readFileSync, renameSync, type Stats, statSync, truncateSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fdatasyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  type Stats,
+  statSync,
+  truncateSync,
+} from 'node:fs';
 import { toPath } from '../base/bytes.js';
 import { errorCode, strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import { ServerError } from '../base/server-error.js';
+import { syncDirectory } from '../base/sync-directory.js';
 import { type ReplaceStep, replaceTextFile } from '../base/text-file.js';
 import { joinPath } from '../config/directory.js';
 import { openForCore } from '../native/descriptors.js';
@@ -35,7 +47,6 @@ export class AofInaccessible extends AofFatal {}
 export class AofFiles {
   readonly #place: AofPlace;
   readonly #log: Log;
-  #manifestSynced = true;
 
   constructor(place: AofPlace, log: Log) {
     this.#place = place;
@@ -68,22 +79,56 @@ export class AofFiles {
     return this.#stat(this.#place.appenddirname)?.isDirectory() ?? false;
   }
 
-  /** If false, a power loss may bring the previous manifest back, so its files must stay. */
-  get manifestSynced(): boolean {
-    return this.#manifestSynced;
-  }
-
+  /** Creates the directory if it is missing, and syncs its entry in `dir`. */
   makeDirectory(): boolean {
     const { appenddirname } = this.#place;
+    const path = this.absolute(appenddirname);
+    let created = false;
     try {
-      const path = this.absolute(appenddirname);
-      if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) mkdirSync(path, { mode: 0o755 });
+      if (statSync(path, { throwIfNoEntry: false })?.isDirectory()) return true;
+      mkdirSync(path, { mode: 0o755 });
+      created = true;
+      syncDirectory(toPath(this.#place.root()));
       return true;
     } catch (error) {
+      // Another server may have created it meanwhile.
+      if (errorCode(error) === 'EEXIST' && this.directoryExists) return true;
       const reason = errorCode(error) === 'EEXIST' ? 'Not a directory' : strerror(error);
       this.#log.warning(`Can't open or create append-only dir ${appenddirname}: ${reason}`);
+      // A second fsync would prove nothing, so the next attempt must create it again.
+      if (created) this.#attempt(`Can't remove the AOF directory ${appenddirname}`, () => rmdirSync(path));
       return false;
     }
+  }
+
+  syncDirectory(): boolean {
+    const { appenddirname } = this.#place;
+    return this.#attempt(`Fail to fsync AOF directory ${appenddirname}`, () =>
+      syncDirectory(this.absolute(appenddirname)),
+    );
+  }
+
+  /** Syncs the entry of the directory in `dir`. */
+  syncParent(): boolean {
+    return this.#attempt(`Fail to fsync the directory ${this.#place.root()}`, () => {
+      try {
+        syncDirectory(toPath(this.#place.root()));
+      } catch (error) {
+        // An operator may give the server the AOF directory but no right to read its parent.
+        if (errorCode(error) !== 'EACCES') throw error;
+      }
+    });
+  }
+
+  sync(name: string): boolean {
+    return this.#attempt(`Fail to fsync the AOF file ${name}`, () => {
+      const fd = openSync(this.absolute(this.inside(name)), 'r');
+      try {
+        fdatasyncSync(fd);
+      } finally {
+        closeSync(fd);
+      }
+    });
   }
 
   /** @throws AofFatal when there is a manifest that cannot be read. */
@@ -116,8 +161,8 @@ export class AofFiles {
     }
   }
 
-  /** Replaces the manifest atomically. Returns whether the new one is in place: its files must then be kept. */
-  writeManifest(manifest: Manifest): boolean {
+  /** Replaces the manifest atomically. `unsynced`: the new one is in place, but a power loss may undo that. */
+  writeManifest(manifest: Manifest): 'synced' | 'unsynced' | 'failed' {
     const name = `${this.#place.appendfilename}.manifest`;
     const temporary = `temp-${name}`;
     const pathOf = (file: string): string => joinPath(this.#place.root(), this.inside(file));
@@ -134,10 +179,9 @@ export class AofFiles {
         syncDirectory: `Fail to fsync AOF directory ${this.inside(name)}`,
       };
       this.#log.warning(`${messages[failure.step]}: ${failure.reason}`);
-      if (failure.step !== 'syncDirectory') return false;
+      return failure.step === 'syncDirectory' ? 'unsynced' : 'failed';
     }
-    this.#manifestSynced = failure === null;
-    return true;
+    return 'synced';
   }
 
   /** A descriptor for appending; null: logged. fresh: whatever the file holds is thrown away. */
@@ -201,8 +245,18 @@ export class AofFiles {
   remove(path: string): void {
     try {
       removeFile(this.absolute(path));
-    } catch {
-      // It was not there.
+    } catch (error) {
+      if (errorCode(error) !== 'ENOENT') this.#log.warning(`Can't remove ${path}: ${strerror(error)}`);
+    }
+  }
+
+  #attempt(failure: string, operation: () => void): boolean {
+    try {
+      operation();
+      return true;
+    } catch (error) {
+      this.#log.warning(`${failure}: ${strerror(error)}`);
+      return false;
     }
   }
 

@@ -4,6 +4,7 @@
  * are served what may be served meanwhile.
  */
 import { readSync } from 'node:fs';
+import { strerror } from '../base/errno.js';
 import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
 import type { AofLoadStep } from '../native/aof.js';
@@ -17,7 +18,7 @@ export type AofLoaded = 'ok' | 'truncated' | 'empty' | 'missing' | 'failed';
 /** How the RDB part of a file went: where it ends, or null. */
 export type RdbPart = number | null;
 
-export interface AofLoadSurroundings {
+export interface AofLoadDependencies {
   readonly files: AofFiles;
   readonly log: Log;
   readonly native: NativeServer;
@@ -42,8 +43,8 @@ export interface AofLoadResult {
   readonly baseSize: number;
 }
 
-export async function loadAof(manifest: Manifest, around: AofLoadSurroundings): Promise<AofLoadResult> {
-  const steps = loadAll(manifest, around, false);
+export async function loadAof(manifest: Manifest, deps: AofLoadDependencies): Promise<AofLoadResult> {
+  const steps = loadAll(manifest, deps, false);
   let arg: RdbPart | undefined;
   for (;;) {
     const { done, value } = steps.next(arg);
@@ -53,44 +54,43 @@ export async function loadAof(manifest: Manifest, around: AofLoadSurroundings): 
 }
 
 /** The same without a turn of the loop. */
-export function loadAofNow(manifest: Manifest, around: AofLoadSurroundings): AofLoadResult {
-  const steps = loadAll(manifest, around, true);
+export function loadAofNow(manifest: Manifest, deps: AofLoadDependencies): AofLoadResult {
+  const steps = loadAll(manifest, deps, true);
   for (;;) {
     const { done, value } = steps.next();
     if (done) return value;
   }
 }
 
-function* loadAll(manifest: Manifest, around: AofLoadSurroundings, now: boolean): Steps<AofLoadResult> {
-  const { files, log, native } = around;
+function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): Steps<AofLoadResult> {
+  const { files, log, native } = deps;
   const list = manifest.files;
   const nothing = (outcome: AofLoaded): AofLoadResult => ({ outcome, size: 0, baseSize: 0 });
   if (list.length === 0) return nothing('missing');
-  let size = 0;
+  const sizes: number[] = [];
   for (const file of list) {
     const bytes = files.size(file.name);
     if (bytes === null) return nothing('failed');
-    size += bytes;
+    sizes.push(bytes);
   }
+  const size = sizes.reduce((sum, bytes) => sum + bytes);
   if (size === 0) return nothing('empty');
-  const baseSize = manifest.base === null ? 0 : (files.size(manifest.base.name) ?? 0);
+  const baseSize = manifest.base === null ? 0 : sizes[0]!;
+  const lastWithContents = sizes.findLastIndex((bytes) => bytes > 0);
   native.aof.setLoading(true, size);
   let outcome: AofLoaded = 'ok';
   try {
     for (const [i, file] of list.entries()) {
-      const last = i === list.length - 1;
+      // A rewrite lists its increment before the previous one is complete on disk, and leaves it empty until then.
+      const last = i >= lastWithContents;
       const began = performance.now();
-      outcome = yield* loadFile(file, around, now);
-      if (outcome === 'ok' || (outcome === 'truncated' && last)) {
+      outcome = yield* loadFile(file, deps, now, last);
+      if (outcome === 'ok' || outcome === 'truncated') {
         const kind = file.type === 'b' ? 'base' : 'incr';
         log.notice(`DB loaded from ${kind} file ${file.name}: ${seconds(began)} seconds`);
       }
       // Other files have contents.
       if (outcome === 'empty') outcome = 'ok';
-      if (outcome === 'truncated' && !last) {
-        log.warning('Fatal error: the truncated file is not the last file');
-        outcome = 'failed';
-      }
       if (outcome === 'missing') outcome = 'failed';
       if (outcome === 'failed') break;
     }
@@ -100,21 +100,28 @@ function* loadAll(manifest: Manifest, around: AofLoadSurroundings, now: boolean)
   return { outcome, size, baseSize };
 }
 
-function* loadFile(file: AofFile, around: AofLoadSurroundings, now: boolean): Steps<AofLoaded> {
-  const { files, log, native } = around;
+function* loadFile(file: AofFile, deps: AofLoadDependencies, now: boolean, last: boolean): Steps<AofLoaded> {
+  const { files, log, native } = deps;
   const probe = files.openForReading(file.name);
   if (typeof probe === 'string') return probe;
   const head = Buffer.alloc(6);
-  const read = readSync(probe, head, 0, 6, 0);
-  // Not kept over the RDB part: this generator is never resumed if the server is closed meanwhile.
-  closeUnused(probe);
+  let read: number;
+  try {
+    read = readSync(probe, head, 0, 6, 0);
+  } catch (error) {
+    log.warning(`Unrecoverable error reading the append only file ${file.name}: ${strerror(error)}`);
+    return 'failed';
+  } finally {
+    // Not kept over the RDB part: this generator is never resumed if the server is closed meanwhile.
+    closeUnused(probe);
+  }
   if (read === 0) return 'empty';
   let offset = 0;
   const magic = head.toString('latin1', 0, read);
   if (magic === 'VALKEY' || magic === 'REDIS0') {
-    const old = file.name === around.appendfilename;
+    const old = file.name === deps.appendfilename;
     log.notice(old ? 'Reading RDB preamble from AOF file...' : 'Reading RDB base file on AOF loading...');
-    const part = around.loadRdb(files.absolute(files.inside(file.name)), now);
+    const part = deps.loadRdb(files.absolute(files.inside(file.name)), now);
     const end = part instanceof Promise ? yield part : part;
     if (end === null || end === undefined) {
       log.warning(
@@ -136,13 +143,19 @@ function* loadFile(file: AofFile, around: AofLoadSurroundings, now: boolean): St
     if (step.status !== 'more') break;
     yield;
   }
-  return judge(file.name, step, around);
+  // Truncating it would let the next start load the later files across the gap.
+  if (step.status === 'torn' && !last && deps.loadTruncated()) {
+    log.warning(`!!! Warning: short read while loading the AOF file ${file.name}!!!`);
+    log.warning('Fatal error: the truncated file is not the last file');
+    return 'failed';
+  }
+  return interpretEnd(file.name, step, deps);
 }
 
-function judge(
+function interpretEnd(
   name: string,
   step: AofLoadStep,
-  { files, log, loadTruncated }: AofLoadSurroundings,
+  { files, log, loadTruncated }: AofLoadDependencies,
 ): AofLoaded {
   switch (step.status) {
     case 'more':

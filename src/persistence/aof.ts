@@ -1,22 +1,25 @@
 /**
- * The append-only file of a server: which files there are, what is written where, and when it is rewritten.
+ * The append-only file of a server: loading it, switching it on and off, rewriting it, and its part in a shutdown.
  *
- * The core writes the increment (native/core/persist/aof_writer.h) and runs the commands of files that are loaded; the
- * schedule of rewrites is rewrite-schedule.ts; the manifest is aof-manifest.ts. Here they are put together: every step
- * is on disk before the next one relies on it, so that a crash between any two leaves a manifest whose files hold all
- * that was acknowledged.
+ * rewrite-schedule.ts decides when to rewrite, aof-store.ts changes the files, and native/core/persist/aof_writer.h writes
+ * the increments.
  */
 
 import type { Log } from '../base/log.js';
+import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
 import type { Config } from '../config/config.js';
 import type { ShutdownFlags } from '../config/shutdown-flags.js';
 import type { NativeServer } from '../native/addon.js';
-import type { AofWriterState } from '../native/aof.js';
-import { closeUnused } from '../native/descriptors.js';
-import { AofFatal, AofFiles, AofInaccessible } from './aof-files.js';
-import { type AofLoadResult, loadAof, loadAofNow, type RdbPart } from './aof-load.js';
-import { Manifest } from './aof-manifest.js';
+import { AofFatal, AofInaccessible } from './aof-files.js';
+import {
+  type AofLoadDependencies,
+  type AofLoadResult,
+  loadAof,
+  loadAofNow,
+  type RdbPart,
+} from './aof-load.js';
+import { AofStore, type BaseFormat } from './aof-store.js';
 import { error, monotonicSeconds, type ReplyEffect, replyOf, status } from './effects.js';
 import {
   INITIAL,
@@ -28,30 +31,30 @@ import {
 import type { SlotsInFiles } from './slots-in-files.js';
 import { type SnapshotJob, unknownOutcome } from './snapshot-jobs.js';
 
-/** A second apart. */
+/** Attempts to restart the AOF after a full sync, one second apart. */
 const RESTART_TRIES = 10;
 
-export type BaseFormat = 'rdb' | 'aof';
-
-export interface AofSurroundings {
+export interface AofDependencies {
   readonly config: Config;
   readonly log: Log;
   readonly native: NativeServer;
-  /** Somebody saves the data set, so that a rewrite has to wait. */
+  /** A snapshot is being saved, so a rewrite has to wait. */
   readonly saving: () => boolean;
+  /** The data are half loaded, or a script is half done. */
+  readonly midChange: () => boolean;
   /** Starts writing a snapshot to a file. Null: it failed to start. Failures are logged. */
   readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
-  /** The same while everything else waits. */
+  /** The same, blocking the event loop. */
   readonly rewriteNow: (path: string, format: BaseFormat) => boolean;
   readonly loadRdb: (path: Buffer, now: boolean) => RdbPart | Promise<RdbPart>;
-  /** The data are gone, and so must be what else files bring. */
+  /** The keys were deleted for a reload. Deletes the rest of what the files restore. */
   readonly emptied: () => void;
   readonly slots: SlotsInFiles;
-  /** There is nothing left but to end: never returns in a server of its own. */
+  /** Ends the server. */
   readonly fatal: () => void;
 }
 
-/** Figures of INFO persistence. */
+/** The AOF's fields of INFO persistence. */
 export interface AofFigures {
   readonly enabled: boolean;
   readonly rewriting: boolean;
@@ -71,42 +74,32 @@ export interface AofFigures {
 }
 
 export class AppendOnlyFile {
-  readonly #around: AofSurroundings;
-  readonly #files: AofFiles;
-  readonly #appendfilename: string;
-  #manifest = Manifest.empty;
+  readonly #deps: AofDependencies;
+  readonly #store: AofStore;
   #state: RewriteState = INITIAL;
   #running: SnapshotJob | null = null;
   #format: BaseFormat = 'rdb';
   #rewriteBegan = 0;
   #lastRewriteSeconds = -1;
   #rewrites = 0;
-  /** Bytes of all files but the one that is being written, and of all of them after the last rewrite. */
-  #closedSize = 0;
-  #baseSize = 0;
+  /** A full sync is replacing the data. The AOF stays off until restartAfterSync(), whatever `appendonly` says. */
+  #suspended = false;
   #closed = false;
 
-  constructor(around: AofSurroundings) {
-    const { config, log } = around;
-    this.#around = around;
-    this.#appendfilename = config.str('appendfilename');
-    this.#files = new AofFiles(
-      {
-        root: () => config.directory.path,
-        appenddirname: config.str('appenddirname'),
-        appendfilename: this.#appendfilename,
-      },
-      log,
-    );
-    config.onApply('appendonly', () => this.#switched());
+  constructor(deps: AofDependencies) {
+    const { config, log, native } = deps;
+    this.#deps = deps;
+    this.#store = new AofStore(config, log, native);
+    config.onApply('appendonly', () => this.#applyAppendonly());
     config.onApply('aof-disable-auto-gc', () => {
-      this.#deleteHistory();
+      if (this.#store.manifest.history.length > 0 && this.#claim()) this.#store.deleteHistory();
+      this.#releaseIfUnused();
       return undefined;
     });
   }
 
   get figures(): AofFigures {
-    const writer = this.#writer();
+    const writer = this.#deps.native.aof.state();
     return {
       enabled: this.#state.mode !== 'off',
       rewriting: this.#state.rewriting,
@@ -117,8 +110,8 @@ export class AppendOnlyFile {
       rewrites: this.#rewrites,
       failures: this.#state.failures,
       writeOk: writer.error === 0,
-      currentSize: this.#closedSize + writer.size,
-      baseSize: this.#baseSize,
+      currentSize: this.#store.size,
+      baseSize: this.#store.baseSize,
       bufferLength: writer.waiting,
       pendingSyncs: writer.pendingSyncs,
       delayedSyncs: writer.delayedSyncs,
@@ -139,58 +132,78 @@ export class AppendOnlyFile {
     return this.#state.mode === 'waiting' && this.#state.lastOk;
   }
 
-  // ------------------------------------------------------------------ start
+  // ------------------------------------------------------------------ loading
 
   /**
-   * What a server does with `appendonly yes` before it serves: reads the files and opens the last one for writing.
-   * @throws AofFatal, after logging why.
+   * With `appendonly yes`, locks and loads the files and opens the last one for writing.
+   * @throws ServerError, after logging why.
    */
   async start(): Promise<void> {
-    const { config, log } = this.#around;
+    const { config, log, rewriteNow } = this.#deps;
+    const store = this.#store;
+    const enabled = config.bool('appendonly');
+    const claim = enabled ? store.claim() : null;
+    if (claim === 'busy')
+      throw new ServerError('ERR_KVASIR_LOAD', 'The append-only file is in use by another server.');
+    if (claim === 'failed') throw new AofFatal();
     try {
-      this.#manifest = this.#files.readManifest();
+      store.readManifest();
     } catch (error) {
-      if (config.bool('appendonly') || !(error instanceof AofInaccessible)) throw error;
+      if (enabled || !(error instanceof AofInaccessible)) throw error;
     }
-    if (!config.bool('appendonly')) return;
+    if (!enabled) return;
     const began = performance.now();
-    const loaded = await this.#load();
+    store.upgrade();
+    const loaded = await loadAof(store.manifest, this.#loadDependencies(true));
+    // The lock has been released, so another server may have the files by now.
+    if (this.#closed) return;
     if (loaded.outcome === 'failed') throw new AofFatal();
+    store.baseSize = loaded.baseSize;
     if (loaded.outcome !== 'missing') {
       const seconds = ((performance.now() - began) / 1000).toFixed(3);
       log.notice(`DB loaded from append only file: ${seconds} seconds`);
     }
-    this.#openAtStart();
+    const format = this.#baseFormat();
+    store.openAtStart(format, (path) => rewriteNow(path, format));
     this.#state = { ...this.#state, mode: 'on' };
-    this.#deleteHistory();
+    store.deleteHistory();
   }
 
-  /** DEBUG LOADAOF. False: what is loaded now is not all. */
+  /** DEBUG LOADAOF. Returns false if it failed. */
   async reload(): Promise<boolean> {
-    this.#around.slots.loadBegins();
-    // Only behind the handler is in the stream what that has brought about.
+    this.#deps.slots.loadBegins();
+    // What that call propagates reaches the log only after the handler has returned.
     await Promise.resolve();
-    const manifest = this.#manifestOfNow();
-    return manifest !== null && this.#reloaded(await loadAof(manifest, this.#loadSurroundings()));
+    const deps = this.#prepareReload();
+    return this.#reloaded(deps && (await loadAof(this.#store.manifest, deps)));
   }
 
-  /** The same without a turn of the loop. */
+  /** The same, blocking the event loop. */
   reloadNow(): boolean {
-    this.#around.slots.loadBegins();
-    const manifest = this.#manifestOfNow();
-    return manifest !== null && this.#reloaded(loadAofNow(manifest, this.#loadSurroundings()));
+    this.#deps.slots.loadBegins();
+    const deps = this.#prepareReload();
+    return this.#reloaded(deps && loadAofNow(this.#store.manifest, deps));
   }
 
-  /** What is on disk, when all of it is. Null: it cannot be read. */
-  #manifestOfNow(): Manifest | null {
-    const { fatal, native } = this.#around;
-    if (this.#state.mode !== 'off') native.aof.flush();
+  /** Empties the server and reads the manifest. Null: the reload cannot go on. */
+  #prepareReload(): AofLoadDependencies | null {
+    const { emptied, fatal, log, native } = this.#deps;
+    const store = this.#store;
+    if (this.#state.mode !== 'off' && (!native.aof.flush() || native.aof.state().error !== 0)) {
+      log.warning('The AOF is not reloaded, because it lacks writes after a disk error.');
+      return null;
+    }
     native.aof.clearKeyspace();
-    this.#around.emptied();
+    emptied();
     try {
-      this.#manifest = this.#files.readManifest();
-      this.#deleteHistory();
-      return this.#upgraded();
+      // Another server's AOF can be read, but not changed.
+      const owned = (store.files.directoryExists || store.files.singleFileExists) && this.#claim();
+      store.readManifest();
+      if (owned) {
+        store.deleteHistory();
+        store.upgrade();
+      }
+      return this.#loadDependencies(owned);
     } catch (error) {
       if (!(error instanceof AofFatal)) throw error;
       fatal();
@@ -198,152 +211,89 @@ export class AppendOnlyFile {
     }
   }
 
-  #reloaded(loaded: AofLoadResult): boolean {
-    if (loaded.outcome !== 'ok' && loaded.outcome !== 'empty') return false;
-    this.#around.slots.loadEnded();
+  #reloaded(loaded: AofLoadResult | null): boolean {
+    this.#releaseIfUnused();
+    if (loaded?.outcome !== 'ok' && loaded?.outcome !== 'empty') return false;
+    this.#deps.slots.loadEnded();
     // What was loaded is on disk.
-    this.#around.native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
-    this.#around.log.notice('Append Only File loaded by DEBUG LOADAOF');
+    this.#deps.native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
+    this.#deps.log.notice('Append Only File loaded by DEBUG LOADAOF');
     return true;
   }
 
-  async #load(): Promise<AofLoadResult> {
-    const loaded = await loadAof(this.#upgraded(), this.#loadSurroundings());
-    if (loaded.size > 0) this.#baseSize = loaded.baseSize;
-    return loaded;
-  }
-
-  #loadSurroundings() {
-    const { config, log, native, loadRdb } = this.#around;
+  #loadDependencies(mayTruncate: boolean): AofLoadDependencies {
+    const { config, log, native, loadRdb } = this.#deps;
     return {
-      files: this.#files,
+      files: this.#store.files,
       log,
       native,
       loadRdb,
-      appendfilename: this.#appendfilename,
-      loadTruncated: () => config.bool('aof-load-truncated'),
+      appendfilename: config.str('appendfilename'),
+      loadTruncated: () => mayTruncate && config.bool('aof-load-truncated'),
     };
   }
 
-  /** A lone file of a version before manifests moves into the directory and is the base from then on. */
-  #upgraded(): Manifest {
-    const files = this.#files;
-    const name = this.#appendfilename;
-    if (!files.singleFileExists) return this.#manifest;
-    const { base, increments, isEmpty } = this.#manifest;
-    const interrupted = base !== null && increments.length === 0 && base.name === name && !files.exists(name);
-    if (files.directoryExists && !isEmpty && !interrupted) return this.#manifest;
-    const manifest = Manifest.upgraded(name);
-    if (!files.makeDirectory() || !files.writeManifest(manifest)) throw new AofFatal();
-    const { log, config } = this.#around;
-    const directory = config.str('appenddirname');
-    const error = files.rename(name, files.inside(name));
-    if (error !== null) {
-      log.warning(`Error trying to move the old AOF file ${name} into dir ${directory}: ${error}`);
-      throw new AofFatal();
+  // ------------------------------------------------------------------ switching on and off
+
+  /** Makes the mode follow `appendonly`. Returns the error for CONFIG SET, if any. */
+  #applyAppendonly(): string | undefined {
+    const wanted = this.#deps.config.bool('appendonly') && !this.#suspended;
+    if (wanted && this.#state.mode === 'off' && !this.#enable()) {
+      this.#deps.log.warning(
+        "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. Check the above logs " +
+          'for more info about the error.',
+      );
+      return 'Unable to turn on AOF. Check server logs.';
     }
-    log.notice(
-      `Successfully migrated an old-style AOF file (${name}) into the AOF directory (${directory}).`,
-    );
-    this.#manifest = manifest;
-    return manifest;
+    if (!wanted && this.#state.mode !== 'off') this.#step({ type: 'disable' });
+    this.#releaseIfUnused();
+    return undefined;
   }
 
-  #openAtStart(): void {
-    const { log, native, rewriteNow } = this.#around;
-    const files = this.#files;
-    if (!files.makeDirectory()) throw new AofFatal();
-    let manifest = this.#manifest;
-    if (manifest.isEmpty) {
-      const format = this.#baseFormat();
-      manifest = manifest.withBase(this.#appendfilename, format);
-      const { name } = manifest.base!;
-      const temporary = `temp-rewriteaof-${this.#around.config.directory.tempTag}.aof`;
-      if (!rewriteNow(temporary, format)) throw new AofFatal();
-      const error = files.rename(temporary, files.inside(name));
-      if (error !== null) {
-        log.warning(`Error moving temp append only file on the final destination: ${error}`);
-        files.remove(temporary);
-        throw new AofFatal();
-      }
-      log.notice(`Creating AOF base file ${name} on server start`);
-    }
-    const continued = manifest.increments.length > 0;
-    if (!continued) manifest = manifest.withIncrement(this.#appendfilename);
-    const { name } = manifest.increments.at(-1)!;
-    const fd = files.openIncrement(name, false);
-    if (fd === null) throw new AofFatal();
-    if (manifest !== this.#manifest && !files.writeManifest(manifest)) throw new AofFatal();
-    this.#manifest = manifest;
-    native.aof.open(fd);
-    this.#closedSize = this.#sizeOf(manifest.files.slice(0, -1));
-    log.notice(`${continued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`);
-  }
-
-  // ------------------------------------------------------------------ rewriting
-
-  /** BGREWRITEAOF. */
-  request(): ReplyEffect {
-    const reply = replyOf(this.#step({ type: 'request', ...this.#obstacles() }));
-    if (reply !== undefined) return reply;
-    return this.#state.rewriting
-      ? status('Background append only file rewriting started')
-      : error(
-          "Can't execute an AOF background rewriting. Please check the server logs for more information.",
-        );
-  }
-
-  /** Periodic work. */
-  tick(): void {
-    const { config } = this.#around;
-    const { mode, scheduled, rewriting } = this.#state;
-    if (rewriting || (mode === 'off' && !scheduled)) return;
-    this.#step({
-      type: 'tick',
-      saving: this.#around.saving(),
-      now: monotonicSeconds(),
-      size: this.#closedSize + this.#writer().size,
-      baseSize: this.#baseSize,
-      percentage: config.int('auto-aof-rewrite-percentage'),
-      minSize: config.int('auto-aof-rewrite-min-size'),
-    });
-  }
-
-  /** CONFIG SET appendonly. */
-  #switched(): string | undefined {
-    const wanted = this.#around.config.bool('appendonly');
-    if (wanted === (this.#state.mode !== 'off')) return undefined;
-    if (!wanted) {
-      this.#step({ type: 'disable' });
-      return undefined;
-    }
+  #enable(): boolean {
+    if (!this.#claim()) return false;
     this.#step({ type: 'enable', ...this.#obstacles() });
-    if (this.#state.rewriting || this.#state.scheduled) return undefined;
+    if (this.#state.rewriting || this.#state.scheduled) return true;
     this.#state = { ...this.#state, mode: 'off' };
-    this.#around.log.warning(
-      "The server needs to enable the AOF but can't trigger a background AOF rewrite operation. Check the above logs " +
-        'for more info about the error.',
-    );
-    return 'Unable to turn on AOF. Check server logs.';
+    return false;
   }
 
-  #obstacles() {
-    return { saving: this.#around.saving(), inTransaction: this.#around.native.aof.state().nested };
+  /** Locks the AOF in the present `dir`. */
+  #claim(): boolean {
+    const claim = this.#store.claim();
+    if (claim !== 'new') return claim === 'held';
+    this.#store.refreshManifest();
+    if (this.#state.mode === 'on') {
+      this.#deps.log.notice('The AOF directory has changed. A rewrite creates the AOF there.');
+      this.#step({ type: 'directory-changed' });
+    }
+    return true;
   }
 
-  // ------------------------------------------------------------------ replication
+  #releaseIfUnused(): void {
+    const { mode, rewriting } = this.#state;
+    if (mode === 'off' && !rewriting && !this.#deps.config.bool('appendonly')) this.#store.release();
+  }
 
-  /** Other data are about to take the place of those that the files hold. */
+  /** A full sync is about to replace the data. */
   stopForSync(): void {
-    if (this.#state.mode !== 'off') this.#step({ type: 'disable' });
+    this.#suspended = true;
+    this.#step({ type: 'disable' });
+    this.#releaseIfUnused();
   }
 
-  /** They have; reuse: `dbfilename` has them too, and nothing has changed since. */
+  /** The full sync has ended. reuse: `dbfilename` holds exactly the present data. */
   async restartAfterSync(reuse: boolean): Promise<void> {
-    const { config, log, fatal } = this.#around;
+    const { config, log, fatal } = this.#deps;
+    this.#suspended = false;
     const stopped = () => !this.#closed && config.bool('appendonly') && this.#state.mode === 'off';
-    if (stopped() && reuse && config.bool('aof-use-rdb-preamble') && this.#beginBehindRdb()) return;
-    for (let tries = 0; stopped() && this.#switched() !== undefined; tries++) {
+    // A rewrite that BGREWRITEAOF started meanwhile may have the old data. Enabling cancels it.
+    const adoptable = reuse && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting;
+    if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb()) {
+      this.#state = { ...this.#state, mode: 'on', lastOk: true, failures: 0 };
+      this.#store.deleteHistory();
+    }
+    for (let tries = 0; stopped() && this.#applyAppendonly() !== undefined; tries++) {
       if (tries === RESTART_TRIES) {
         log.warning(
           "FATAL: this replica instance finished the synchronization with its primary, but the AOF can't be turned on. " +
@@ -359,35 +309,40 @@ export class AppendOnlyFile {
     }
   }
 
-  /** `dbfilename` becomes the base, and an increment begins behind it. */
-  #beginBehindRdb(): boolean {
-    const { config, log, native } = this.#around;
-    const files = this.#files;
-    if (!files.makeDirectory()) return false;
-    const rdb = config.str('dbfilename');
-    const manifest = this.#manifest
-      .withBase(this.#appendfilename, 'rdb')
-      .withRewritten(false)
-      .withIncrement(this.#appendfilename);
-    const { name } = manifest.base!;
-    const error = files.rename(rdb, files.inside(name));
-    if (error !== null) {
-      log.warning(`Error trying to rename the RDB file ${rdb} into ${files.inside(name)}: ${error}`);
-      return false;
-    }
-    const fd = files.openIncrement(manifest.increments.at(-1)!.name, true);
-    if (fd === null || !files.writeManifest(manifest) || !native.aof.open(fd)) {
-      if (fd !== null) closeUnused(fd);
-      files.rename(files.inside(name), rdb);
-      return false;
-    }
-    this.#manifest = manifest;
-    this.#closedSize = this.#baseSize = files.size(name) ?? 0;
-    this.#state = { ...this.#state, mode: 'on', lastOk: true, failures: 0 };
-    native.aof.clearErrors();
-    this.#deleteHistory();
-    log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
-    return true;
+  // ------------------------------------------------------------------ rewriting
+
+  /** BGREWRITEAOF. */
+  request(): ReplyEffect {
+    const reply = replyOf(this.#step({ type: 'request', ...this.#obstacles() }));
+    this.#releaseIfUnused();
+    if (reply !== undefined) return reply;
+    return this.#state.rewriting
+      ? status('Background append only file rewriting started')
+      : error(
+          "Can't execute an AOF background rewriting. Please check the server logs for more information.",
+        );
+  }
+
+  /** Starts a rewrite that is due. */
+  tick(): void {
+    const { config, native, saving, midChange } = this.#deps;
+    const { mode, scheduled, rewriting } = this.#state;
+    if (rewriting || (mode === 'off' && !scheduled) || midChange()) return;
+    this.#step({
+      type: 'tick',
+      saving: saving(),
+      damaged: native.aof.state().needsRewrite,
+      now: monotonicSeconds(),
+      size: this.#store.size,
+      baseSize: this.#store.baseSize,
+      percentage: config.int('auto-aof-rewrite-percentage'),
+      minSize: config.int('auto-aof-rewrite-min-size'),
+    });
+    this.#releaseIfUnused();
+  }
+
+  #obstacles() {
+    return { saving: this.#deps.saving(), inTransaction: this.#deps.native.aof.state().nested };
   }
 
   #step(event: RewriteEvent): readonly RewriteEffect[] {
@@ -398,64 +353,68 @@ export class AppendOnlyFile {
   }
 
   #apply(effect: RewriteEffect): void {
-    const { native, log } = this.#around;
     switch (effect.type) {
       case 'start':
-        this.#step({ type: this.#begin() ? 'started' : 'not-started' });
+        this.#step({ type: this.#startRewrite() ? 'started' : 'not-started' });
         break;
       case 'cancel':
-        log.notice('Cancelling the running AOF rewrite');
-        this.#cancelRewrite();
-        this.#noteEnd();
+        this.#deps.log.notice('Cancelling the running AOF rewrite');
+        this.#running?.cancel('command');
         break;
       case 'stop-writing':
-        native.aof.stop();
-        this.#closedSize = 0;
+        this.#store.stopWriting();
         break;
-      case 'drop-increment': {
-        const name = this.#files.temporaryIncrement;
-        native.aof.discard();
-        log.notice(`Removing the temp incr aof file ${name} in the background`);
-        this.#files.remove(this.#files.inside(name));
-        break;
-      }
-      case 'forget-errors':
-        native.aof.clearErrors();
+      case 'drop-increment':
+        this.#store.dropTemporaryIncrement();
         break;
       case 'log':
-        log.write(effect.level, effect.text);
+        this.#deps.log.write(effect.level, effect.text);
         break;
       case 'reply':
         break;
     }
   }
 
-  /** The increment that begins with the rewrite, then the rewrite itself: both see the same moment. */
-  #begin(): boolean {
-    const { native, log } = this.#around;
-    if (!this.#files.makeDirectory()) return false;
-    if (this.#state.mode !== 'off' && !this.#openIncrement()) return false;
+  /** Starts the increment that will follow the new base. The snapshot must begin before the next write. */
+  #prepareRewrite(): boolean {
+    if (!this.#claim()) return false;
+    const { mode } = this.#state;
+    if (mode !== 'off' && !this.#store.startIncrement(mode)) return false;
     this.#rewrites++;
     this.#rewriteBegan = monotonicSeconds();
     this.#format = this.#baseFormat();
-    native.aof.setSaving(true);
-    const running = this.#around.rewrite(this.#temporaryBase, this.#format);
-    if (running === null) {
-      native.aof.setSaving(false);
+    return true;
+  }
+
+  #startRewrite(): boolean {
+    const { native, log, rewrite } = this.#deps;
+    if (!this.#prepareRewrite()) return false;
+    const job = rewrite(this.#temporaryBase, this.#format);
+    if (job === null) {
       log.warning("Can't rewrite append only file in background");
+      if (this.#state.mode === 'waiting') this.#store.dropTemporaryIncrement();
       return false;
     }
     log.notice('Background append only file rewriting started');
-    this.#running = running;
-    running.onEnd((outcome) => {
+    native.aof.setSaving(true);
+    this.#running = job;
+    job.onEnd((outcome) => {
       this.#running = null;
+      native.aof.setSaving(false);
       switch (outcome.kind) {
         case 'done':
-          return this.#ended(true);
+          log.notice('Background AOF rewrite terminated with success');
+          if (this.#finishRewrite(true)) log.notice('Background AOF rewrite finished successfully');
+          return;
         case 'failed':
-          return this.#ended(false);
+          log.warning('Background AOF rewrite terminated with error');
+          this.#finishRewrite(false);
+          return;
         case 'cancelled':
-          return void this.#files.remove(this.#temporaryBase);
+          this.#cleanUpRewrite();
+          // The schedule knows of the cancellations that it has asked for.
+          if (this.#state.rewriting) this.#step({ type: 'cancelled' });
+          return;
         default:
           return unknownOutcome(outcome);
       }
@@ -463,160 +422,68 @@ export class AppendOnlyFile {
     return true;
   }
 
-  #openIncrement(): boolean {
-    const { native, log } = this.#around;
-    const files = this.#files;
-    const waiting = this.#state.mode === 'waiting';
-    const manifest = waiting ? this.#manifest : this.#manifest.withIncrement(this.#appendfilename);
-    const name = waiting ? files.temporaryIncrement : manifest.increments.at(-1)!.name;
-    if (!native.aof.flush()) return false;
-    const before = this.#writer();
-    const fd = files.openIncrement(name, true);
-    if (fd === null) return false;
-    if ((!waiting && !files.writeManifest(manifest)) || !native.aof.open(fd)) {
-      closeUnused(fd);
-      return false;
-    }
-    this.#closedSize += before.size;
-    this.#manifest = manifest;
-    log.notice(`Creating AOF incr file ${name} on background rewrite`);
-    return true;
+  /** Installs the new base if it was written. Returns whether the rewrite has succeeded. */
+  #finishRewrite(written: boolean): boolean {
+    const ok = written && this.#store.installBase(this.#temporaryBase, this.#format, this.#state.mode);
+    this.#cleanUpRewrite();
+    this.#step({ type: ok ? 'rewritten' : 'failed' });
+    if (ok) this.#store.deleteHistory();
+    this.#releaseIfUnused();
+    return ok;
   }
 
-  #ended(ok: boolean): void {
-    const { log } = this.#around;
-    if (ok) log.notice('Background AOF rewrite terminated with success');
-    else log.warning('Background AOF rewrite terminated with error');
-    const replaced = ok && this.#replaceBase();
-    this.#files.remove(this.#temporaryBase);
-    this.#noteEnd();
-    this.#step({ type: replaced ? 'rewritten' : 'failed' });
-    if (!replaced) return;
-    this.#deleteHistory();
-    log.notice('Background AOF rewrite finished successfully');
-  }
-
-  #noteEnd(): void {
-    this.#around.native.aof.setSaving(false);
+  #cleanUpRewrite(): void {
+    this.#store.files.remove(this.#temporaryBase);
     this.#lastRewriteSeconds = monotonicSeconds() - this.#rewriteBegan;
   }
 
-  /** Puts the new base in the place of the old one and of all increments that it holds. */
-  #replaceBase(): boolean {
-    const { log } = this.#around;
-    const files = this.#files;
-    let manifest = this.#manifest.withBase(this.#appendfilename, this.#format);
-    const base = manifest.base!.name;
-    const basePath = files.inside(base);
-    const temporary = this.#temporaryBase;
-    let error = this.#timed(() => files.rename(temporary, basePath));
-    if (error !== null) {
-      log.warning(
-        `Error trying to rename the temporary AOF base file ${temporary} into ${basePath}: ${error}`,
-      );
-      return false;
-    }
-    log.notice(`Successfully renamed the temporary AOF base file ${temporary} into ${base}`);
-    let incrementPath: string | null = null;
-    if (this.#state.mode === 'waiting') {
-      manifest = manifest.withIncrement(this.#appendfilename);
-      const { name } = manifest.increments.at(-1)!;
-      const from = files.inside(files.temporaryIncrement);
-      const to = files.inside(name);
-      error = this.#timed(() => files.rename(from, to));
-      if (error !== null) {
-        log.warning(`Error trying to rename the temporary AOF incr file ${from} into ${to}: ${error}`);
-        files.remove(basePath);
-        return false;
-      }
-      incrementPath = to;
-      log.notice(`Successfully renamed the temporary AOF incr file ${files.temporaryIncrement} into ${name}`);
-    }
-    manifest = manifest.withRewritten(this.#state.mode !== 'off');
-    if (!files.writeManifest(manifest)) {
-      files.remove(basePath);
-      if (incrementPath !== null) files.remove(incrementPath);
-      return false;
-    }
-    this.#manifest = manifest;
-    if (this.#state.mode !== 'off') {
-      this.#closedSize = files.size(base) ?? 0;
-      this.#baseSize = this.#closedSize + this.#writer().size;
-    }
-    return true;
-  }
-
-  #timed(rename: () => string | null): string | null {
-    const { config, native } = this.#around;
-    const began = performance.now();
-    const error = rename();
-    const ms = performance.now() - began;
-    const threshold = config.int('latency-monitor-threshold');
-    if (error === null && threshold > 0 && ms >= threshold) native.latency.add('aof-rename', Math.floor(ms));
-    return error;
-  }
-
-  #deleteHistory(): void {
-    const { history } = this.#manifest;
-    if (
-      history.length === 0 ||
-      !this.#files.manifestSynced ||
-      this.#around.config.bool('aof-disable-auto-gc')
-    )
-      return;
-    for (const { name } of history) {
-      this.#around.log.notice(`Removing the history file ${name} in the background`);
-      this.#files.remove(this.#files.inside(name));
-    }
-    this.#manifest = this.#manifest.withoutHistory();
-    this.#files.writeManifest(this.#manifest);
-  }
-
-  // ------------------------------------------------------------------ end
-
-  /** A shutdown step: syncs the file. Refuses while the first rewrite runs, because nothing loadable is on disk yet. */
-  finalSync(flags: ShutdownFlags): string | null {
-    const { log, native } = this.#around;
-    if (this.#state.rewriting) {
-      if (this.#state.mode === 'waiting') {
-        if (!flags.has('force')) return 'Writing initial AOF';
-        log.warning('Writing initial AOF. Exit anyway.');
-      }
-      log.warning('Cancelling the running AOF rewrite to shut down');
-      this.#apply({ type: 'cancel' });
-      this.#state = { ...this.#state, rewriting: false };
-    }
-    if (this.#state.mode !== 'off') {
-      log.notice('Calling fsync() on the AOF file.');
-      native.aof.sync();
-    }
-    return null;
-  }
-
-  /** Syncs what was acknowledged, however the server ends. */
-  close(): void {
-    this.#closed = true;
-    this.#cancelRewrite();
-    if (this.#state.mode !== 'off') this.#around.native.aof.sync();
-  }
-
-  #cancelRewrite(): void {
-    this.#running?.cancel(this.#closed ? 'shutdown' : 'command');
-  }
-
   get #temporaryBase(): string {
-    return `temp-rewriteaof-bg-${this.#around.config.directory.tempTag}.aof`;
+    return `temp-rewriteaof-bg-${this.#deps.config.directory.tempTag}.aof`;
   }
 
   #baseFormat(): BaseFormat {
-    return this.#around.config.bool('aof-use-rdb-preamble') ? 'rdb' : 'aof';
+    return this.#deps.config.bool('aof-use-rdb-preamble') ? 'rdb' : 'aof';
   }
 
-  #sizeOf(list: readonly { name: string }[]): number {
-    return list.reduce((sum, { name }) => sum + (this.#files.size(name) ?? 0), 0);
+  // ------------------------------------------------------------------ shutdown
+
+  /** A shutdown step: makes the AOF complete and durable, by a rewrite if necessary. Returns why it is not, or null. */
+  finalSync(flags: ShutdownFlags): string | null {
+    const { log, native } = this.#deps;
+    const firstRewriteRuns = this.#state.mode === 'waiting' && this.#state.rewriting;
+    if (firstRewriteRuns) {
+      if (!flags.has('force')) return 'Writing initial AOF';
+      log.warning('Writing initial AOF. Exit anyway.');
+    }
+    if (this.#running !== null) {
+      log.warning('Cancelling the running AOF rewrite to shut down');
+      this.#running.cancel('shutdown');
+    }
+    const { mode } = this.#state;
+    if (mode === 'off' || firstRewriteRuns) return null;
+    if (mode === 'on') {
+      log.notice('Calling fsync() on the AOF file.');
+      if (native.aof.sync()) return null;
+    }
+    if (!flags.has('nosave')) return this.#rewriteNow() ? null : 'Error trying to write the AOF';
+    log.warning('The AOF is incomplete, and NOSAVE forbids rewriting it. Writes may be lost.');
+    return null;
   }
 
-  #writer(): AofWriterState {
-    return this.#around.native.aof.state();
+  #rewriteNow(): boolean {
+    const { log, midChange, rewriteNow } = this.#deps;
+    if (midChange()) return false;
+    log.warning('The AOF is incomplete. Rewriting it before exiting.');
+    if (!this.#prepareRewrite()) return false;
+    this.#step({ type: 'started' });
+    return this.#finishRewrite(rewriteNow(this.#temporaryBase, this.#format));
+  }
+
+  /** Syncs what was acknowledged and releases the files, however the server ends. */
+  close(): void {
+    this.#closed = true;
+    this.#running?.cancel('shutdown');
+    this.#store.stopWriting();
+    this.#store.release();
   }
 }

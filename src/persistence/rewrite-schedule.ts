@@ -28,6 +28,8 @@ export interface RewriteState {
   /** After three of them, how long to wait before the next try, and until when (0: not known yet); seconds. */
   readonly delayMinutes: number;
   readonly notBefore: number;
+  /** The earliest time for the next rewrite of a damaged AOF. */
+  readonly repairNotBefore: number;
 }
 
 export const INITIAL: RewriteState = {
@@ -38,6 +40,7 @@ export const INITIAL: RewriteState = {
   failures: 0,
   delayMinutes: 0,
   notBefore: 0,
+  repairNotBefore: 0,
 };
 
 /** Who is in the way of a rewrite. */
@@ -51,11 +54,15 @@ export interface Obstacles {
 export type RewriteEvent =
   | ({ readonly type: 'enable' } & Obstacles)
   | { readonly type: 'disable' }
+  /** The directory is no longer the one that holds the files. */
+  | { readonly type: 'directory-changed' }
   /** BGREWRITEAOF */
   | ({ readonly type: 'request' } & Obstacles)
   | {
       readonly type: 'tick';
       readonly saving: boolean;
+      /** An fsync has failed, and writes are refused until a rewrite succeeds. */
+      readonly damaged: boolean;
       /** Monotonic seconds. */
       readonly now: number;
       /** Bytes: of all files, and of them after the last rewrite. */
@@ -80,7 +87,6 @@ export type RewriteEffect =
   | { readonly type: 'stop-writing' }
   /** The temporary increment is of no use: closes and removes it. */
   | { readonly type: 'drop-increment' }
-  | { readonly type: 'forget-errors' }
   | ReplyEffect
   | LogEffect;
 
@@ -91,6 +97,7 @@ export interface Transition {
 
 const FAILURES_BEFORE_DELAY = 3;
 const LONGEST_DELAY_MINUTES = 60;
+const LONGEST_REPAIR_DELAY_SECONDS = 60;
 
 const START: RewriteEffect = { type: 'start' };
 
@@ -100,6 +107,8 @@ export function rewriteStep(state: RewriteState, event: RewriteEvent): Transitio
       return enable(state, event);
     case 'disable':
       return disable(state);
+    case 'directory-changed':
+      return { state: { ...state, mode: 'waiting', scheduled: true }, effects: [{ type: 'stop-writing' }] };
     case 'request':
       return request(state, event);
     case 'tick':
@@ -136,7 +145,6 @@ function enable(state: RewriteState, { saving, inTransaction }: Obstacles): Tran
           'AOF was enabled but there is already another background operation. An AOF background was scheduled to ' +
             'start when possible.',
         ),
-        { type: 'forget-errors' },
       ],
     };
   }
@@ -147,11 +155,10 @@ function enable(state: RewriteState, { saving, inTransaction }: Obstacles): Tran
         notice(
           'AOF was enabled during a transaction. An AOF background was scheduled to start when possible.',
         ),
-        { type: 'forget-errors' },
       ],
     };
   }
-  if (!state.rewriting) return { state: waiting, effects: [START, { type: 'forget-errors' }] };
+  if (!state.rewriting) return { state: waiting, effects: [START] };
   // The one that is running has no increment beside it.
   return {
     state: { ...waiting, rewriting: false },
@@ -162,7 +169,6 @@ function enable(state: RewriteState, { saving, inTransaction }: Obstacles): Tran
       ),
       { type: 'cancel' },
       START,
-      { type: 'forget-errors' },
     ],
   };
 }
@@ -192,6 +198,7 @@ function request(state: RewriteState, { saving, inTransaction }: Obstacles): Tra
 
 function tick(state: RewriteState, event: Extract<RewriteEvent, { type: 'tick' }>): Transition {
   if (state.rewriting || event.saving) return { state, effects: [] };
+  if (event.damaged) return repair(state, event.now);
   const { size, baseSize, percentage, minSize } = event;
   const growth = Math.floor((size * 100) / (baseSize || 1)) - 100;
   const grown = state.mode === 'on' && percentage > 0 && size > minSize && growth >= percentage;
@@ -201,6 +208,16 @@ function tick(state: RewriteState, event: Extract<RewriteEvent, { type: 'tick' }
   const effects: RewriteEffect[] = [];
   if (!state.scheduled) effects.push(notice(`Starting automatic rewriting of AOF on ${growth}% growth`));
   return { state: limited.state, effects: [...effects, START] };
+}
+
+/** The server is waiting to take writes again, so the delay between attempts grows much more slowly than in limit(). */
+function repair(state: RewriteState, now: number): Transition {
+  if (now < state.repairNotBefore) return { state, effects: [] };
+  const delay = Math.min(1 + Math.floor(state.failures / 4), LONGEST_REPAIR_DELAY_SECONDS);
+  return {
+    state: { ...state, repairNotBefore: now + delay },
+    effects: [warning('Rewriting the AOF, because a failed fsync may have lost some of it'), START],
+  };
 }
 
 /** A disk that has failed several times is left alone for a while: each try leaves an increment behind. */

@@ -366,6 +366,7 @@ export class Server implements ServerContext {
       log,
       native,
       saving: () => this.rdb.saving,
+      midChange: () => this.loading || this.programs.execution.running !== null,
       rewrite: (path, format) => this.rdb.rewriteBase(path, format === 'aof'),
       rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
       loadRdb: (path, now) => this.rdb.loadBase(path, now),

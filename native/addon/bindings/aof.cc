@@ -1,4 +1,7 @@
 // Implements src/native/aof.ts.
+#include <cerrno>
+#include <cstring>
+
 #include "base/clock.h"
 #include "generated.h"
 #include "keyspace/keyspace_loader.h"
@@ -11,11 +14,18 @@ uint64_t now_ms() { return mono_us() / 1000; }
 
 }  // namespace
 
-bool AofBinding::open(int fd) {
-  if (engine.aof.torn()) return false;
-  engine.aof.open(fd, now_ms());
-  return true;
+AofLockResult AofBinding::lock(const std::string& directory, const std::string& appendfilename) {
+  const AofLock::Result outcome = kept.aof_lock.acquire(directory, appendfilename);
+  return {.outcome = outcome, .error = outcome == AofLock::Result::kFailed ? strerror(errno) : ""};
 }
+
+void AofBinding::unlock() { kept.aof_lock.release(); }
+
+void AofBinding::open(int fd, uint64_t size) { engine.aof.open(fd, size, now_ms()); }
+
+void AofBinding::mark_loadable() { engine.aof.mark_loadable(); }
+
+void AofBinding::start_sync() { engine.aof.flush_and_start_sync(now_ms()); }
 
 bool AofBinding::flush() { return engine.aof.flush(now_ms(), true); }
 
@@ -24,8 +34,6 @@ bool AofBinding::sync() { return engine.aof.flush_and_sync(now_ms()); }
 void AofBinding::stop() { engine.aof.stop(now_ms()); }
 
 void AofBinding::discard() { engine.aof.discard(); }
-
-void AofBinding::clear_errors() { engine.aof.forget_errors(); }
 
 void AofBinding::clear_keyspace() { KeyspaceLoader(core.keyspace).clear(false); }
 
@@ -44,8 +52,7 @@ AofWriterState AofBinding::state() {
           .pending_syncs = aof.pending_syncs(),
           .delayed_syncs = aof.delayed_syncs(),
           .error = aof.write_error(),
-          .offset = engine.stream.offset(),
-          .synced = aof.synced_offset(),
+          .needs_rewrite = aof.needs_rewrite(),
           .nested = engine.dispatcher.nested()};
 }
 

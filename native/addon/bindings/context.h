@@ -18,6 +18,7 @@
 #include "engine/engine.h"
 #include "engine/rehearsal.h"
 #include "net/reactor.h"
+#include "persist/aof_lock.h"
 #include "persist/rdb_check.h"
 
 // A result must set every field that TypeScript declares, and an enum must have no undeclared value.
@@ -47,6 +48,7 @@ struct BindingState {
   std::unique_ptr<AofLoader> aof_loader;  // while a file is being loaded
   std::unique_ptr<Rehearsal> rehearsal;   // while a debugged script's changes are to be undone
   FileLock cluster_lock;
+  AofLock aof_lock;
   size_t startup_memory = 0;  // used_memory() of the empty server
 };
 

@@ -362,6 +362,32 @@ CompiledUser from_js(const Napi::Value& value) {
 }
 
 template <>
+Napi::Value to_js(Napi::Env env, const AofLock::Result& value) {
+  switch (value) {
+    case AofLock::Result::kAcquired: return latin1(env, "acquired");
+    case AofLock::Result::kUnsupported: return latin1(env, "unsupported");
+    case AofLock::Result::kHeld: return latin1(env, "held");
+    case AofLock::Result::kBusy: return latin1(env, "busy");
+    case AofLock::Result::kFailed: return latin1(env, "failed");
+  }
+  throw Napi::TypeError::New(env, "invalid AofLockOutcome");
+}
+
+template <>
+Napi::Value to_js(Napi::Env env, const AofLockResult& value) {
+  return make_object(env, "("
+    "_outcome,"
+    "_error,"
+  ") => ({"
+    "'outcome': _outcome,"
+    "'error': _error,"
+  "})", {
+    field_to_js(env, value.outcome),
+    field_to_js(env, value.error),
+  });
+}
+
+template <>
 Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
   return make_object(env, "("
     "_size,"
@@ -369,8 +395,7 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
     "_pending_syncs,"
     "_delayed_syncs,"
     "_error,"
-    "_offset,"
-    "_synced,"
+    "_needs_rewrite,"
     "_nested,"
   ") => ({"
     "'size': _size,"
@@ -378,8 +403,7 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
     "'pendingSyncs': _pending_syncs,"
     "'delayedSyncs': _delayed_syncs,"
     "'error': _error,"
-    "'offset': _offset,"
-    "'synced': _synced,"
+    "'needsRewrite': _needs_rewrite,"
     "'nested': _nested,"
   "})", {
     field_to_js(env, value.size),
@@ -387,8 +411,7 @@ Napi::Value to_js(Napi::Env env, const AofWriterState& value) {
     field_to_js(env, value.pending_syncs),
     field_to_js(env, value.delayed_syncs),
     field_to_js(env, value.error),
-    field_to_js(env, value.offset),
-    field_to_js(env, value.synced),
+    field_to_js(env, value.needs_rewrite),
     field_to_js(env, value.nested),
   });
 }
@@ -1293,12 +1316,15 @@ constexpr Method<BindingContext> kAclBinding[] = {
 };
 
 constexpr Method<BindingContext> kAofBinding[] = {
+  {"lock", invoke_method<&AofBinding::lock>},
+  {"unlock", invoke_method<&AofBinding::unlock>},
   {"open", invoke_method<&AofBinding::open>},
+  {"markLoadable", invoke_method<&AofBinding::mark_loadable>},
   {"flush", invoke_method<&AofBinding::flush>},
+  {"startSync", invoke_method<&AofBinding::start_sync>},
   {"sync", invoke_method<&AofBinding::sync>},
   {"stop", invoke_method<&AofBinding::stop>},
   {"discard", invoke_method<&AofBinding::discard>},
-  {"clearErrors", invoke_method<&AofBinding::clear_errors>},
   {"clearKeyspace", invoke_method<&AofBinding::clear_keyspace>},
   {"setSaving", invoke_method<&AofBinding::set_saving>},
   {"setFlushSleepUs", invoke_method<&AofBinding::set_flush_sleep_us>},

@@ -38,14 +38,18 @@ struct AclBinding : BindingContext {
   void remove_user(const std::string& name);
 };
 
+struct AofLockResult {
+  AofLock::Result outcome;
+  std::string error;
+};
+
 struct AofWriterState {
   Number size;
   Number waiting;
   Number pending_syncs;
   Number delayed_syncs;
   Number error;
-  Number offset;
-  Number synced;
+  bool needs_rewrite;
   bool nested;
 };
 
@@ -58,12 +62,15 @@ struct AofLoadStep {
 };
 
 struct AofBinding : BindingContext {
-  bool open(int fd);
+  AofLockResult lock(const std::string& directory, const std::string& appendfilename);
+  void unlock();
+  void open(int fd, uint64_t size);
+  void mark_loadable();
   bool flush();
+  void start_sync();
   bool sync();
   void stop();
   void discard();
-  void clear_errors();
   void clear_keyspace();
   void set_saving(bool value) { assign(engine.aof.saving, value); }
   void set_flush_sleep_us(int64_t value) { assign(engine.aof.flush_sleep_us, value); }

@@ -127,13 +127,14 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
 
 Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   const Origin origin = origin_of(c);
+  const int db_before = c.db;
   std::string error;
   c.reply.first_error = &error;
   const Result result = admit_and_dispatch(c, p, origin);
   c.reply.first_error = nullptr;
   if (origin == Origin::kPrimary) {
     if (!error.empty()) engine_.stats.report_unexpected_error(c, error);
-    if (result.how != Executed::kPostponed) engine_.primary_stream.applied(c, p, result.changed);
+    if (result.how != Executed::kPostponed) engine_.primary_stream.applied(c, p, db_before, result.changed);
   } else if (!error.empty()) {
     const char* name = c.last_command == nullptr ? "<unknown>" : c.last_command->fullname.c_str();
     core_.log(

@@ -88,8 +88,9 @@ class Engine final : public Executor, private AofListener {
 
  private:
   // Executor
-  [[nodiscard]] bool on_our_disk(uint64_t stream_offset) const override {
-    return propagator.is_durable(stream_offset);
+  [[nodiscard]] uint64_t aof_inserts() const override { return aof.end().inserts; }
+  [[nodiscard]] bool is_durable(const WaitsForReplicas& what) const override {
+    return propagator.is_durable(what);
   }
   void run_nested(Client& c, Pending p) override { dispatcher.run_nested(c, p); }
   bool end_wait(Client& c, WaitEnd end) override { return waits.end(c, end); }

@@ -12,7 +12,7 @@ constexpr size_t kKeptTransactionBytes = 64 * 1024;
 
 PrimaryStream::PrimaryStream(Engine* engine) : engine_(*engine), core_(engine->core) {}
 
-void PrimaryStream::applied(const Client& primary, const Pending& p, bool changed) {
+void PrimaryStream::applied(const Client& primary, const Pending& p, int db_before, bool changed) {
   const bool in_transaction = primary.transaction != nullptr || !transaction_.empty();
   if (in_transaction) {
     AofCommands commands(&transaction_);
@@ -22,11 +22,10 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, bool change
   }
   ReplicationLog& stream = engine_.stream;
   const uint64_t begin = stream.offset();
-  const bool belongs_to_aof = changed || (p.command != nullptr && p.command->db_args == DbArgs::kSelect);
   if (changed) engine_.propagator.note_time();
   if (!in_transaction) stream.append(-1, p.args());
   core_.replication.pass_on(transaction_, primary.db);
-  if (!belongs_to_aof && engine_.aof.active()) engine_.aof.exclude(begin);
+  if (changed && engine_.aof.active()) engine_.aof.append_replicated(begin, db_before, primary.db);
   transaction_.clear();
   if (transaction_.capacity() > kKeptTransactionBytes) std::string().swap(transaction_);
 }
@@ -42,13 +41,14 @@ void PrimaryStream::acknowledge() {
   if (primary == nullptr || primary->flags.close_asap) return;
   std::string text;
   AofCommands out(&text);
-  out.begin(engine_.aof.active() ? 5 : 3);
+  const std::optional<AofWriter::Position> durable = engine_.aof.durable();
+  out.begin(durable ? 5 : 3);
   out.arg(Slice("REPLCONF"));
   out.arg(Slice("ACK"));
   out.arg(core_.replication.offset());
-  if (engine_.aof.active()) {
+  if (durable) {
     out.arg(Slice("FACK"));
-    out.arg(core_.replication.offset_of(engine_.aof.synced_offset()));
+    out.arg(core_.replication.offset_of(durable->offset));
   }
   primary->reply.muted = false;
   primary->reply.raw(text);

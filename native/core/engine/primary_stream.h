@@ -17,8 +17,8 @@ class PrimaryStream {
   explicit PrimaryStream(Engine* engine);
 
   // A command of the primary has been executed, queued or refused. A transaction is passed on when it is
-  // complete.
-  void applied(const Client& primary, const Pending& p, bool changed);
+  // complete. db_before: the database that the primary had selected when the command arrived.
+  void applied(const Client& primary, const Pending& p, int db_before, bool changed);
   // Sends REPLCONF ACK.
   void acknowledge();
   // The primary's connection has gone. Drops its incomplete transaction.

@@ -151,7 +151,7 @@ void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets) {
   }
   const uint64_t begin = stream.append(db, argv);
   core_.replication.count_command();
-  if (targets == kToReplicas && aof.active()) aof.exclude(begin);
+  if (aof.active() && targets != kToReplicas) aof.append(begin, db);
 }
 
 void Propagator::ping_replicas() {
@@ -172,8 +172,8 @@ void Propagator::note_time() {
 
 bool Propagator::persist() { return !engine_.aof.active() || engine_.aof.flush(core_.mono_us / 1000); }
 
-bool Propagator::is_durable(uint64_t stream_offset) const {
-  return core_.settings.aof_enabled && engine_.aof.active() && engine_.aof.synced_offset() >= stream_offset;
+bool Propagator::is_durable(const WaitsForReplicas& what) const {
+  return engine_.aof.is_durable({what.offset, what.aof_inserts});
 }
 
 }  // namespace kvasir

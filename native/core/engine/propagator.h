@@ -42,8 +42,8 @@ class Propagator {
 
   // The persist phase of a turn. False: the AOF cannot keep its promise, so no reply may be sent.
   [[nodiscard]] bool persist();
-  // Whether the AOF is on disk up to this offset of the replication log.
-  [[nodiscard]] bool is_durable(uint64_t stream_offset) const;
+  // Whether a restart after a power loss would load the writes that a WAITAOF waits for.
+  [[nodiscard]] bool is_durable(const WaitsForReplicas& what) const;
   // Dates the commands that follow in the AOF. Not inside MULTI.
   void note_time();
 

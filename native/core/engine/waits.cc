@@ -130,7 +130,7 @@ void Waits::reject_for_demotion() {
 
 bool Waits::reached(const WaitsForReplicas& what, int64_t* replicas, bool* synced) const {
   *replicas = core_.replication.count_reached(what.offset, what.aof);
-  *synced = what.aof && engine_.propagator.is_durable(what.offset);
+  *synced = what.aof && engine_.propagator.is_durable(what);
   return *replicas >= what.replicas && (*synced || !what.local);
 }
 

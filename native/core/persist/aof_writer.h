@@ -1,29 +1,29 @@
-// The increment of the append-only file that is being written: a reader of the replication log that hands
-// its bytes to a file, from the stream's own blocks.
+// Writes and syncs the increments of the append-only file, and knows how much of them a restart after a
+// power loss would load. src/persistence owns the directory and the manifest.
 //
-// flush() is called once a turn, before any reply leaves. What it promises depends on the policy:
-//   always    everything appended to the stream so far is on disk, by one write and one fdatasync; or false,
-//             and nothing may leave the process any more
-//   everysec  the bytes are the kernel's, unless a sync under way would make the write wait: then they stay
-//   in
-//             the stream for up to two seconds. A thread syncs once a second.
-//   no        the bytes are the kernel's
+// flush() runs once per iteration, before any reply leaves. It guarantees, by fsync policy:
+//   always    Everything appended is on disk. Otherwise it returns false, now and for good.
+//   everysec  Everything is written, except that writes wait up to two seconds for a running fsync. A thread
+//             syncs once a second.
+//   no        Everything is written.
 //
-// A write that fails, or is short, leaves the file as long as it was before, if it can be cut; the bytes stay
-// in the stream, write_error() tells why, and the next flush() tries again. While it is set the engine
-// refuses writes, so that what waits does not grow.
-//
-// Some bytes of the stream do not belong into the file (exclude()), and some of the file are not in the
-// stream (note_time(), insert()): offsets are the stream's, sizes the file's.
+// A command belongs to the increment that was current when it was appended, and an increment stays empty
+// until the earlier ones are synced. While write_error() is set the engine refuses writes:
+//   - A failed write is truncated away and retried. Later increments stay empty until it succeeds, or until
+//     a new base replaces the increment.
+//   - A failed fsync may have dropped pages, and a second one would not report that. Nothing more becomes
+//     durable until a new base replaces the increment.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
+#include "base/check.h"
+#include "persist/aof_queue.h"
 #include "persist/file_sync.h"
 #include "replog/replication_log.h"
 
@@ -31,117 +31,149 @@ namespace kvasir {
 
 enum class FsyncPolicy : uint8_t { kNo, kAlways, kEverysec };
 
-// Who is told.
 class AofListener {
  public:
   virtual ~AofListener() = default;
   virtual void aof_log(bool warning, const std::string& text) = 0;
-  // A latency sample.
   virtual void aof_latency(const char* event, uint64_t us) = 0;
 };
 
 class AofWriter {
  public:
-  AofWriter(ReplicationLog* stream, AofListener* listener) : stream_(stream), listener_(listener) {}
-  // What was not flushed is lost.
+  // A point in the sequence of writes. Neither field ever decreases.
+  struct Position {
+    uint64_t offset = 0;   // in the replication log
+    uint64_t inserts = 0;  // calls of insert(), which do not advance the log
+  };
+
+  AofWriter(ReplicationLog* log, AofListener* listener) : log_(log), listener_(listener) {}
+  // Discards what was not flushed.
   ~AofWriter();
   AofWriter(const AofWriter&) = delete;
   AofWriter& operator=(const AofWriter&) = delete;
 
   bool timestamps = false;                 // aof-timestamp-enabled
-  bool no_appendfsync_on_rewrite = false;  // no sync while `saving`
-  bool saving = false;                     // somebody else writes a lot to the disk: a save, a rewrite
+  bool no_appendfsync_on_rewrite = false;  // no fsync while `saving`
+  bool saving = false;                     // a snapshot is being written to the disk
   uint32_t flush_sleep_us = 0;             // DEBUG AOF-FLUSH-SLEEP
   [[nodiscard]] FsyncPolicy policy() const { return policy_; }
   void set_policy(FsyncPolicy policy);
 
-  // Takes fd, open for appending: what is added to the stream from now on goes there, beginning with a
-  // SELECT. The file before it, which the caller has flushed, is synced and closed in the background; what
-  // could not be written to it goes to this one. Precondition: not torn().
-  void open(int fd, uint64_t now_ms);
-  // A part of a command is at the end of the file, since a short write could not be undone: the rest must
-  // follow.
-  [[nodiscard]] bool torn() const { return torn_; }
+  // --- files. now_ms is monotonic. ---
+
+  // Takes fd, which is open for appending and holds `size` synced bytes, as the current increment. The
+  // previous one is completed, synced and closed in the background.
+  void open(int fd, uint64_t size, uint64_t now_ms);
+  // A synced manifest names the current increment, after synced files that hold all earlier writes. Earlier
+  // increments and their errors no longer matter.
+  void mark_loadable();
   // Flushes, syncs and closes.
   void stop(uint64_t now_ms);
-  // Closes without writing what is left: the file is of no use.
+  // Closes without writing what is queued, and clears the errors.
   void discard();
-  // Whether anything is written at all.
-  [[nodiscard]] bool active() const { return fd_ >= 0; }
+  [[nodiscard]] bool active() const { return current_.fd >= 0; }
 
-  // See above. now_ms: any clock that does not go back. force: do not wait for a sync that is under way.
-  [[nodiscard]] bool flush(uint64_t now_ms, bool force = false);
-  // Puts everything on disk now (shutdown), whatever the policy; errors are logged. False: as of flush().
-  bool flush_and_sync(uint64_t now_ms);
+  // --- contents. Precondition: active(). Bytes of the log that are not appended stay out of the file. ---
 
-  // The command that begins at the stream's end, or what follows it, runs in second `s` of the wall clock.
-  // Only between commands, and not inside of MULTI.
-  void note_time(int64_t s);
-  // A command that is in the file and not in the stream: on a replica, what is not the primary's. In database
-  // db, as of ReplicationLog::append().
-  void insert(int db, std::span<const Slice> argv);
-  // The stream's bytes from `from` to its end are for replicas only.
-  void exclude(uint64_t from);
-
-  // errno of the write or of the sync that failed last; 0: the file takes what comes.
-  [[nodiscard]] int write_error() const { return write_error_ != 0 ? write_error_ : sync_.error(); }
-  // A new beginning after appendonly was off: old errors are logged and forgotten.
-  void forget_errors();
-
-  // Up to here the stream is on disk.
-  [[nodiscard]] uint64_t synced_offset() const { return std::max(synced_, sync_.synced()); }
-  [[nodiscard]] uint64_t size() const { return size_; }  // of the present file
-  [[nodiscard]] uint64_t waiting() const {
-    return reader_ == nullptr ? 0 : reader_->pending() + inserted_bytes_;
+  // Appends the command in the log from `begin` to its end, which ran in `db`; -1: in any, as MULTI does.
+  void append(uint64_t begin, int db) {
+    DCHECK(active() && begin < log_->offset());
+    current_.queue.add_range(begin, log_->offset(), db);
   }
-  [[nodiscard]] unsigned pending_syncs() const { return sync_.pending(); }
+  // The same for a command or transaction from the primary, which may select another database.
+  void append_replicated(uint64_t begin, int db_before, int db_after) {
+    append(begin, db_before);
+    current_.queue.set_database(db_after);
+  }
+  // Appends a command that is not in the log.
+  void insert(int db, std::span<const Slice> argv);
+  // The next command runs in this second of the wall clock. Not allowed inside MULTI.
+  void note_time(int64_t second);
+
+  // --- durability ---
+
+  // See the top of the file. force: write even while an fsync is running.
+  [[nodiscard]] bool flush(uint64_t now_ms, bool force = false);
+  // Writes everything and starts a background fsync, whatever the policy.
+  void flush_and_start_sync(uint64_t now_ms);
+  // Writes and syncs everything, whatever the policy. False: some of it is not on disk; the reason is logged.
+  [[nodiscard]] bool flush_and_sync(uint64_t now_ms);
+
+  // The position after everything appended so far.
+  [[nodiscard]] Position end() const { return {log_->offset(), inserts_}; }
+  // A restart after a power loss would load every write before this position. Empty until mark_loadable().
+  [[nodiscard]] std::optional<Position> durable() const {
+    return loadable_ ? std::optional(synced_) : std::nullopt;
+  }
+  [[nodiscard]] bool is_durable(Position position) const {
+    return loadable_ && synced_.offset >= position.offset && synced_.inserts >= position.inserts;
+  }
+  // errno of the failed write or fsync that is still unresolved, or 0.
+  [[nodiscard]] int write_error() const { return write_error_ != 0 ? write_error_ : sync_error_; }
+  // An fsync has failed, and only a new base resolves that.
+  [[nodiscard]] bool needs_rewrite() const { return sync_error_ != 0; }
+
+  // --- statistics ---
+
+  [[nodiscard]] uint64_t size() const { return current_.size; }
+  // Bytes held in memory for the file.
+  [[nodiscard]] uint64_t waiting() const;
+  [[nodiscard]] size_t pending_syncs() const { return running_syncs_.size(); }
   [[nodiscard]] uint64_t delayed_syncs() const { return delayed_syncs_; }
   void reset_stats() { delayed_syncs_ = 0; }
 
  private:
-  // A place in the stream where the file has something else: a line before it, or without what lies up to
-  // `end`.
-  struct Mark {
-    uint64_t offset;
-    uint64_t end;      // of what is left out; offset itself for a line or commands
-    int64_t second;    // of the line
-    std::string text;  // commands
+  struct Increment {
+    int fd = -1;
+    uint64_t number = 0;  // counts calls of open()
+    uint64_t size = 0;
+    bool dirty = false;  // written to since its last fsync began
+    Position begin;
+    AofQueue queue;
   };
-  // How far one flush came.
-  struct Written {
-    uint64_t stream = 0, file = 0;
-    int error = 0;
+  struct RunningSync {
+    uint64_t increment;  // its number
+    Position covers;
   };
-  // Writes up to the stream's end. *marks: how many it has passed; *line: what is left of the line before the
-  // next byte.
-  Written write_pending(size_t* marks, std::string* line) const;
-  void advance(const Written& w, size_t marks, std::string line);
-  bool write(uint64_t now_ms, bool syncing);
-  bool write_failed(const Written& w, uint64_t expected, uint64_t now_ms);
-  bool sync(uint64_t now_ms, bool syncing);
-  [[nodiscard]] bool unsynced() const { return synced_size_ != size_; }
 
-  ReplicationLog* stream_;
+  // The increment that takes the next write.
+  Increment& oldest() { return unfinished_.empty() ? current_ : unfinished_.front(); }
+  void write_all(uint64_t now_ms);
+  bool write(Increment& increment, uint64_t now_ms);
+  void write_failed(const Increment& increment, const AofQueue::Written& written, uint64_t now_ms);
+  void clear_write_error();
+  void set_written(Position position);
+  bool postpone_write(uint64_t now_ms);
+  // Closes the increment, after a background fsync if it needs one.
+  void retire(const Increment& increment);
+  void sync_by_policy(uint64_t now_ms);
+  void start_sync(uint64_t now_ms);
+  void sync_now(uint64_t now_ms);
+  void collect_syncs(bool wait);
+  void sync_ended(const RunningSync& sync, int error);
+
+  ReplicationLog* log_;
   AofListener* listener_;
   FsyncPolicy policy_ = FsyncPolicy::kEverysec;
-  std::unique_ptr<ReplicationLog::Reader> reader_;
-  int fd_ = -1;
-  uint64_t size_ = 0;            // of the file
-  uint64_t synced_size_ = 0;     // of it, for which a sync was asked for
-  uint64_t synced_ = 0;          // stream offset on disk as far as the loop knows
-  std::vector<Mark> marks_;      // ahead of the reader, in order
-  uint64_t inserted_bytes_ = 0;  // in their texts
-  std::string line_;             // goes before the next byte
-  int written_db_ = -1;          // the database that the stream was in at the reader's position
-  bool torn_ = false;
+  Increment current_;
+  std::deque<Increment> unfinished_;                // earlier increments with unwritten bytes, oldest first
+  std::unique_ptr<ReplicationLog::Reader> reader_;  // holds the log from written_ on
+  uint64_t inserts_ = 0;
   int64_t noted_second_ = 0;
+
+  Position written_, synced_;  // synced_ <= written_ <= end()
+  bool loadable_ = false;
+  uint64_t first_needed_ = 0;  // the base replaces increments with lower numbers
+  std::deque<RunningSync> running_syncs_;
   uint64_t last_sync_ms_ = 0;
-  uint64_t postponed_since_ms_ = 0;  // 0: no write waits for a sync
+  uint64_t postponed_since_ms_ = 0;  // 0: no write waits for an fsync
   uint64_t delayed_syncs_ = 0;
-  int write_error_ = 0;
-  int logged_sync_error_ = 0;
+
+  int write_error_ = 0, sync_error_ = 0;
+  uint64_t damaged_increment_ = 0;  // the last one whose fsync failed
+  bool halted_ = false;             // an error under the policy `always`
   uint64_t last_error_log_ms_ = 0;
-  FileSync sync_;
+  FileSync sync_thread_;
 };
 
 }  // namespace kvasir

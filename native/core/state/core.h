@@ -207,8 +207,10 @@ class Executor {
   virtual bool end_wait(Client& c, WaitEnd end) = 0;
   // True if a client has more output than it may have: it is then being closed.
   virtual bool enforce_output_limit(Client& c) = 0;
-  // Whether the stream is in our AOF and on disk up to there.
-  [[nodiscard]] virtual bool on_our_disk(uint64_t stream_offset) const = 0;
+  // The number of writes so far that went to the AOF but not to the replication log.
+  [[nodiscard]] virtual uint64_t aof_inserts() const = 0;
+  // Whether a restart after a power loss would load the writes that a WAITAOF waits for.
+  [[nodiscard]] virtual bool is_durable(const WaitsForReplicas& what) const = 0;
 };
 
 // What DEBUG switches. Not configuration: forgotten at restart.

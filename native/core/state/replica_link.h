@@ -38,7 +38,7 @@ struct ReplicaLink {
   std::unique_ptr<ReplicationLog::Reader> reader;  // where it stands in the stream
   bool held = false;                               // nothing of the stream before its first ACK
   int64_t initial_offset = 0;                      // that its data set was taken at
-  int64_t ack_offset = 0, aof_offset = 0;          // applied, and synced to its AOF
+  int64_t ack_offset = 0, aof_offset = -1;         // applied; durable in its AOF, or -1
   int64_t ack_s = 0;                               // time of its last ACK
   int64_t stuck_since_s = 0;                       // since when the data set does not get on; 0: it does
   // The file that is being sent.

@@ -22,12 +22,13 @@ namespace kvasir {
 
 // A client in WAIT or WAITAOF.
 struct WaitsForReplicas {
-  uint64_t offset = 0;      // of the stream, that must have been reached
-  int64_t replicas = 0;     // by how many
-  bool aof = false;         // and be on their disks
-  bool local = false;       // and on ours
-  int64_t deadline_ms = 0;  // monotonic clock; kNoDeadline: for ever
-  uint64_t run_ns = 0;      // time spent in the command so far
+  uint64_t offset = 0;       // of the stream, that must have been reached
+  int64_t replicas = 0;      // by how many
+  bool aof = false;          // and be on their disks
+  bool local = false;        // and on ours
+  uint64_t aof_inserts = 0;  // AofWriter::Position::inserts when the wait began
+  int64_t deadline_ms = 0;   // monotonic clock; kNoDeadline: for ever
+  uint64_t run_ns = 0;       // time spent in the command so far
 };
 
 class Replication {

@@ -34,6 +34,7 @@ class Bench {
     return this.send({
       type: 'tick',
       saving: false,
+      damaged: false,
       now,
       size: 0,
       baseSize: 0,
@@ -53,7 +54,7 @@ const free = { saving: false, inTransaction: false };
 describe('turning it on', () => {
   test('rewrites first, and is on when that is done', () => {
     const b = new Bench();
-    expect(b.send({ type: 'enable', ...free })).toEqual(['start', 'forget-errors']);
+    expect(b.send({ type: 'enable', ...free })).toEqual(['start']);
     expect(b.state).toMatchObject({ mode: 'waiting', rewriting: true });
     expect(b.send({ type: 'rewritten' })).toEqual([]);
     expect(b.state).toMatchObject({ mode: 'on', rewriting: false, lastOk: true });
@@ -75,7 +76,7 @@ describe('turning it on', () => {
 
   test('a rewrite without increment is started over', () => {
     const b = new Bench({ rewriting: true });
-    expect(b.send({ type: 'enable', ...free }).slice(1)).toEqual(['cancel', 'start', 'forget-errors']);
+    expect(b.send({ type: 'enable', ...free }).slice(1)).toEqual(['cancel', 'start']);
     expect(b.state).toMatchObject({ mode: 'waiting', rewriting: true });
   });
 
@@ -131,6 +132,21 @@ describe('BGREWRITEAOF', () => {
     b.send({ type: 'request', ...free });
     b.send({ type: 'cancelled' });
     expect(b.state).toMatchObject({ rewriting: false, scheduled: false, failures: 0, lastOk: true });
+  });
+});
+
+describe('after a failed fsync', () => {
+  test('a rewrite starts at once, and failed ones are repeated within seconds', () => {
+    const b = new Bench({ mode: 'on' });
+    const starts: number[] = [];
+    for (let now = 0; now < 3600; now++) {
+      if (!b.tick(now, { damaged: true }).includes('start')) continue;
+      starts.push(now);
+      b.send({ type: 'failed' });
+      expect(b.tick(now, { damaged: true })).toEqual([]);
+    }
+    expect(starts.slice(0, 10)).toEqual([0, 1, 2, 3, 4, 6, 8, 10, 12, 15]);
+    expect(starts.length).toBeLessThan(200);
   });
 });
 

@@ -71,7 +71,7 @@ bool note_filter(const Call& call, ReplicaLink& link, Slice words) {
 // replica is sent.
 void note_ack(const Call& call, int at) {
   Client& c = call.client;
-  int64_t offset = 0, synced = 0;
+  int64_t offset = 0, synced = -1;
   if (!c.flags.replica || !parse_i64(call.arg(at + 1), &offset)) return;
   if (call.argc() > at + 3 && equals_nocase(call.arg(at + 2), "fack")) {
     if (!parse_i64(call.arg(at + 3), &synced)) return;
@@ -209,7 +209,8 @@ void waitaof_command(Call& call) {
   }
   what->offset = call.client.write_offset;
   const int64_t reached = call.core.replication.count_reached(what->offset, true);
-  const bool synced = call.core.executor->on_our_disk(what->offset);
+  what->aof_inserts = call.core.executor->aof_inserts();
+  const bool synced = call.core.executor->is_durable(*what);
   if ((reached >= what->replicas && (synced || !what->local)) || !call.may_block()) {
     call.reply().array(2);
     call.reply().integer(synced ? 1 : 0);

@@ -1,0 +1,303 @@
+/**
+ * The changes to the files of an AOF: opening them, starting an increment, installing a base, deleting history.
+ *
+ * A file is synced before a manifest names it, and a manifest is synced before anything depends on it. So after a crash or
+ * power loss at any step, the manifest on disk names files that hold every durable write. Failures are logged.
+ */
+import { basename } from 'node:path';
+import type { Log } from '../base/log.js';
+import type { Config } from '../config/config.js';
+import type { NativeServer } from '../native/addon.js';
+import { closeUnused } from '../native/descriptors.js';
+import { AofFatal, AofFiles } from './aof-files.js';
+import { Manifest } from './aof-manifest.js';
+import type { AofMode } from './rewrite-schedule.js';
+
+export type BaseFormat = 'rdb' | 'aof';
+
+/** `new`: this server did not have the directory until now. `busy`: another server has it. */
+export type Claim = 'held' | 'new' | 'busy' | 'failed';
+
+export class AofStore {
+  readonly files: AofFiles;
+  /** The size of all files after the last rewrite. */
+  baseSize = 0;
+  readonly #config: Config;
+  readonly #log: Log;
+  readonly #native: NativeServer;
+  readonly #name: string;
+  #manifest = Manifest.empty;
+  /** If false, a power loss may bring an earlier manifest back, so the files of that one must stay. */
+  #manifestSynced = false;
+  /** The size of all files except the current increment. */
+  #closedSize = 0;
+
+  constructor(config: Config, log: Log, native: NativeServer) {
+    this.#config = config;
+    this.#log = log;
+    this.#native = native;
+    this.#name = config.str('appendfilename');
+    const appenddirname = config.str('appenddirname');
+    this.files = new AofFiles(
+      { root: () => config.directory.path, appenddirname, appendfilename: this.#name },
+      log,
+    );
+  }
+
+  get manifest(): Manifest {
+    return this.#manifest;
+  }
+
+  /** The size of all files. */
+  get size(): number {
+    return this.#closedSize + this.#native.aof.state().size;
+  }
+
+  /** Creates the directory and locks this AOF against other servers. Must precede every change to the files. */
+  claim(): Claim {
+    const { files } = this;
+    if (!files.makeDirectory()) return 'failed';
+    const directory = this.#config.str('appenddirname');
+    const { outcome, error } = this.#native.aof.lock(
+      files.absolute(directory).toString('latin1'),
+      this.#name,
+    );
+    if (outcome === 'unsupported')
+      this.#log.warning(`The AOF directory ${directory} cannot be locked. Let no other server use this AOF.`);
+    switch (outcome) {
+      case 'held':
+        return 'held';
+      case 'acquired':
+      case 'unsupported':
+        // Whoever created the directory may not have synced it.
+        if (files.syncParent()) return 'new';
+        this.release();
+        return 'failed';
+      case 'busy':
+        this.#log.warning(
+          `Another server is using the append-only file ${files.inside(this.#name)} in ${this.#config.directory.path}. ` +
+            'Give each server its own dir, appenddirname or appendfilename.',
+        );
+        return 'busy';
+      case 'failed':
+        this.#log.warning(`Can't open or create append-only dir ${directory}: ${error}`);
+        return 'failed';
+    }
+  }
+
+  release(): void {
+    this.#native.aof.unlock();
+  }
+
+  /** @throws AofFatal */
+  readManifest(): void {
+    this.#manifest = this.files.readManifest();
+    this.#manifestSynced = false;
+  }
+
+  /** Adopts the manifest on disk if another server has changed it. One that is damaged is left to be overwritten. */
+  refreshManifest(): void {
+    try {
+      const found = this.files.readManifest();
+      if (found.isEmpty || found.format() === this.#manifest.format()) return;
+      this.#manifest = found;
+      this.#manifestSynced = false;
+    } catch (error) {
+      if (!(error instanceof AofFatal)) throw error;
+    }
+  }
+
+  /** Moves a single-file AOF from before Redis 7 into the directory, as the base. @throws AofFatal */
+  upgrade(): void {
+    const { files } = this;
+    const name = this.#name;
+    if (!files.singleFileExists) return;
+    const { base, increments, isEmpty } = this.#manifest;
+    const interrupted = base !== null && increments.length === 0 && base.name === name && !files.exists(name);
+    if (!isEmpty && !interrupted) return;
+    if (!this.#commit(Manifest.upgraded(name))) throw new AofFatal();
+    const directory = this.#config.str('appenddirname');
+    const error = files.rename(name, files.inside(name));
+    if (error !== null) {
+      this.#log.warning(`Error trying to move the old AOF file ${name} into dir ${directory}: ${error}`);
+      throw new AofFatal();
+    }
+    this.#log.notice(
+      `Successfully migrated an old-style AOF file (${name}) into the AOF directory (${directory}).`,
+    );
+  }
+
+  /**
+   * Continues the loaded AOF, or creates one whose base `writeBase` writes.
+   * @throws AofFatal
+   */
+  openAtStart(format: BaseFormat, writeBase: (path: string) => boolean): void {
+    const { files } = this;
+    let manifest = this.#manifest;
+    // The previous process may have ended before it synced what has just been loaded.
+    if (!manifest.files.every(({ name }) => files.sync(name))) throw new AofFatal();
+    if (manifest.isEmpty) {
+      manifest = manifest.withBase(this.#name, format);
+      const { name } = manifest.base!;
+      const temporary = `temp-rewriteaof-${this.#config.directory.tempTag}.aof`;
+      const written = writeBase(temporary);
+      const error = written ? files.rename(temporary, files.inside(name)) : null;
+      if (error !== null)
+        this.#log.warning(`Error moving temp append only file on the final destination: ${error}`);
+      if (!written || error !== null) {
+        files.remove(temporary);
+        throw new AofFatal();
+      }
+      this.#log.notice(`Creating AOF base file ${name} on server start`);
+    }
+    const continued = manifest.increments.length > 0;
+    if (!continued) manifest = manifest.withIncrement(this.#name);
+    const { name } = manifest.increments.at(-1)!;
+    const fd = files.openIncrement(name, !continued);
+    if (fd === null) throw new AofFatal();
+    const size = files.size(name);
+    if (size === null || !(continued ? files.syncDirectory() : this.#commit(manifest))) {
+      closeUnused(fd);
+      throw new AofFatal();
+    }
+    this.#manifestSynced = true;
+    this.#native.aof.open(fd, size);
+    this.#native.aof.markLoadable();
+    this.#closedSize = manifest.files
+      .slice(0, -1)
+      .reduce((sum, file) => sum + (files.size(file.name) ?? 0), 0);
+    this.#log.notice(`${continued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`);
+  }
+
+  /** Sends the writes from now on to a new increment. While `waiting` it is temporary, since it has no base yet. */
+  startIncrement(mode: Exclude<AofMode, 'off'>): boolean {
+    const { files } = this;
+    const { aof } = this.#native;
+    const previous = this.#manifest;
+    const manifest = mode === 'on' ? previous.withIncrement(this.#name) : null;
+    const name = manifest === null ? files.temporaryIncrement : manifest.increments.at(-1)!.name;
+    // This fsync overlaps with those of the manifest.
+    aof.startSync();
+    const fd = files.openIncrement(name, true);
+    if (fd === null) return false;
+    if (manifest !== null && !this.#commit(manifest)) {
+      // Writes stay in the current increment, which both manifests name.
+      this.#manifest = previous;
+      closeUnused(fd);
+      return false;
+    }
+    this.#closedSize = this.size;
+    aof.open(fd, 0);
+    this.#log.notice(`Creating AOF incr file ${name} on background rewrite`);
+    return true;
+  }
+
+  /** Replaces the base and all increments except the current one with the synced file `temporary`. */
+  installBase(temporary: string, format: BaseFormat, mode: AofMode): boolean {
+    const { files } = this;
+    let manifest = this.#manifest.withBase(this.#name, format);
+    const base = manifest.base!.name;
+    const moves = [{ kind: 'base', from: temporary, name: base }];
+    if (mode === 'waiting') {
+      manifest = manifest.withIncrement(this.#name);
+      const from = files.inside(files.temporaryIncrement);
+      moves.push({ kind: 'incr', from, name: manifest.increments.at(-1)!.name });
+    }
+    manifest = manifest.withRewritten(mode !== 'off');
+    const moved = moves.every(({ kind, from, name }) => this.#moveIn(kind, from, name));
+    if (!moved || !this.#commit(manifest)) {
+      if (this.#manifest !== manifest) for (const { name } of moves) files.remove(files.inside(name));
+      return false;
+    }
+    if (mode === 'off') return true;
+    this.#native.aof.markLoadable();
+    this.#closedSize = files.size(base) ?? 0;
+    this.baseSize = this.size;
+    return true;
+  }
+
+  /** Makes the synced file `dbfilename` the base, and starts an increment after it. */
+  adoptRdb(): boolean {
+    const { files } = this;
+    const rdb = this.#config.str('dbfilename');
+    const manifest = this.#manifest
+      .withBase(this.#name, 'rdb')
+      .withRewritten(false)
+      .withIncrement(this.#name);
+    const { name } = manifest.base!;
+    const error = files.rename(rdb, files.inside(name));
+    if (error !== null) {
+      this.#log.warning(`Error trying to rename the RDB file ${rdb} into ${files.inside(name)}: ${error}`);
+      return false;
+    }
+    const fd = files.openIncrement(manifest.increments.at(-1)!.name, true);
+    if (fd === null || !this.#commit(manifest)) {
+      if (fd !== null) closeUnused(fd);
+      const undoError = this.#manifest === manifest ? null : files.rename(files.inside(name), rdb);
+      if (undoError !== null)
+        this.#log.warning(`Error trying to rename ${files.inside(name)} back into ${rdb}: ${undoError}`);
+      return false;
+    }
+    this.#native.aof.open(fd, 0);
+    this.#native.aof.markLoadable();
+    this.#closedSize = this.baseSize = files.size(name) ?? 0;
+    this.#log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);
+    return true;
+  }
+
+  /** Flushes, syncs and closes the current increment. */
+  stopWriting(): void {
+    this.#native.aof.stop();
+    this.#closedSize = 0;
+  }
+
+  dropTemporaryIncrement(): void {
+    const name = this.files.temporaryIncrement;
+    this.#native.aof.discard();
+    this.#log.notice(`Removing the temp incr aof file ${name} in the background`);
+    this.files.remove(this.files.inside(name));
+  }
+
+  deleteHistory(): void {
+    const { history, files } = this.#manifest;
+    if (history.length === 0 || this.#config.bool('aof-disable-auto-gc')) return;
+    if (!this.#manifestSynced && !this.#commit(this.#manifest)) return;
+    for (const { name } of history) {
+      // Numbering restarts after a manifest without increments, so a name can be in use again.
+      if (files.some((file) => file.name === name)) continue;
+      this.#log.notice(`Removing the history file ${name} in the background`);
+      this.files.remove(this.files.inside(name));
+    }
+    this.#manifest = this.#manifest.withoutHistory();
+    // The earlier manifest loads the same files, so a failure does no harm.
+    this.files.writeManifest(this.#manifest);
+  }
+
+  /**
+   * Replaces the manifest, and returns whether the new one is durable. One that is in place but unsynced is adopted all the
+   * same, so that its files are kept and their names are not reused.
+   */
+  #commit(manifest: Manifest): boolean {
+    // The entries of new files must reach the disk before a manifest that names them.
+    const outcome = this.files.syncDirectory() ? this.files.writeManifest(manifest) : 'failed';
+    if (outcome === 'failed') return false;
+    this.#manifest = manifest;
+    this.#manifestSynced = outcome === 'synced';
+    return this.#manifestSynced;
+  }
+
+  #moveIn(kind: string, from: string, name: string): boolean {
+    const to = this.files.inside(name);
+    const began = performance.now();
+    const error = this.files.rename(from, to);
+    const ms = performance.now() - began;
+    if (error !== null) {
+      this.#log.warning(`Error trying to rename the temporary AOF ${kind} file ${from} into ${to}: ${error}`);
+      return false;
+    }
+    const threshold = this.#config.int('latency-monitor-threshold');
+    if (threshold > 0 && ms >= threshold) this.#native.latency.add('aof-rename', Math.floor(ms));
+    this.#log.notice(`Successfully renamed the temporary AOF ${kind} file ${basename(from)} into ${name}`);
+    return true;
+  }
+}
