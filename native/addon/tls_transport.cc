@@ -47,6 +47,12 @@ std::vector<std::string> uris(const X509* certificate) {
   return found;
 }
 
+// SSL_get_error() needs an empty error queue. The thread's queue is shared with Node, which leaves entries in
+// it.
+void clear_stale_errors() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
 }  // namespace
 
 std::string tls_error(unsigned long code) {
@@ -87,15 +93,16 @@ const BIO_METHOD* TlsTransport::socket_method() {
 int TlsTransport::read_socket(BIO* bio, char* p, int size) {
   auto& self = *static_cast<TlsTransport*>(BIO_get_data(bio));
   BIO_clear_flags(bio, openssl::kBioRetry);
-  ssize_t n = -1;
-  if (!self.drained_) {
-    do {
-      n = ::recv(self.fd_, p, static_cast<size_t>(size), 0);
-    } while (n < 0 && errno == EINTR);
-    self.drained_ = n < size;
-    self.at_end_ = n == 0;
-    if (n >= 0 || errno != EAGAIN) return static_cast<int>(n);
-  }
+  ssize_t n = 0;
+  do {
+    n = ::recv(self.fd_, p, static_cast<size_t>(size), 0);
+  } while (n < 0 && errno == EINTR);
+  self.drained_ = n < size;
+  self.at_end_ = n == 0;
+  // After the handshake receive() reports EOF itself. OpenSSL would treat one without close_notify as fatal,
+  // and refuse to send the replies that are still due.
+  const bool retry = n < 0 ? errno == EAGAIN : n == 0 && self.established_;
+  if (!retry) return static_cast<int>(n);
   self.starved_ = true;
   BIO_set_flags(bio, openssl::kBioRetryRead);
   return -1;
@@ -111,7 +118,10 @@ int TlsTransport::gather(BIO* /*bio*/, const char* p, int size) {
 }
 
 long TlsTransport::control(BIO* bio, int command, long, void*) {
-  if (command == openssl::kBioCtrlEof) return static_cast<TlsTransport*>(BIO_get_data(bio))->at_end_ ? 1 : 0;
+  if (command == openssl::kBioCtrlEof) {
+    const auto& self = *static_cast<TlsTransport*>(BIO_get_data(bio));
+    return self.at_end_ && !self.established_ ? 1 : 0;
+  }
   return command == openssl::kBioCtrlFlush ? 1 : 0;
 }
 
@@ -129,6 +139,7 @@ TlsTransport::~TlsTransport() {
   // A goodbye in the midst of a record would be none.
   if (established_ && end_ != End::kFailed && unsent_.empty()) {
     SSL_shutdown(ssl_);
+    clear_stale_errors();
     static_cast<void>(push());
   }
   SSL_free(ssl_);
@@ -166,6 +177,7 @@ bool TlsTransport::push() {
 
 Transport::Handshake TlsTransport::shake_hands() {
   drained_ = starved_ = false;
+  clear_stale_errors();
   const int result = SSL_do_handshake(ssl_);
   const bool goes_on = result != 1 && starved_;
   if (result != 1 && !goes_on) fail();
@@ -181,6 +193,7 @@ Transport::Handshake TlsTransport::shake_hands() {
 
 ssize_t TlsTransport::receive(const iovec* parts, int count) {
   drained_ = starved_ = false;
+  clear_stale_errors();
   size_t total = 0;
   for (int i = 0; i < count && end_ == End::kNo && !starved_; i++) {
     auto* p = static_cast<char*>(parts[i].iov_base);
@@ -197,8 +210,8 @@ ssize_t TlsTransport::receive(const iovec* parts, int count) {
         total += static_cast<size_t>(n);
         continue;
       }
-      if (starved_) break;
-      if (SSL_get_error(ssl_, n) == openssl::kErrorZeroReturn) {
+      if (starved_ && !at_end_) break;
+      if (at_end_ || SSL_get_error(ssl_, n) == openssl::kErrorZeroReturn) {
         end_ = End::kClosed;
       } else {
         fail();

@@ -58,9 +58,9 @@ class TlsTransport final : public Transport {
   const CertificateNames names_;
   const std::atomic<bool>& refusing_;
   bool established_ = false;
-  bool drained_ = false;  // the socket had less than it was asked for in this call
-  bool starved_ = false;  // OpenSSL was told so
-  bool at_end_ = false;   // of what the socket will ever have
+  bool drained_ = false;  // the last recv() returned less than was asked for
+  bool starved_ = false;  // OpenSSL was told to retry its read
+  bool at_end_ = false;   // recv() has returned EOF
   End end_ = End::kNo;
   std::string error_;
   std::string unsent_;  // encrypted

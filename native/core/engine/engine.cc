@@ -1,5 +1,6 @@
 #include "engine/engine.h"
 
+#include "state/client_registry.h"
 #include "state/events.h"
 
 namespace kvasir {
@@ -18,8 +19,7 @@ Engine::Engine(int databases, bool clustered, Hooks* hooks)
 }
 
 void Engine::forget(Client& c) {
-  c.task.reset();
-  if (c.blocked == Blocked::kReplicas) core.replication.stop_waiting(&c);
+  unregister_client(core, c);
   if (c.flags.primary) {
     if (core.replication.primary == &c) core.replication.primary = nullptr;
     core.primary_alive = false;
@@ -36,15 +36,6 @@ void Engine::forget(Client& c) {
     core.replication.remove(&c);
     core.hooks->emit(ReplicaGoneEvent{c.id});
   }
-  if (c.blocked == Blocked::kKeys) {
-    core.waiting.unblock(&c);
-    core.keyspace.interest_ready = core.waiting.clients() > 0;
-  }
-  core.watched.unwatch(&c);
-  c.transaction.reset();
-  core.pubsub.forget(&c);
-  core.tracking.forget(&c);
-  core.monitors.remove(&c);
 }
 
 void Engine::report_close_reason(const Client& c, const char* reason) const {

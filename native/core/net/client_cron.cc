@@ -21,13 +21,13 @@ void ClientCron::run(int64_t hz) {
   Core& core = engine_->core;
   size_t n = std::max<size_t>(5, core.clients.size() / static_cast<size_t>(hz));
   n = std::min(n, core.clients.size());
-  auto it = core.clients.upper_bound(cursor_);
   for (; n > 0 && !core.clients.empty(); n--) {
+    // No iterator is kept: closing a client runs callbacks that may close others.
+    auto it = core.clients.upper_bound(cursor_);
     if (it == core.clients.end()) it = core.clients.begin();
     auto& c = static_cast<Connection&>(*it->second);
     cursor_ = it->first;
-    ++it;
-    if (c.closing || close_if_timed_out(c)) continue;
+    if (close_if_timed_out(c)) continue;
     // Frees the channel's buffers, and lets the parser's be trimmed.
     if (core.mono_s - c.last_interaction_s > 1 || c.query_free() > kMaxLentQueryRoom) io_threads_.recall(c);
     adjust_buffers(core, c);
@@ -41,9 +41,8 @@ bool ClientCron::close_if_timed_out(Connection& c) {
   const int64_t idle_s = core.mono_s - c.last_interaction_s;
   if (c.handshaking && idle_s > kHandshakeTimeoutSeconds) {
     core.log(LogLevel::kVerbose, "Closing client that did not finish its TLS handshake");
-  } else if (core.settings.timeout_s > 0 && c.blocked == Blocked::kNo &&
-             c.client_class() == ClientClass::kNormal && !c.flags.monitor &&
-             idle_s > core.settings.timeout_s) {
+  } else if (core.settings.timeout_s > 0 && !c.suspended && c.client_class() == ClientClass::kNormal &&
+             !c.flags.monitor && idle_s > core.settings.timeout_s) {
     core.log(LogLevel::kVerbose, "Closing idle client");
   } else {
     return false;

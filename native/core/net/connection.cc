@@ -7,8 +7,13 @@
 
 namespace kvasir {
 
-Connection::Connection(ConnectionHandler* handler, uint64_t id, Socket accepted, ReplyArena* arena)
-    : Client(id, arena), socket(std::move(accepted)), handler_(handler) {}
+Connection::Connection(ConnectionHandler* handler, ConnectionSlot* free_slot, uint64_t id, Socket accepted,
+                       ReplyArena* arena)
+    : Client(id, arena),
+      slot(*free_slot = {id, this}),
+      handle(slot),
+      socket(std::move(accepted)),
+      handler_(handler) {}
 
 void Connection::on_ready(bool readable, bool writable, bool ended) {
   handler_->on_ready(*this, readable, writable, ended);
@@ -24,6 +29,12 @@ uint64_t Connection::unexecuted_bytes() const {
   uint64_t n = parser_sizes().held + (turn_requests > 0 ? turn_bytes : 0) + buffered_bytes;
   for (const SavedRequest& s : saved) n += s.wire_bytes();
   return n;
+}
+
+void Connection::add_buffered(Slice bytes) {
+  if (buffered.empty() || buffered.back().size() + bytes.size > kReadSize) buffered.emplace_back();
+  buffered.back().append(bytes.data, bytes.size);
+  buffered_bytes += bytes.size;
 }
 
 size_t Connection::take_buffered(char* to, size_t room) {

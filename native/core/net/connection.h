@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "net/connection_handle.h"
 #include "net/poller.h"
 #include "net/socket.h"
 #include "resp/parser.h"
@@ -14,7 +15,6 @@
 
 namespace kvasir {
 
-class Connection;
 class IoChannel;
 
 // The most input that one connection contributes to a turn, apart from a big argument.
@@ -31,9 +31,8 @@ class ConnectionHandler {
   virtual void on_output(Connection& c) = 0;
   virtual void on_rerun(Connection& c) = 0;
   virtual void on_unblocked(Connection& c) = 0;
-  // See ConnectionTable::close() and free_closed().
+  // See ConnectionTable::close().
   virtual void on_close(Connection& c) = 0;
-  virtual void on_free(Connection& c) = 0;
 };
 
 // The results of RequestParser's pending_size(), parsed_size(), held() and room().
@@ -43,7 +42,8 @@ struct ParserSizes {
 
 class Connection final : public Client, public Pollable {
  public:
-  Connection(ConnectionHandler* handler, uint64_t id, Socket socket, ReplyArena* arena);
+  // Occupies the slot.
+  Connection(ConnectionHandler* handler, ConnectionSlot* slot, uint64_t id, Socket socket, ReplyArena* arena);
 
   void on_ready(bool readable, bool writable, bool ended) override;
 
@@ -79,6 +79,14 @@ class Connection final : public Client, public Pollable {
   // Its commands have already run on another server, so they must not be refused.
   [[nodiscard]] bool is_replication_source() const { return flags.primary || flags.slot_import; }
 
+  // Either end of a replication or slot migration link.
+  [[nodiscard]] bool is_replication_link() const {
+    return is_replication_source() || flags.replica || flags.slot_export;
+  }
+  [[nodiscard]] bool needs_authentication(bool auth_required) const {
+    return auth_required && !flags.authenticated;
+  }
+
   static constexpr uint8_t kShapeRepeats = 2;  // requests of one shape before the next is guessed
   // See RequestReader::read_shaped().
   [[nodiscard]] bool guesses_shape() const { return shape_seen >= kShapeRepeats && shape_holdoff == 0; }
@@ -86,15 +94,18 @@ class Connection final : public Client, public Pollable {
   [[nodiscard]] bool may_have_buffered_input() const {
     return !buffered.empty() || socket.transport() != nullptr;
   }
+  void add_buffered(Slice bytes);
   // Moves at most `room` bytes from `buffered` to `to` and returns their number.
   size_t take_buffered(char* to, size_t room);
 
+  ConnectionSlot& slot;
+  const ConnectionHandle handle;
   Socket socket;
-  Poller::Handle handle = nullptr;
+  Poller::Handle poll_handle = nullptr;
   RequestParser parser;
   const Command* last_parsed = nullptr;  // lookup hint for the next request
   std::deque<SavedRequest> saved;        // requests of a blocked or postponed client
-  // Input received by an outbound link, to be parsed before the socket is read again. The first
+  // Input received by ReadAhead or an outbound link, to be parsed before the socket is read again. The first
   // buffered_at bytes of the first piece are consumed.
   std::deque<std::string> buffered;
   size_t buffered_at = 0, buffered_bytes = 0;
@@ -103,17 +114,22 @@ class Connection final : public Client, public Pollable {
   bool closing = false;       // see ConnectionTable::close()
   bool has_rest = false;      // unparsed input is left for later in this turn
   bool touched = false;       // see ConnectionTable::touch()
-  bool reading = true;
-  bool handshaking = false;    // TLS
-  bool unread = false;         // see SocketEvents::mark_unread()
-  bool ended = false;          // EOF follows the unread input
-  bool expects_big = false;    // the last request had an argument with a buffer of its own
-  Shape shape;                 // of the last request with a long last argument
-  uint8_t shape_seen = 0;      // consecutive requests with that shape
-  uint8_t shape_holdoff = 0;   // reads left without a guess, after a wrong one
-  uint64_t read_turn = 0;      // the turn of the last read
-  uint32_t turn_bytes = 0;     // size of the last read
-  uint32_t turn_requests = 0;  // requests of the last read that have not run
+  // Set from the time that a request blocks or is postponed until all saved requests have run.
+  bool suspended : 1 = false;
+  bool departed : 1 = false;    // its input ended while it was suspended; see net/read_ahead.h
+  bool input_deferred = false;  // ReadAhead left input or EOF in the socket
+  bool read_eof = false;        // ReadAhead has buffered all input
+  bool retry_write = false;     // see ReplyWriter::on_writable()
+  bool handshaking = false;     // TLS
+  bool unread = false;          // see SocketEvents::mark_unread()
+  bool ended = false;           // EOF follows the unread input
+  bool expects_big = false;     // the last request had an argument with a buffer of its own
+  Shape shape;                  // of the last request with a long last argument
+  uint8_t shape_seen = 0;       // consecutive requests with that shape
+  uint8_t shape_holdoff = 0;    // reads left without a guess, after a wrong one
+  uint64_t read_turn = 0;       // the turn of the last read
+  uint32_t turn_bytes = 0;      // size of the last read
+  uint32_t turn_requests = 0;   // requests of the last read that have not run
 
   // See net/io_threads.h. The main thread must not use what is lent.
   std::shared_ptr<IoChannel> channel;  // set while either is lent

@@ -5,11 +5,20 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/check.h"
 #include "state/auth.h"
+#include "state/client_info.h"
+#include "state/client_registry.h"
 
 namespace kvasir {
 
 namespace {
+
+// Limits on clients that have not authenticated: the input of one, and the memory of all. Beyond the second,
+// a client may hold only as much input as an ordinary AUTH or HELLO needs.
+constexpr size_t kMaxUnauthenticatedInput = 256 * 1024;
+constexpr size_t kMaxUnauthenticatedMemory = 32 << 20;
+constexpr size_t kOrdinaryAuthInput = 4096;
 
 const char kProtectedMode[] =
     "-DENIED Running in protected mode because protected mode is enabled and no password is set for the "
@@ -37,19 +46,28 @@ void refuse(Socket& socket, const char* why) {
 
 std::unique_ptr<Connection> ConnectionTable::create(Socket socket) {
   Core& core = engine_->core;
-  auto c = std::make_unique<Connection>(handler_, core.next_client_id++, std::move(socket), replies_);
+  if (free_slots_.empty()) free_slots_.push_back(&slots_.emplace_back());
+  auto c = std::make_unique<Connection>(handler_, free_slots_.back(), core.next_client_id++,
+                                        std::move(socket), replies_);
+  free_slots_.pop_back();
   c->created_ms = core.mono_ms;
   c->last_interaction_s = core.mono_s;
   return c;
 }
 
+void ConnectionTable::destroy(std::unique_ptr<Connection> c) {
+  c->slot = {};
+  free_slots_.push_back(&c->slot);
+}
+
 Connection* ConnectionTable::insert(std::unique_ptr<Connection> c) {
   Core& core = engine_->core;
   Connection* const added = c.get();
-  added->handle = poller_->add(added->socket.fd(), added, true);
-  if (added->handle == nullptr) {
+  added->poll_handle = poller_->add(added->socket.fd(), added, true);
+  if (added->poll_handle == nullptr) {
     core.log(LogLevel::kWarning, "Error registering fd event for the new client connection: %s",
              strerror(errno));
+    destroy(std::move(c));
     return nullptr;
   }
   core.clients.emplace(added->id, added);
@@ -82,7 +100,10 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind) {
   set_default_user(core, *c);
   c->reply.resp = static_cast<uint8_t>(core.settings.client_default_resp);
   core.counters.connections_received++;
-  if (!c->handshaking && refuse_if_protected(*c)) return nullptr;
+  if (!c->handshaking && refuse_if_protected(*c)) {
+    destroy(std::move(c));
+    return nullptr;
+  }
   Connection* const added = insert(std::move(c));
   if (added != nullptr && core.logs(LogLevel::kVerbose)) {
     core.log(LogLevel::kVerbose, "Accepted %s", added->peer_address().c_str());
@@ -159,39 +180,78 @@ void ConnectionTable::close(Connection& c) {
   c.flags.close_asap = true;
   if (c.closing) return;
   c.closing = true;
+  c.slot.id = 0;
+  closed_.push_back(c.id);
   engine_->core.clients.erase(c.id);
   engine_->core.client_memory.forget(c);
-  if (c.waiting()) engine_->core.blocked_clients--;
+  if (c.suspended) engine_->core.blocked_clients--;
+  c.suspended = false;
   engine_->forget(c);
   events_.stop_watching(c);
   handler_->on_close(c);
-  closing_.push_back(&c);
   if (!turn_.running) poller_->wake();
 }
 
 void ConnectionTable::free_closed() {
-  if (closing_.empty()) return;
-  std::erase_if(touched_, [](const Connection* c) { return c->closing; });
-  for (Connection* c : closing_) {
-    handler_->on_free(*c);
-    events_.forget(*c);
-    c->out.clear();
-    connections_.erase(c->id);
+  for (const uint64_t id : closed_) {
+    auto entry = connections_.extract(id);
+    CHECK(!entry.empty());
+    unregister_client(engine_->core, *entry.mapped());
+    destroy(std::move(entry.mapped()));
   }
-  closing_.clear();
+  closed_.clear();
+}
+
+void ConnectionTable::verify() const {
+  const Core& core = engine_->core;
+  CHECK(connections_.size() == core.clients.size());
+  CHECK(connections_.size() + free_slots_.size() == slots_.size());
+  size_t suspended = 0;
+  for (const auto& [id, c] : connections_) {
+    CHECK(c->handle.get() == c.get() && core.clients.contains(id));
+    CHECK(c->suspended || (c->saved.empty() && c->blocked == Blocked::kNo));
+    CHECK(!c->suspended || c->channel == nullptr);
+    if (c->suspended) suspended++;
+  }
+  CHECK(core.blocked_clients == suspended);
+  verify_clients(core);
+}
+
+bool ConnectionTable::enforce_input_limit(Connection& c) {
+  Core& core = engine_->core;
+  if (c.closing) return true;
+  if (c.is_replication_source()) return false;
+  const size_t used =
+      c.parser.held() + c.buffered_bytes + (c.transaction == nullptr ? 0 : c.transaction->bytes);
+  auto limit = static_cast<size_t>(core.settings.client_query_buffer_limit);
+  if (c.needs_authentication(core.settings.auth_required)) {
+    // At once, so that no command of this turn evicts keys to make room for it.
+    core.client_memory.update(c);
+    const bool crowded = core.client_memory.unauthenticated_bytes() > kMaxUnauthenticatedMemory;
+    limit = crowded ? kOrdinaryAuthInput : kMaxUnauthenticatedInput;
+  }
+  if (used <= limit) return false;
+  core.log(LogLevel::kWarning, "Closing client that reached max query buffer length: %s",
+           client_info(core, c, core.settings.hide_user_data_from_log).c_str());
+  core.counters.query_buffer_limit_disconnections++;
+  close(c);
+  return true;
 }
 
 void ConnectionTable::measure_touched() {
   Core& core = engine_->core;
-  for (Connection* c : touched_) {
-    if (!c->closing && c != core.executing()) core.client_memory.update(*c);
+  for (const ConnectionHandle handle : touched_) {
+    Connection* const c = handle.get();
+    if (c != nullptr && c != core.executing()) core.client_memory.update(*c);
   }
 }
 
 void ConnectionTable::limit_client_memory() {
-  for (Connection* c : touched_) {
+  for (const ConnectionHandle handle : touched_) {
+    Connection* const c = handle.get();
+    if (c == nullptr) continue;
     c->touched = false;
-    if (!c->closing) engine_->core.client_memory.update(*c);
+    engine_->core.client_memory.update(*c);
   }
   touched_.clear();
   engine_->client_limits.evict_clients();

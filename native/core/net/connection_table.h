@@ -51,17 +51,25 @@ class ConnectionTable {
     for (auto& [id, c] : connections_) visit(*c);
   }
 
-  // Removes the client from the server at once. The object stays valid until free_closed().
+  // Removes the client from the server and invalidates its handles. The object stays valid until
+  // free_closed(), so a caller up the stack may go on using it.
   void close(Connection& c);
+  [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
+  // The only place where connections are freed. No command may be running.
   void free_closed();
+  // Aborts unless slots, clients, indexes and accounts agree. For checked builds, after free_closed().
+  void verify() const;
+
+  // Closes a connection that holds more unexecuted input than it may, and returns whether it did.
+  bool enforce_input_limit(Connection& c);
 
   // Records that the connection's memory use may have changed.
   void touch(Connection& c) {
     if (c.touched) return;
     c.touched = true;
-    touched_.push_back(&c);
+    touched_.push_back(c.handle);
   }
-  [[nodiscard]] const std::vector<Connection*>& touched() const { return touched_; }
+  [[nodiscard]] const std::vector<ConnectionHandle>& touched() const { return touched_; }
   // Brings the accounting up to date within a turn. The executing client is left out, so that two reports
   // in one transaction agree.
   void measure_touched();
@@ -71,6 +79,7 @@ class ConnectionTable {
  private:
   std::unique_ptr<Connection> create(Socket socket);
   Connection* insert(std::unique_ptr<Connection> c);
+  void destroy(std::unique_ptr<Connection> c);
   bool refuse_if_protected(Connection& c);
 
   Engine* engine_;
@@ -80,8 +89,11 @@ class ConnectionTable {
   ReplyArena* replies_;
   ConnectionHandler* handler_;
   TransportSource* transports_ = nullptr;
+  std::deque<ConnectionSlot> slots_;
+  std::vector<ConnectionSlot*> free_slots_;
   std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
-  std::vector<Connection*> closing_, touched_;
+  std::vector<uint64_t> closed_;  // ids of the connections that wait for free_closed()
+  std::vector<ConnectionHandle> touched_;
 };
 
 }  // namespace kvasir

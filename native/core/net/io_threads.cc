@@ -85,8 +85,9 @@ bool IoThreads::may_lend(const Connection& c) const {
   // The parser's limits for a client that has not authenticated change from one request to the next.
   const bool authenticated = flags.authenticated || !core_.settings.auth_required;
   const bool replicates = c.replica != nullptr || c.is_replication_source() || flags.slot_export;
-  return authenticated && !replicates && c.reading && !c.writing && !c.closing && !c.handshaking &&
-         !c.has_rest && c.buffered_bytes == 0 && !flags.close_after_reply && !flags.debugs_scripts;
+  return authenticated && !replicates && !c.suspended && !c.departed && !c.writing && !c.closing &&
+         !c.handshaking && !c.has_rest && c.buffered_bytes == 0 && !flags.close_after_reply &&
+         !flags.debugs_scripts;
 }
 
 void IoThreads::place(Connection& c) {
@@ -105,7 +106,7 @@ void IoThreads::lend(Connection& c) {
   IoThread* const thread = std::ranges::min_element(threads_, {}, &IoThread::channels)->get();
   auto channel = std::make_shared<IoChannel>(&c, thread);
   if (!thread->add(channel.get(), c.socket.fd())) return;
-  poller_->ignore(c.handle);
+  poller_->ignore(c.poll_handle);
   c.channel = std::move(channel);
   c.socket_lent = true;
   lend_parser(c);

@@ -29,6 +29,28 @@ ListenResult failed(int fd, std::string what, int error_number = errno) {
   return r;
 }
 
+// Whether accept() failed only for the connection that it took, so that the next call may succeed. Linux
+// passes on a new connection's pending network errors, and a firewall's refusal as EPERM.
+bool concerns_one_connection(int error) {
+  switch (error) {
+    case ECONNABORTED:
+    case ECONNRESET:
+    case EHOSTDOWN:
+    case EHOSTUNREACH:
+    case ENETDOWN:
+    case ENETUNREACH:
+    case ENONET:
+    case ENOPROTOOPT:
+    case EOPNOTSUPP:
+    case EPERM:
+    case EPROTO:
+    case ETIMEDOUT:
+      return true;
+    default:
+      return false;
+  }
+}
+
 }  // namespace
 
 class Listeners::Listener final : public Pollable {
@@ -90,7 +112,7 @@ void Listeners::Listener::on_ready(bool is_readable, bool /*writable*/, bool /*e
        n > 0; n--) {
     const int fd = accept4(fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) {
-      if (errno == EINTR || errno == ECONNABORTED) continue;
+      if (errno == EINTR || concerns_one_connection(errno)) continue;
       if (errno != EAGAIN && errno != EWOULDBLOCK) suspend(errno);
       return;
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "engine/key_migration.h"
 #include "state/events.h"
@@ -52,7 +53,8 @@ void Reactor::shutdown() {
 }
 
 void Reactor::on_ready(Connection& c, bool readable, bool writable, bool ended) {
-  if (writable && c.writing) writer_.on_writable(c);
+  // After a reset, the write fails and closes the connection.
+  if ((writable || ended) && c.writing) writer_.on_writable(c);
   if (readable && !c.closing) reader_.on_readable(c, ended);
 }
 
@@ -135,6 +137,7 @@ void Reactor::send_replies() {
 void Reactor::release_turn_memory() {
   connections_.limit_client_memory();
   connections_.free_closed();
+  if (kCheckedBuild && cron_due()) connections_.verify();
   reader_.reset();
   engine_->core.retired.release();
   mem_collect();
@@ -143,17 +146,17 @@ void Reactor::release_turn_memory() {
 // Runs a slice of background work and schedules the next turn.
 void Reactor::finish_turn() {
   if (io_threads_.size() > 1 && !turn_.halted) {
-    for (Connection* c : connections_.touched()) io_threads_.place(*c);
+    // Recalling a connection may touch it, but it is in the list already.
+    for (const ConnectionHandle handle : connections_.touched()) {
+      if (Connection* const c = handle.get()) io_threads_.place(*c);
+    }
   }
   release_turn_memory();
   const bool more = engine_->background.between_turns();
   // Output of background work is sent now. In the next turn, invalidations of evicted keys would count as
   // used memory and cause more evictions.
-  if (engine_->wants_turn() || writer_.has_queued()) {
-    deliver();
-    connections_.free_closed();
-  }
-  if (more || events_.has_unread()) poller_->wake();
+  if (engine_->wants_turn() || writer_.has_queued()) deliver();
+  if (more || events_.has_unread() || reader_.has_requests() || connections_.has_closed()) poller_->wake();
   turn_.number++;
   turn_.running = false;
   // While I/O threads have the sockets, polling would only take CPU time from them.

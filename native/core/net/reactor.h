@@ -74,7 +74,6 @@ class Reactor final : private ConnectionHandler {
   void on_rerun(Connection& c) override { runner_.rerun(c); }
   void on_unblocked(Connection& c) override { runner_.unblocked(c); }
   void on_close(Connection& c) override;
-  void on_free(Connection& c) override { runner_.forget(c); }
 
   Engine* engine_;
   Poller* poller_;
@@ -89,9 +88,10 @@ class Reactor final : private ConnectionHandler {
   MigrateLinks migrate_links_{poller_};
   ReplicaFeed replica_feed_{engine_, poller_, &connections_, &writer_};
   ReplyWriter writer_{engine_, poller_, &turn_, &events_, &io_threads_, &connections_, &replica_feed_};
-  RequestReader reader_{engine_, &turn_, &stats_, &events_, &io_threads_, &connections_};
-  RequestRunner runner_{engine_,       poller_,  &turn_,   &events_,      &io_threads_,
-                        &connections_, &reader_, &writer_, &replica_feed_};
+  ReadAhead read_ahead_{engine_, &stats_, &events_, &connections_};
+  RequestReader reader_{engine_, &turn_, &stats_, &events_, &io_threads_, &connections_, &read_ahead_};
+  RequestRunner runner_{engine_,       poller_,  &turn_,       &events_, &io_threads_,
+                        &connections_, &reader_, &read_ahead_, &writer_, &replica_feed_};
   ClientCron client_cron_{engine_, &connections_, &io_threads_};
 
   int64_t cron_hz_ = 0;          // 0: the cron has not started

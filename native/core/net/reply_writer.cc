@@ -2,15 +2,18 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 namespace kvasir {
 
 void ReplyWriter::send_queued(const Connection* busy) {
   // Closing a connection may append others to the queue.
   for (size_t i = 0; i < queue_.size(); i++) {
-    if (queue_[i] != busy) flush_and_settle(*queue_[i]);
+    Connection* const c = queue_[i].get();
+    if (c != nullptr && c != busy) flush_and_settle(*c);
   }
-  std::erase_if(queue_, [busy](const Connection* c) { return c != busy; });
+  queue_.clear();
+  if (busy != nullptr && busy->flush_queued) queue_.push_back(busy->handle);
   io_threads_.submit();
 }
 
@@ -22,14 +25,9 @@ void ReplyWriter::discard_output() {
 // Output that the socket does not take moves from the turn's arena to the connection.
 void ReplyWriter::flush_and_settle(Connection& c) {
   c.flush_queued = false;
+  const bool may_write = std::exchange(c.retry_write, false) || !c.writing;
+  if (may_write && !io_threads_.send(c)) flush(c);
   if (c.closing) return;
-  if (!c.writing && !io_threads_.send(c)) flush(c);
-  if (c.closing) return;
-  if (c.flags.close_after_reply && c.reading) {
-    // Input after the command that ends the connection is ignored.
-    c.reading = false;
-    events_.watch(c);
-  }
   c.out.settle();
   engine_->client_limits.enforce_output_limit(c);
 }
@@ -90,6 +88,12 @@ bool ReplyWriter::flush(Connection& c) {
 }
 
 void ReplyWriter::on_writable(Connection& c) {
+  // During a long command, output may be incomplete or may acknowledge writes that are not yet durable.
+  if (engine_->core.busy != nullptr) {
+    c.retry_write = true;
+    queue_flush(c);
+    return;
+  }
   connections_.touch(c);
   if (!flush(c)) return;
   c.out.settle();

@@ -25,7 +25,7 @@ class ReplyWriter {
     if (c.flush_queued || c.closing) return;
     c.flush_queued = true;
     connections_.touch(c);
-    queue_.push_back(&c);
+    queue_.push_back(c.handle);
     if (!turn_.running) poller_->wake();
   }
   [[nodiscard]] bool has_queued() const { return !queue_.empty(); }
@@ -51,7 +51,7 @@ class ReplyWriter {
   IoThreads& io_threads_;
   ConnectionTable& connections_;
   ReplicaFeed& replica_feed_;
-  std::vector<Connection*> queue_;
+  std::vector<ConnectionHandle> queue_;
 };
 
 }  // namespace kvasir

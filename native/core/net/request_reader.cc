@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/check.h"
 #include "state/client_info.h"
 
 namespace kvasir {
@@ -27,30 +28,22 @@ RequestParser::Limits limits_of(const Core& core, const Connection& c) {
   return limits;
 }
 
-// Whether a long command delays the next read. A replication source must not be refused, queued requests
-// must not be overtaken, and EOF must not discard queued replies.
-bool waits_while_busy(const Connection& c) {
-  return c.is_replication_source() || c.turn_requests > 0 || (c.ended && c.flush_queued);
-}
+// Whether a long command delays the next read. A replication source must not be refused, and queued
+// requests must not be overtaken.
+bool waits_while_busy(const Connection& c) { return c.is_replication_source() || c.turn_requests > 0; }
 
 }  // namespace
 
 void RequestReader::on_readable(Connection& c, bool ended) {
   stats_.mark_active();
   if (turn_.halted) return;
-  if (!c.reading) {
-    // A paused connection is reported only when the peer has gone.
-    connections_.close(c);
-    return;
-  }
   if (ended) c.ended = true;
   read(c);
 }
 
 void RequestReader::receive() {
   events_.drain_unread([this](Connection& c) {
-    // A paused connection is reported again when it resumes.
-    if (c.closing || !c.reading || turn_.halted) return;
+    if (turn_.halted) return;
     stats_.mark_active();
     read(c);
   });
@@ -72,6 +65,12 @@ void RequestReader::read(Connection& c) {
     events_.mark_unread(c);
     return;
   }
+  if (c.suspended) [[unlikely]] {
+    read_ahead_.read(c);
+    return;
+  }
+  if (c.transaction != nullptr && enforce_input_limit(c)) [[unlikely]]
+    return;
   begin_read(c);
   if (c.handshaking && !connections_.continue_handshake(c)) [[unlikely]]
     return;
@@ -89,7 +88,8 @@ void RequestReader::read(Connection& c) {
   }
   if (c.shape_holdoff > 0) c.shape_holdoff--;
   char* p = input_.reserve(kReadSize);
-  const bool probed = c.expects_big;
+  // Short reads also keep clients that have not authenticated from filling the arena.
+  const bool probed = c.expects_big || c.needs_authentication(engine_->core.settings.auth_required);
   const size_t asked = probed ? kProbeSize : kReadSize;
   const ssize_t n = c.socket.receive(p, asked);
   if (!handle_read_result(c, n, asked)) return;
@@ -105,12 +105,13 @@ void RequestReader::queue_parsed(Connection& c, const IoChannel::Input& input) {
   stats_.count_read();
   stats_.count_received(c, input.bytes);
   for (const Pending& pending : input.requests) {
-    QueuedRequest& item = queue_.emplace_back(&c);
+    QueuedRequest& item = queue_.emplace_back(c);
     item.pending = pending;
     item.from_io_thread = true;
   }
   c.turn_requests = static_cast<uint32_t>(input.requests.size());
-  compacting_.push_back(&c);
+  compacting_.push_back(c.handle);
+  if (c.transaction != nullptr && enforce_input_limit(c)) return;
   if (input.unparsed && !enforce_input_limit(c)) parse_rest(c);
 }
 
@@ -172,19 +173,33 @@ bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
       if (c.ended) events_.mark_unread(c);
       return false;
     }
-    if (n == 0 && core.logs(LogLevel::kVerbose)) {
-      core.log(LogLevel::kVerbose, "Client closed connection %s",
-               client_info(core, c, core.settings.hide_user_data_from_log).c_str());
-    } else if (n < 0) {
+    if (n == 0) {
+      handle_eof(c);
+    } else {
       core.log(LogLevel::kVerbose, "Reading from client: %s", c.socket.error().c_str());
+      connections_.close(c);
     }
-    connections_.close(c);
     return false;
   }
   // EOF follows the data and is not reported again.
   if (static_cast<size_t>(n) == asked || c.ended || c.socket.ended()) events_.mark_unread(c);
   stats_.count_received(c, static_cast<size_t>(n));
   return true;
+}
+
+// All requests of the connection have run. A client that has only closed its sending half gets their replies.
+void RequestReader::handle_eof(Connection& c) {
+  Core& core = engine_->core;
+  if (core.logs(LogLevel::kVerbose)) {
+    core.log(LogLevel::kVerbose, "Client closed connection %s",
+             client_info(core, c, core.settings.hide_user_data_from_log).c_str());
+  }
+  if (c.is_replication_link() || (c.out.empty() && !c.socket.unsent())) {
+    connections_.close(c);
+    return;
+  }
+  c.flags.close_after_reply = true;
+  c.output_added();
 }
 
 void RequestReader::record_shape(Connection& c, const Request& r) {
@@ -219,7 +234,7 @@ void RequestReader::read_shaped(Connection& c) {
   }
   input_.commit(shape.head);
   const RequestParser::Limits limits = limits_of(core, c);
-  QueuedRequest item(&c);
+  QueuedRequest item(c);
   const size_t got = std::min(n, expected) - shape.head;
   const size_t more = n - shape.head - got;
   switch (c.parser.adopt(p, shape, value.get(), got, limits, &args_, &item.pending.request)) {
@@ -270,7 +285,7 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
   const char* const begin = p;
   while (p < end) {
     // Built in place: a copy would stall on the preceding stores.
-    QueuedRequest& item = queue_.emplace_back(&c);
+    QueuedRequest& item = queue_.emplace_back(c);
     Request& request = item.pending.request;
     const ParseResult r = limits.authenticated && c.parser.parse_alike(&p, end, &args_, &request)
                               ? ParseResult::kRequest
@@ -310,9 +325,9 @@ void RequestReader::parse_rest(Connection& c) {
   const RequestParser::Limits limits = limits_of(core, c);
   const Command* hint = c.last_command;
   c.has_rest = false;
-  compacting_.push_back(&c);
+  compacting_.push_back(c.handle);
   while (true) {
-    QueuedRequest& item = queue_.emplace_back(&c);
+    QueuedRequest& item = queue_.emplace_back(c);
     const ParseResult r = c.parser.parse_pending(limits, &args_, &item.pending.request);
     if (r == ParseResult::kError) {
       item.state = QueuedRequest::State::kProtocolError;
@@ -337,22 +352,6 @@ void RequestReader::parse_rest(Connection& c) {
   enforce_input_limit(c);
 }
 
-// Closes a connection that is over its query buffer limit, and returns whether it did.
-bool RequestReader::enforce_input_limit(Connection& c) {
-  Core& core = engine_->core;
-  if (c.is_replication_source()) return false;
-  const size_t unauthenticated = 1 << 20;
-  const size_t used = c.parser.held();
-  const bool over = used > static_cast<size_t>(core.settings.client_query_buffer_limit) ||
-                    (core.settings.auth_required && !c.flags.authenticated && used > unauthenticated);
-  if (!over) return false;
-  core.log(LogLevel::kWarning, "Closing client that reached max query buffer length: %s",
-           client_info(core, c, core.settings.hide_user_data_from_log).c_str());
-  core.counters.query_buffer_limit_disconnections++;
-  connections_.close(c);
-  return true;
-}
-
 Pending RequestReader::take_saved(Connection& c) {
   Pending p;
   // Removed first, because running it may save it again.
@@ -363,14 +362,10 @@ Pending RequestReader::take_saved(Connection& c) {
   return p;
 }
 
-void RequestReader::queue_saved(Connection& c) {
-  QueuedRequest& item = queue_.emplace_back(&c);
-  item.state = QueuedRequest::State::kSaved;
-  item.pending = take_saved(c);
-}
-
 void RequestReader::compact_parsers(const Connection* busy) {
-  std::erase_if(compacting_, [busy](Connection* c) {
+  std::erase_if(compacting_, [busy](const ConnectionHandle handle) {
+    Connection* const c = handle.get();
+    if (c == nullptr) return true;
     if (busy != nullptr && (c == busy || c->turn_requests > 0)) return false;
     c->parser.compact();
     return true;
@@ -378,6 +373,7 @@ void RequestReader::compact_parsers(const Connection* busy) {
 }
 
 void RequestReader::reset() {
+  for (const QueuedRequest& item : queue_) CHECK(item.state == QueuedRequest::State::kResume);
   args_.reset();
   input_.reset();
 }

@@ -8,29 +8,33 @@
 #include "net/connection_table.h"
 #include "net/input_arena.h"
 #include "net/io_threads.h"
+#include "net/read_ahead.h"
 #include "net/turn_stats.h"
 
 namespace kvasir {
 
 struct QueuedRequest {
-  explicit QueuedRequest(Connection* c) : connection(c) {}
-  Connection* connection;
+  explicit QueuedRequest(const Connection& c) : connection(c.handle), db(c.db) {}
+  ConnectionHandle connection;
   Pending pending;
-  // kSaved: taken from Connection::saved; the client's later requests wait for it.
-  enum class State : uint8_t { kRequest, kSaved, kProtocolError, kDone } state = State::kRequest;
+  int db;  // the client's database when the request was read; only for prefetching
+  // kResume: has no request of its own, and runs the next one that the connection has saved. Only such
+  // entries may stay in the queue when the turn's arenas are reset.
+  enum class State : uint8_t { kRequest, kResume, kProtocolError, kDone } state = State::kRequest;
   bool from_io_thread = false;  // the arguments are in another CPU's cache
 };
 
 class RequestReader {
  public:
   RequestReader(Engine* engine, const TurnState* turn, TurnStats* stats, SocketEvents* events,
-                IoThreads* io_threads, ConnectionTable* connections)
+                IoThreads* io_threads, ConnectionTable* connections, ReadAhead* read_ahead)
       : engine_(engine),
         turn_(*turn),
         stats_(*stats),
         events_(*events),
         io_threads_(*io_threads),
-        connections_(*connections) {}
+        connections_(*connections),
+        read_ahead_(*read_ahead) {}
 
   void on_readable(Connection& c, bool ended);
   // Reads the connections in SocketEvents::unread(), and queues what the I/O threads have parsed.
@@ -39,7 +43,7 @@ class RequestReader {
   void parse_rest(Connection& c);
   // Removes the connection's first saved request and prepares it for execution.
   Pending take_saved(Connection& c);
-  void queue_saved(Connection& c);
+  void queue_resume(Connection& c) { queue_.emplace_back(c).state = QueuedRequest::State::kResume; }
 
   [[nodiscard]] bool has_requests() const { return !queue_.empty(); }
   void swap_queue(std::vector<QueuedRequest>* other) { queue_.swap(*other); }
@@ -69,7 +73,8 @@ class RequestReader {
   bool handle_read_result(Connection& c, ssize_t n, size_t asked);
   static void record_shape(Connection& c, const Request& r);
   void parse(Connection& c, const char* p, const char* end);
-  bool enforce_input_limit(Connection& c);
+  void handle_eof(Connection& c);
+  bool enforce_input_limit(Connection& c) { return connections_.enforce_input_limit(c); }
 
   Engine* engine_;
   const TurnState& turn_;
@@ -77,10 +82,11 @@ class RequestReader {
   SocketEvents& events_;
   IoThreads& io_threads_;
   ConnectionTable& connections_;
+  ReadAhead& read_ahead_;
   InputArena input_;
   ArgArena args_;
   std::vector<QueuedRequest> queue_;
-  std::vector<Connection*> compacting_;
+  std::vector<ConnectionHandle> compacting_;
 };
 
 }  // namespace kvasir

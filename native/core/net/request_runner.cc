@@ -1,7 +1,9 @@
 #include "net/request_runner.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "base/check.h"
 #include "keyspace/string_prefetch.h"
 #include "state/client_info.h"
 
@@ -29,6 +31,15 @@ std::string query_sample(Slice rest) {
     if (c < ' ' || c > '~') c = '.';
   }
   return text;
+}
+
+// Inside MULTI a command is only queued, so EXEC stands for all of them.
+bool request_takes_data(const Connection& c, const Pending& p) {
+  if (p.command == nullptr) return false;
+  if (c.transaction == nullptr) return takes_data(*p.command);
+  return p.command->fullname == "exec" && std::ranges::any_of(c.transaction->queue, [](const auto& queued) {
+           return takes_data(*queued.command);
+         });
 }
 
 }  // namespace
@@ -60,7 +71,7 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
       prefetch_buckets(end + batch, end + 2 * batch);
       prefetch_entries(end, end + batch);
       for (size_t j = i; j < end; j++) {
-        engine_->prefetch.add_value(&running_[j].pending, running_[j].connection->db);
+        engine_->prefetch.add_value(&running_[j].pending, running_[j].db);
       }
       engine_->prefetch.run_values();
     }
@@ -77,7 +88,7 @@ void RequestRunner::prefetch_buckets(size_t from, size_t end) {
   end = std::min(end, running_.size());
   for (; from < end; from++) {
     const QueuedRequest& item = running_[from];
-    engine_->prefetch.bucket(item.pending, item.connection->db);
+    engine_->prefetch.bucket(item.pending, item.db);
     if (item.from_io_thread)
       prefetch_range(item.pending.request.argv, item.pending.request.argc * sizeof(Slice));
   }
@@ -92,7 +103,7 @@ void RequestRunner::prefetch_entries(size_t from, size_t end) {
   for (; from < end; from++) {
     const Pending& p = running_[from].pending;
     entries += p.hash != 0 ? 1 : 0;
-    engine_->prefetch.entry(p, running_[from].connection->db);
+    engine_->prefetch.entry(p, running_[from].db);
   }
   n.prefetch_entries += entries;
 }
@@ -102,7 +113,7 @@ void RequestRunner::prefetch_bytes(const QueuedRequest& item) {
   const Pending& p = item.pending;
   if (item.from_io_thread) prefetch_range(p.request.argv[0].data, p.request.wire_bytes);
   if (p.hash == 0) return;
-  const Entry* entry = engine_->core.keyspace.db(item.connection->db).guess(KeyRef({}, p.hash, p.slot));
+  const Entry* entry = engine_->core.keyspace.db(item.db).guess(KeyRef({}, p.hash, p.slot));
   if (entry != nullptr) prefetch_string(*entry);
 }
 
@@ -110,7 +121,8 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
   std::vector<QueuedRequest> others;
   for (size_t i = running_at_ + 1; i < running_.size(); i++) {
     QueuedRequest& item = running_[i];
-    if (item.connection == busy || item.connection->is_replication_source() ||
+    const Connection* const c = item.connection.get();
+    if (c == nullptr || c == busy || c->is_replication_source() ||
         item.state == QueuedRequest::State::kDone) {
       continue;
     }
@@ -129,22 +141,33 @@ void RequestRunner::run_queued_while_busy() {
 }
 
 void RequestRunner::run(QueuedRequest& item) {
-  Connection& c = *item.connection;
-  if (item.state == QueuedRequest::State::kRequest) [[likely]] {
-    execute(c, item.pending);
-  } else if (item.state == QueuedRequest::State::kSaved) {
-    run_saved(c, item.pending);
-  } else if (item.state == QueuedRequest::State::kProtocolError && !c.closing && !c.flags.close_after_reply) {
-    report_protocol_error(c);
+  using State = QueuedRequest::State;
+  Connection* const c = item.connection.get();
+  if (item.state == State::kRequest) [[likely]] {
+    if (c != nullptr) [[likely]] {
+      execute(*c, item.pending);
+    } else {
+      item.pending.request.release_buffers();
+    }
+  } else if (c != nullptr && item.state == State::kResume) {
+    run_resumed(*c);
+  } else if (c != nullptr && item.state == State::kProtocolError) {
+    // The error follows the replies to the saved requests. Parsing the rest again finds it again.
+    if (c->suspended) {
+      c->has_rest = true;
+    } else if (!c->flags.close_after_reply) {
+      report_protocol_error(*c);
+    }
   }
 }
 
 // Drops the request and returns false if the connection is ending.
 bool RequestRunner::begin_request(Connection& c, Pending& p) {
+  DCHECK(!c.closing);
   connections_.touch(c);
   // The cached clock was stale when the request was read.
   c.last_interaction_s = engine_->core.mono_s;
-  if (!turn_.halted && !c.closing && !c.flags.close_after_reply) return true;
+  if (!turn_.halted && !c.flags.close_after_reply) return true;
   p.request.release_buffers();
   return false;
 }
@@ -152,39 +175,52 @@ bool RequestRunner::begin_request(Connection& c, Pending& p) {
 void RequestRunner::execute(Connection& c, Pending& p) {
   if (c.turn_requests > 0) c.turn_requests--;
   if (!begin_request(c, p)) return;
-  if (c.blocked != Blocked::kNo) {
-    postpone(c, p);
+  if (c.suspended || c.departed) [[unlikely]] {
+    if (c.suspended) {
+      c.saved.emplace_back(p.request);
+      return;
+    }
+    if (refuse_if_departed(c, p)) return;
+  }
+  const Executed how = engine_->dispatcher.execute(c, p);
+  if (how != Executed::kDone) [[unlikely]] {
+    suspend(c, p, how);
     return;
   }
-  switch (engine_->dispatcher.execute(c, p)) {
-    case Executed::kPostponed:
-      postpone(c, p);
-      return;
-    case Executed::kBlocked:
-      block(c, p);
-      return;
-    case Executed::kDone:
-      finish_request(c, p);
-      return;
+  finish_request(c, p);
+  if (c.has_rest && !c.closing) [[unlikely]]
+    reader_.parse_rest(c);
+}
+
+// A departed client may have gone, so it takes no data. Returns true if the request has been answered.
+bool RequestRunner::refuse_if_departed(Connection& c, Pending& p) {
+  if (!c.departed || !request_takes_data(c, p)) return false;
+  if (c.transaction != nullptr) {
+    c.transaction->refused = true;
+    return false;
   }
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
+  c.reply.error(
+      "ERR Command not executed: it takes data, and the client closed its connection while waiting");
+  p.command->rejected++;
+  engine_->stats.count_errors(c, nullptr);
+  finish_request(c, p);
+  return true;
 }
 
 void RequestRunner::finish_request(Connection& c, Pending& p) {
   p.request.release_buffers();
-  c.flags.reply_skip = c.flags.reply_skip_next;
-  c.flags.reply_skip_next = false;
+  if (c.flags.reply_skip || c.flags.reply_skip_next) [[unlikely]] {
+    c.flags.reply_skip = c.flags.reply_skip_next;
+    c.flags.reply_skip_next = false;
+  }
   if (c.flags.replica && !c.flags.monitor && !c.out.empty()) [[unlikely]]
     replica_feed_.close_if_replied(c);
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
   engine_->client_limits.client_changed(c);
   // A pipeline must not pile up replies beyond the limit before the turn's end.
-  if ((c.out.bytes() > Client::kExemptOutput || engine_->core.settings.enforce_reply_list) &&
-      engine_->client_limits.enforce_output_limit(c)) {
-    return;
-  }
-  if (c.has_rest) {
-    c.has_rest = false;
-    reader_.parse_rest(c);
+  if (c.out.bytes() > Client::kExemptOutput || engine_->core.settings.enforce_reply_list) {
+    engine_->client_limits.enforce_output_limit(c);
   }
 }
 
@@ -217,76 +253,97 @@ void RequestRunner::report_protocol_error(Connection& c) {
   writer_.queue_flush(c);
 }
 
-void RequestRunner::pause_reading(Connection& c) {
-  engine_->core.blocked_clients++;
-  io_threads_.recall(c);
-  c.reading = false;
-  events_.watch(c);
-}
-
-void RequestRunner::postpone(Connection& c, Pending& p) {
-  if (c.saved.empty()) {
-    postponed_.push_back(&c);
-    pause_reading(c);
+// The request, which has blocked or was postponed, becomes the first saved one.
+void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
+  if (c.closing) {
+    p.request.release_buffers();
+    return;
   }
-  c.saved.emplace_back(p.request);
-}
-
-// The blocked request becomes the first saved one.
-void RequestRunner::block(Connection& c, Pending& p) {
-  if (c.reading) pause_reading(c);
+  if (!c.suspended) {
+    c.suspended = true;
+    engine_->core.blocked_clients++;
+    io_threads_.recall(c);
+  }
   c.saved.emplace_front(p.request);
-  if (c.waits == nullptr) return;
-  for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
+  if (how == Executed::kPostponed) {
+    // A long pause must not collect the handles of clients that come and go.
+    if (postponed_.size() > 2 * engine_->core.blocked_clients) {
+      std::erase_if(postponed_, [](const ConnectionHandle handle) { return !handle.alive(); });
+    }
+    postponed_.push_back(c.handle);
+  } else if (c.waits != nullptr) {
+    for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
+  }
+  // The poller does not report again what it has reported already.
+  if (c.ended || c.departed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
 }
 
-void RequestRunner::run_saved(Connection& c, Pending& p) {
-  if (begin_request(c, p)) {
-    switch (engine_->dispatcher.execute(c, p)) {
-      case Executed::kBlocked:
-        block(c, p);
-        return;
-      case Executed::kPostponed:
-        c.saved.emplace_front(p.request);
-        postponed_.push_back(&c);
-        return;
-      case Executed::kDone:
-        finish_request(c, p);
+// Runs the first saved request.
+void RequestRunner::run_saved(Connection& c) {
+  CHECK(c.suspended && !c.saved.empty());
+  Pending p = reader_.take_saved(c);
+  if (request_takes_data(c, p)) read_ahead_.probe(c);
+  if (c.closing) {
+    p.request.release_buffers();
+    return;
+  }
+  if (begin_request(c, p) && !refuse_if_departed(c, p)) {
+    const Executed how = engine_->dispatcher.execute(c, p);
+    if (how != Executed::kDone) {
+      suspend(c, p, how);
+      return;
     }
+    finish_request(c, p);
   }
   resume(c);
 }
 
+void RequestRunner::run_resumed(Connection& c) {
+  if (!c.saved.empty()) {
+    run_saved(c);
+    return;
+  }
+  end_suspension(c);
+  if (c.has_rest) reader_.parse_rest(c);
+}
+
 void RequestRunner::rerun(Connection& c) {
-  Pending p = reader_.take_saved(c);
-  run_saved(c, p);
+  if (!c.closing) run_saved(c);
 }
 
 void RequestRunner::unblocked(Connection& c) {
+  if (c.closing) return;
+  CHECK(c.suspended && !c.saved.empty());
   c.saved.pop_front();
   writer_.queue_flush(c);
   resume(c);
 }
 
-// Queues the next saved request, or resumes reading if there is none. They go one at a time because the write
-// gate of a slot export lets only a few through before it closes again.
+// Lets the client continue. This can happen at any time, so it neither parses nor executes. Saved requests go
+// one at a time because the write gate of a slot export lets only a few through before it closes again.
 void RequestRunner::resume(Connection& c) {
+  if (c.closing) return;
   c.blocked = Blocked::kNo;
-  if (!c.saved.empty() && !c.closing) {
-    reader_.queue_saved(c);
+  if (!c.saved.empty() || c.has_rest) {
+    reader_.queue_resume(c);
   } else {
-    engine_->core.blocked_clients--;
-    if (c.closing) return;
-    c.reading = true;
-    events_.watch(c);
-    if (c.may_have_buffered_input()) events_.mark_unread(c);
+    end_suspension(c);
   }
   if (!turn_.running && (reader_.has_requests() || events_.has_unread())) poller_->wake();
 }
 
+void RequestRunner::end_suspension(Connection& c) {
+  CHECK(c.suspended);
+  c.suspended = false;
+  engine_->core.blocked_clients--;
+  if (std::exchange(c.input_deferred, false) || !c.buffered.empty()) events_.mark_unread(c);
+}
+
 void RequestRunner::resume_postponed() {
   std::vector<Connection*> list;
-  list.swap(postponed_);
+  for (const ConnectionHandle handle : std::exchange(postponed_, {})) {
+    if (Connection* const c = handle.get()) list.push_back(c);
+  }
   // MIGRATEs go last, in their order: the first one would postpone the other requests again.
   const auto migrates = std::stable_partition(list.begin(), list.end(), [](const Connection* c) {
     return c->last_command == nullptr || c->last_command->key_rule != KeyRule::kMigrate;
@@ -294,10 +351,6 @@ void RequestRunner::resume_postponed() {
   // Rotate for fairness: a slot export lets only a few writes through at a time.
   if (migrates != list.begin()) std::rotate(list.begin(), list.begin() + 1, migrates);
   for (Connection* c : list) resume(*c);
-}
-
-void RequestRunner::forget(Connection& c) {
-  if (!c.saved.empty() && std::erase(postponed_, &c) > 0) engine_->core.blocked_clients--;
 }
 
 }  // namespace kvasir

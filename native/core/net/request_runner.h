@@ -14,7 +14,7 @@ class RequestRunner {
  public:
   RequestRunner(Engine* engine, Poller* poller, const TurnState* turn, SocketEvents* events,
                 IoThreads* io_threads, ConnectionTable* connections, RequestReader* reader,
-                ReplyWriter* writer, ReplicaFeed* replica_feed)
+                ReadAhead* read_ahead, ReplyWriter* writer, ReplicaFeed* replica_feed)
       : engine_(engine),
         poller_(poller),
         turn_(*turn),
@@ -22,6 +22,7 @@ class RequestRunner {
         io_threads_(*io_threads),
         connections_(*connections),
         reader_(*reader),
+        read_ahead_(*read_ahead),
         writer_(*writer),
         replica_feed_(*replica_feed) {}
 
@@ -37,8 +38,6 @@ class RequestRunner {
   // Resumes a blocked client whose request has been answered.
   void unblocked(Connection& c);
   void resume_postponed();
-  // Called before the connection is freed.
-  void forget(Connection& c);
 
  private:
   void run_batches(const ReplyArena& replies, const std::function<void()>& deliver);
@@ -48,12 +47,13 @@ class RequestRunner {
   void run(QueuedRequest& item);
   bool begin_request(Connection& c, Pending& p);
   void execute(Connection& c, Pending& p);
-  void run_saved(Connection& c, Pending& p);
+  void run_resumed(Connection& c);
+  void run_saved(Connection& c);
+  bool refuse_if_departed(Connection& c, Pending& p);
   void finish_request(Connection& c, Pending& p);
   void report_protocol_error(Connection& c);
-  void pause_reading(Connection& c);
-  void postpone(Connection& c, Pending& p);
-  void block(Connection& c, Pending& p);
+  void suspend(Connection& c, Pending& p, Executed how);
+  void end_suspension(Connection& c);
   void resume(Connection& c);
 
   Engine* engine_;
@@ -63,11 +63,12 @@ class RequestRunner {
   IoThreads& io_threads_;
   ConnectionTable& connections_;
   RequestReader& reader_;
+  ReadAhead& read_ahead_;
   ReplyWriter& writer_;
   ReplicaFeed& replica_feed_;
   std::vector<QueuedRequest> running_;
   size_t running_at_ = 0;  // index of the executing request
-  std::vector<Connection*> postponed_;
+  std::vector<ConnectionHandle> postponed_;
 };
 
 }  // namespace kvasir

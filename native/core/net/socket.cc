@@ -38,6 +38,12 @@ ssize_t Socket::send(const iovec* parts, int count) {
   return ::sendmsg(fd_, &m, MSG_NOSIGNAL);
 }
 
+int Socket::take_error() const {
+  int error = 0;
+  socklen_t size = sizeof error;
+  return getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
+}
+
 std::string Socket::error() const {
   return transport_ != nullptr && errno == EPROTO ? transport_->error() : strerror(errno);
 }

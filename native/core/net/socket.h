@@ -62,6 +62,8 @@ class Socket {
   [[nodiscard]] bool ended() const { return transport_ != nullptr && transport_->ended(); }
   [[nodiscard]] bool unsent() const { return transport_ != nullptr && transport_->unsent(); }
 
+  // Returns and clears the pending error, such as that of a reset after EOF; 0: none.
+  [[nodiscard]] int take_error() const;
   // Why a call failed that has just set errno.
   [[nodiscard]] std::string error() const;
 

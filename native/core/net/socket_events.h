@@ -13,8 +13,8 @@ class SocketEvents {
  public:
   explicit SocketEvents(Poller* poller) : poller_(poller) {}
 
-  // Registers the connection with the poller according to c.reading and c.writing.
-  void watch(Connection& c) { poller_->watch(c.handle, c.reading, c.writing); }
+  // Registers the connection with the poller according to c.writing.
+  void watch(Connection& c) { poller_->watch(c.poll_handle, true, c.writing); }
   // Waits for writability if TLS has bytes of its own that the socket did not take.
   void watch_unsent(Connection& c) {
     if (c.writing || !c.socket.unsent()) return;
@@ -22,14 +22,14 @@ class SocketEvents {
     watch(c);
   }
   void stop_watching(Connection& c) {
-    if (c.handle != nullptr) poller_->remove(std::exchange(c.handle, nullptr));
+    if (c.poll_handle != nullptr) poller_->remove(std::exchange(c.poll_handle, nullptr));
   }
 
   // Sockets are edge-triggered, so one that may hold more input is queued for the next receive phase.
   void mark_unread(Connection& c) {
     if (c.unread || c.closing) return;
     c.unread = true;
-    unread_.push_back(&c);
+    unread_.push_back(c.handle);
   }
   [[nodiscard]] bool has_unread() const { return !unread_.empty(); }
   // Calls `read` for each queued connection. Those that are queued meanwhile stay for the next turn.
@@ -37,18 +37,17 @@ class SocketEvents {
   void drain_unread(const Read& read) {
     const size_t n = unread_.size();
     for (size_t i = 0; i < n; i++) {
-      unread_[i]->unread = false;
-      read(*unread_[i]);
+      Connection* const c = unread_[i].get();
+      if (c == nullptr) continue;
+      c->unread = false;
+      read(*c);
     }
     unread_.erase(unread_.begin(), unread_.begin() + static_cast<ptrdiff_t>(n));
-  }
-  void forget(Connection& c) {
-    if (c.unread) std::erase(unread_, &c);
   }
 
  private:
   Poller* poller_;
-  std::vector<Connection*> unread_;
+  std::vector<ConnectionHandle> unread_;
 };
 
 }  // namespace kvasir

@@ -55,7 +55,8 @@ void Reply::errorf(const char* format, ...) {
 
 void Reply::bulk(const StrBuf* buf, Slice s) {
   const size_t from = arena_->reference_from;
-  if (from == 0 || s.size < from || muted) {
+  // A client is charged for the bytes that it is sent, so a small part must not keep a large buffer alive.
+  if (from == 0 || s.size < from || s.size < buf->size() / 2 || muted) {
     bulk(s);
     return;
   }

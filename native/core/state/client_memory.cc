@@ -4,6 +4,7 @@
 #include <bit>
 #include <limits>
 
+#include "base/check.h"
 #include "state/client.h"
 
 namespace kvasir {
@@ -29,12 +30,16 @@ size_t client_memory_limit(int64_t maxmemory_clients, int64_t maxmemory) {
 }
 
 void ClientMemory::update(Client& c) {
+  if (c.flags.close_asap) return;
   ClientAccount& a = c.account;
   const ClientClass klass = c.client_class();
   const size_t bytes = c.memory();
   sums_[static_cast<size_t>(a.group)] -= a.bytes;
   a.group = group_of(c);
   sums_[static_cast<size_t>(a.group)] += bytes;
+  if (a.unauthenticated) unauthenticated_ -= a.bytes;
+  a.unauthenticated = !c.flags.authenticated;
+  if (a.unauthenticated) unauthenticated_ += bytes;
   a.bytes = bytes;
   const bool evictable =
       !c.flags.no_evict && !c.flags.fake && (klass == ClientClass::kNormal || klass == ClientClass::kPubsub);
@@ -47,7 +52,25 @@ void ClientMemory::update(Client& c) {
 void ClientMemory::forget(Client& c) {
   unlink(c);
   sums_[static_cast<size_t>(c.account.group)] -= c.account.bytes;
+  if (c.account.unauthenticated) unauthenticated_ -= c.account.bytes;
   c.account.bytes = 0;
+}
+
+void ClientMemory::verify(const std::map<uint64_t, Client*>& clients) const {
+  std::array<size_t, kGroups> sums{};
+  size_t unauthenticated = 0, evictable = 0, listed = 0;
+  for (const auto& [id, c] : clients) {
+    const ClientAccount& a = c->account;
+    sums[static_cast<size_t>(a.group)] += a.bytes;
+    if (a.unauthenticated) unauthenticated += a.bytes;
+    if (a.list >= 0) evictable++;
+  }
+  for (const List& list : lists_) {
+    for (const Client* c = list.first; c != nullptr; c = c->account.after) listed++;
+  }
+  CHECK(sums == sums_);
+  CHECK(unauthenticated == unauthenticated_);
+  CHECK(listed == evictable);
 }
 
 size_t ClientMemory::limited_bytes() const {

@@ -9,6 +9,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 
 namespace kvasir {
 
@@ -17,10 +18,11 @@ struct Client;
 // kNormal includes Pub/Sub clients.
 enum class ClientGroup : uint8_t { kNormal, kPrimary, kReplica, kSlotImport, kSlotExport };
 
-// The part of it that a client carries.
+// A client's last measured size and its place in the lists.
 struct ClientAccount {
   size_t bytes = 0;
   ClientGroup group = ClientGroup::kNormal;
+  bool unauthenticated = false;
   int8_t list = -1;  // -1: none
   Client* before = nullptr;
   Client* after = nullptr;
@@ -28,15 +30,19 @@ struct ClientAccount {
 
 class ClientMemory {
  public:
-  // Looks at the client anew.
+  // Measures the client. Does nothing once it is closed.
   void update(Client& c);
-  // Leaves sums and lists.
+  // Removes the client from the sums and lists.
   void forget(Client& c);
   [[nodiscard]] size_t bytes(ClientGroup group) const { return sums_[static_cast<size_t>(group)]; }
   // What counts against maxmemory-clients: normal and Pub/Sub clients, whether or not they may be evicted.
   [[nodiscard]] size_t limited_bytes() const;
+  // The part of the sums that belongs to clients that have not authenticated.
+  [[nodiscard]] size_t unauthenticated_bytes() const { return unauthenticated_; }
   // The first client in the list of the largest, or nullptr if none is evictable.
   [[nodiscard]] Client* largest() const;
+  // Aborts unless the sums and lists match the accounts of exactly these clients.
+  void verify(const std::map<uint64_t, Client*>& clients) const;
 
  private:
   static constexpr int kLists = 64;
@@ -49,6 +55,7 @@ class ClientMemory {
   void unlink(Client& c);
 
   std::array<size_t, kGroups> sums_{};
+  size_t unauthenticated_ = 0;
   std::array<List, kLists> lists_{};
   uint64_t filled_ = 0;  // bit i: list i has a client
 };

@@ -19,9 +19,10 @@ size_t Client::limited_output(bool everything) const {
 size_t Client::unsent_log() const { return replica == nullptr ? 0 : replica->behind(); }
 
 size_t Client::memory() const {
-  return object_size() + out.memory() + out.turn_bytes() + argv_memory() + argv.size() * sizeof(Slice) +
-         query_size() + query_free() + name.capacity() + lib_name.capacity() + lib_ver.capacity() +
-         transaction_memory() + (subscriptions == nullptr ? 0 : subscriptions->memory()) +
+  return object_size() + out.memory() + out.turn_bytes() + out.ref_bytes() + argv_memory() +
+         argv.size() * sizeof(Slice) + query_size() + query_free() + name.capacity() + lib_name.capacity() +
+         lib_ver.capacity() + transaction_memory() +
+         (subscriptions == nullptr ? 0 : subscriptions->memory()) +
          (tracking == nullptr ? 0 : tracking->memory());
 }
 

@@ -1,0 +1,103 @@
+#include "net/read_ahead.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdint>
+#include <string_view>
+#include <unordered_set>
+
+#include "base/check.h"
+
+namespace kvasir {
+
+namespace {
+
+constexpr size_t kReadAheadPerTurn = 1 << 20;
+// A task, a MIGRATE or a slot export must slow a fast writer down, not buffer its whole input.
+constexpr size_t kThrottledReadAhead = 256 * 1024;
+// More than the socket buffers of both ends hold with Linux's default limits.
+constexpr size_t kMaxProbeBytes = 16 << 20;
+
+bool waits_for_keys_or_replicas(const Connection& c) {
+  return c.blocked == Blocked::kKeys || c.blocked == Blocked::kReplicas;
+}
+
+}  // namespace
+
+bool takes_data(const Command& command) {
+  static const std::unordered_set<std::string_view> kNonBlocking{
+      "getdel", "hgetdel",    "lmove",  "lmpop", "lpop",    "rpop",   "rpoplpush",
+      "spop",   "xautoclaim", "xclaim", "zmpop", "zpopmax", "zpopmin"};
+  if ((command.flags & kCmdWrite) == 0) return false;
+  return (command.flags & kCmdBlocking) != 0 || kNonBlocking.contains(command.fullname);
+}
+
+size_t ReadAhead::buffer_limit(const Connection& c) const {
+  if (c.is_replication_link() || c.needs_authentication(core_.settings.auth_required)) return 0;
+  const bool paused = c.blocked == Blocked::kPostponed && core_.pauses.scope() != PauseScope::kNone;
+  return paused || waits_for_keys_or_replicas(c) ? SIZE_MAX : kThrottledReadAhead;
+}
+
+void ReadAhead::read(Connection& c) {
+  DCHECK(c.suspended);
+  const size_t limit = buffer_limit(c);
+  fill(c, std::min(limit, c.buffered_bytes + kReadAheadPerTurn));
+  if (c.closing) return;
+  if (c.departed && waits_for_keys_or_replicas(c)) {
+    abandon_wait(c);
+  } else if (c.input_deferred && !c.read_eof && c.buffered_bytes < limit) {
+    events_.mark_unread(c);
+  }
+}
+
+void ReadAhead::probe(Connection& c) {
+  DCHECK(c.suspended);
+  if (c.departed || buffer_limit(c) == 0) return;
+  fill(c, kMaxProbeBytes + (c.flags.rerunning ? c.buffered_bytes : 0));
+}
+
+// Reads until the socket is empty or `limit` bytes are buffered.
+void ReadAhead::fill(Connection& c, size_t limit) {
+  DCHECK(c.channel == nullptr);
+  connections_.touch(c);
+  c.input_deferred = true;
+  while (!c.read_eof && c.buffered_bytes < limit) {
+    char bytes[kReadSize];
+    const ssize_t n = c.socket.receive(bytes, sizeof bytes);
+    stats_.count_read();
+    if (n > 0) {
+      stats_.count_input(c, static_cast<size_t>(n));
+      c.last_interaction_s = core_.mono_s;
+      c.add_buffered({bytes, static_cast<size_t>(n)});
+      if (connections_.enforce_input_limit(c)) return;
+    } else if (n == 0) {
+      c.read_eof = true;
+    } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
+      c.input_deferred = false;
+      break;
+    } else if (errno != EINTR) {
+      core_.log(LogLevel::kVerbose, "Reading from client: %s", c.socket.error().c_str());
+      connections_.close(c);
+      return;
+    }
+  }
+  events_.watch_unsent(c);
+  if (!c.read_eof && !c.ended) return;
+  // A replication link resumes from its offset, so its unexecuted input is not lost.
+  if (c.is_replication_link() || c.socket.take_error() != 0) {
+    connections_.close(c);
+    return;
+  }
+  c.departed = true;
+  c.input_deferred = true;
+}
+
+void ReadAhead::abandon_wait(Connection& c) {
+  // The reply only keeps later replies in their places.
+  const bool last_request = c.read_eof && c.saved.size() == 1 && c.turn_requests == 0 && c.buffered.empty() &&
+                            !c.parser.has_pending();
+  if (last_request && c.blocked == Blocked::kKeys) c.flags.reply_off = true;
+  core_.executor->end_wait(c, WaitEnd::kTimeout);
+}
+
+}  // namespace kvasir

@@ -1,0 +1,45 @@
+// Reads the sockets of suspended connections (blocked or postponed clients) without parsing.
+//
+// The end of a connection comes after its input: a FIN waits behind a full receive window, and TLS's
+// close_notify is a record like any other. Only reading finds it. The input goes to Connection::buffered, and
+// counts against client-query-buffer-limit and maxmemory-clients.
+//
+// A reset or a TLS error closes the connection. After EOF the peer may have gone or may still read, and the
+// server cannot tell which. The client is then *departed*:
+//
+//   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
+//   - a task or a postponement ends in its own time;
+//   - the requests that arrived run in order, except those that take data (see takes_data()).
+#pragma once
+
+#include "net/connection_table.h"
+#include "net/turn_stats.h"
+
+namespace kvasir {
+
+class ReadAhead {
+ public:
+  ReadAhead(Engine* engine, TurnStats* stats, SocketEvents* events, ConnectionTable* connections)
+      : core_(engine->core), stats_(*stats), events_(*events), connections_(*connections) {}
+
+  // Buffers the input that has arrived. May close the connection or end its wait.
+  void read(Connection& c);
+  // Reads up to the present, to find an end that the poller has not reported yet. May close the connection.
+  void probe(Connection& c);
+
+ private:
+  [[nodiscard]] size_t buffer_limit(const Connection& c) const;
+  void fill(Connection& c, size_t limit);
+  void abandon_wait(Connection& c);
+
+  Core& core_;
+  TurnStats& stats_;
+  SocketEvents& events_;
+  ConnectionTable& connections_;
+};
+
+// Whether the command pops or claims data for its caller, so that the data is lost or stranded if nobody
+// reads the reply.
+bool takes_data(const Command& command);
+
+}  // namespace kvasir
