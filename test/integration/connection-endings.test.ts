@@ -156,25 +156,31 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     });
 
     test('of a blocked client, in the loop iteration that pushes its job', async () => {
-      const { client, end, destroy } = await ending.connect(endpoints);
-      onTestFinished(destroy);
-      await admin.send('DEL', 'queue');
-      const id = await client.send('CLIENT', 'ID');
-      client.write(encodeCommand(['BLPOP', 'queue', 0]));
-      await expect.poll(() => describeClient(id), OFTEN).toMatch(/ flags=b/);
-      const from = server.log.length;
-      const replies = admin.pipeline([
-        ['DEBUG', 'LOG', 'sleeping'],
-        ['DEBUG', 'SLEEP', 0.3],
-        ['RPUSH', 'queue', 'job'],
-        ['LLEN', 'queue'],
-      ]);
-      await server.logged(/sleeping/, from);
-      await end();
-      expect((await replies).at(-1)).toBe(1);
+      // On a slow machine the end may come after the push, which proves nothing: sleep longer.
+      for (let sleepMs = 100; ; sleepMs *= 2) {
+        const { client, end, destroy } = await ending.connect(endpoints);
+        onTestFinished(destroy);
+        await admin.send('DEL', 'queue');
+        const id = await client.send('CLIENT', 'ID');
+        client.write(encodeCommand(['BLPOP', 'queue', 0]));
+        await expect.poll(() => describeClient(id), OFTEN).toMatch(/ flags=b/);
+        const [from, began] = [server.log.length, performance.now()];
+        const replies = admin.pipeline([
+          ['DEBUG', 'LOG', 'sleeping'],
+          ['DEBUG', 'SLEEP', sleepMs / 1000],
+          ['RPUSH', 'queue', 'job'],
+          ['LLEN', 'queue'],
+        ]);
+        await server.logged(/sleeping/, from);
+        await end();
+        const endedInTime = performance.now() - began < sleepMs;
+        const length = (await replies).at(-1);
+        if (endedInTime) return expect(length).toBe(1);
+      }
     });
 
-    test.runIf(ending.halfClose)('of a client whose reply is larger than the socket holds', async () => {
+    if (!ending.halfClose) return;
+    test('of a client whose reply is larger than the socket holds', async () => {
       const { client, end, destroy } = await ending.connect(endpoints);
       onTestFinished(destroy);
       await admin.pipeline([['FLUSHALL'], ['SETRANGE', 'large', 12_000_000 - 1, 'x']]);

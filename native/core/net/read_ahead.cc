@@ -53,7 +53,7 @@ void ReadAhead::read(Connection& c) {
 void ReadAhead::probe(Connection& c) {
   DCHECK(c.suspended);
   if (c.departed || buffer_limit(c) == 0) return;
-  fill(c, kMaxProbeBytes + (c.flags.rerunning ? c.buffered_bytes : 0));
+  fill(c, kMaxProbeBytes + (c.resumed != nullptr ? c.buffered_bytes : 0));
 }
 
 // Reads until the socket is empty or `limit` bytes are buffered.
