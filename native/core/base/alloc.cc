@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 
 #include "base/background.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/huge_page.h"
 #include "base/large_arena.h"
@@ -159,6 +160,7 @@ void*& next_of(void* object) { return *static_cast<void**>(object); }
 
 void link_slab(Arena& a, Heap* h, unsigned cls, uint32_t i) {
   Slab& s = a.slabs[i];
+  DCHECK(!s.listed);
   s.prev = kNone;
   s.next = h->partial[cls];
   if (s.next != kNone) a.slabs[s.next].prev = i;
@@ -168,6 +170,7 @@ void link_slab(Arena& a, Heap* h, unsigned cls, uint32_t i) {
 
 void unlink_slab(Arena& a, Heap* h, unsigned cls, uint32_t i) {
   Slab& s = a.slabs[i];
+  DCHECK(s.listed);
   if (s.prev == kNone) {
     h->partial[cls] = s.next;
   } else {
@@ -189,6 +192,7 @@ uint32_t slab_new(Arena& a, Heap* h, unsigned cls) {
 
 void slab_retire(Arena& a, Heap* h, unsigned cls, uint32_t i, Release release = Release::kIfExcess) {
   unlink_slab(a, h, cls, i);
+  DCHECK(a.slabs[i].live == 0);
   range.tag[i] = 0;
   bump(h->slabs, -1);
   a.chunks.give(i, release);
@@ -213,7 +217,7 @@ unsigned slab_take(Arena& a, Heap* h, unsigned cls, uint32_t i, void** out, unsi
 void slab_put(Arena& a, Heap* h, unsigned cls, void* p, Release release) {
   const uint32_t i = slab_of(p);
   Slab& s = a.slabs[i];
-  if (s.live == 0) abort();  // freed twice: going on would hand one object out to two owners
+  CHECK(s.live != 0);  // double free
   next_of(p) = s.free;
   s.free = p;
   s.live--;
@@ -447,7 +451,7 @@ void free_other(void* p) {
     return;
   }
   const unsigned tag = range.tag[slab_of(p)];
-  if (tag <= kClassMask) abort();  // not an object: its slab has no owner
+  CHECK(tag > kClassMask);  // the slab has an owner
   Heap* const owner = arena().heaps[tag >> kClassBits].load(std::memory_order_acquire);
   const int64_t size = kClassSize[tag & kClassMask];
   if (Heap* h = own_heap()) {
@@ -503,7 +507,10 @@ void* mem_realloc(void* p, size_t size) {
   return q;
 }
 
-void mem_disown(void* p) { count_large(-static_cast<int64_t>(mem_usable(p))); }
+void mem_disown(void* p) {
+  DCHECK(!in_range(p));
+  count_large(-static_cast<int64_t>(mem_usable(p)));
+}
 void mem_free_disowned(void* p) { free_large(p); }
 
 size_t mem_usable(const void* p) {
@@ -608,13 +615,15 @@ bool mem_in_sparse_slab(const void* p, unsigned tolerance) {
 
 // Bypasses the cache, which would hand out the place that the previous object has just left.
 void* mem_move(void* p) {
+  DCHECK(mem_movable(p));
   Arena& a = arena();
   if (!in_range(p)) return a.large.move(p);
   Heap* const h = own_heap();
   const unsigned cls = range.tag[slab_of(p)] & kClassMask;
   if (h->partial[cls] == kNone && slab_new(a, h, cls) == kNone) return p;
   void* moved = nullptr;
-  if (slab_take(a, h, cls, h->partial[cls], &moved, 1) == 0) abort();  // a listed slab has room
+  const unsigned taken = slab_take(a, h, cls, h->partial[cls], &moved, 1);
+  CHECK(taken == 1);  // a listed slab has room
   memcpy(moved, p, kClassSize[cls]);
   slab_put(a, h, cls, p, Release::kLater);
   return moved;

@@ -3,6 +3,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/check.h"
+
 namespace kvasir {
 
 namespace {
@@ -34,6 +36,9 @@ bool Collation::select(const std::string& name) {
   return true;
 }
 
-int Collation::compare(const char* a, const char* b) const { return strcoll_l(a, b, locale_); }
+int Collation::compare(const char* a, const char* b) const {
+  DCHECK(!by_bytes());
+  return strcoll_l(a, b, locale_);
+}
 
 }  // namespace kvasir

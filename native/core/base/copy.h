@@ -5,11 +5,14 @@
 #include <cstring>
 #include <type_traits>
 
+#include "base/check.h"
+
 namespace kvasir {
 
 // Up to 64 bytes are copied without a call or a loop: in two pieces, from the front and from the back, that
 // overlap where they must. The areas do not overlap.
 inline void copy_short(char* to, const char* from, size_t n) {
+  DCHECK(n == 0 || to + n <= from || from + n <= to);
   const auto two_of = [&](auto piece) {
     constexpr size_t kSize = decltype(piece)::value;
     char front[kSize];

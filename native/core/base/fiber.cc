@@ -25,6 +25,8 @@
 #endif
 #if defined(KVASIR_TSAN)
 #include <sanitizer/tsan_interface.h>
+
+#include "base/check.h"
 #endif
 
 namespace kvasir {
@@ -71,6 +73,7 @@ Fiber::Fiber(std::function<void(Fiber&)> body) : body_(std::move(body)) {
 }
 
 Fiber::~Fiber() {
+  CHECK(done_ || !started_);
 #if defined(KVASIR_TSAN)
   __tsan_destroy_fiber(own_tsan_);
 #endif
@@ -89,6 +92,8 @@ void Fiber::run() {
 }
 
 void Fiber::resume() {
+  CHECK(!done_ && !running_);
+  started_ = true;
   running_ = true;
 #if defined(KVASIR_TSAN)
   caller_tsan_ = __tsan_get_current_fiber();
@@ -100,6 +105,7 @@ void Fiber::resume() {
 }
 
 void Fiber::yield() {
+  CHECK(running_);
   running_ = false;
   leave_stack(&own_fake_stack_, caller_stack_, caller_stack_bytes_);
   tsan_switch(caller_tsan_);

@@ -40,6 +40,7 @@ class Fiber {
   size_t map_bytes_;
   StackContext caller_, own_;
   bool running_ = false;
+  bool started_ = false;
   bool done_ = false;
   // What the sanitizers keep for a stack that is not the running one.
   void* own_fake_stack_ = nullptr;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/alloc.h"
+#include "base/check.h"
 
 namespace kvasir::alloc_detail {
 
@@ -43,6 +44,7 @@ size_t find_bit(const std::array<uint64_t, N>& bits, size_t from, bool value) {
 }  // namespace
 
 void LargeArena::reserve(size_t bytes) {
+  CHECK(size_ == 0);
   void* const area =
       mmap(nullptr, bytes + kHugePage, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (area == MAP_FAILED) return;
@@ -117,7 +119,7 @@ LargeArena::Block* LargeArena::insert_after(Block* before, size_t size) {
 
 void LargeArena::remove(Block* b) {
   Block* const before = std::exchange(b->before, nullptr);
-  if (before == nullptr || before->after != b) abort();  // freed twice, or the header was overwritten
+  CHECK(before != nullptr && before->after == b);  // double free, or an overwritten header
   unbin_gap(before);
   unbin_gap(b);
   before->after = b->after;
@@ -128,6 +130,7 @@ void LargeArena::remove(Block* b) {
 }
 
 void* LargeArena::allocate(size_t size) {
+  DCHECK(size < kMaxObject);
   if (size_ == 0) return nullptr;
   const std::lock_guard lock(mutex_);
   const size_t bytes = block_size(size);
@@ -141,6 +144,7 @@ void LargeArena::free(void* p) {
 }
 
 bool LargeArena::resize(void* p, size_t size) {
+  DCHECK(size < kMaxObject);
   const std::lock_guard lock(mutex_);
   Block* const b = block_of(p);
   const uintptr_t old_end = b->end(), end = b->start() + block_size(size);

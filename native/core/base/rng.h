@@ -9,7 +9,9 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
+#include <cstring>
+
+#include "base/check.h"
 
 namespace kvasir {
 
@@ -20,7 +22,7 @@ inline void random_bytes(void* out, size_t n) {
     const ssize_t got = getrandom(p, n, 0);
     if (got < 0) {
       if (errno == EINTR) continue;
-      abort();  // a seed that is not random would be a silent hole
+      fatal("Cannot get a random seed from the kernel: %s", strerror(errno));
     }
     p += got;
     n -= static_cast<size_t>(got);
@@ -59,6 +61,7 @@ class Rng {
 
   // Uniform in [0, n), n > 0; without modulo bias (Lemire 2019).
   uint64_t below(uint64_t n) {
+    DCHECK(n > 0);
     auto m = static_cast<unsigned __int128>(next()) * n;
     if (static_cast<uint64_t>(m) < n) {
       const uint64_t threshold = -n % n;

@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace kvasir::alloc_detail {
 
 namespace {
@@ -212,6 +214,7 @@ void SlabArena::give(uint32_t slab, Release when) {
   const std::lock_guard lock(mutex_);
   const uint32_t ci = slab / kSlabsPerChunk;
   const uint32_t mask = 1u << (slab % kSlabsPerChunk);
+  CHECK((chunks_[ci].free & mask) == 0);
   chunks_[ci].free |= mask;
   chunks_[ci].dirty |= mask;
   set_bit(with_free_, ci, true);

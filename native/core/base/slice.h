@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/check.h"
+
 namespace kvasir {
 
 struct Slice {
@@ -22,7 +24,10 @@ struct Slice {
   Slice(const char* literal) : data(literal), size(strlen(literal)) {}  // NOLINT(google-explicit-constructor)
 
   [[nodiscard]] bool empty() const { return size == 0; }
-  char operator[](size_t i) const { return data[i]; }
+  char operator[](size_t i) const {
+    DCHECK(i < size);
+    return data[i];
+  }
   [[nodiscard]] const char* begin() const { return data; }
   [[nodiscard]] const char* end() const { return data + size; }
   [[nodiscard]] std::string_view view() const { return {data, size}; }

@@ -86,6 +86,7 @@ class StrBuf {
     return this;
   }
   void release() const {
+    DCHECK(refs() > 0);
     // The only holder cannot be joined by another, so that the common case needs no locked instruction.
     const uint32_t left = unique() ? 0 : __atomic_sub_fetch(&refs_, 1, __ATOMIC_ACQ_REL);
     if (left == 0) {

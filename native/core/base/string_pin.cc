@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/check.h"
 #include "base/reclaim.h"
 
 namespace kvasir {
@@ -76,6 +77,7 @@ StringPin::Registry& StringPin::registry() {
 StringPin::StringPin(const StrBuf* buffer, SnapshotMemory* memory)
     : size_(buffer->size()),
       overhead_(memory, SnapshotCharge::Account::kBuffers, sizeof(StringPin) + sizeof(Source)) {
+  DCHECK(size_ >= kMinSize);
   const std::lock_guard lock(registry().mutex);
   source_ = &registry().sources[buffer];
   if (source_->pins.empty()) {

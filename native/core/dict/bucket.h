@@ -16,6 +16,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include "base/check.h"
+
 #if defined(__SSE2__)
 #include <emmintrin.h>
 #elif defined(__aarch64__) && defined(__ARM_NEON)
@@ -74,13 +76,17 @@ struct Bucket {
   [[nodiscard]] unsigned match(uint8_t tag) const { return match_bytes(tags, tag) & filled(); }
 
   void put(unsigned pos, uint8_t tag, uint64_t word) {
+    DCHECK((free_slots() >> pos & 1) != 0);
     tags[pos] = tag;
     slots[pos] = word;
     meta = static_cast<uint8_t>(meta | (1U << pos));
   }
-  void drop(unsigned pos) { meta = static_cast<uint8_t>(meta & ~(1U << pos)); }
-  // The caller has emptied slot 6 before.
+  void drop(unsigned pos) {
+    DCHECK((filled() >> pos & 1) != 0);
+    meta = static_cast<uint8_t>(meta & ~(1U << pos));
+  }
   void set_child(Bucket* b) {
+    DCHECK((filled() >> (kSlots - 1)) == 0);
     slots[kSlots - 1] = reinterpret_cast<uintptr_t>(b);
     meta |= kChained;
   }

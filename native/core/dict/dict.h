@@ -48,6 +48,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/check.h"
 #include "base/prefetch.h"
 #include "base/relocator.h"
 #include "base/same_bytes.h"
@@ -187,6 +188,7 @@ class Dict {
 
   // Precondition: no element with this key.
   void insert_new(Elem e, uint64_t h) {
+    DCHECK(!locate(Traits::key(e), h));
     before_insert();
     const unsigned t = table_of(h);
     place(t, bucket_of(t, h), tag_of(h), bits_of(e) | extra_of(h, extra_base(exp_[t])));
@@ -221,6 +223,7 @@ class Dict {
     }
   }
   void insert_at(const InsertPoint& at, Elem e) {
+    DCHECK(at.bucket_ != nullptr && at.table_ == table_of(at.hash_));
     const unsigned t = at.table_;
     const uint64_t word = bits_of(e) | extra_of(at.hash_, extra_base(exp_[t]));
     if (at.pos_ == dict::kSlots) {
@@ -241,6 +244,7 @@ class Dict {
   }
   // The second half of a two-phase pop: find_slot(), use the element, erase_slot().
   void erase_slot(const Slot& s) {
+    DCHECK(s && used_[s.table()] > 0);
     s.bucket()->drop(s.pos());
     used_[s.table()]--;
     if (paused_ != 0) return;
@@ -283,6 +287,7 @@ class Dict {
   // While paused (calls nest) no element moves and nothing shrinks.
   void pause_rehash() { paused_++; }
   void resume_rehash() {
+    DCHECK(paused_ > 0);
     if (--paused_ == 0 && table_[0] != nullptr && table_[1] == nullptr) shrink_if_needed();
   }
 
@@ -423,6 +428,7 @@ class Dict {
   // The same with its place, for erase_slot(). Precondition: not empty.
   template <class Rng>
   Slot random_slot(Rng& rng) {
+    CHECK(!empty());
     return locate_random(rng);
   }
 
@@ -588,8 +594,7 @@ class Dict {
 
   static uint64_t bits_of(Elem e) {
     const auto bits = std::bit_cast<uint64_t>(e);
-    if (bits > dict::kAddressMask || bits == 0) [[unlikely]]
-      dict::fatal("element is not a 48-bit address");
+    CHECK(bits != 0 && bits <= dict::kAddressMask);
     return bits;
   }
   static Elem elem_of(uint64_t word) { return std::bit_cast<Elem>(word & dict::kAddressMask); }
@@ -682,6 +687,7 @@ class Dict {
   }
   // Gives a full bucket a child, whose slot 0 gets what was in the bucket's last slot.
   Bucket* extend(unsigned t, Bucket* b) {
+    DCHECK(!b->chained() && b->free_slots() == 0);
     constexpr unsigned last = dict::kSlots - 1;
     Bucket* const child = dict::child_alloc(exp_[t]);
     child->put(0, b->tags[last], b->slots[last]);
@@ -744,6 +750,7 @@ class Dict {
   }
 
   bool start_resize(unsigned exp) {
+    DCHECK(table_[1] == nullptr && cursor_ == 0);
     Bucket* const table = dict::table_try_alloc(size_t{1} << exp);
     if (table == nullptr) return false;
     if (table_[0] == nullptr) {
@@ -763,6 +770,7 @@ class Dict {
 
   // Moves up to `chains` chains or passes `empties` empty buckets, whichever comes first.
   void step(size_t chains, size_t empties) {
+    DCHECK(table_[1] != nullptr && paused_ == 0);
     const size_t end = size_t{1} << exp_[0];
     while (chains != 0 && empties != 0) {
       if (table_[0][cursor_].meta == 0) {
@@ -814,6 +822,7 @@ class Dict {
   }
   // Array 0 is empty: array 1, if there is one, takes its place.
   void drop_table0() {
+    CHECK(used_[0] == 0);
     count_arrays(-1);
     free_table(0);
     table_[0] = std::exchange(table_[1], nullptr);

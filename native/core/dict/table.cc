@@ -10,6 +10,7 @@
 
 #include "base/alloc.h"
 #include "base/background.h"
+#include "base/check.h"
 #include "base/huge_page.h"
 #include "base/memory_account.h"
 
@@ -46,6 +47,7 @@ Bucket* map_table(size_t bytes) {
 }  // namespace
 
 Bucket* table_try_alloc(size_t buckets) {
+  DCHECK(std::has_single_bit(buckets));
   const size_t bytes = buckets * sizeof(Bucket);
   if (bytes >= kMapThreshold) return map_table(bytes);
   if (!aligned_by_hand(bytes)) {
@@ -71,6 +73,7 @@ void table_free(Bucket* table, size_t buckets) {
 }
 
 void table_discard(Bucket* table, size_t buckets, size_t first, size_t count) {
+  CHECK(first + count <= buckets);
   if (buckets * sizeof(Bucket) < kMapThreshold) return;
   madvise(table + first, count * sizeof(Bucket), MADV_DONTNEED);
 }
@@ -103,11 +106,6 @@ Bucket* child_alloc(unsigned exp) {
 }
 
 void child_free(Bucket* b) { mem_free(b); }
-
-void fatal(const char* what) {
-  fprintf(stderr, "kvasir: dict: %s\n", what);
-  abort();
-}
 
 void set_resize_policy(ResizePolicy policy) { MemoryAccount::current().resize_policy = policy; }
 ResizePolicy resize_policy() { return MemoryAccount::current().resize_policy; }

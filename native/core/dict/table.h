@@ -37,8 +37,6 @@ size_t table_mapped_bytes();
 Bucket* child_alloc(unsigned exp);
 void child_free(Bucket* b);
 
-[[noreturn]] void fatal(const char* what);
-
 // Whether tables may start to change their size. kAvoid: only when they are very full or very empty; kForbid:
 // only when very full. A resize that has started goes on.
 enum class ResizePolicy : uint8_t { kAllow, kAvoid, kForbid };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/strbuf.h"
 
 namespace kvasir {
@@ -90,6 +91,7 @@ Request SavedRequest::restore(ArgArena* args) {
 }
 
 void SavedRequest::set_arg(size_t i, Slice value) {
+  CHECK(i < argc());
   SavedRequest old(std::move(*this));
   Request& r = old.request_;
   if (old.buffered(i)) {

@@ -1,8 +1,10 @@
 // Kernels in plain C++, eight bytes at a time: what the others are tested against, and what runs where there
 // is nothing better.
+#include <algorithm>
 #include <bit>
 #include <cstring>
 
+#include "base/check.h"
 #include "simd/sets.h"
 
 namespace kvasir::simd {
@@ -130,6 +132,7 @@ void hll_count_dense(const uint8_t* dense, uint32_t* histogram) {
 }
 
 void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
+  DCHECK(std::all_of(raw, raw + kGroups * 8, [](uint8_t value) { return value < kHllValues; }));
   Histograms h;
   uint32_t zeros = 0;  // in groups of only zeros: most groups, if the sources were sparse
   for (size_t g = 0; g < kGroups; g++) {

@@ -92,13 +92,12 @@ class CollectionWalk {
   [[nodiscard]] CollectionSink& sink() const { return *sink_; }
   // Where the next element goes.
   CollectionSink& deliver_one() {
-    if (left_-- == 0) dict::fatal("a walk has met more elements than there were");
+    CHECK(left_ > 0);
+    left_--;
     return *sink_;
   }
   // Nothing is ahead any more.
-  void expect_done() const {
-    if (left_ != 0) dict::fatal("a walk has lost elements");
-  }
+  void expect_done() const { CHECK(left_ == 0); }
   [[nodiscard]] SnapshotCopy copy_node(Slice node) const { return {node, copies_.memory()}; }
   // Returns false and sets error() if the copy cannot be read.
   bool load_node(const SnapshotCopy& copy, std::string* out) {

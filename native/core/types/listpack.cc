@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/same_bytes.h"
 
 namespace kvasir {
@@ -28,6 +29,7 @@ Listpack Listpack::make(size_t capacity) {
 }
 
 Listpack Listpack::copy_of(Slice bytes) {
+  DCHECK(valid(bytes));
   Listpack lp(mem_alloc(bytes.size));
   memcpy(lp.p_, bytes.data, bytes.size);
   return lp;
@@ -159,7 +161,7 @@ size_t ListpackView::body_bytes(Pos at) const {
     case 0xf4:
       return 9;
     default:
-      abort();  // valid() lets nothing else in
+      fatal("A listpack has an element of unknown encoding.");
   }
 }
 
@@ -179,6 +181,7 @@ size_t ListpackView::read_back(const uint8_t* p) {
 }
 
 Listpack::Pos ListpackView::before(Pos at) const {
+  DCHECK(at > kHeader && at < bytes());
   const size_t body = read_back(p_ + at - 1);
   return at - static_cast<Pos>(body + back_size(body));
 }
@@ -186,6 +189,7 @@ Listpack::Pos ListpackView::before(Pos at) const {
 // ------------------------------------------------------------------ reading
 
 ListpackItem ListpackView::get(Pos at) const {
+  DCHECK(at >= kHeader && at + 1 < bytes());
   const uint8_t* p = p_ + at;
   const uint8_t b = p[0];
   ListpackItem item;
@@ -288,6 +292,8 @@ Listpack::Pos ListpackView::at(int64_t index) const {
 void Listpack::resize_at(Pos at, size_t old_size, size_t new_size) {
   const size_t total = bytes();
   const size_t wanted = total - old_size + new_size;
+  DCHECK(at >= kHeader && at + old_size < total);
+  CHECK(wanted <= UINT32_MAX);
   const size_t tail = total - at - old_size;
   if (new_size > old_size) {
     reserve(wanted);

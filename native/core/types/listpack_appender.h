@@ -8,6 +8,8 @@
 // Until finish() the listpack is not one.
 #pragma once
 
+#include "base/alloc.h"
+#include "base/check.h"
 #include "types/listpack.h"
 
 namespace kvasir {
@@ -30,6 +32,7 @@ class ListpackAppender {
   }
   void text(Slice s) { element(Listpack::encode(s)); }
   void finish() {
+    DCHECK(static_cast<size_t>(at_ - lp_.p_) < mem_usable(lp_.p_));
     *at_ = Listpack::kEnd;
     lp_.set_bytes(static_cast<size_t>(at_ + 1 - lp_.p_));
     lp_.count_changed(count_);

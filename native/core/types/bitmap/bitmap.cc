@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/check.h"
 #include "simd/kernels.h"
 
 namespace kvasir::bitmap {
@@ -19,6 +20,7 @@ uint8_t to_mask(uint64_t i) { return static_cast<uint8_t>(0xff << (7 - (i & 7)))
 }  // namespace
 
 uint64_t count(Slice s, uint64_t first, uint64_t last) {
+  CHECK(first <= last && last >> 3 < s.size);
   const auto* p = reinterpret_cast<const uint8_t*>(s.data);
   const uint64_t a = first >> 3;
   const uint64_t b = last >> 3;
@@ -29,6 +31,7 @@ uint64_t count(Slice s, uint64_t first, uint64_t last) {
 }
 
 int64_t find(Slice s, uint64_t first, uint64_t last, bool value) {
+  CHECK(first <= last && last >> 3 < s.size);
   const auto* p = reinterpret_cast<const uint8_t*>(s.data);
   // Where a byte has none of what is looked for, it is this one.
   const uint8_t none = value ? 0x00 : 0xff;
@@ -47,6 +50,7 @@ int64_t find(Slice s, uint64_t first, uint64_t last, bool value) {
 }
 
 uint64_t field(Slice s, uint64_t offset, unsigned width) {
+  DCHECK(width >= 1 && width <= 64);
   const uint64_t last = (offset + width - 1) >> 3;
   uint128 v = 0;
   for (uint64_t i = offset >> 3; i <= last; i++) {
@@ -57,6 +61,7 @@ uint64_t field(Slice s, uint64_t offset, unsigned width) {
 }
 
 void set_field(char* data, uint64_t offset, unsigned width, uint64_t value) {
+  DCHECK(width >= 1 && width <= 64);
   const uint64_t first = offset >> 3;
   const uint64_t last = (offset + width - 1) >> 3;
   const auto shift = static_cast<unsigned>(8 * (last + 1) - (offset + width));
@@ -69,6 +74,7 @@ void set_field(char* data, uint64_t offset, unsigned width, uint64_t value) {
 }
 
 bool fit(FieldType t, int64_t value, int64_t increment, Overflow policy, int64_t* result) {
+  DCHECK(t.width >= 1 && t.width <= (t.is_signed ? 64 : 63));
   const int128 start = t.is_signed ? int128{value} : static_cast<int128>(static_cast<uint64_t>(value));
   const int128 sum = start + increment;
   const int128 max = (int128{1} << (t.is_signed ? t.width - 1 : t.width)) - 1;

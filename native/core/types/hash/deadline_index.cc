@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/prefetch.h"
 #include "base/relocator.h"
 
@@ -71,6 +72,7 @@ class DeadlineTree::Leaf {
   [[nodiscard]] Key key(size_t i, DeadlineOf of) const { return {of(items_[i]), address_of(items_[i])}; }
   // The smallest key; not empty.
   [[nodiscard]] Key least(DeadlineOf of) const {
+    DCHECK(size_ > 0);
     prefetch();
     Key least = key(0, of);
     for (size_t i = 1; i < size_; i++) least = std::min(least, key(i, of));
@@ -90,7 +92,7 @@ class DeadlineTree::Leaf {
     for (; i < size_; i++) {
       if (items_[i] == item) return i;
     }
-    abort();  // an item that is not where its deadline says: going on would leave a dangling pointer
+    fatal("A hash field is missing from the index of deadlines.");
   }
 
   void** items_;
@@ -291,7 +293,7 @@ void DeadlineTree::remove(const void* item, int64_t deadline) {
     return settle(i, j);
   }
   if (kind() == kOne) {
-    if ((word_ & ~kKindMask) != address_of(item)) abort();
+    CHECK((word_ & ~kKindMask) == address_of(item));
     word_ = 0;
     return;
   }

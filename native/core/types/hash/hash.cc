@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "types/defrag.h"
 #include "types/table_walk.h"
 
@@ -136,6 +137,7 @@ HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, co
     if (deadline != kNoExpiry) h.deadlines.add(f);
     return HashStored::kAdded;
   }
+  CHECK(slot);
   HashField* const before = slot.get();
   const int64_t had = before->deadline();
   const bool past = clock.past(had);
@@ -172,6 +174,7 @@ bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t h
 }
 
 void hash_redate(const Collection& c, Slice field, int64_t deadline) {
+  DCHECK(is_big(c));
   BigHash& h = big(c);
   const uint64_t hash = hash_bytes(field);
   auto slot = h.dict.find_slot(field, hash);

@@ -1,6 +1,7 @@
 #include "types/list/list.h"
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "types/defrag.h"
 #include "types/list/list_walk.h"
 
@@ -154,6 +155,7 @@ bool list_insert(Collection& c, Slice pivot, bool after, const ListValue& v, con
 }
 
 void list_replace(Collection& c, size_t index, const ListValue& v, const EncodingLimits& limits) {
+  CHECK(index < list_size(c));
   if (!is_listpack(c)) {
     Quicklist::Place place;
     {

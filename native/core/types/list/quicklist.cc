@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/lzf.h"
 #include "base/relocator.h"
 #include "types/list/list_walk.h"
@@ -199,7 +200,8 @@ void* Quicklist::unpacked(const Node* n) {
     data = mem_alloc(n->size);
     to = static_cast<char*>(data);
   }
-  if (lzf_decompress({packed->bytes, packed->size}, to, n->size) != n->size) abort();  // our own bytes
+  const size_t restored = lzf_decompress({packed->bytes, packed->size}, to, n->size);
+  CHECK(restored == n->size);
   return data;
 }
 
@@ -320,6 +322,7 @@ Quicklist::Node* Quicklist::merge_around(Node* center) {
 }
 
 void Quicklist::erase_in(Node* n, Listpack::Pos pos, size_t count) {
+  DCHECK(count <= n->count);
   if (n->count == count) {
     unlink_and_free(n);
     return;
@@ -548,6 +551,7 @@ size_t Quicklist::remove(Slice text, size_t limit, ListEnd from) {
 // ------------------------------------------------------------------ reading
 
 Quicklist::Node* Quicklist::locate(size_t index, size_t* offset) const {
+  CHECK(index < count_);
   Node* n;
   if (index < count_ / 2) {
     for (n = head_; index >= n->count; n = n->next) index -= n->count;

@@ -1,8 +1,10 @@
 #include "types/set/intset.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/alloc.h"
+#include "base/check.h"
 
 namespace kvasir {
 
@@ -18,12 +20,14 @@ size_t width_of(int64_t v) {
 Intset Intset::make() { return of({}); }
 
 Intset Intset::copy_of(Slice bytes) {
+  DCHECK(bytes.size == kHeader || valid(bytes));
   Intset s(mem_alloc(bytes.size));
   memcpy(s.p_, bytes.data, bytes.size);
   return s;
 }
 
 Intset Intset::of(std::span<const int64_t> ascending) {
+  DCHECK(std::ranges::adjacent_find(ascending, std::greater_equal{}) == ascending.end());
   const size_t w = ascending.empty() ? 2 : std::max(width_of(ascending.front()), width_of(ascending.back()));
   Intset s(mem_alloc(kHeader + ascending.size() * w));
   s.set_word(0, w);
@@ -88,6 +92,7 @@ bool Intset::add(int64_t v) {
   const size_t n = size();
   const size_t i = n > 0 && v > max() ? n : lower_bound(0, n, v);
   if (i < n && at(i) == v) return false;
+  CHECK(n < kMaxSize);
   const size_t w = width();
   const size_t wanted = kHeader + (n + 1) * w;
   if (wanted > mem_usable(p_)) p_ = static_cast<char*>(mem_realloc(p_, wanted));

@@ -13,6 +13,7 @@
 #include <cstring>
 #include <span>
 
+#include "base/check.h"
 #include "base/slice.h"
 
 namespace kvasir {
@@ -34,8 +35,8 @@ class IntsetView {
   [[nodiscard]] size_t footprint() const;
 
   // --- reading ---
-  // i < size().
   [[nodiscard]] int64_t at(size_t i) const {
+    DCHECK(i < size());
     switch (width()) {
       case 2:
         return load<int16_t>(i);

@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "base/check.h"
 #include "base/rng.h"
 #include "types/set/set.h"
 #include "types/set/set_builder.h"
@@ -73,6 +74,7 @@ inline void leave(const BigSet& set, Member* m) {
 // Calls f(const SetItem&) with a random member. Precondition: the set is not empty.
 template <class F>
 void set_random(CollectionView c, Rng& rng, F&& f) {
+  DCHECK(set_size(c) > 0);
   if (c.encoding == Encoding::kHashtable) {
     f(set_random_detail::item_of(set_dict(c).random(rng)));
   } else if (c.encoding == Encoding::kListpack) {
@@ -89,6 +91,7 @@ template <class F>
 void set_sample(CollectionView c, Rng& rng, size_t n, F&& f) {
   using namespace set_random_detail;
   const size_t size = set_size(c);
+  CHECK(n <= size);
   if (n == 0) return;
   if (c.encoding != Encoding::kHashtable || rather_pass(n, size)) {
     Selection chosen(&rng, n, size);
@@ -111,6 +114,7 @@ void set_sample(CollectionView c, Rng& rng, size_t n, F&& f) {
 // Takes a random member out, after f(const SetItem&) has seen it. Precondition: the set is not empty.
 template <class F>
 void set_pop(Collection* c, Rng& rng, F&& f) {
+  DCHECK(set_size(*c) > 0);
   if (c->encoding == Encoding::kHashtable) {
     BigSet& set = set_dict(*c);
     const MemberDict::Slot at = set.random_slot(rng);

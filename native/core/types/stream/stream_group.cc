@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "types/stream/delivery_order.h"
 #include "types/stream/group_walk.h"
 
@@ -118,7 +119,9 @@ PendingEntry& StreamGroup::assign(const StreamId& id, Consumer* c, bool* added) 
 }
 
 PendingEntry& StreamGroup::change(const StreamId& id) {
-  PendingEntry& entry = pending_.mutable_value(pending_.find(id));
+  const PendingEntries::Place place = pending_.find(id);
+  CHECK(place);
+  PendingEntry& entry = pending_.mutable_value(place);
   walks.leaving(id, entry);
   return entry;
 }
@@ -154,6 +157,7 @@ bool StreamGroup::load_pending(const StreamId& id, int64_t delivered_ms, uint64_
 }
 
 void StreamGroup::load_owner(const PendingEntries::Place& place, Consumer* c) {
+  CHECK(place.value().consumer == nullptr);
   pending_.mutable_value(place).consumer = c;
   c->pending.insert(place.key(), {});
 }

@@ -1,7 +1,10 @@
 #include "types/zset/ordered.h"
 
 #include <algorithm>
+#include <cmath>
 #include <vector>
+
+#include "base/check.h"
 
 namespace kvasir {
 
@@ -64,6 +67,7 @@ OrderedMembers::Leaf* OrderedMembers::descend_to(Path* path, size_t* rank) const
 }
 
 OrderedMembers::Place OrderedMembers::at(size_t rank) const {
+  DCHECK(rank < size_);
   Path path;
   const Leaf* leaf = descend_to(&path, &rank);
   return {leaf, static_cast<unsigned>(rank)};
@@ -95,6 +99,7 @@ OrderedMembers::Leaf* OrderedMembers::locate(Path* path, const ScoredMember* m, 
   }
   auto* leaf = static_cast<Leaf*>(node);
   *at = lower(leaf->scores(), leaf->members(), leaf->count, not_above) - 1;
+  CHECK(*at < leaf->count && leaf->members()[*at] == m);
   return leaf;
 }
 
@@ -173,6 +178,7 @@ void OrderedMembers::add_child(Path* path, unsigned level, double score, ScoredM
 }
 
 void OrderedMembers::insert(ScoredMember* m) {
+  DCHECK(!std::isnan(m->score));
   if (root_ == nullptr) {
     root_ = first_ = new_leaf(kLeafLeast);
     height_ = 0;
@@ -231,6 +237,10 @@ void OrderedMembers::insert(ScoredMember* m) {
 }
 
 void OrderedMembers::fill(std::span<ScoredMember* const> members) {
+  CHECK(size_ == 0);
+  DCHECK(std::ranges::is_sorted(members, [](const ScoredMember* a, const ScoredMember* b) {
+    return before(a->score, a, b->score, b->bytes());
+  }));
   if (members.empty()) return;
   struct Child {
     void* node;

@@ -23,6 +23,7 @@
 #include <span>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/prefetch.h"
 #include "base/relocator.h"
 #include "base/slice.h"
@@ -243,6 +244,7 @@ OrderedMembers::Leaf* OrderedMembers::descend(Path* path, Below&& below) const {
 
 template <class F>
 void OrderedMembers::remove_range(size_t first, size_t end, F&& gone) {
+  CHECK(first <= end && end <= size_);
   for (size_t left = end - first; left > 0;) {
     Path path;
     size_t at = first;
