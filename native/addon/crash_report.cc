@@ -20,6 +20,7 @@
 #include "base/check.h"
 #include "base/memory_account.h"
 #include "base/stack_trace.h"
+#include "emergency_log.h"
 #include "keyspace/memory.h"
 #include "state/client_info.h"
 #include "state/core.h"
@@ -174,6 +175,7 @@ void die_of(int sig) {
 
 void fatal_signal(int sig, siginfo_t* info, void* context) {
   if (sig == SIGSEGV && wasm_trap != nullptr && wasm_trap(sig, info, context)) return;
+  if (*crash_cause() == 0 && info->si_code != SI_USER) report_to_sanitizer("The server crashed.");
   if (!reports_enabled) return die_of(sig);
   if (reporting.exchange(true)) {
     Report().line("Crashed running signal handler. The report ends here.");
@@ -183,7 +185,7 @@ void fatal_signal(int sig, siginfo_t* info, void* context) {
   const Report report;
   report.raw("\n\n=== KVASIR BUG REPORT START: Cut & paste starting from here ===\n");
   report.line("Kvasir %s crashed by signal: %d, si_code: %d", version, sig, info->si_code);
-  if (fatal_message[0] != 0) report.line("%s", fatal_message);
+  if (*crash_cause() != 0) report.line("%s", crash_cause());
   if (sig == SIGSEGV || sig == SIGBUS) report.line("Accessing address: %p", info->si_addr);
   if (info->si_code == SI_USER) {
     report.line("Killed by PID: %ld, UID: %u", static_cast<long>(info->si_pid), info->si_uid);
@@ -225,6 +227,7 @@ void install_crash_report(const std::string& log_path, const std::string& versio
   snprintf(logfile, sizeof logfile, "%s", log_path.c_str());
   snprintf(version, sizeof version, "%s", version_text.c_str());
   prepare_stack_trace();
+  install_crash_cause_handlers();
   wasm_trap =
       reinterpret_cast<WasmTrap>(dlsym(RTLD_DEFAULT, "_ZN2v829TryHandleWebAssemblyTrapPosixEiP9siginfo_tPv"));
   handle(SIGALRM, alarm_signal, SA_RESTART);

@@ -281,6 +281,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     kept_.rehearsal.reset();
     engine_.reset();
     kept_.cluster_lock.release();
+    kept_.emergency_log.set_file("");
     account_.reset();
   }
   return info.Env().Undefined();

@@ -75,6 +75,12 @@ void V8Isolate::end_heap_growth() const {
   if (--heap_growth_depth == 0) method(isolate_, raise_heap_limit, 0);
 }
 
+void V8Isolate::set_oom_handler(OomHandler handler) const {
+  static const IsolateMethod<OomHandler> method(
+      "_ZN2v87Isolate18SetOOMErrorHandlerEPFvPKcRKNS_10OOMDetailsEE");
+  method(isolate_, handler);
+}
+
 void V8Isolate::shrink_heap() const {
   constexpr int kModeratePressure = 1;
   static const IsolateMethod<int> method(

@@ -1,5 +1,5 @@
 // The functions of v8::Isolate that Node-API lacks. They are looked up by name in the Node binary, so that
-// one build runs on every Node version; their signatures have not changed since Node 12. A missing one does
+// one build runs on every Node version; their signatures have not changed since Node 20. A missing one does
 // nothing.
 #pragma once
 
@@ -28,6 +28,10 @@ class V8Isolate {
 
   // Starts an incremental collection that also compacts the heap and shrinks the young generation.
   void shrink_heap() const;
+
+  // Replaces the function that V8 calls before it aborts for lack of memory. `details` is v8::OOMDetails.
+  using OomHandler = void (*)(const char* location, const void* details);
+  void set_oom_handler(OomHandler handler) const;
 
  private:
   void* isolate_ = nullptr;

@@ -14,6 +14,8 @@ export interface SettingsBinding {
   setRedisVersion: Setter<string, 'core.settings.redis_version'>;
   /** Where snapshots keep data above their memory limit; '' for nowhere. */
   setSpillDirectory(path: string): void;
+  /** The file that gets the cause of a crash, such as a failed allocation; '' for none. */
+  setEmergencyLog(path: string): void;
   /** In the order normal, replica, pubsub. */
   setOutputLimits(limits: readonly OutputLimitRow[]): void;
   /** Sets the locale of SORT ALPHA; '' is the environment's. False if it does not exist. */

@@ -47,6 +47,7 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   native.settings.setRedisVersion(REDIS_VERSION);
   pushOutputLimits(native, config);
   pushSpillDirectory(native, config);
+  native.settings.setEmergencyLog(log.settings.logfile);
   selectLocale(native, config.str('locale-collate'), log);
   config.onApply('locale-collate', () =>
     native.settings.setCollation(config.str('locale-collate')) ? undefined : 'Invalid locale name',
@@ -54,7 +55,10 @@ export function followConfig(native: NativeServer, config: Config, log: Log): vo
   config.onChange((names) => {
     pushParameters(native.parameters, config, names);
     if (names.includes('client-output-buffer-limit')) pushOutputLimits(native, config);
-    if (names.includes('dir')) pushSpillDirectory(native, config);
+    if (names.includes('dir')) {
+      pushSpillDirectory(native, config);
+      native.settings.setEmergencyLog(log.settings.logfile);
+    }
     trimCommandlogs(native, config, names);
     if (names.includes('maxmemory')) warnOfEviction(native, config.int('maxmemory'), log);
   });

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "../emergency_log.h"
 #include "../tls_contexts.h"
 #include "base/file_lock.h"
 #include "engine/aof_loader.h"
@@ -49,6 +50,7 @@ struct BindingState {
   std::unique_ptr<Rehearsal> rehearsal;   // while a debugged script's changes are to be undone
   FileLock cluster_lock;
   AofLock aof_lock;
+  EmergencyLog emergency_log;
   size_t startup_memory = 0;  // used_memory() of the empty server
 };
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <ctime>
 
+#include "base/check.h"
 #include "base/glob.h"
 #include "dict/table.h"
 #include "generated.h"
@@ -158,6 +159,7 @@ void DebugBinding::fuzz_glob() {
 }
 
 void DebugBinding::crash(const CrashKind& how) {
+  if (how != CrashKind::kOom) report_crash_cause("A DEBUG command asked for this crash.");
   if (how == CrashKind::kSegfault) {
     // A write to a page that is there and may only be read: no optimiser sees through it.
     auto* page =

@@ -1632,6 +1632,7 @@ constexpr Method<BindingContext> kSettingsBinding[] = {
   {"setServerVersion", invoke_method<&SettingsBinding::set_server_version>},
   {"setRedisVersion", invoke_method<&SettingsBinding::set_redis_version>},
   {"setSpillDirectory", invoke_method<&SettingsBinding::set_spill_directory>},
+  {"setEmergencyLog", invoke_method<&SettingsBinding::set_emergency_log>},
   {"setOutputLimits", invoke_method<&SettingsBinding::set_output_limits>},
   {"setCollation", invoke_method<&SettingsBinding::set_collation>},
 };

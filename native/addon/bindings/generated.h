@@ -606,6 +606,7 @@ struct SettingsBinding : BindingContext {
   void set_server_version(const std::string& value) { assign(core.settings.server_version, value); }
   void set_redis_version(const std::string& value) { assign(core.settings.redis_version, value); }
   void set_spill_directory(const std::string& path);
+  void set_emergency_log(const std::string& path);
   void set_output_limits(const std::vector<std::tuple<uint64_t, uint64_t, int64_t>>& limits);
   bool set_collation(const std::string& locale);
 };

@@ -16,6 +16,8 @@ void SettingsBinding::set_spill_directory(const std::string& path) {
   core.keyspace.snapshot_memory().set_directory(path);
 }
 
+void SettingsBinding::set_emergency_log(const std::string& path) { kept.emergency_log.set_file(path); }
+
 void SettingsBinding::set_output_limits(const std::vector<std::tuple<uint64_t, uint64_t, int64_t>>& limits) {
   for (size_t i = 0; i < std::size(core.settings.output_limits) && i < limits.size(); i++) {
     const auto& [hard, soft, seconds] = limits[i];

@@ -137,8 +137,6 @@ bool nobody_waits(uint64_t now_us) {
   return now_us > worked + kQuietUs;
 }
 
-std::atomic<void (*)(size_t)> oom_handler{nullptr};
-
 // Lives until the process ends: objects may be freed after the last destructor.
 Arena& arena() {
   static Arena* const a = [] {
@@ -466,16 +464,6 @@ void free_other(void* p) {
       !owner->remote.compare_exchange_weak(head, p, std::memory_order_release, std::memory_order_relaxed));
 }
 
-void out_of_memory(size_t size) {
-  if (auto* handler = oom_handler.load(std::memory_order_relaxed)) {
-    handler(size);
-  } else {
-    fprintf(stderr, "Out Of Memory allocating %zu bytes!\n", size);
-    fflush(stderr);
-  }
-  abort();
-}
-
 }  // namespace alloc_detail
 
 using namespace alloc_detail;
@@ -540,7 +528,6 @@ MemStats mem_stats() {
   return s;
 }
 
-void mem_set_oom_handler(void (*handler)(size_t)) { oom_handler.store(handler, std::memory_order_relaxed); }
 void mem_set_huge_pages(bool on) { SlabArena::set_huge_pages(on); }
 bool mem_huge_pages() { return SlabArena::huge_pages(); }
 

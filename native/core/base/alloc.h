@@ -17,25 +17,19 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/sanitizers.h"
+
 namespace kvasir {
 
 inline constexpr size_t kMaxSlabObject = 8192;
 
-#if defined(__SANITIZE_THREAD__)
-#define KVASIR_TSAN 1
-#elif defined(__has_feature)
-#if __has_feature(thread_sanitizer)
-#define KVASIR_TSAN 1
-#endif
-#endif
 #if defined(KVASIR_TSAN) || !defined(KVASIR_PLAIN_MALLOC)
 #define KVASIR_SLABS 1
 #endif
 
-// Never returns nullptr for sizes that succeed in practice: on exhaustion the process's out-of-memory handler
-// runs (log line, then abort), as in Valkey. Alignment is 8 at least, 16 for class sizes that are multiples
-// of 16, 64 for multiples of 64; a size that is a multiple of 64 gets such a class. Above kMaxSlabObject it
-// is 16.
+// Never returns nullptr: without memory the process logs the cause and aborts, as Valkey does. Alignment is 8
+// at least, 16 for class sizes that are multiples of 16, 64 for multiples of 64; a size that is a multiple of
+// 64 gets such a class. Outside the slabs it is 16.
 void* mem_alloc(size_t size);
 void* mem_calloc(size_t size);
 // 64 bytes from the first or the second of two sets of slabs. Objects that will soon be freed all together,
@@ -70,10 +64,6 @@ struct MemStats {
   size_t large;      // bytes in objects above kMaxSlabObject
 };
 MemStats mem_stats();
-
-// Called with the size asked for when memory is exhausted; if it returns, the process aborts. nullptr
-// restores the default, which prints a line to stderr.
-void mem_set_oom_handler(void (*handler)(size_t));
 
 // Whether chunks mapped from now on ask for transparent huge pages (the default). The kernel's own setting
 // still decides; without it nothing changes.

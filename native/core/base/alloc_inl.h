@@ -12,6 +12,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/check.h"
+
 #if defined(__GLIBC__)
 #define KVASIR_TLS_FAST __attribute__((tls_model("initial-exec")))
 #else
@@ -88,7 +90,6 @@ void* refill(HeapFront* heap, unsigned cls);  // nullptr when there is no memory
 void flush(HeapFront* heap, unsigned cls);
 void* alloc_large(size_t size);  // nullptr when there is no memory
 void free_other(void* p);        // large, malloc's, another heap's, or nullptr
-[[noreturn]] void out_of_memory(size_t size);
 
 }  // namespace kvasir::alloc_detail
 
@@ -115,7 +116,7 @@ inline void* mem_try_alloc(size_t size) {
 inline void* mem_alloc(size_t size) {
   void* const p = mem_try_alloc(size);
   if (p == nullptr) [[unlikely]]
-    alloc_detail::out_of_memory(size);
+    abort_out_of_memory(size);
   return p;
 }
 
@@ -125,7 +126,7 @@ inline void* mem_alloc_line(bool second) {
   if (heap == nullptr || !second) return mem_alloc(64);
   void* const p = take(heap, kSecondLine);
   if (p == nullptr) [[unlikely]]
-    out_of_memory(64);
+    abort_out_of_memory(64);
   return p;
 }
 

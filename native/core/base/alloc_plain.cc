@@ -1,6 +1,7 @@
 // The allocator as plain malloc with the same counters: AddressSanitizer then sees every object and its exact
 // size.
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/large_arena.h"
 #include "base/memory_account.h"
 #include "base/reclaim.h"
@@ -19,15 +20,6 @@
 namespace kvasir {
 namespace {
 
-std::atomic<void (*)(size_t)> oom_handler{nullptr};
-
-#if defined(__SANITIZE_ADDRESS__)
-#define KVASIR_ASAN 1
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define KVASIR_ASAN 1
-#endif
-#endif
 #ifdef KVASIR_ASAN
 constexpr bool kExactSizes = true;
 #else
@@ -50,16 +42,6 @@ void* counted(void* p) {
 
 void discount(size_t n) { counter_for(n) -= static_cast<int64_t>(n); }
 
-[[noreturn]] void out_of_memory(size_t size) {
-  if (auto* handler = oom_handler.load(std::memory_order_relaxed)) {
-    handler(size);
-  } else {
-    fprintf(stderr, "Out Of Memory allocating %zu bytes!\n", size);
-    fflush(stderr);
-  }
-  abort();
-}
-
 }  // namespace
 
 void* mem_try_alloc(size_t size) {
@@ -74,7 +56,7 @@ void* mem_try_alloc(size_t size) {
 
 void* mem_alloc(size_t size) {
   void* const p = mem_try_alloc(size);
-  if (p == nullptr) out_of_memory(size);
+  if (p == nullptr) abort_out_of_memory(size);
   return p;
 }
 
@@ -84,7 +66,7 @@ void mem_return_lines(bool) {}
 void* mem_calloc(size_t size) {
   if (size <= kMaxSlabObject) return memset(mem_alloc(size), 0, size);
   void* const p = counted(calloc(1, size));
-  if (p == nullptr) out_of_memory(size);
+  if (p == nullptr) abort_out_of_memory(size);
   return p;
 }
 
@@ -99,7 +81,7 @@ void* mem_realloc(void* p, size_t size) {
   }
   discount(have);
   void* const q = counted(realloc(p, size == 0 ? 1 : size));
-  if (q == nullptr) out_of_memory(size);
+  if (q == nullptr) abort_out_of_memory(size);
   return q;
 }
 
@@ -130,7 +112,6 @@ MemStats mem_stats() {
   return {all, small, all, all, all, large};
 }
 
-void mem_set_oom_handler(void (*handler)(size_t)) { oom_handler.store(handler, std::memory_order_relaxed); }
 // There are no chunks, heaps or empty slabs here.
 void mem_set_huge_pages(bool) {}
 bool mem_huge_pages() { return false; }

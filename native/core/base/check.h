@@ -2,13 +2,14 @@
 //
 //   CHECK(condition)   evaluated in every build. For conditions whose violation would corrupt data or memory.
 //   DCHECK(condition)  evaluated only in a checked build (KVASIR_CHECKED). For hot paths and costly
-//   conditions.
+//                      conditions.
 //
 // Neither validates input: what a client, a peer or a file can cause gets an error instead.
+//
+// These functions may be called on any thread, and allocate nothing.
 #pragma once
 
-#include <cstdarg>
-#include <cstdio>
+#include <cstddef>
 #include <cstdlib>
 
 namespace kvasir {
@@ -19,24 +20,24 @@ inline constexpr bool kCheckedBuild = true;
 inline constexpr bool kCheckedBuild = false;
 #endif
 
-// The message of fatal(), for the crash report. Empty until then.
-inline char fatal_message[512];
+// Reports a bug, or a state in which the server cannot go on, and ends the process with SIGABRT.
+[[noreturn, gnu::cold, gnu::format(printf, 1, 2)]] void fatal(const char* format, ...);
+[[noreturn, gnu::cold]] void check_failed(const char* file, int line, const char* condition);
+// Reports a failed allocation and ends the process with SIGABRT.
+[[noreturn, gnu::cold]] void abort_out_of_memory(size_t bytes);
+// Reports a failed allocation that the caller survives.
+[[gnu::cold]] void log_out_of_memory(size_t bytes);
 
-// Ends the process with SIGABRT. The message goes to standard error and into the crash report. Allocates
-// nothing.
-[[noreturn, gnu::cold, gnu::noinline, gnu::format(printf, 1, 2)]] inline void fatal(const char* format, ...) {
-  va_list arguments;
-  va_start(arguments, format);
-  vsnprintf(fatal_message, sizeof fatal_message, format, arguments);
-  va_end(arguments);
-  fprintf(stderr, "%s\n", fatal_message);
-  abort();
-}
+// States why the process is about to end: on standard error, to the logger and in the crash report.
+[[gnu::cold, gnu::format(printf, 1, 2)]] void report_crash_cause(const char* format, ...);
+// The message of report_crash_cause(); empty until then.
+const char* crash_cause();
+// Sets the function that writes these messages to the log. It must not allocate.
+void set_emergency_logger(void (*logger)(const char* message));
 
-[[noreturn, gnu::cold, gnu::noinline]] inline void check_failed(const char* file, int line,
-                                                                const char* condition) {
-  fatal("ASSERTION FAILED at %s:%d: %s", file, line, condition);
-}
+// In a build with AddressSanitizer, adds the message and the stack to its reports, where the test runner
+// finds them. Otherwise does nothing.
+void report_to_sanitizer(const char* message);
 
 }  // namespace kvasir
 

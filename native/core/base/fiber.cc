@@ -3,30 +3,16 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <new>
 #include <utility>
 
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#define KVASIR_ASAN 1
-#endif
-#if __has_feature(thread_sanitizer)
-#define KVASIR_TSAN 1
-#endif
-#endif
-#if defined(__SANITIZE_ADDRESS__)
-#define KVASIR_ASAN 1
-#endif
-#if defined(__SANITIZE_THREAD__)
-#define KVASIR_TSAN 1
-#endif
+#include "base/check.h"
+#include "base/sanitizers.h"
+
 #if defined(KVASIR_ASAN)
-#include <sanitizer/common_interface_defs.h>
+#include <sanitizer/asan_interface.h>
 #endif
 #if defined(KVASIR_TSAN)
 #include <sanitizer/tsan_interface.h>
-
-#include "base/check.h"
 #endif
 
 namespace kvasir {
@@ -62,9 +48,8 @@ Fiber::Fiber(std::function<void(Fiber&)> body) : body_(std::move(body)) {
   map_bytes_ = page + kStackBytes;
   void* const p = mmap(nullptr, map_bytes_, PROT_READ | PROT_WRITE,
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
-  if (p == MAP_FAILED) throw std::bad_alloc();
+  if (p == MAP_FAILED || mprotect(p, page, PROT_NONE) != 0) abort_out_of_memory(map_bytes_);
   map_ = static_cast<char*>(p);
-  mprotect(map_, page, PROT_NONE);
   own_.prepare(
       map_ + page, kStackBytes, [](void* self) { static_cast<Fiber*>(self)->run(); }, this);
 #if defined(KVASIR_TSAN)
@@ -76,6 +61,10 @@ Fiber::~Fiber() {
   CHECK(done_ || !started_);
 #if defined(KVASIR_TSAN)
   __tsan_destroy_fiber(own_tsan_);
+#endif
+#if defined(KVASIR_ASAN)
+  // run() never returns, so its frame would stay poisoned for the next mapping at this address.
+  __asan_unpoison_memory_region(map_, map_bytes_);
 #endif
   munmap(map_, map_bytes_);
 }

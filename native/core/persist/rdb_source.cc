@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/check.h"
 #include "base/crc64.h"
 
 namespace kvasir {
@@ -62,7 +63,10 @@ bool RdbSource::make_room(size_t n) {
   if (want <= capacity_ && (capacity_ <= 8 * kReadBytes || want * 4 > capacity_)) return true;
   const size_t capacity = std::max(want, 2 * kReadBytes);
   auto* const grown = static_cast<char*>(realloc(data_, capacity));
-  if (grown == nullptr) return false;
+  if (grown == nullptr) {
+    log_out_of_memory(capacity);
+    return false;
+  }
   data_ = grown;
   capacity_ = capacity;
   at_ = data_;
