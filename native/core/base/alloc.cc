@@ -408,7 +408,8 @@ void* refill(HeapFront* front, unsigned cls) {
       if (i == kNone) {
         if (n > 0) break;
         i = slab_new(a, h, cls);
-        if (i == kNone) return nullptr;
+        // The range is full, but malloc may have room.
+        if (i == kNone) return alloc_large(kClassSize[cls]);
       }
       n += slab_take(a, h, cls, i, out + n, want - n);
     }

@@ -3,9 +3,11 @@
 #ifdef KVASIR_SLABS
 
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/check.h"
@@ -38,6 +40,14 @@ void* map(size_t size, int protection) {
   return p == MAP_FAILED ? nullptr : p;
 }
 
+// A reservation counts against RLIMIT_AS although it takes no memory. The slabs get a third at most, which
+// after the large arena's share leaves more than half for malloc and V8.
+size_t largest_reservation() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_AS, &limit) != 0) return kReserveMax;
+  return std::bit_floor(std::min<size_t>(kReserveMax, limit.rlim_cur / 3));
+}
+
 void set_bit(std::vector<uint64_t>& bits, size_t i, bool on) {
   const uint64_t mask = uint64_t{1} << (i % 64);
   bits[i / 64] = on ? bits[i / 64] | mask : bits[i / 64] & ~mask;
@@ -60,7 +70,7 @@ bool SlabArena::huge_pages() { return huge_pages_wanted.load(std::memory_order_r
 void* SlabArena::reserve(size_t row) {
   // madvise() rounds up to pages, so with larger ones releasing a slab would zero its neighbours.
   if (static_cast<size_t>(sysconf(_SC_PAGESIZE)) > kSlabSize) return nullptr;
-  for (size_t size = kReserveMax; size >= kReserveMin; size /= 2) {
+  for (size_t size = largest_reservation(); size >= kReserveMin; size /= 2) {
     const size_t slabs = size >> kSlabShift;
     const size_t chunks = size / kChunkSize;
     void* const area = map(size + kChunkSize, PROT_NONE);
