@@ -2,12 +2,30 @@
 
 #if defined(__x86_64__)
 #include <cpuid.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <string_view>
 #endif
 
 namespace kvasir {
 namespace clock_detail {
 
 namespace {
+
+#if defined(__x86_64__)
+// CPUID does not say whether the counters of all cores agree, or survive the migration of a virtual machine.
+// The kernel checks that before it keeps time with them.
+bool kernel_uses_tsc() {
+  const int fd =
+      open("/sys/devices/system/clocksource/clocksource0/current_clocksource", O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return false;
+  char name[8];
+  const ssize_t size = read(fd, name, sizeof name);
+  close(fd);
+  return size > 0 && std::string_view(name, size) == "tsc\n";
+}
+#endif
 
 bool counter_is_steady() {
 #if defined(__x86_64__)
@@ -17,7 +35,7 @@ bool counter_is_steady() {
   unsigned d = 0;
   constexpr unsigned kPowerManagement = 0x80000007u;
   if (__get_cpuid(kPowerManagement, &a, &b, &c, &d) == 0) return false;
-  return (d & (1u << 8)) != 0;
+  return (d & (1u << 8)) != 0 && kernel_uses_tsc();
 #elif defined(__aarch64__)
   return true;
 #else

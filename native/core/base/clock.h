@@ -2,9 +2,9 @@
 // deadlines, the wall clock for expiry.
 //
 // Ticks come from the CPU's counter where it runs at a constant rate through all power states (x86:
-// "invariant TSC" in CPUID; aarch64: the generic timer), else from the monotonic clock. Their rate is
-// measured against the monotonic clock when first converted, to about 20 ppm: good for durations, not for
-// keeping time, which is why mono_us does not use them.
+// "invariant TSC" in CPUID, and the kernel's clock source is the TSC; aarch64: the generic timer), else from
+// the monotonic clock. Their rate is measured against the monotonic clock when first converted, to about 20
+// ppm: good for durations, not for keeping time, which is why mono_us does not use them.
 #pragma once
 
 #include <time.h>
