@@ -10,6 +10,9 @@ export interface Unit {
 /** The harness's default set. The other folders test C modules and Sentinel. */
 const FOLDERS = ['integration', 'unit/cluster', 'unit', 'unit/type'];
 
+/** Valkey's fuzzers and its collection of crashing payloads are never run. The fuzzers in native/test cover the decoders. */
+const EXCLUDED_UNITS = ['integration/corrupt-dump', 'integration/corrupt-dump-fuzzer', 'unit/fuzzer'];
+
 /** A complete run repeats these over TLS. */
 const TLS_UNITS = [
   'unit/tls',
@@ -29,7 +32,6 @@ const QUICK_UNITS = [
   'integration/convert-ziplist-hash-on-load',
   'integration/convert-ziplist-zset-on-load',
   'integration/convert-zipmap-hash-on-load',
-  'integration/corrupt-dump',
   'integration/failover',
   'integration/logging',
   'integration/rdb',
@@ -98,7 +100,7 @@ function listUnits(tests: string): string[] {
     readdirSync(join(tests, folder))
       .filter((file) => file.endsWith('.tcl'))
       .map((file) => `${folder}/${basename(file, '.tcl')}`),
-  );
+  ).filter((unit) => !EXCLUDED_UNITS.includes(unit));
 }
 
 /** `names` are units or folders below the directory `tests`. None means all. */

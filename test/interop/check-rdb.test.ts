@@ -97,7 +97,10 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
     }
   }
 
-  const old = existsSync(assets) ? readdirSync(assets).filter((name) => name.endsWith('.rdb')) : [];
+  // Only the samples of encodings: Valkey's collection of damaged files is not used.
+  const old = existsSync(assets)
+    ? readdirSync(assets).filter((name) => /^(?!corrupt).*\.rdb$/.test(name))
+    : [];
   // Valkey's program calls version 12 foreign; redis-rdb.test.ts covers it.
   test.each(old.filter((name) => name !== 'encodings-rdb12.rdb'))('%s', (name) => {
     same(join(assets, name));

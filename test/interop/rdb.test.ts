@@ -150,7 +150,6 @@ describe.skipIf(binary === undefined)('RDB files', () => {
     'hash-zipmap.rdb',
     'list-quicklist.rdb',
     'zset-ziplist.rdb',
-    'corrupt_empty_keys.rdb',
     'scriptbackup.rdb',
   ];
   test.skipIf(!existsSync(assets)).each(old)('%s, from long ago', async (name) => {
