@@ -110,3 +110,18 @@ test('a client can list all clients right after ACL LOAD has removed their users
   await Promise.all([blocked, subscribed, loading].map((each) => each.closed()));
   expect(String(await client.send('CLIENT', 'LIST')).match(/ user=\w*/g)).toEqual([' user=default']);
 });
+
+test('signals do not break a diskless load', async () => {
+  const primary = await start(['--repl-diskless-sync-delay', '0', '--rdb-key-save-delay', '2000']);
+  const replica = await start(['--repl-diskless-load', 'swapdb']);
+  await primary.client.send('DEBUG', 'POPULATE', 500, 'key', 1000);
+  await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
+  await expect
+    .poll(() => {
+      process.kill(replica.server.pid, 'SIGALRM');
+      return figure(replica.client, 'master_link_status');
+    })
+    .toBe('up');
+  expect(await replica.client.send('DEBUG', 'DIGEST')).toBe(await primary.client.send('DEBUG', 'DIGEST'));
+  expect(await figure(primary.client, 'sync_full')).toBe('1');
+});
