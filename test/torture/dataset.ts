@@ -65,7 +65,10 @@ export const luaLibrary = (name: string, suffix: number): string =>
   `#!lua name=${name}\nserver.register_function('${name}', function(keys) return server.pcall('APPEND', keys[1], '${suffix}') end)`;
 
 /** Leaves the server empty. */
-export async function buildTemplates(server: Server, random: Random): Promise<Templates> {
+export async function buildTemplates(
+  server: Pick<Server, 'control' | 'call'>,
+  random: Random,
+): Promise<Templates> {
   const values = [];
   for (const [letter, build] of Object.entries(BUILDERS)) {
     const dump = async (size: number): Promise<string> =>

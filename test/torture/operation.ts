@@ -38,6 +38,12 @@ export function onKey(namespace: Namespace, name: string, key: string, ...rest: 
 export const errorCode = (reply: RespValue | undefined): string =>
   reply instanceof RespError ? reply.message.split(' ', 1)[0]! : '';
 
+/** Makes one system call of the client's writes in this tick. */
+export function batchWrites(client: RespClient): void {
+  client.socket.cork();
+  process.nextTick(() => client.socket.uncork());
+}
+
 /**
  * Returns one reply per call; if a transaction is refused, each call gets the reason. Operations that are sent
  * in the same tick form one pipeline.
@@ -50,8 +56,7 @@ export async function send(client: RespClient, operation: Operation, asking = fa
     ...(asking ? [['ASKING']] : []),
     ...(transaction ? [['MULTI'], ...commands, ['EXEC']] : commands),
   ];
-  client.socket.cork();
-  process.nextTick(() => client.socket.uncork());
+  batchWrites(client);
   // RespClient.pipeline allocates three buffers per argument, which is too slow here.
   client.write(requests.map(encode).join(''));
   const replies = await Promise.all(requests.map(() => client.readReply()));

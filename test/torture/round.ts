@@ -17,6 +17,14 @@ export interface Settings {
   readonly program: string;
   /** For every server but the shadow. */
   readonly serverOptions: readonly string[];
+  /** The path of valkey-server, if the machine has it. */
+  readonly valkey: string | undefined;
+  /** Actions that no walk takes. */
+  readonly without: readonly string[];
+  /** How long a walk waits before it reports a hang. */
+  readonly patienceMs: number;
+  /** By `performance.now()`. No step begins after it, except the first of a round. */
+  readonly deadline: number;
 }
 
 export interface WriteOptions {
@@ -125,6 +133,7 @@ export class Round {
 
   /** Refills the data set, runs `disturb`, and compares the subjects with the shadow. */
   async step(name: string, disturb: () => Promise<void>): Promise<void> {
+    if (this.stepName !== 'setup' && performance.now() > this.settings.deadline) return;
     this.stepName = name;
     this.#commandRandom = new Random(this.random.word());
     this.generator.reweigh(this.random);

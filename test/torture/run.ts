@@ -5,101 +5,193 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { KVASIR_SERVER } from '../support/kvasir-process.js';
+import { findValkeyServer } from '../support/valkey.js';
 import { megabytes } from './memory.js';
 import { Round, type Settings } from './round.js';
 import { COVERAGE, SCENARIOS, type Scenario } from './scenarios.js';
 import { Difference } from './state.js';
+import { Coverage } from './walk/coverage.js';
+import { Finding } from './walk/process.js';
+import { ACTIONS, takeSteps } from './walk/steps.js';
+import { Walk } from './walk/walk.js';
 
-/** Each failed round leaves its files on disk. */
-const MAX_FAILURES = 10;
+/** Round 0 checks the generator, every tenth round is a scripted scenario, and the others are walks. */
+const SCRIPTED_EVERY = 10;
+const WALK = 'walk';
+
+/** A round of either kind. */
+interface Trial {
+  /** Returns statistics for the report. */
+  run(): Promise<string[]>;
+  close(): Promise<void>;
+  /** Lines that say how far the round had come. */
+  progress(): string[];
+  /** The commands on the given keys. */
+  history(labels: readonly string[]): string[];
+}
 
 function wholeNumber(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number of up to 9 digits.');
   return Number(text);
 }
 
-function describeFailure(error: unknown, round: Round, directory: string): string[] {
-  if (!(error instanceof Difference)) return [String(error)];
-  const history = round.shadow.history(error.labels);
-  writeFileSync(join(directory, 'history.txt'), history.join('\n'));
-  const shown = history.length > 12 ? [...history.slice(0, 4), '...', ...history.slice(-8)] : history;
-  return [error.message, ...shown.map((line) => `  ${line}`)];
-}
-
-/** Prints the result and returns whether the round passed. */
-async function runRound(settings: Settings, index: number, scenario: Scenario): Promise<boolean> {
-  const directory = mkdtempSync(join(tmpdir(), 'kvasir-torture-'));
-  const round = new Round(settings, index, directory, scenario);
-  const title = `seed ${settings.seed} round ${index} (${scenario.name})`;
-  const started = performance.now();
-  try {
-    await round.open();
-    await scenario.run(round);
-  } catch (error) {
-    const lines = [...describeFailure(error, round, directory), `logs and files: ${directory}`];
-    console.log([`FAIL ${title}, step "${round.stepName}"`, ...lines].join('\n  '));
-    return false;
-  } finally {
-    await round.close();
-  }
-  rmSync(directory, { recursive: true });
-  const statistics = [`${((performance.now() - started) / 1000).toFixed(1)} s`];
-  if (scenario !== COVERAGE) {
-    const { commands, evictions } = round.shadow;
-    statistics.push(
-      `${commands} commands`,
-      `${evictions} evictions`,
-      `peak overhead ${megabytes(round.memory.peakOverhead)}`,
-    );
-  }
-  console.log(`ok   ${title}: ${statistics.join(', ')}`);
-  return true;
-}
-
 const command = new Command('npm run test:torture --')
-  .option('--seconds <n>', 'start rounds for this long; every scenario runs at least once', wholeNumber, 60)
-  .option('--seed <n>', 'seed of the commands and disturbances (default: random)', wholeNumber)
+  .option('--seconds <n>', 'run rounds for this long', wholeNumber, 60)
+  .option('--seed <n>', 'seed of the settings, commands and actions (default: random)', wholeNumber)
   .addOption(
     new Option('--round <n>', 'run only this round')
       .argParser(wholeNumber)
       .conflicts(['seconds', 'scenario']),
   )
   .addOption(
-    new Option('--scenario <name>', 'run only this scenario').choices(SCENARIOS.map(({ name }) => name)),
+    new Option('--scenario <name>', 'run only this kind of round').choices([
+      WALK,
+      ...SCENARIOS.map(({ name }) => name),
+    ]),
   )
+  .addOption(
+    new Option('--without <actions...>', 'leave out actions, to look past a known fault').choices(
+      ACTIONS.map(({ name }) => name),
+    ),
+  )
+  .option('--walks <n>', 'walks at a time', wholeNumber, 3)
+  .option('--patience <seconds>', 'the wait after which a walk reports a hang', wholeNumber, 120)
+  .option('--max-failures <n>', 'stop after this many; each leaves its files on disk', wholeNumber, 10)
   .option('--server <path>', 'the kvasir-server to test', KVASIR_SERVER)
-  .argument('[server options...]', 'after "--": options for every server but the shadow')
+  .argument('[server options...]', 'after "--": options for every Kvasir server under test')
   .parse();
 const options = command.opts<{
   seconds: number;
   seed?: number;
   round?: number;
   scenario?: string;
+  without?: string[];
+  walks: number;
+  patience: number;
+  maxFailures: number;
   server: string;
 }>();
+for (const [name, value] of Object.entries({
+  walks: options.walks,
+  patience: options.patience,
+  'max-failures': options.maxFailures,
+})) {
+  if (value === 0) command.error(`error: --${name} must be at least 1`);
+}
 const settings: Settings = {
   seed: options.seed ?? randomInt(1e9),
   program: resolve(options.server),
   serverOptions: command.args,
+  without: options.without ?? [],
+  valkey: findValkeyServer(),
+  patienceMs: options.patience * 1000,
+  deadline: options.round === undefined ? performance.now() + options.seconds * 1000 : Infinity,
 };
+const coverage = new Coverage(ACTIONS);
+const totals = { passed: 0, failed: 0, walks: 0 };
 
-const scenarioOf = (index: number): Scenario =>
-  index === 0 ? COVERAGE : SCENARIOS[(index - 1) % SCENARIOS.length]!;
-
-function* roundIndexes(): Iterable<number> {
-  const end = performance.now() + options.seconds * 1000;
-  for (let index = 0; index <= SCENARIOS.length || performance.now() < end; index++) {
-    if (options.scenario === undefined || options.scenario === scenarioOf(index).name) yield index;
-  }
+/** Undefined for a walk. The seed decides which scenario comes first, since a short run does not reach them all. */
+function scenarioOf(index: number): Scenario | undefined {
+  if (index === 0) return COVERAGE;
+  if (index % SCRIPTED_EVERY !== 0) return undefined;
+  return SCENARIOS[(settings.seed + index / SCRIPTED_EVERY) % SCENARIOS.length];
 }
 
-// Exiting runs the handler that kills the servers.
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+function scriptedTrial(index: number, directory: string, scenario: Scenario): Trial {
+  const round = new Round(settings, index, directory, scenario);
+  return {
+    async run() {
+      await round.open();
+      await scenario.run(round);
+      if (scenario === COVERAGE) return [];
+      const { commands, evictions } = round.shadow;
+      return [
+        `${commands} commands`,
+        `${evictions} evictions`,
+        `peak overhead ${megabytes(round.memory.peakOverhead)}`,
+      ];
+    },
+    close: () => round.close(),
+    progress: () => [`in step "${round.stepName}"`],
+    history: (labels) => round.shadow.history(labels),
+  };
+}
 
-const totals = { passed: 0, failed: 0 };
-for (const index of options.round === undefined ? roundIndexes() : [options.round]) {
-  totals[(await runRound(settings, index, scenarioOf(index))) ? 'passed' : 'failed']++;
-  if (totals.failed === MAX_FAILURES) break;
+function walkTrial(index: number, directory: string): Trial {
+  const walk = new Walk(settings, index, directory);
+  totals.walks++;
+  return {
+    async run() {
+      await Promise.race([takeSteps(walk, coverage), walk.failed]);
+      return [walk.nodes.map(({ name }) => name).join(' '), `${walk.history.size} writes`];
+    },
+    close: () => walk.close(),
+    progress: () => [...walk.defects(), ...walk.events.slice(-5)],
+    history: (labels) => walk.history.describe(labels),
+  };
+}
+
+function describeFailure(error: unknown, trial: Trial, directory: string): string[] {
+  if (error instanceof Finding) return [error.message];
+  if (!(error instanceof Difference)) return [(error as Error).stack ?? String(error)];
+  const history = trial.history(error.labels);
+  writeFileSync(join(directory, 'history.txt'), history.join('\n'));
+  const shown = history.length > 12 ? [...history.slice(0, 4), '...', ...history.slice(-8)] : history;
+  return [error.message, ...shown.map((line) => `  ${line}`)];
+}
+
+async function runRound(index: number): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'kvasir-torture-'));
+  const scenario = scenarioOf(index);
+  const trial = scenario ? scriptedTrial(index, directory, scenario) : walkTrial(index, directory);
+  const title = `seed ${settings.seed} round ${index} (${scenario?.name ?? WALK})`;
+  const started = performance.now();
+  try {
+    const statistics = await trial.run();
+    console.log(
+      `ok   ${title}: ${[`${((performance.now() - started) / 1000).toFixed(1)} s`, ...statistics].join(', ')}`,
+    );
+    totals.passed++;
+  } catch (error) {
+    const lines = [
+      ...describeFailure(error, trial, directory),
+      ...trial.progress(),
+      `logs and files: ${directory}`,
+    ];
+    console.log([`FAIL ${title}`, ...lines].join('\n  '));
+    totals.failed++;
+    return;
+  } finally {
+    await trial.close();
+  }
+  rmSync(directory, { recursive: true });
+}
+
+/** Runs the rounds of one kind, `concurrency` at a time. */
+async function runRounds(kind: 'walks' | 'scripted', concurrency: number): Promise<void> {
+  if (options.scenario !== undefined && (options.scenario === WALK) !== (kind === 'walks')) return;
+  let next = 0;
+  const runInTurn = async (): Promise<void> => {
+    while (performance.now() < settings.deadline && totals.failed < options.maxFailures) {
+      const index = next++;
+      const name = scenarioOf(index)?.name ?? WALK;
+      if ((name === WALK) === (kind === 'walks') && name === (options.scenario ?? name))
+        await runRound(index);
+    }
+  };
+  await Promise.all(Array.from({ length: concurrency }, runInTurn));
+}
+
+// Exiting runs the handlers that kill the servers.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
+
+if (settings.valkey === undefined) console.log('valkey-server was not found: Kvasir takes all of its roles');
+if (options.round !== undefined) {
+  await runRound(options.round);
+} else {
+  await Promise.all([runRounds('walks', options.walks), runRounds('scripted', 1)]);
+  if (totals.walks > 0) console.log(coverage.report().join('\n'));
 }
 console.log(`${totals.passed} passed, ${totals.failed} failed`);
-process.exitCode = totals.failed === 0 ? 0 : 1;
+// The steps of a failed walk may still be waiting.
+process.stdout.write('', () => process.exit(totals.failed === 0 && totals.passed > 0 ? 0 : 1));

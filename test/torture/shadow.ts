@@ -33,12 +33,12 @@ function mirrored(call: Call, reply: RespValue): Call {
 }
 
 /** An undisturbed standalone server that receives every operation that the subject has executed. */
-export class Shadow {
+export class Shadow<S extends Pick<Server, 'data'> = Server> {
   commands = 0;
   evictions = 0;
   #history: { db: number; call: Call; reply: RespValue }[] = [];
 
-  constructor(readonly server: Server) {}
+  constructor(readonly server: S) {}
 
   /** Sends at once, so that the order of calls is the order of execution. @throws if a reply differs */
   async repeat({ operation, replies }: Outcome): Promise<void> {

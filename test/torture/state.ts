@@ -1,6 +1,7 @@
 /** Reads the whole logical state of servers with ordinary commands, and finds the first difference. */
 import { quote } from '../interop/differential/resp.js';
 import type { RespClient, RespValue } from '../support/resp-client.js';
+import { batchWrites } from './operation.js';
 import { type Server, toRecord } from './server.js';
 
 /** The aspects of one key ("type", "pending entries", ...), each a list in a canonical order. */
@@ -9,6 +10,8 @@ type Aspects = Record<string, readonly string[]>;
 export type State = Map<string, Aspects>;
 /** Says whether two unequal items of an aspect are acceptable. */
 export type Tolerance = (aspect: string, expected: string, actual: string) => boolean;
+
+type Readable = Pick<Server, 'control' | 'call' | 'info'>;
 
 export const keyLabel = (db: number, key: string): string => `db ${db} key ${JSON.stringify(key)}`;
 
@@ -50,7 +53,10 @@ function streamAspects(reply: RespValue): Aspects {
 }
 
 async function readValue(client: RespClient, key: string, type: string): Promise<Aspects> {
-  const list = async (args: string[]): Promise<string[]> => (await client.pipeline([args]))[0] as string[];
+  const list = async (args: string[]): Promise<string[]> => {
+    batchWrites(client);
+    return (await client.pipeline([args]))[0] as string[];
+  };
   switch (type) {
     case 'string':
       return { value: await list(['MGET', key]) };
@@ -77,16 +83,23 @@ async function readValue(client: RespClient, key: string, type: string): Promise
 }
 
 /** The union of the servers' keys and function libraries. No client may write meanwhile. */
-export async function readState(...servers: Pick<Server, 'control' | 'call' | 'info'>[]): Promise<State> {
+export const readState = (...servers: Readable[]): Promise<State> => readKeys(servers, () => true);
+
+/** As `readState`, but of the wanted keys only. Clients may write to the others. */
+export async function readKeys(
+  servers: readonly Readable[],
+  isWanted: (key: string) => boolean,
+): Promise<State> {
   const state: State = new Map();
   for (const server of servers) {
     const client = server.control;
     for (const name of Object.keys(await server.info('keyspace'))) {
       const db = Number(name.slice('db'.length));
-      await server.call('SELECT', db);
-      const keys = ((await server.call('KEYS', '*')) as string[]).sort();
-      const types = (await client.pipeline(keys.map((key) => ['TYPE', key]))) as string[];
-      const deadlines = await client.pipeline(keys.map((key) => ['PEXPIRETIME', key]));
+      const [, names] = await Promise.all([server.call('SELECT', db), server.call('KEYS', '*')]);
+      const keys = (names as string[]).filter(isWanted).sort();
+      const ask = (command: string) =>
+        client.pipeline(keys.map((key) => [command, key])) as Promise<string[]>;
+      const [types, deadlines] = await Promise.all([ask('TYPE'), ask('PEXPIRETIME')]);
       const values = await Promise.all(keys.map((key, i) => readValue(client, key, types[i]!)));
       for (const [i, key] of keys.entries()) {
         const label = keyLabel(db, key);

@@ -1,0 +1,18 @@
+import type { Random } from '../../interop/differential/random.js';
+import type { Node } from './node.js';
+import type { Plan } from './plan.js';
+import type { Walk } from './walk.js';
+
+/** One step of a walk. It must cope with a node in any state, including one that refuses it or exits meanwhile. */
+export interface Action {
+  readonly name: string;
+  /** Relative to the other enabled actions. Default: 1. */
+  readonly weight?: number;
+  /** Default: any node. `kvasir` excludes Valkey. */
+  readonly target?: 'primary' | 'replica' | 'kvasir' | undefined;
+  /** Whether a walk with this plan can use the action. */
+  readonly needs?: (plan: Plan) => boolean;
+  run(walk: Walk, node: Node, random: Random): Promise<unknown> | undefined;
+}
+
+export const needsReplica = (plan: Plan): boolean => plan.nodes.length > 1;

@@ -1,0 +1,88 @@
+/** Loads a node's RDB file and its AOF, each alone into another server, and checks the states that they give. */
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { State } from '../state.js';
+import { type Entry, includes, readWriterState } from './history.js';
+import type { Node } from './node.js';
+import { Finding } from './process.js';
+import type { Walk } from './walk.js';
+
+const FILES = { RDB: 'dump.rdb', AOF: 'appendonlydir/appendonly.aof.manifest' };
+
+/** A copy of a node's directory, and the writes that the node had promised to keep when the copy was made. */
+export interface Image {
+  readonly name: string;
+  readonly directory: string;
+  readonly promised: Record<keyof typeof FILES, Entry | undefined>;
+}
+
+/** The node goes on running. */
+export function imageAfterPowerLoss(walk: Walk, node: Node): Image {
+  const directory = walk.newPath(`image-of-${node.name}`);
+  node.disk.copyAfterPowerLoss(directory);
+  const promised = { RDB: node.promises.rdb, AOF: node.promises.aofAfterPowerLoss };
+  return { name: `${node.name} if power failed now`, directory, promised };
+}
+
+export function imageAfterExit(walk: Walk, node: Node, cause: string): Image {
+  const directory = walk.newPath(`image-of-${node.name}`);
+  cpSync(node.disk.directory, directory, { recursive: true });
+  const promised = { RDB: node.promises.rdb, AOF: node.promises.aofAfterCrash };
+  return { name: `${node.name} after ${cause}`, directory, promised };
+}
+
+async function load(walk: Walk, image: Image, kind: keyof typeof FILES): Promise<Entry | undefined> {
+  if (!existsSync(join(image.directory, FILES[kind]))) return undefined;
+  const what = `the ${kind} of ${image.name}`;
+  const loader = await walk.loader();
+  const replies = await Promise.all([
+    loader.send('CONFIG', 'SET', 'dir', image.directory),
+    loader.send('DEBUG', ...(kind === 'AOF' ? ['LOADAOF'] : ['RELOAD', 'NOSAVE'])),
+  ]);
+  const reloaded = replies.every((reply) => reply === 'OK');
+  const state = reloaded ? await readWriterState(loader) : await readAfterStart(walk, image, kind, what);
+  return walk.locate(what, state, image.promised[kind]);
+}
+
+/** Slower than DEBUG, which however reports an error for an AOF whose incomplete end a start would cut off. */
+async function readAfterStart(
+  walk: Walk,
+  image: Image,
+  kind: keyof typeof FILES,
+  what: string,
+): Promise<State> {
+  const server = await walk.launchLoader({ dir: image.directory, appendonly: kind === 'AOF' ? 'yes' : 'no' });
+  if (!(await server.ready())) throw new Finding(`${what} does not load: ${server.lastWarnings}`);
+  const state = await readWriterState(server);
+  await server.kill();
+  return state;
+}
+
+/** The RDB file often stays the same from one image to the next. */
+async function loadRdb(walk: Walk, image: Image): Promise<Entry | undefined> {
+  const path = join(image.directory, FILES.RDB);
+  if (!existsSync(path)) return undefined;
+  const hash = createHash('sha1').update(readFileSync(path)).digest('hex');
+  const known = walk.checkedRdbFiles.get(hash);
+  const found = known && includes(known, image.promised.RDB) ? known : await load(walk, image, 'RDB');
+  walk.checkedRdbFiles.set(hash, found);
+  return found;
+}
+
+/** Returns the last write in the AOF. The writer must be paused. A failed check leaves the image in place. */
+export async function checkImage(walk: Walk, image: Image): Promise<Entry | undefined> {
+  let found: Entry | undefined;
+  for (const kind of ['RDB', 'AOF'] as const) {
+    found = await (kind === 'RDB' ? loadRdb(walk, image) : load(walk, image, kind));
+    const promised = image.promised[kind];
+    walk.trace(`the ${kind} of ${image.name}: at write ${found?.id}, promised ${promised?.id}`);
+    if (includes(found ?? walk.history.root, promised)) continue;
+    const contents = found === undefined ? 'is missing' : `ends at write ${found.id}`;
+    throw new Finding(
+      `lost write: the ${kind} of ${image.name} ${contents}, but must hold write ${promised!.id}`,
+    );
+  }
+  rmSync(image.directory, { recursive: true });
+  return found;
+}

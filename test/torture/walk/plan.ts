@@ -1,0 +1,119 @@
+/** Draws the topology of a walk and the settings of its nodes. */
+import type { Random } from '../../interop/differential/random.js';
+import { DATABASES } from '../dataset.js';
+import type { Parameters, Program } from './process.js';
+
+/** Starts the writer's keys, so that none is mistaken for an option. */
+export const TAG = '{t}';
+
+type Choices = Record<string, readonly (string | number)[]>;
+
+/** Drawn for each node, and again by CONFIG SET. A value that is listed twice is twice as likely. */
+export const SETTINGS: Choices = {
+  appendonly: ['yes', 'yes', 'no'],
+  appendfsync: ['always', 'everysec', 'everysec', 'no'],
+  save: ['', '3600 1', '3600 1', '1 1'],
+  'aof-use-rdb-preamble': ['yes', 'no'],
+  'aof-timestamp-enabled': ['no', 'no', 'yes'],
+  'auto-aof-rewrite-min-size': ['64mb', '64mb', '32kb'],
+  'no-appendfsync-on-rewrite': ['no', 'no', 'no', 'yes'],
+  'stop-writes-on-bgsave-error': ['yes', 'yes', 'no'],
+  rdbcompression: ['yes', 'no'],
+  'repl-diskless-sync': ['yes', 'no'],
+  'repl-diskless-load': ['disabled', 'disabled', 'swapdb', 'flush-before-load', 'on-empty-db'],
+  'dual-channel-replication-enabled': ['yes', 'no'],
+  'repl-backlog-size': ['16kb', '1mb'],
+  'lazyfree-lazy-user-flush': ['yes', 'no'],
+  hz: [10, 50],
+  // Microseconds for each of about 100 keys. It stands for a data set that is slow to save.
+  'rdb-key-save-delay': [0, 0, 1000, 5000, 10_000],
+};
+
+/** Set only at run time: they would slow down a start, or refuse every write for the whole round. */
+export const LIMITS: Choices = {
+  'key-load-delay': [0, 2000, 40_000],
+  'client-output-buffer-limit': ['replica 64kb 0 0', 'replica 0 0 0', 'normal 4mb 0 0', 'normal 0 0 0'],
+  'min-replicas-to-write': [0, 0, 1],
+};
+
+const FIXED: Parameters = {
+  'enable-debug-command': 'yes',
+  'busy-reply-threshold': 10,
+  'repl-diskless-sync-delay': 0,
+  'repl-ping-replica-period': 1,
+  'loading-process-events-interval-bytes': 1024,
+  'shutdown-timeout': 1,
+};
+
+const KVASIR_SETTINGS: Choices = {
+  'io-threads': [1, 1, 2, 3],
+  'io-threads-always-active': ['yes'],
+  'snapshot-memory-limit': ['1mb', '32mb'],
+  'debug-force-defrag': ['no', 'no', 'no', 'no', 'no', 'no', 'no', 'yes'],
+};
+
+/** Far above the data set plus the limit for clients, so that any eviction is a finding. */
+const AMPLE_MEMORY: Parameters = {
+  maxmemory: '40mb',
+  'maxmemory-clients': '4mb',
+  'maxmemory-policy': 'allkeys-lru',
+};
+
+export interface NodePlan {
+  readonly kind: Program['kind'];
+  /** The index of the node that it replicates; undefined for the first. */
+  readonly upstream: number | undefined;
+  readonly parameters: Parameters;
+  /** Whether the AOF directory exists before the first start. */
+  readonly hasAofDirectory: boolean;
+}
+
+export interface Plan {
+  readonly nodes: readonly NodePlan[];
+  readonly steps: number;
+  /** Use the commands that only Redis has, and therefore Kvasir as the shadow. */
+  readonly redisCommands: boolean;
+  readonly tls: boolean;
+  /** Route replication through relays. */
+  readonly relays: boolean;
+  /** With `tight`, keys are evicted, so states are compared between nodes but not with the history. */
+  readonly memory: 'unlimited' | 'ample' | 'tight';
+  readonly databases: readonly number[];
+  /** The chance that the writer changes its database before an operation. */
+  readonly selectChance: number;
+  /** Megabytes of large strings, which make files and transfers span many buffers. */
+  readonly ballast: number;
+}
+
+export function drawPlan(random: Random, hasValkey: boolean): Plan {
+  const draw = (choices: Choices): Parameters =>
+    Object.fromEntries(Object.entries(choices).map(([name, values]) => [name, random.pick(values)]));
+  const count = random.pick([1, 1, 2, 2, 2, 3]);
+  const valkeyAt = count > 1 && random.chance(0.3) ? random.int(0, count - 1) : -1;
+  const memory = random.pick(['unlimited', 'unlimited', 'unlimited', 'unlimited', 'ample', 'tight'] as const);
+  const common = {
+    ...FIXED,
+    ...(memory === 'ample' && AMPLE_MEMORY),
+    'repl-timeout': random.pick([3, 3600, 3600]),
+  };
+  const nodes = Array.from({ length: count }, (_, i): NodePlan => {
+    const kind = i === valkeyAt && hasValkey ? 'valkey' : 'kvasir';
+    return {
+      kind,
+      upstream: i === 0 ? undefined : random.int(0, i - 1),
+      parameters: { ...common, ...draw(SETTINGS), ...(kind === 'kvasir' && draw(KVASIR_SETTINGS)) },
+      hasAofDirectory: random.chance(0.85),
+    };
+  });
+  return {
+    nodes,
+    steps: random.int(20, 50),
+    redisCommands: valkeyAt < 0 && random.chance(0.1),
+    tls: random.chance(0.3),
+    relays: random.chance(0.5),
+    memory,
+    databases: random.shuffle([...DATABASES]).slice(0, random.int(1, 3)),
+    selectChance: random.pick([0.001, 0.02, 0.5]),
+    ballast: random.pick(memory === 'ample' ? [0, 1] : [0, 0, 0, 0, 1, 1, 2, 14]),
+  };
+}

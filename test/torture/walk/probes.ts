@@ -1,0 +1,100 @@
+/** Actions that ask for a promise, or check one, in the middle of a walk. */
+import { type Action, needsReplica } from './action.js';
+import { checkImage, imageAfterPowerLoss } from './files.js';
+import { type Entry, includes, POSITION_KEY } from './history.js';
+import type { Node } from './node.js';
+import { Finding } from './process.js';
+import type { Walk } from './walk.js';
+
+/** Long enough for the next sync with `appendfsync everysec` in some of the draws. */
+const WAIT_TIMES_MS = [20, 200, 1200];
+
+const replicasOf = (walk: Walk): Node[] => walk.nodes.filter((node) => node !== walk.primary);
+
+/** The writer stays paused, so that no later sync hides a false confirmation. */
+export async function waitForAof(
+  walk: Walk,
+  local: number,
+  replicas: number,
+  timeoutMs: number,
+): Promise<boolean> {
+  const { primary, writer } = walk;
+  await writer.pause();
+  const confirmed = await writer.confirm('WAITAOF', local, replicas, timeoutMs);
+  walk.traceReply(primary, ['WAITAOF', local, replicas, timeoutMs], confirmed?.reply);
+  if (confirmed === undefined) return false;
+  const { entry } = confirmed;
+  const [onPrimary, onReplicas] = confirmed.reply as [number, number];
+  if (onPrimary === 1) primary.promises.aofAfterCrash = primary.promises.aofAfterPowerLoss = entry;
+  const images = (onReplicas > 0 ? replicasOf(walk) : []).map((node) =>
+    node.kind === 'kvasir' ? imageAfterPowerLoss(walk, node) : undefined,
+  );
+  if (onPrimary === 1 && primary.kind === 'kvasir')
+    await checkImage(walk, imageAfterPowerLoss(walk, primary));
+  let holders = 0;
+  for (const image of images) {
+    if (image === undefined || includes(await checkImage(walk, image), entry)) holders++;
+  }
+  if (holders < onReplicas)
+    throw new Finding(
+      `lost write: WAITAOF counted ${onReplicas} replicas for write ${entry.id}, ${holders} have it on disk`,
+    );
+  return onPrimary >= local && onReplicas >= replicas;
+}
+
+/** A node that has begun another full sync may have had the write. */
+async function mayHaveReceived(node: Node, entry: Entry): Promise<boolean> {
+  if ((await node.process.send('SELECT', entry.operation.db)) !== 'OK') return true;
+  const position = await node.process.send('GET', POSITION_KEY);
+  return (
+    position === `${entry.id}` ||
+    !(await node.observe()) ||
+    node.info.master_link_status !== 'up' ||
+    position instanceof Object
+  );
+}
+
+export const PROBES: readonly Action[] = [
+  {
+    name: 'inspect the disk',
+    weight: 0.5,
+    target: 'kvasir',
+    async run(walk, node) {
+      const image = imageAfterPowerLoss(walk, node);
+      await walk.writer.pause();
+      await checkImage(walk, image);
+    },
+  },
+  {
+    name: 'WAITAOF',
+    target: 'primary',
+    run(walk, primary, random) {
+      const local = primary.hasAof && random.chance(0.7) ? 1 : 0;
+      const replicas = walk.nodes.length > 1 && (local === 0 || random.chance(0.3)) ? 1 : 0;
+      return waitForAof(walk, local, replicas, random.pick(WAIT_TIMES_MS));
+    },
+  },
+  {
+    name: 'WAIT',
+    target: 'primary',
+    needs: (plan) => needsReplica(plan) && plan.memory !== 'tight',
+    async run(walk, primary, random) {
+      await walk.writer.pause();
+      const confirmed = await walk.writer.confirm(
+        'WAIT',
+        random.int(1, walk.nodes.length - 1),
+        random.int(10, 300),
+      );
+      walk.traceReply(primary, ['WAIT'], confirmed?.reply);
+      if (confirmed === undefined || confirmed.reply === 0) return;
+      const { entry, reply } = confirmed;
+      const holders = (
+        await Promise.all(replicasOf(walk).map((node) => mayHaveReceived(node, entry)))
+      ).filter(Boolean);
+      if (holders.length < Number(reply))
+        throw new Finding(
+          `lost write: WAIT counted ${reply} replicas for write ${entry.id}, ${holders.length} have it`,
+        );
+    },
+  },
+];
