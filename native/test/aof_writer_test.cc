@@ -223,6 +223,19 @@ TEST(always_does_not_survive_a_full_disk) {
   CHECK(b.told.has("Can't recover from AOF write error when the AOF fsync policy is 'always'. Exiting..."));
 }
 
+TEST(an_error_does_not_outlive_its_file) {
+  Bench b(FsyncPolicy::kAlways);
+  b.add("a", std::string(5000, 'x'));
+  {
+    const SizeLimit full(100);
+    b.aof.stop(1001);
+  }
+  b.aof.open(b.file.open(), 0, 1002);
+  b.add("b", "1");
+  CHECK(b.aof.flush(1003));
+  CHECK_EQ(b.file.read(), select(0) + set("b", "1"));
+}
+
 TEST(unwritten_commands_stay_with_their_increment) {
   for (const bool replaced : {false, true}) {
     Bench b(FsyncPolicy::kEverysec);

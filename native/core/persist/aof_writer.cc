@@ -77,7 +77,7 @@ void AofWriter::discard() {
   for (const Increment& increment : std::exchange(unfinished_, {})) ::close(increment.fd);
   ::close(std::exchange(current_, {}).fd);
   reader_.reset();
-  loadable_ = false;
+  loadable_ = halted_ = false;
   write_error_ = sync_error_ = 0;
   postponed_since_ms_ = 0;
 }
