@@ -59,7 +59,7 @@ list(FILTER ADDON_SOURCES INCLUDE REGEX "^native/addon/")
 if(KVASIR_UNITY)
   set(GROUPED ${KVASIR_SOURCES})
   list(FILTER GROUPED EXCLUDE REGEX
-    "^native/(core/(simd/|types/[a-z]+/(hash|list|set|stream|zset)[.]cc|persist/[a-z]+_codec[.]cc)|addon/bindings/generated[.]cc)")
+    "^native/(core/(simd/|types/[a-z]+/(hash|list|set|stream|zset)[.]cc|datatypes/[a-z]+/[a-z]+_codec[.]cc)|addon/bindings/generated[.]cc)")
   foreach(source ${GROUPED})
     string(REGEX REPLACE "^native/(core/)?([a-z]+)/.*" "\\2" folder ${source})
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${folder})

@@ -14,6 +14,7 @@ const LAYERS = [
   ['persist'],
   ['state'],
   ['commands'],
+  ['datatypes'],
   ['engine'],
   ['net'],
 ];

@@ -1,7 +1,7 @@
 #include "persist/aof_object.h"
 
 #include "base/numbers.h"
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 
 namespace kvasir {
 

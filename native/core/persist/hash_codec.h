@@ -4,7 +4,7 @@
 // hash_take_due() and propagates HDEL; a hash with no field left is not added.
 #pragma once
 
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 #include "types/hash/hash.h"
 
 namespace kvasir {

@@ -1,7 +1,7 @@
 // Lists as RDB objects and AOF commands.
 #pragma once
 
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 #include "types/list/quicklist.h"
 
 namespace kvasir {

@@ -7,7 +7,7 @@
 #include "keyspace/value.h"
 #include "persist/rdb_file.h"
 #include "persist/rdb_unsupported.h"
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 
 namespace kvasir {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 
 namespace kvasir {
 

@@ -1,7 +1,7 @@
 // Streams as RDB objects and AOF commands.
 #pragma once
 
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 #include "types/stream/stream.h"
 
 namespace kvasir {

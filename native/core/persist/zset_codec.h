@@ -1,7 +1,7 @@
 // Sorted sets as RDB objects and AOF commands.
 #pragma once
 
-#include "persist/type_descriptor.h"
+#include "persist/type_codec.h"
 
 namespace kvasir {
 

@@ -1,0 +1,148 @@
+// Deadlines of fields: HEXPIRE, HTTL, HPERSIST and their kin.
+#include "datatypes/hash/hash_deadline.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "commands/expire_args.h"
+#include "commands/handlers.h"
+
+namespace kvasir {
+
+FieldDated date_field(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
+  HashValue value;
+  if (!hash.get_field(field, &value)) return FieldDated::kAbsent;
+  if (!condition_holds(conditions, value.deadline, deadline)) return FieldDated::kConditionFailed;
+  if (hash.clock().past(deadline)) {
+    hash.remove_field(field);
+    return FieldDated::kExpired;
+  }
+  hash_to_big(&hash.edit());
+  hash_redate(hash.edit(), field, deadline);
+  return FieldDated::kDated;
+}
+
+FieldPersisted persist_field(HashWriter& hash, Slice field) {
+  HashValue value;
+  if (!hash.get_field(field, &value)) return FieldPersisted::kAbsent;
+  if (value.deadline == kNoExpiry) return FieldPersisted::kNoDeadline;
+  hash_redate(hash.edit(), field, kNoExpiry);
+  return FieldPersisted::kPersisted;
+}
+
+bool rerun_with_options_first(const Call& call, int words) {
+  FieldList list;
+  int64_t fields;
+  if (!call.must_obey() || !find_field_list(call, 2, &list) || !parse_i64(call.arg(list.token + 1), &fields))
+    return false;
+  if (fields < 1 || fields > (call.argc() - list.first - 1) / words) return false;
+  const int options = list.first + static_cast<int>(fields) * words;
+  std::vector<Slice> argv(call.argv.begin(), call.argv.end());
+  // A second FIELDS would rotate the arguments forever.
+  if (std::any_of(argv.begin() + options, argv.end(), [](Slice s) { return equals_nocase(s, "fields"); }))
+    return false;
+  std::rotate(argv.begin() + list.token, argv.begin() + options, argv.end());
+  Call reordered{call.core, call.execution,  call.client, call.command,    argv,
+                 nullptr,   call.first_hash, 0,           call.has_readers};
+  call.command.handler(reordered);
+  call.effects = std::move(reordered.effects);
+  return true;
+}
+
+namespace {
+
+// HEXPIRE key time [NX | XX | GT | LT] FIELDS numfields field ...
+void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
+  if (rerun_with_options_first(call, 1)) return;
+  FieldList list;
+  uint32_t conditions = 0;
+  if (!find_field_list(call, 3, &list)) return call.reply().error(kFieldCountMismatch);
+  if (!parse_conditions(call, 3, list.token, &conditions)) return;
+  if (!check_field_count(call, list, 1, kFieldCountMismatch)) return;
+  int64_t deadline;
+  if (!parse_deadline(call, 2, unit, base_ms, 0, &deadline)) return;
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
+
+  call.reply().array(call.argc() - list.first);
+  ChangedFields changed(call);
+  for (int i = list.first; i < call.argc(); i++) {
+    const FieldDated dated = date_field(hash, call.arg(i), deadline, conditions);
+    if (dated == FieldDated::kDated || dated == FieldDated::kExpired) changed.add(call.arg(i));
+    call.reply().integer(static_cast<int64_t>(dated));
+  }
+  if (changed.count() == 0) return;
+  const bool expired = hash.clock().past(deadline);
+  if (expired) {
+    call.ks().stats.expired_fields += changed.count();
+    changed.propagate_removal();
+  } else {
+    changed.propagate_deadline(deadline);
+  }
+  hash.changed(kNotifyHash, expired ? "hexpired" : "hexpire", changed.count());
+}
+
+void hexpire_command(Call& call) { expire_hash_fields(call, TimeUnit::kSeconds, call.ks().now_ms); }
+void hexpireat_command(Call& call) { expire_hash_fields(call, TimeUnit::kSeconds, 0); }
+void hpexpire_command(Call& call) { expire_hash_fields(call, TimeUnit::kMilliseconds, call.ks().now_ms); }
+void hpexpireat_command(Call& call) { expire_hash_fields(call, TimeUnit::kMilliseconds, 0); }
+
+// HPERSIST key FIELDS numfields field ...
+void hpersist_command(Call& call) {
+  FieldList list;
+  if (!parse_field_list(call, kFieldCountMismatch, &list)) return;
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
+  call.reply().array(call.argc() - list.first);
+  ChangedFields changed(call);
+  for (int i = list.first; i < call.argc(); i++) {
+    const FieldPersisted persisted = persist_field(hash, call.arg(i));
+    if (persisted == FieldPersisted::kPersisted) changed.add(call.arg(i));
+    call.reply().integer(static_cast<int64_t>(persisted));
+  }
+  if (changed.count() == 0) return;
+  changed.propagate_deadline(kNoExpiry);
+  hash.changed(kNotifyHash, "hpersist", changed.count());
+}
+
+// HTTL key FIELDS numfields field ...: -2: no such field, -1: no deadline.
+void report_deadlines(const Call& call, TimeUnit unit, bool remaining) {
+  FieldList list;
+  if (!parse_field_list(call, "ERR syntax error", &list)) return;
+  const FoundHash found = read_hash(call, 1);
+  if (found.wrong) return;
+  const FieldClock clock = call.ks().field_clock();
+  call.reply().array(call.argc() - list.first);
+  for (int i = list.first; i < call.argc(); i++) {
+    HashValue value;
+    if (!found || !hash_get(found.collection(), call.arg(i), clock, &value)) {
+      call.reply().integer(-2);
+    } else if (value.deadline == kNoExpiry) {
+      call.reply().integer(-1);
+    } else {
+      call.reply().integer(deadline_as_reply(value.deadline, unit, remaining, call.ks().now_ms));
+    }
+  }
+}
+
+void httl_command(Call& call) { report_deadlines(call, TimeUnit::kSeconds, true); }
+void hpttl_command(Call& call) { report_deadlines(call, TimeUnit::kMilliseconds, true); }
+void hexpiretime_command(Call& call) { report_deadlines(call, TimeUnit::kSeconds, false); }
+void hpexpiretime_command(Call& call) { report_deadlines(call, TimeUnit::kMilliseconds, false); }
+
+}  // namespace
+
+void register_hash_deadline_commands(HandlerMap& map) {
+  map["hexpire"] = hexpire_command;
+  map["hexpireat"] = hexpireat_command;
+  map["hpexpire"] = hpexpire_command;
+  map["hpexpireat"] = hpexpireat_command;
+  map["hpersist"] = hpersist_command;
+  map["httl"] = httl_command;
+  map["hpttl"] = hpttl_command;
+  map["hexpiretime"] = hexpiretime_command;
+  map["hpexpiretime"] = hpexpiretime_command;
+  register_hash_extended_commands(map);
+}
+
+}  // namespace kvasir

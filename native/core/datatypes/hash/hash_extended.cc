@@ -1,0 +1,244 @@
+// HSETEX, HGETEX and HGETDEL: setting and reading fields together with what becomes of them.
+#include "base/numbers.h"
+#include "commands/expire_args.h"
+#include "commands/handlers.h"
+#include "datatypes/hash/hash_deadline.h"
+
+namespace kvasir {
+
+namespace {
+
+struct DeadlineDigits {
+  explicit DeadlineDigits(int64_t v) : size(format_i64(text, v)) {}
+  [[nodiscard]] Slice slice() const { return {text, size}; }
+  char text[kInt64Chars];
+  size_t size;
+};
+
+// ------------------------------------------------------------------ HSETEX
+
+// HSETEX key [NX | XX] [FNX | FXX] [EX | PX | EXAT | PXAT time | KEEPTTL] FIELDS numfields field value ...
+class SetWithDeadline {
+ public:
+  explicit SetWithDeadline(const Call& call) : call_(call) {}
+
+  void run() {
+    if (!parse()) return;
+    HashWriter hash(call_, Lookup::kUpsert);
+    if (!check_type(call_, hash, Type::kHash)) return;
+    const bool exists = hash.exists();
+    if ((options_.has(kOptNx) && exists) || (options_.has(kOptXx) && !exists)) return refuse();
+    if (!parse_time()) return;
+    if (!field_conditions_hold(hash)) return refuse();
+    hash.clock().past(deadline_) ? remove(hash) : set(hash);
+    call_.reply().integer(1);
+  }
+
+ private:
+  bool parse() {
+    // Valkey takes a key named "fields" for the keyword, yet such commands occur in AOFs and replication.
+    const bool after_key = call_.must_obey() && find_field_list(call_, 2, &list_);
+    if (!after_key && !find_field_list(call_, 0, &list_)) {
+      call_.reply().error(kFieldCountMismatch);
+      return false;
+    }
+    return parse_set_options(call_, OptionsOf::kHsetex, 2, list_.token, &options_) &&
+           check_field_count(call_, list_, 2, kFieldCountMismatch);
+  }
+
+  bool parse_time() {
+    if (!options_.has(kOptAnyTime)) return true;
+    const TimeUnit unit = options_.has(kOptEx | kOptExat) ? TimeUnit::kSeconds : TimeUnit::kMilliseconds;
+    const int64_t base = options_.has(kOptEx | kOptPx) ? call_.ks().now_ms : 0;
+    return parse_deadline(call_, options_.time_arg, unit, base, 0, &deadline_);
+  }
+
+  void refuse() const { call_.reply().integer(0); }
+
+  bool field_conditions_hold(const HashWriter& hash) {
+    if (!options_.has(kOptFnx | kOptFxx)) return true;
+    const bool wanted = options_.has(kOptFxx);
+    for (int i = list_.first; i < call_.argc(); i += 2) {
+      if (hash.has_field(call_.arg(i)) != wanted) return false;
+    }
+    return true;
+  }
+
+  void set(HashWriter& hash) {
+    const auto fields = static_cast<size_t>(call_.argc() - list_.first) / 2;
+    if (!hash.exists()) {
+      hash.create(Type::kHash, deadline_ != kNoExpiry ? hash_make_big(fields)
+                                                      : hash_make(call_.core.settings.encodings, 1, 0));
+    }
+    const bool keep = options_.has(kOptKeepTtl);
+    std::vector<Slice> revived;
+    for (int i = list_.first; i < call_.argc(); i += 2) {
+      const HashStored stored = hash.set_field(call_.arg(i), hash.input(i + 1), deadline_, keep);
+      if (stored == HashStored::kRevived) revived.push_back(call_.arg(i));
+    }
+    hash.report_expired(revived.size());
+    if (call_.propagating()) {
+      // A replica would keep the old deadlines of these.
+      if (keep && !revived.empty()) propagate_expiry(hash, revived);
+      propagate_set();
+    }
+    hash.changed(kNotifyHash, "hset", fields);
+    if (options_.has(kOptAnyTime)) hash.add_event(kNotifyHash, "hexpire");
+  }
+
+  // The deadline is past: what there is of the fields goes.
+  void remove(HashWriter& hash) {
+    const auto fields = static_cast<size_t>(call_.argc() - list_.first) / 2;
+    ChangedFields removed(call_);
+    if (hash.exists()) {
+      for (int i = list_.first; i < call_.argc(); i += 2) {
+        if (hash_remove(&hash.edit(), call_.arg(i), {})) removed.add(call_.arg(i));
+      }
+    }
+    call_.ks().stats.expired_fields += fields;
+    hash.changed_without_event(removed.count());
+    if (removed.count() > 0) removed.propagate_removal();
+    // For a missing key, the events are those of a hash that was created and emptied.
+    if (!hash.exists()) hash.add_event(kNotifyNew, "new");
+    for (const char* event : {"hset", "hexpire", "hexpired"}) hash.add_event(kNotifyHash, event);
+    if (!hash.exists()) hash.add_event(kNotifyGeneric, "del");
+  }
+
+  // HDEL in front of the command, in pieces as long as those of the expiry cycle.
+  void propagate_expiry(const HashWriter& hash, const std::vector<Slice>& fields) {
+    for (size_t i = 0; i < fields.size(); i += Keyspace::kMostFields) {
+      std::vector<Slice> argv{"HDEL", call_.arg(1)};
+      const size_t end = std::min(fields.size(), i + Keyspace::kMostFields);
+      for (size_t j = i; j < end; j++) argv.push_back(fields[j]);
+      call_.propagation().before(call_.db().id(), argv);
+    }
+    // If those were all the fields, HDEL deletes the replica's key together with its deadline.
+    if (hash.expire_ms() != kNoExpiry) {
+      call_.propagation().also({"PEXPIREAT", call_.arg(1), DeadlineDigits(hash.expire_ms()).slice()});
+    }
+  }
+
+  // Without conditions, which held here, and with the deadline itself.
+  void propagate_set() {
+    if (!options_.has(kOptNx | kOptXx | kOptFnx | kOptFxx | kOptEx | kOptPx | kOptExat)) return;
+    const DeadlineDigits digits(deadline_);
+    std::vector<Slice> argv{call_.arg(0), call_.arg(1)};
+    if (options_.has(kOptKeepTtl)) argv.emplace_back("KEEPTTL");
+    if (options_.has(kOptAnyTime)) argv.insert(argv.end(), {"PXAT", digits.slice()});
+    for (int i = list_.token; i < call_.argc(); i++) argv.push_back(call_.arg(i));
+    call_.propagation().rewrite(argv);
+  }
+
+  const Call& call_;
+  FieldList list_;
+  SetOptions options_;
+  int64_t deadline_ = kNoExpiry;
+};
+
+void hsetex_command(Call& call) {
+  if (!rerun_with_options_first(call, 2)) SetWithDeadline(call).run();
+}
+
+// ------------------------------------------------------------------ HGETEX
+
+// HGETEX key [EX | PX | EXAT | PXAT time | PERSIST] FIELDS numfields field ...
+class GetWithDeadline {
+ public:
+  explicit GetWithDeadline(const Call& call) : call_(call) {}
+
+  void run() {
+    if (!parse()) return;
+    HashWriter hash(call_, Lookup::kRead);
+    if (!check_type(call_, hash, Type::kHash) || !parse_time(hash.clock())) return;
+    call_.reply().array(call_.argc() - list_.first);
+    ChangedFields changed(call_);
+    for (int i = list_.first; i < call_.argc(); i++) {
+      const Slice field = call_.arg(i);
+      reply_field(call_, hash.view_or_none(), field, hash.clock());
+      if (change(hash, field)) changed.add(field);
+    }
+    finish(hash, changed);
+  }
+
+ private:
+  enum class Action : uint8_t { kNone, kDate, kRemove, kPersist };
+
+  bool parse() {
+    if (!find_field_list(call_, 0, &list_)) {
+      call_.reply().error(kFieldCountMismatch);
+      return false;
+    }
+    return parse_set_options(call_, OptionsOf::kHgetex, 2, list_.token, &options_) &&
+           check_field_count(call_, list_, 1, kFieldCountMismatch);
+  }
+
+  bool parse_time(const FieldClock& clock) {
+    if (options_.has(kOptPersist)) action_ = Action::kPersist;
+    if (!options_.has(kOptAnyTime)) return true;
+    const TimeUnit unit = options_.has(kOptEx | kOptExat) ? TimeUnit::kSeconds : TimeUnit::kMilliseconds;
+    const int64_t base = options_.has(kOptEx | kOptPx) ? call_.ks().now_ms : 0;
+    if (!parse_deadline(call_, options_.time_arg, unit, base, 0, &deadline_)) return false;
+    action_ = clock.past(deadline_) ? Action::kRemove : Action::kDate;
+    return true;
+  }
+
+  bool change(HashWriter& hash, Slice field) {
+    switch (action_) {
+      case Action::kNone:
+        return false;
+      case Action::kDate:
+        return date_field(hash, field, deadline_, 0) == FieldDated::kDated;
+      case Action::kRemove:
+        return hash.remove_field(field);
+      case Action::kPersist:
+        return persist_field(hash, field) == FieldPersisted::kPersisted;
+    }
+    return false;
+  }
+
+  void finish(HashWriter& hash, const ChangedFields& changed) {
+    const char* event = action_ == Action::kRemove ? "hexpired"
+                        : action_ == Action::kDate ? "hexpire"
+                                                   : "hpersist";
+    hash.changed(kNotifyHash, event, changed.count());
+    if (changed.count() == 0) return;
+    if (action_ == Action::kRemove) call_.ks().stats.expired_fields += changed.count();
+    action_ == Action::kRemove ? changed.propagate_removal() : changed.propagate_deadline(deadline_);
+  }
+
+  const Call& call_;
+  FieldList list_;
+  SetOptions options_;
+  int64_t deadline_ = kNoExpiry;
+  Action action_ = Action::kNone;
+};
+
+void hgetex_command(Call& call) { GetWithDeadline(call).run(); }
+
+// ------------------------------------------------------------------ HGETDEL
+
+// HGETDEL key FIELDS numfields field ...
+void hgetdel_command(Call& call) {
+  FieldList list;
+  if (!parse_field_list(call, kFieldCountMismatch, &list)) return;
+  HashWriter hash(call);
+  if (!check_type(call, hash, Type::kHash)) return;
+  call.reply().array(call.argc() - list.first);
+  ChangedFields deleted(call, hash.had_deadlines());
+  for (int i = list.first; i < call.argc(); i++) {
+    reply_field(call, hash.view_or_none(), call.arg(i), hash.clock());
+    if (hash.remove_field(call.arg(i))) deleted.add(call.arg(i));
+  }
+  hash.changed(kNotifyHash, "hdel", deleted.count());
+  if (deleted.count() > 0) deleted.propagate_removal();
+}
+
+}  // namespace
+
+void register_hash_extended_commands(HandlerMap& map) {
+  map["hsetex"] = hsetex_command;
+  map["hgetex"] = hgetex_command;
+  map["hgetdel"] = hgetdel_command;
+}
+
+}  // namespace kvasir

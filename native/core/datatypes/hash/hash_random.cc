@@ -1,0 +1,193 @@
+// HRANDFIELD.
+#include <algorithm>
+#include <limits>
+#include <unordered_set>
+#include <vector>
+
+#include "base/numbers.h"
+#include "commands/handlers.h"
+#include "commands/integer_args.h"
+#include "datatypes/hash/hash_value.h"
+
+namespace kvasir {
+
+namespace {
+
+// Draws fields of a hashtable that have not expired, all equally likely. It samples the table until that
+// fails too often, then lists the live fields once and draws from the list.
+class FieldSampler {
+ public:
+  FieldSampler(const Call& call, CollectionView c, bool distinct)
+      : dict_(static_cast<const BigHash*>(c.data)->dict),
+        clock_(call.ks().field_clock()),
+        rng_(call.core.rng),
+        distinct_(distinct) {}
+
+  // nullptr: no live field is left.
+  const HashField* next() {
+    if (!listed_) {
+      for (int i = 0; i < kTries; i++) {
+        const HashField* f = dict_.random(rng_);
+        if (!clock_.hides(f->deadline()) && (!distinct_ || drawn_.insert(f).second)) return f;
+      }
+      list_fields();
+    }
+    if (live_.empty()) return nullptr;
+    std::swap(live_[rng_.below(live_.size())], live_.back());
+    const HashField* f = live_.back();
+    if (distinct_) live_.pop_back();
+    return f;
+  }
+
+  void list_fields() {
+    listed_ = true;
+    Dict<HashFieldTraits>::ConstIterator it(dict_);
+    while (const HashField* f = it.next()) {
+      if (!clock_.hides(f->deadline()) && !drawn_.contains(f)) live_.push_back(f);
+    }
+  }
+
+ private:
+  static constexpr int kTries = 100;
+
+  const Dict<HashFieldTraits>& dict_;
+  FieldClock clock_;
+  Rng& rng_;
+  bool distinct_, listed_ = false;
+  std::unordered_set<const HashField*> drawn_;
+  std::vector<const HashField*> live_;
+};
+
+// Writes fields, with values or without: pairs in RESP3, a flat array in RESP2. Their number is known at the
+// end.
+class FieldReply {
+ public:
+  FieldReply(const Call& call, bool values)
+      : call_(call), reply_(call.reply()), values_(values), mark_(reply_.begin_aggregate()) {}
+  void emit(Slice field, const HashValue& value) {
+    n_++;
+    if (values_ && reply_.resp > 2) reply_.array(2);
+    reply_.bulk(field);
+    if (values_) reply_value(call_, value);
+  }
+  void emit(const HashField* f) {
+    HashValue value;
+    value.text = f->value();
+    value.buffer = f->buffer();
+    emit(f->field(), value);
+  }
+  void end() { reply_.end_array(mark_, values_ && reply_.resp == 2 ? n_ * 2 : n_); }
+
+ private:
+  const Call& call_;
+  Reply& reply_;
+  bool values_;
+  Output::Mark mark_;
+  int64_t n_ = 0;
+};
+
+void emit_at(const ListpackView& lp, Listpack::Pos at, FieldReply* out) {
+  char tmp[kInt64Chars + 1];
+  HashValue value;
+  static_cast<ListpackItem&>(value) = lp.get(lp.next(at));
+  out->emit(lp.get(at).str(tmp), value);
+}
+
+// `count` times any field.
+void emit_any(const Call& call, CollectionView c, size_t count, FieldReply* out) {
+  if (c.encoding == Encoding::kHashtable) {
+    FieldSampler sampler(call, c, false);
+    for (; count > 0 && call.goes_on(); count--) {
+      const HashField* f = sampler.next();
+      if (f == nullptr) return;
+      out->emit(f);
+    }
+    return;
+  }
+  const ListpackView lp(c.data);
+  std::vector<Listpack::Pos> fields;
+  for (Listpack::Pos at = lp.first(); at != Listpack::kNone; at = lp.next(lp.next(at))) fields.push_back(at);
+  for (; count > 0 && call.goes_on(); count--) {
+    emit_at(lp, fields[call.core.rng.below(fields.size())], out);
+  }
+}
+
+// `count` different fields of `size`, which is more, in the order of the listpack (Knuth's algorithm S:
+// each is taken with the chance that as many as are still wanted have among those that are left).
+void emit_from_listpack(const Call& call, const ListpackView& lp, size_t count, size_t size,
+                        FieldReply* out) {
+  Listpack::Pos at = lp.first();
+  for (size_t left = size; count > 0; left--, at = lp.next(lp.next(at))) {
+    if (call.core.rng.below(left) >= count) continue;
+    emit_at(lp, at, out);
+    count--;
+  }
+}
+
+// The same of a hashtable; fewer if fields are past their deadlines.
+void emit_from_dict(const Call& call, CollectionView c, size_t count, size_t size, FieldReply* out) {
+  FieldSampler sampler(call, c, true);
+  // For more than a third of the fields one pass is cheaper than sampling.
+  if (count * 3 > size) sampler.list_fields();
+  for (; count > 0; count--) {
+    const HashField* f = sampler.next();
+    if (f == nullptr) return;
+    out->emit(f);
+  }
+}
+
+void random_fields(const Call& call, int64_t count, bool values) {
+  const FoundHash found = read_hash(call, 1);
+  if (found.wrong) return;
+  if (!found || count == 0) return call.reply().array(0);
+  const CollectionView c = found.collection();
+  const size_t size = hash_size(c);
+  FieldReply out(call, values);
+  if (count < 0 || count == 1) {
+    emit_any(call, c, count < 0 ? 0 - static_cast<uint64_t>(count) : 1, &out);
+  } else if (static_cast<uint64_t>(count) >= size) {
+    hash_for_each(c, call.ks().field_clock(),
+                  [&](const Slice& field, const HashValue& value) { out.emit(field, value); });
+  } else if (c.encoding == Encoding::kListpack) {
+    emit_from_listpack(call, ListpackView(c.data), static_cast<size_t>(count), size, &out);
+  } else {
+    emit_from_dict(call, c, static_cast<size_t>(count), size, &out);
+  }
+  out.end();
+}
+
+void random_one(const Call& call) {
+  const FoundHash found = read_hash(call, 1);
+  if (found.wrong) return;
+  Reply& reply = call.reply();
+  if (!found) return reply.null();
+  const CollectionView c = found.collection();
+  if (c.encoding == Encoding::kHashtable) {
+    const HashField* f = FieldSampler(call, c, false).next();
+    f == nullptr ? reply.null() : reply.bulk(f->field());
+    return;
+  }
+  const ListpackView lp(c.data);
+  char tmp[kInt64Chars + 1];
+  reply.bulk(lp.get(lp.at(static_cast<int64_t>(2 * call.core.rng.below(lp.size() / 2)))).str(tmp));
+}
+
+// HRANDFIELD key [count [WITHVALUES]]
+void hrandfield_command(Call& call) {
+  constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
+  if (call.argc() == 2) return random_one(call);
+  int64_t count;
+  if (!parse_in_range(call, 2, -kMost, kMost, &count)) return;
+  const bool values = call.argc() == 4;
+  if (call.argc() > 4 || (values && !equals_nocase(call.arg(3), "withvalues"))) return call.syntax_error();
+  if (values && (count < -kMost / 2 || count > kMost / 2)) {
+    return call.reply().error("ERR value is out of range");
+  }
+  random_fields(call, count, values);
+}
+
+}  // namespace
+
+void register_hash_random_command(HandlerMap& map) { map["hrandfield"] = hrandfield_command; }
+
+}  // namespace kvasir

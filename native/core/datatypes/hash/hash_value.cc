@@ -1,0 +1,78 @@
+#include "datatypes/hash/hash_value.h"
+
+#include <limits>
+
+#include "base/numbers.h"
+
+namespace kvasir {
+
+void ChangedFields::propagate_removal() const {
+  if (!rewrite_) return;
+  std::vector<Slice> argv{"HDEL", call_.arg(1)};
+  argv.insert(argv.end(), fields_.begin(), fields_.end());
+  call_.propagation().rewrite(argv);
+}
+
+void ChangedFields::propagate_deadline(int64_t deadline) const {
+  if (!rewrite_) return;
+  char time[kInt64Chars], count[kInt64Chars];
+  std::vector<Slice> argv{deadline == kNoExpiry ? "HPERSIST" : "HPEXPIREAT", call_.arg(1)};
+  if (deadline != kNoExpiry) argv.emplace_back(time, format_i64(time, deadline));
+  argv.emplace_back("FIELDS");
+  argv.emplace_back(count, format_u64(count, count_));
+  argv.insert(argv.end(), fields_.begin(), fields_.end());
+  call_.propagation().rewrite(argv);
+}
+
+void reply_value(const Call& call, const HashValue& value) {
+  if (value.is_int) {
+    call.reply().bulk_integer(value.number);
+  } else if (value.buffer != nullptr) {
+    call.reply().bulk(value.buffer, value.text);
+  } else {
+    call.reply().bulk(value.text);
+  }
+}
+
+void reply_field(const Call& call, CollectionView c, Slice field, const FieldClock& clock, uint64_t hash) {
+  HashValue value;
+  if (c.data != nullptr && hash_get(c, field, clock, &value, hash)) {
+    reply_value(call, value);
+  } else {
+    call.reply().null();
+  }
+}
+
+bool find_field_list(const Call& call, int from, FieldList* list) {
+  for (int i = from; i < call.argc() - 1; i++) {
+    if (!equals_nocase(call.arg(i), "fields")) continue;
+    list->token = i;
+    list->first = i + 2;
+    return true;
+  }
+  return false;
+}
+
+bool check_field_count(const Call& call, const FieldList& list, int words, const char* mismatch) {
+  int64_t n;
+  if (!parse_i64(call.arg(list.token + 1), &n)) {
+    call.not_an_integer();
+    return false;
+  }
+  const int left = call.argc() - list.first;
+  if (n > 0 && n <= std::numeric_limits<int>::max() && n * words == left) return true;
+  call.reply().error(mismatch);
+  return false;
+}
+
+bool parse_field_list(const Call& call, const char* mismatch, FieldList* list) {
+  if (!equals_nocase(call.arg(2), "fields")) {
+    call.syntax_error();
+    return false;
+  }
+  list->token = 2;
+  list->first = 4;
+  return check_field_count(call, *list, 1, mismatch);
+}
+
+}  // namespace kvasir

@@ -1,0 +1,146 @@
+// PFADD, PFCOUNT and PFMERGE on strings that are HyperLogLogs.
+#include "datatypes/string/hyperloglog.h"
+
+#include <array>
+#include <cstring>
+#include <utility>
+
+#include "commands/handlers.h"
+#include "commands/key_batch.h"
+
+namespace kvasir {
+
+bool check_hll(const Call& call, const Entry* e) {
+  if (e->type() != Type::kString) {
+    call.wrong_type();
+    return false;
+  }
+  if (!e->is_int() && hll::is_hll(e->string_value(nullptr))) return true;
+  call.reply().error("WRONGTYPE Key is not a valid HyperLogLog string value.");
+  return false;
+}
+
+void corrupt_hll(const Call& call) { call.reply().error("INVALIDOBJ Corrupted HLL object detected"); }
+
+HllValue::HllValue(KeyWriter& key) : key_(key) {
+  if (!key.exists()) hll::write_empty(reinterpret_cast<uint8_t*>(add_raw_string(key, hll::kEmptySize)));
+  HllValue::resize(key.entry()->string_size());
+}
+
+void HllValue::resize(size_t n) {
+  data = reinterpret_cast<uint8_t*>(resize_string(key_, n));
+  size = n;
+}
+
+size_t sparse_limit(const Call& call) {
+  return static_cast<size_t>(call.core.settings.encodings.hll_sparse_max_bytes);
+}
+
+namespace {
+
+void pfadd_command(Call& call) {
+  KeyWriter key = write_key(call, 1);
+  if (key.exists() && !check_hll(call, key.entry())) return;
+  uint64_t changes = key.exists() ? 0 : 1;
+  HllValue value(key);
+  int i = 2;
+  for (; i < call.argc(); i++) {
+    const hll::Change c = hll::add(value, call.arg(i), sparse_limit(call));
+    if (c == hll::Change::kCorrupt) break;
+    if (c == hll::Change::kChanged) changes++;
+  }
+  if (changes != 0) hll::invalidate_cardinality(value.data);
+  key.changed(kNotifyString, "pfadd", changes);
+  if (i < call.argc()) {
+    // The elements before the corrupt register were added.
+    if (changes != 0 && call.propagating())
+      call.propagation().rewrite(call.argv.first(static_cast<size_t>(i)));
+    return corrupt_hll(call);
+  }
+  call.reply().integer(changes != 0 ? 1 : 0);
+}
+
+// Merges the keys from argument 1 on into raw registers; *dense: one of them is. False: an error was replied.
+bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
+  std::array<Slice, 16> waiting;  // dense ones, to be merged together
+  size_t n = 0;
+  const bool fine = for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {
+    const Entry* e = call.ks().lookup_read(call.db(), k);
+    if (e == nullptr) return true;
+    if (!check_hll(call, e)) return false;
+    const Slice s = e->string_value(nullptr);
+    if (hll::encoding_of(s) == hll::Encoding::kDense) {
+      *dense = true;
+      waiting[n++] = s;
+      if (n == waiting.size()) hll::merge_dense(raw, {waiting.data(), std::exchange(n, 0)});
+      return true;
+    }
+    if (hll::merge(raw, s)) return true;
+    corrupt_hll(call);
+    return false;
+  });
+  hll::merge_dense(raw, {waiting.data(), n});
+  return fine;
+}
+
+void pfcount_command(Call& call) {
+  if (call.argc() > 2) {
+    alignas(64) uint8_t raw[hll::kRegisters] = {};
+    bool dense = false;
+    if (!merge_keys(call, raw, &dense)) return;
+    return call.reply().integer(static_cast<int64_t>(hll::cardinality_of_raw(raw)));
+  }
+  Keyspace& ks = call.ks();
+  Database& db = call.db();
+  const KeyRef k = call.key(1);
+  const Entry* e = ks.lookup_read(db, k);
+  if (e == nullptr) return call.reply().integer(0);
+  if (!check_hll(call, e)) return;
+  uint64_t cardinality;
+  const bool cached = hll::cached_cardinality(e->string_value(nullptr), &cardinality);
+  if (ks.is_replica && !call.must_obey()) {
+    // The cache is part of the value, which must stay equal to the primary's.
+    if (!cached && !hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
+  } else if (!cached || e->encoding() != Encoding::kRaw) {
+    // As in Valkey the string is raw from here on, whether or not it is written to.
+    KeyWriter key = write_key(call, k, Lookup::kRaw);
+    const HllValue value(key);
+    const bool computed = !cached && hll::cardinality(value.slice(), &cardinality);
+    if (computed) hll::cache_cardinality(value.data, cardinality);
+    key.changed_without_event(computed ? 1 : 0);
+    if (!cached && !computed) return corrupt_hll(call);
+  }
+  call.reply().integer(static_cast<int64_t>(cardinality));
+}
+
+void pfmerge_command(Call& call) {
+  alignas(64) uint8_t raw[hll::kRegisters] = {};
+  bool dense = false;
+  if (!merge_keys(call, raw, &dense)) return;
+
+  KeyWriter key = write_key(call, 1);
+  HllValue value(key);
+  if (dense) {
+    if (value.size != hll::kDenseSize) value.resize(hll::kDenseSize);
+    value.data[4] = static_cast<uint8_t>(hll::Encoding::kDense);
+    simd::kernels().hll_pack(value.data + hll::kHeaderSize, raw);
+  } else {
+    for (size_t i = 0; i < hll::kRegisters; i++) {
+      if (raw[i] != 0) hll::raise(value, i, raw[i], sparse_limit(call));
+    }
+  }
+  hll::invalidate_cardinality(value.data);
+  key.changed(kNotifyString, "pfadd");
+  call.reply().ok();
+}
+
+}  // namespace
+
+void register_hyperloglog_commands(HandlerMap& map) {
+  map["pfadd"] = pfadd_command;
+  map["pfcount"] = pfcount_command;
+  map["pfmerge"] = pfmerge_command;
+  register_hll_debug_commands(map);
+}
+
+}  // namespace kvasir

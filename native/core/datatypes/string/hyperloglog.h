@@ -1,0 +1,29 @@
+// What the HyperLogLog commands share.
+#pragma once
+
+#include "commands/handlers.h"
+#include "datatypes/string/string_value.h"
+#include "state/core.h"
+#include "types/hyperloglog/hyperloglog.h"
+
+namespace kvasir {
+
+void register_hll_debug_commands(HandlerMap& map);
+
+// Whether e is a HyperLogLog; if not, an error was replied.
+bool check_hll(const Call& call, const Entry* e);
+void corrupt_hll(const Call& call);
+size_t sparse_limit(const Call& call);
+
+// The HyperLogLog of a key, made to be written to.
+class HllValue : public hll::String {
+ public:
+  // Adds an empty HyperLogLog if the key is missing.
+  explicit HllValue(KeyWriter& key);
+  void resize(size_t n) override;
+
+ private:
+  KeyWriter& key_;
+};
+
+}  // namespace kvasir

@@ -1,0 +1,149 @@
+#include "datatypes/zset/zset_args.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+#include <string>
+
+#include "base/numbers.h"
+#include "commands/propagation_batch.h"
+
+namespace kvasir {
+
+namespace {
+
+// Redis accepts and propagates all that strtod reads, such as hexadecimal numbers.
+bool parse_replicated_float(const Call& call, Slice s, double* out) {
+  if (!call.must_obey() || s.empty()) return false;
+  const std::string text = s.str();
+  char* end = nullptr;
+  *out = strtod(text.c_str(), &end);
+  return end == text.c_str() + text.size() && !std::isnan(*out);
+}
+
+}  // namespace
+
+bool parse_float(const Call& call, int arg, double* out, const char* error) {
+  if (parse_double(call.arg(arg), out) || parse_replicated_float(call, call.arg(arg), out)) return true;
+  call.reply().error(error);
+  return false;
+}
+
+bool parse_integer(const Call& call, int arg, int64_t* out, const char* error) {
+  if (parse_i64(call.arg(arg), out)) return true;
+  call.reply().error(error != nullptr ? error : "ERR value is not an integer or out of range");
+  return false;
+}
+
+bool parse_integer_from(const Call& call, int arg, int64_t least, int64_t* out, const char* error) {
+  int64_t v;
+  if (!parse_integer(call, arg, &v, error)) return false;
+  if (v < least) {
+    call.reply().error(error);
+    return false;
+  }
+  *out = v;
+  return true;
+}
+
+namespace {
+
+// A bound may be empty (0) and may overflow or underflow, and ends at a NUL: unlike a score.
+bool parse_score_bound(const Call& call, Slice s, double* out, bool* open) {
+  if (!s.empty() && s[0] == '(') {
+    *open = true;
+    s = {s.data + 1, s.size - 1};
+  }
+  s.size = static_cast<size_t>(std::find(s.begin(), s.end(), '\0') - s.begin());
+  if (s.empty()) {
+    *out = 0;
+    return true;
+  }
+  if (parse_double(s, out) || parse_replicated_float(call, s, out)) return true;
+  if (!std::all_of(s.begin(), s.end(), [](char c) { return strchr("0123456789+-.eE", c) != nullptr; }))
+    return false;
+  const std::string text = s.str();
+  char* end = nullptr;
+  *out = strtod(text.c_str(), &end);
+  return *end == '\0';
+}
+
+bool parse_lex_bound(const Slice& s, LexBound* out) {
+  if (s.empty()) return false;
+  switch (s[0]) {
+    case '+':
+    case '-':
+      *out = {s[0] == '+' ? LexBound::kGreatest : LexBound::kLeast, true, {}};
+      return s.size == 1 || s[1] == '\0';
+    case '(':
+    case '[':
+      *out = {LexBound::kBytes, s[0] == '(', {s.data + 1, s.size - 1}};
+      return true;
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+bool parse_score_range(const Call& call, int min, int max, ScoreRange* out) {
+  if (parse_score_bound(call, call.arg(min), &out->min, &out->min_open) &&
+      parse_score_bound(call, call.arg(max), &out->max, &out->max_open)) {
+    return true;
+  }
+  call.reply().error("ERR min or max is not a float");
+  return false;
+}
+
+bool parse_lex_range(const Call& call, int min, int max, LexRange* out) {
+  if (parse_lex_bound(call.arg(min), &out->min) && parse_lex_bound(call.arg(max), &out->max)) return true;
+  call.reply().error("ERR min or max not valid string range item");
+  return false;
+}
+
+RankInterval rank_interval(int64_t start, int64_t end, size_t size) {
+  const auto n = static_cast<int64_t>(size);
+  if (start < 0) start = std::max<int64_t>(0, n + start);
+  if (end < 0) end = n + end;
+  if (start > end || start >= n) return {0, 0};
+  return {static_cast<size_t>(start), static_cast<size_t>(std::min(end, n - 1)) + 1};
+}
+
+bool scores_are_equal(CollectionView c) {
+  return ZsetCursor(c, 0).score() == ZsetCursor(c, zset_size(c) - 1).score();
+}
+
+void propagate_zset(const Call& call, int key_arg, CollectionView c) {
+  const KeyRef k = call.key(key_arg);
+  if (call.db().find(k) != nullptr) propagate_overwrite(call, k.key);
+  if (zset_size(c) == 0) return;
+  PropagationBatch batch(call, "ZADD", k.key);
+  char score[kDoubleChars], tmp[kInt64Chars + 1];
+  for (ZsetCursor at(c, 0); at.valid(); at.next()) {
+    batch.add({Slice(score, format_double(score, at.score())), at.member(tmp)});
+  }
+  batch.flush();
+}
+
+void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty) {
+  KeyWriter key = write_key(call, key_arg);
+  if (zset_size(c) == 0) {
+    zset_destroy(c);
+    key.del(call.ks().lazyfree_server_del);
+    return;
+  }
+  key.set(Entry::make_collection(key.name(), Type::kZset, c));
+  key.changed(kNotifyZset, event, dirty);
+}
+
+void remove_ranks(KeyWriter& key, RankInterval ranks, const char* event) {
+  if (ranks.size() == 0) return;
+  if (ranks.size() == zset_size(key.view())) {
+    key.remove_all_elements();
+  } else {
+    zset_erase(&key.edit(), ranks);
+  }
+  key.changed(kNotifyZset, event, ranks.size());
+}
+
+}  // namespace kvasir
