@@ -94,8 +94,7 @@ class File final : public Watched {
 
 struct Bench : CommandBench {
   explicit Bench(size_t open_from = 16)
-      : CommandBench({}), cycle(&core.keyspace, [] { return uint64_t{0}; }), upkeep(&core.keyspace) {
-    handlers = all_handlers();
+      : cycle(&core.keyspace, [] { return uint64_t{0}; }), upkeep(&core.keyspace) {
     propagating = false;
     ks().snapshots().open_from = open_from;
     // Deadlines that are to come are still to come for who loads a file.

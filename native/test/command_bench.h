@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <initializer_list>
 #include <memory>
 #include <string>
 #include <vector>
@@ -44,10 +43,8 @@ inline constexpr int64_t kNow = 1'700'000'000'000;
 
 class CommandBench {
  public:
-  using Register = void (*)(HandlerMap&);
-  explicit CommandBench(std::initializer_list<Register> groups)
+  CommandBench()
       : core(2, false, &signals, &hooks, &propagation_stream), client(std::make_unique<Client>(1, &arena)) {
-    for (const Register add : groups) add(handlers);
     core.keyspace.now_ms = kNow;
     core.keyspace.interest_notify = ~0U;
     core.keyspace.interest_modified = Keyspace::kWatchers;
@@ -121,7 +118,7 @@ class CommandBench {
   Core core;
   ReplyArena arena;
   std::unique_ptr<Client> client;
-  HandlerMap handlers;
+  HandlerMap handlers = all_handlers();
   Command command;
   bool propagating = true;
   Propagation propagation;  // of the last command

@@ -16,8 +16,7 @@ using namespace kvasir;
 namespace {
 
 struct Store : CommandBench {
-  Store() : CommandBench({}) {
-    handlers = all_handlers();
+  Store() {
     core.settings.encodings.list_max_listpack_size = 4;
     core.settings.encodings.list_compress_depth = 1;
     core.settings.encodings.list_packed_threshold = 1000;

@@ -10,9 +10,6 @@ namespace kvasir {
 namespace {
 
 struct Bench : CommandBench {
-  Bench()
-      : CommandBench({register_hash_commands, register_hash_counter_commands, register_hash_deadline_commands,
-                      register_hash_random_command}) {}
   Keyspace& ks() { return core.keyspace; }
   Database& db() { return core.keyspace.db(0); }
   void pass(int64_t ms) { core.keyspace.now_ms += ms; }

@@ -9,9 +9,7 @@
 namespace kvasir {
 namespace {
 
-struct Bench : CommandBench {
-  Bench() : CommandBench({register_list_commands, register_list_pop_commands}) {}
-};
+using Bench = CommandBench;
 
 TEST(pushes_count_elements_and_stay_as_they_are) {
   Bench b;

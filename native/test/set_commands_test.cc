@@ -9,10 +9,6 @@ namespace kvasir {
 namespace {
 
 struct Bench : CommandBench {
-  Bench()
-      : CommandBench({register_set_commands, register_set_random_commands, register_set_algebra_commands,
-                      register_sort_commands, register_list_commands, register_zset_commands,
-                      register_zset_algebra_commands, register_string_commands}) {}
   // How many words the propagated command has.
   [[nodiscard]] size_t stream_words() const {
     return static_cast<size_t>(std::count(stream.begin(), stream.end(), ' ')) + 1;

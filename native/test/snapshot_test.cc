@@ -88,10 +88,7 @@ class Watched : public SnapshotTarget {
 };
 
 struct Bench : CommandBench {
-  Bench() : CommandBench({}), cycle(&core.keyspace, [] { return uint64_t{0}; }), upkeep(&core.keyspace) {
-    handlers = all_handlers();
-    propagating = false;
-  }
+  Bench() : cycle(&core.keyspace, [] { return uint64_t{0}; }), upkeep(&core.keyspace) { propagating = false; }
   Keyspace& ks() { return core.keyspace; }
   ExpireCycle cycle;
   DictUpkeep upkeep;

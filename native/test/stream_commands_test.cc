@@ -9,11 +9,7 @@
 namespace kvasir {
 namespace {
 
-struct Bench : CommandBench {
-  Bench()
-      : CommandBench({register_stream_commands, register_stream_group_commands, register_stream_info_commands,
-                      register_stream_read_commands}) {}
-};
+using Bench = CommandBench;
 
 // A stream s with entries 1-0 to 5-0 and a group g at its beginning.
 struct Filled : Bench {

@@ -9,7 +9,7 @@
 
 #include "base/rng.h"
 #include "check.h"
-#include "persist/stream_codec.h"
+#include "persist/element_codec.h"
 #include "types/stream/stream.h"
 
 using namespace kvasir;

@@ -13,9 +13,7 @@
 namespace kvasir {
 namespace {
 
-struct Bench : CommandBench {
-  Bench() : CommandBench({register_string_commands}) {}
-};
+using Bench = CommandBench;
 
 TEST(set_propagates_absolute_time) {
   Bench b;

@@ -22,8 +22,7 @@ std::string many(const std::string& head, int n, const char* between) {
 TEST(every_encoding_and_what_is_missing) {
   // An entry is told by its tag here, and is now and then another one: not with this seed.
   set_hash_seed({1, 2});
-  CommandBench b({register_set_commands, register_hash_commands, register_zset_commands,
-                  register_list_commands, register_stream_commands, register_string_commands});
+  CommandBench b;
   b.run("SET text value");
   b.run("SADD ints 1 2 3");
   b.run("SADD pack a b");
@@ -55,7 +54,7 @@ TEST(every_encoding_and_what_is_missing) {
 }
 
 TEST(what_is_too_much_is_left_out) {
-  CommandBench b({register_set_commands});
+  CommandBench b;
   b.run(many("SADD table", 300, " "));
   ValuePrefetch prefetch;
   std::vector<uint64_t> hashes(2 * ValuePrefetch::kMost, 0);

@@ -9,11 +9,7 @@
 namespace kvasir {
 namespace {
 
-struct Bench : CommandBench {
-  Bench()
-      : CommandBench({register_zset_commands, register_zset_range_commands, register_zset_pop_commands,
-                      register_zset_algebra_commands, register_geo_commands, register_geo_search_commands}) {}
-};
+using Bench = CommandBench;
 
 TEST(added_and_updated_members_are_changes) {
   Bench b;

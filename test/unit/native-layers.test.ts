@@ -39,3 +39,21 @@ test('a file includes only its own folder and lower layers', () => {
   }
   expect(violations).toEqual([]);
 });
+
+const includers = (header: RegExp) =>
+  files.filter((file) => header.test(readFileSync(join(core, file), 'utf8')));
+
+test('only the registry includes a data type from outside its folder', () => {
+  for (const type of readdirSync(join(core, 'datatypes')).filter((name) => !name.includes('.'))) {
+    const outside = includers(new RegExp(`^#include "datatypes/${type}/`, 'm')).filter(
+      (file) => !file.startsWith(`datatypes/${type}/`),
+    );
+    expect(outside, type).toEqual(['datatypes/registry.cc']);
+  }
+});
+
+test('handlers cannot bypass KeyWriter with the loader or a cast', () => {
+  const suspects = includers(/KeyspaceLoader|const_cast<Entry/);
+  expect(suspects).toContain('keyspace/keyspace_loader.h');
+  expect(suspects.filter((file) => ['commands', 'datatypes'].includes(folderOf(file)))).toEqual([]);
+});

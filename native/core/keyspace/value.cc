@@ -1,11 +1,5 @@
 #include "keyspace/value.h"
 
-#include "types/hash/hash.h"
-#include "types/list/list.h"
-#include "types/set/set.h"
-#include "types/stream/stream.h"
-#include "types/zset/zset.h"
-
 namespace kvasir {
 
 namespace {
@@ -35,24 +29,6 @@ const CollectionOps& ops(const Entry& e) { return *value_ops(e.type()); }
 bool is_string(const Entry& e) { return e.type() == Type::kString; }
 
 }  // namespace
-
-const CollectionOps* value_ops(Type t) {
-  switch (t) {
-    case Type::kString:
-      break;
-    case Type::kList:
-      return &kListOps;
-    case Type::kSet:
-      return &kSetOps;
-    case Type::kZset:
-      return &kZsetOps;
-    case Type::kHash:
-      return &kHashOps;
-    case Type::kStream:
-      return &kStreamOps;
-  }
-  return nullptr;
-}
 
 Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms) {
   if (is_string(e)) return string_duplicate(e, key, expire_ms);

@@ -1,6 +1,5 @@
 // What differs from type to type when a value is handled as a whole: duplicating (COPY), freeing and what
-// that costs (UNLINK, FLUSHALL ASYNC), its size (MEMORY USAGE) and its digest (DEBUG DIGEST). A new type adds
-// its case to value_ops(); nothing else in the keyspace knows the types apart.
+// that costs (UNLINK, FLUSHALL ASYNC), its size (MEMORY USAGE) and its digest (DEBUG DIGEST).
 #pragma once
 
 #include <cstddef>
@@ -12,11 +11,12 @@
 #include "base/sha1.h"
 #include "keyspace/entry.h"
 #include "types/collection_walk.h"
+#include "types/type_registry.h"
 
 namespace kvasir {
 
 // Returns nullptr for strings.
-const CollectionOps* value_ops(Type t);
+inline const CollectionOps* value_ops(Type t) { return descriptor_of(t).ops; }
 
 // An independent copy of the value under another key and deadline; access data starts anew. A long string is
 // shared until one of the two is written.

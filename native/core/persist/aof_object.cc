@@ -86,7 +86,7 @@ void aof_write_entry(AofCommands& out, const Entry& e) {
   if (e.type() == Type::kString) {
     write_string(out, e);
   } else {
-    descriptor_of(e.type())->aof_write(out, key, e.collection());
+    codec_of(e.type())->aof_write(out, key, e.collection());
   }
   aof_write_deadline(out, e);
 }

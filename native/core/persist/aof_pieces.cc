@@ -2,8 +2,7 @@
 
 #include "base/lzf.h"
 #include "base/numbers.h"
-#include "persist/hash_codec.h"
-#include "persist/stream_codec.h"
+#include "persist/element_codec.h"
 #include "types/list/list.h"
 
 namespace kvasir {
@@ -20,10 +19,10 @@ AofPieces::AofPieces(AofOutput* out, int db, const Entry& e, SnapshotMemory* mem
     : out_(*out),
       db_(db),
       key_(e.key().str()),
-      add_(descriptor_of(e.type())->aof_add),
+      add_(codec_of(e.type())->aof_add),
       charge_(memory, SnapshotCharge::Account::kBuffers) {
   AofCommands trailer(&trailer_);
-  if (const auto write = descriptor_of(e.type())->aof_write_metadata) write(trailer, key_, e.collection());
+  if (const auto write = codec_of(e.type())->aof_write_metadata) write(trailer, key_, e.collection());
   aof_write_deadline(trailer, e);
 }
 

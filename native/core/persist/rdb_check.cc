@@ -253,7 +253,8 @@ void RdbCheck::note(const Entry* e) {
   if (e == nullptr) {
     profiles[kModuleRow].add_opaque(key_.size(), expire_ms_, now_ms_);
   } else {
-    profiles[static_cast<size_t>(e->type())].add(*e, now_ms_);
+    const auto row = static_cast<size_t>(e->type());
+    profiles[row < profiles.size() ? row : kModuleRow].add(*e, now_ms_);
   }
 }
 

@@ -63,7 +63,8 @@ class RdbCheck final : private RdbSource::Pacer {
   [[nodiscard]] const Counts& counts() const { return counts_; }
   // Row by Type; 5, which no Type has, is of modules' values.
   static constexpr size_t kModuleRow = 5;
-  using Profiles = std::array<RdbProfile, kTypes>;
+  // A row for each of Valkey's types. Any further type is counted in kModuleRow.
+  using Profiles = std::array<RdbProfile, static_cast<size_t>(Type::kStream) + 1>;
   // By database, one at least. Of databases that are numbered beyond reason there are none.
   [[nodiscard]] const std::deque<Profiles>& profiles() const { return profiles_; }
 

@@ -20,10 +20,10 @@ bool type_from(uint8_t byte, int version, Type* type) {
   const auto rdb_type = static_cast<RdbType>(byte);
   *type = Type::kString;
   if (rdb_type == RdbType::kString) return true;
-  for (size_t i = 0; i < kTypes; i++) {
-    *type = static_cast<Type>(i);
-    const TypeDescriptor* descriptor = descriptor_of(*type);
-    if (descriptor != nullptr && std::ranges::count(descriptor->rdb_types, rdb_type) > 0) return true;
+  for (const TypeDescriptor& descriptor : kTypeRegistry) {
+    *type = descriptor.id;
+    if (descriptor.codec != nullptr && std::ranges::count(descriptor.codec->rdb_types, rdb_type) > 0)
+      return true;
   }
   return false;
 }
@@ -79,12 +79,12 @@ const char* rdb_type_name(uint8_t type, int version) {
 
 RdbType rdb_type_of(const Entry& e) {
   if (e.type() == Type::kString) return RdbType::kString;
-  return descriptor_of(e.type())->rdb_type(e.collection());
+  return codec_of(e.type())->rdb_type(e.collection());
 }
 
 void rdb_save_value(RdbWriter& out, const Entry& e) {
   if (e.type() != Type::kString) {
-    descriptor_of(e.type())->rdb_save(out, e.collection());
+    codec_of(e.type())->rdb_save(out, e.collection());
   } else if (e.is_int()) {
     out.integer_string(e.int_value());
   } else if (e.has_buffer()) {
@@ -112,7 +112,7 @@ RdbLoaded rdb_load_value(RdbInput& in, uint8_t rdb_type, Slice key, int64_t expi
                   : Entry::make_string(key, value, expire_ms);
   } else {
     Collection c{};
-    const RdbLoaded loaded = descriptor_of(type)->rdb_load(in, static_cast<RdbType>(rdb_type), limits, &c);
+    const RdbLoaded loaded = codec_of(type)->rdb_load(in, static_cast<RdbType>(rdb_type), limits, &c);
     if (loaded == RdbLoaded::kEmpty) in.unsupported.clear();
     if (loaded != RdbLoaded::kOk) return loaded;
     *out = Entry::make_collection(key, type, c, expire_ms);

@@ -2,10 +2,7 @@
 
 #include <utility>
 
-#include "persist/hash_codec.h"
-#include "persist/list_codec.h"
-#include "persist/stream_codec.h"
-#include "persist/zset_codec.h"
+#include "persist/element_codec.h"
 
 namespace kvasir {
 
@@ -21,7 +18,7 @@ RdbPieces::~RdbPieces() {
 void RdbPieces::begin(const Entry& e, size_t elements) {
   out().length(elements);
   const CollectionView c = e.collection();
-  const TypeDescriptor& type = *descriptor_of(e.type());
+  const TypeCodec& type = *codec_of(e.type());
   dated_ = type.rdb_type(c) == RdbType::kHash2;
   if (type.rdb_save_metadata != nullptr) {
     RdbWriter numbers(&numbers_, compress_);

@@ -42,7 +42,7 @@ void RdbProfile::note_elements(const Entry& e) {
     return note_element(e.string_size());
   }
   note_count(
-      descriptor_of(e.type())->scan_elements(e.collection(), [this](size_t bytes) { note_element(bytes); }));
+      codec_of(e.type())->scan_elements(e.collection(), [this](size_t bytes) { note_element(bytes); }));
 }
 
 }  // namespace kvasir

@@ -1,9 +1,6 @@
 // The operations that RDB files, DUMP, the AOF, slot exports and the RDB checker need from a collection type.
-// Each type defines its descriptor in persist/<type>_codec.cc. Strings are stored in their Entry and have
-// none.
-//
-// The build fails for a Type without a descriptor (-Werror=switch) and for a descriptor without a required
-// operation (they are references).
+// Each type defines its codec in datatypes/<type>/<type>_codec.cc. Strings are stored in their Entry and have
+// none. The required operations are references, so the build fails if one is missing.
 #pragma once
 
 #include <functional>
@@ -11,12 +8,13 @@
 
 #include "persist/aof_object.h"
 #include "persist/rdb_object.h"
+#include "types/type_registry.h"
 
 namespace kvasir {
 
 using ElementSizeVisitor = std::function<void(size_t bytes)>;
 
-struct TypeDescriptor {
+struct TypeCodec {
   // Every RDB type that loads as this type, including those of older versions.
   std::span<const RdbType> rdb_types;
   RdbType (&rdb_type)(CollectionView c);
@@ -38,26 +36,7 @@ struct TypeDescriptor {
   void (*aof_write_metadata)(AofCommands& out, Slice key, CollectionView c) = nullptr;
 };
 
-extern const TypeDescriptor kListDescriptor, kSetDescriptor, kZsetDescriptor, kHashDescriptor,
-    kStreamDescriptor;
-
-// Returns nullptr for strings and for numbers that are not a Type.
-constexpr const TypeDescriptor* descriptor_of(Type type) {
-  switch (type) {
-    case Type::kString:
-      break;
-    case Type::kList:
-      return &kListDescriptor;
-    case Type::kSet:
-      return &kSetDescriptor;
-    case Type::kZset:
-      return &kZsetDescriptor;
-    case Type::kHash:
-      return &kHashDescriptor;
-    case Type::kStream:
-      return &kStreamDescriptor;
-  }
-  return nullptr;
-}
+// Returns nullptr for strings.
+inline const TypeCodec* codec_of(Type type) { return descriptor_of(type).codec; }
 
 }  // namespace kvasir

@@ -88,7 +88,7 @@ class BlockedClients {
   std::set<std::pair<int64_t, Client*>> deadlines_, retries_;
   uint64_t last_order_ = 0;
   std::vector<DbKey> ready_;  // each once
-  size_t by_type_[kTypes] = {};
+  size_t by_type_[kMaxTypes] = {};
   size_t clients_ = 0;
   std::unordered_map<const DbKey*, size_t> on_gone_;  // clients with unblock_on_gone, by key of waiting_
 };

@@ -1,30 +1,16 @@
 #include "types/type.h"
 
+#include "types/type_registry.h"
+
 namespace kvasir {
 
-const char* type_name(Type t) {
-  switch (t) {
-    case Type::kString:
-      return "string";
-    case Type::kList:
-      return "list";
-    case Type::kSet:
-      return "set";
-    case Type::kZset:
-      return "zset";
-    case Type::kHash:
-      return "hash";
-    case Type::kStream:
-      return "stream";
-  }
-  return "unknown";
-}
+const char* type_name(Type t) { return descriptor_of(t).name; }
 
 bool parse_type_name(Slice name, Type* type) {
-  if (equals_nocase(name, "unknown")) return false;  // the numbering has gaps
-  for (size_t i = 0; i < kTypes; i++) {
-    *type = static_cast<Type>(i);
-    if (equals_nocase(name, type_name(*type))) return true;
+  for (const TypeDescriptor& descriptor : kTypeRegistry) {
+    if (descriptor.name == nullptr || !equals_nocase(name, descriptor.name)) continue;
+    *type = descriptor.id;
+    return true;
   }
   return false;
 }

@@ -22,9 +22,9 @@ struct DefragCursor;
 // Deadlines of keys and of fields are Unix time in milliseconds; the deadline itself is still a valid moment.
 inline constexpr int64_t kNoExpiry = -1;
 
-// RDB and the wire know these numbers (OBJ_*).
+// Valkey's types, with its numbers (OBJ_*). Another type defines its id, from 7 on, next to its descriptor.
 enum class Type : uint8_t { kString = 0, kList = 1, kSet = 2, kZset = 3, kHash = 4, kStream = 6 };
-inline constexpr size_t kTypes = 7;
+inline constexpr size_t kMaxTypes = 16;  // an Entry has four bits for the type
 
 enum class Encoding : uint8_t {
   kRaw,
@@ -78,7 +78,7 @@ struct Collection {
 };
 
 // The in-memory operations of a collection type (keyspace/value.h). Its file formats are in its
-// TypeDescriptor.
+// TypeCodec.
 struct CollectionOps {
   // The number of elements; a key is deleted when it reaches 0. nullptr: the type keeps empty values.
   size_t (*size)(CollectionView c);

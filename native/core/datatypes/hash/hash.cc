@@ -4,8 +4,8 @@
 
 #include "base/glob.h"
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "commands/scan_args.h"
+#include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_value.h"
 
 namespace kvasir {

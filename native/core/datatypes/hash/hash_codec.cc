@@ -1,12 +1,18 @@
-#include "persist/hash_codec.h"
-
+// Hashes as RDB objects and AOF commands.
+//
+// Loading keeps expired fields, as RESTORE requires. A primary that loads a file drops them with
+// hash_take_due() and propagates HDEL; a hash with no field left is not added.
 #include <algorithm>
 #include <cstring>
 #include <optional>
 #include <unordered_set>
 
 #include "base/numbers.h"
+#include "datatypes/hash/descriptor.h"
+#include "persist/element_codec.h"
 #include "persist/rdb_pack.h"
+#include "persist/type_codec.h"
+#include "types/hash/hash.h"
 
 namespace kvasir {
 
@@ -296,7 +302,7 @@ void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashV
   out.arg(value.text, value.buffer);
 }
 
-constinit const TypeDescriptor kHashDescriptor = {
+constinit const TypeCodec kHashCodec = {
     .rdb_types = kRdbTypes,
     .rdb_type = type,
     .rdb_save = save,

@@ -2,7 +2,7 @@
 #include <cmath>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_value.h"
 
 namespace kvasir {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "commands/expire_args.h"
-#include "commands/handlers.h"
+#include "datatypes/hash/descriptor.h"
 
 namespace kvasir {
 
@@ -142,7 +142,6 @@ void register_hash_deadline_commands(HandlerMap& map) {
   map["hpttl"] = hpttl_command;
   map["hexpiretime"] = hexpiretime_command;
   map["hpexpiretime"] = hpexpiretime_command;
-  register_hash_extended_commands(map);
 }
 
 }  // namespace kvasir

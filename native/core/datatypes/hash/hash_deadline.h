@@ -1,7 +1,6 @@
 // Giving fields deadlines and taking them away: what HEXPIRE, HPERSIST and HGETEX share.
 #pragma once
 
-#include "commands/handlers.h"
 #include "datatypes/hash/hash_value.h"
 
 namespace kvasir {
@@ -14,8 +13,6 @@ FieldDated date_field(HashWriter& hash, Slice field, int64_t deadline, uint32_t 
 // As HPERSIST replies it.
 enum class FieldPersisted : int8_t { kAbsent = -2, kNoDeadline = -1, kPersisted = 1 };
 FieldPersisted persist_field(HashWriter& hash, Slice field);
-
-void register_hash_extended_commands(HandlerMap& map);
 
 // Redis accepts options after the field list and propagates them there. For such a command from a primary or
 // an AOF, runs the handler again with the options moved before FIELDS and returns true. Each field has

@@ -1,7 +1,7 @@
 // HSETEX, HGETEX and HGETDEL: setting and reading fields together with what becomes of them.
 #include "base/numbers.h"
 #include "commands/expire_args.h"
-#include "commands/handlers.h"
+#include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_deadline.h"
 
 namespace kvasir {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
+#include "datatypes/hash/descriptor.h"
 #include "datatypes/hash/hash_value.h"
 
 namespace kvasir {

@@ -2,8 +2,8 @@
 #include <limits>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
+#include "datatypes/list/descriptor.h"
 #include "datatypes/list/list_value.h"
 
 namespace kvasir {

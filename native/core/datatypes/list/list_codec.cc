@@ -1,10 +1,12 @@
-#include "persist/list_codec.h"
-
+// Lists as RDB objects and AOF commands.
 #include <optional>
 #include <string>
 
 #include "base/numbers.h"
+#include "datatypes/list/descriptor.h"
+#include "persist/element_codec.h"
 #include "persist/rdb_pack.h"
+#include "persist/type_codec.h"
 #include "types/list/list.h"
 #include "types/ziplist.h"
 
@@ -143,7 +145,7 @@ void rdb_save_node(RdbWriter& out, const ListNodeView& node) {
   }
 }
 
-constinit const TypeDescriptor kListDescriptor = {
+constinit const TypeCodec kListCodec = {
     .rdb_types = kRdbTypes,
     .rdb_type = type,
     .rdb_save = save,

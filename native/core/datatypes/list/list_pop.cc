@@ -6,8 +6,8 @@
 
 #include "base/numbers.h"
 #include "commands/block_timeout.h"
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
+#include "datatypes/list/descriptor.h"
 #include "datatypes/list/list_value.h"
 
 namespace kvasir {

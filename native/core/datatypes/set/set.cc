@@ -3,8 +3,8 @@
 
 #include "base/glob.h"
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "commands/scan_args.h"
+#include "datatypes/set/descriptor.h"
 #include "datatypes/set/set_args.h"
 
 namespace kvasir {

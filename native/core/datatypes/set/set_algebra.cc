@@ -5,9 +5,9 @@
 #include <limits>
 #include <vector>
 
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/key_batch.h"
+#include "datatypes/set/descriptor.h"
 #include "datatypes/set/set_args.h"
 #include "types/set/set_builder.h"
 

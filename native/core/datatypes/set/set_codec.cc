@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/numbers.h"
+#include "datatypes/set/descriptor.h"
 #include "persist/type_codec.h"
 #include "types/set/set.h"
 
@@ -135,7 +136,7 @@ uint64_t scan_elements(CollectionView c, const ElementSizeVisitor& visit) {
 
 }  // namespace
 
-constinit const TypeDescriptor kSetDescriptor = {
+constinit const TypeCodec kSetCodec = {
     .rdb_types = kRdbTypes,
     .rdb_type = type,
     .rdb_save = save,

@@ -4,9 +4,9 @@
 #include <limits>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/propagation_batch.h"
+#include "datatypes/set/descriptor.h"
 #include "datatypes/set/set_args.h"
 
 namespace kvasir {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
 #include "datatypes/stream/stream_delete.h"
 

@@ -6,11 +6,13 @@
 // Ids are two lengths, except where said otherwise. What is in brackets came with type 19; `active` with 21.
 // Redis's type 26 appends the state of idempotent producers. Its type 27 also ends each group with the
 // entries that XNACK has released.
-#include "persist/stream_codec.h"
-
 #include <algorithm>
 
 #include "base/numbers.h"
+#include "datatypes/stream/descriptor.h"
+#include "persist/element_codec.h"
+#include "persist/type_codec.h"
+#include "types/stream/stream.h"
 
 namespace kvasir {
 
@@ -368,7 +370,7 @@ void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer
   out.command({"XGROUP", "CREATECONSUMER", key, group, consumer});
 }
 
-constinit const TypeDescriptor kStreamDescriptor = {
+constinit const TypeCodec kStreamCodec = {
     .rdb_types = kRdbTypes,
     .rdb_type = type,
     .rdb_save = save,

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
 #include "commands/propagation_batch.h"
+#include "datatypes/stream/descriptor.h"
 
 namespace kvasir {
 

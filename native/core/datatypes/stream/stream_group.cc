@@ -3,8 +3,8 @@
 #include <limits>
 #include <vector>
 
-#include "commands/handlers.h"
 #include "commands/integer_args.h"
+#include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
 
 namespace kvasir {

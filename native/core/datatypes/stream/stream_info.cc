@@ -1,7 +1,7 @@
 // XINFO: what a stream, its groups and their consumers are like.
 #include <algorithm>
 
-#include "commands/handlers.h"
+#include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
 
 namespace kvasir {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "commands/block_timeout.h"
-#include "commands/handlers.h"
+#include "datatypes/stream/descriptor.h"
 #include "datatypes/stream/stream_args.h"
 #include "state/blocking.h"
 #include "types/stream/delivery_order.h"

@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 #include "types/bitmap/bitmap.h"
 
@@ -165,8 +165,6 @@ void register_bitmap_commands(HandlerMap& map) {
   map["getbit"] = getbit_command;
   map["bitcount"] = bitcount_command;
   map["bitpos"] = bitpos_command;
-  register_bit_field_commands(map);
-  register_bit_operation_commands(map);
 }
 
 }  // namespace kvasir

@@ -1,13 +1,9 @@
 // What the bitmap commands share.
 #pragma once
 
-#include "commands/handlers.h"
 #include "datatypes/string/string_value.h"
 
 namespace kvasir {
-
-void register_bit_field_commands(HandlerMap& map);
-void register_bit_operation_commands(HandlerMap& map);
 
 // Argument `arg` as the offset of a bit; as "#n", where width is not 0, it counts in units of that many bits.
 // False: it is none, or beyond what a string may be, and an error was replied.

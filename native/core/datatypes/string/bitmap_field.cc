@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "datatypes/string/bitmap.h"
+#include "datatypes/string/descriptor.h"
 #include "types/bitmap/bitmap.h"
 
 namespace kvasir {

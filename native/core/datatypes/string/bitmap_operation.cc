@@ -3,10 +3,10 @@
 #include <cstring>
 #include <vector>
 
-#include "commands/handlers.h"
 #include "commands/key_batch.h"
 #include "commands/propagation_batch.h"
 #include "datatypes/string/bitmap.h"
+#include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 #include "simd/kernels.h"
 

@@ -5,8 +5,8 @@
 #include <cstring>
 #include <utility>
 
-#include "commands/handlers.h"
 #include "commands/key_batch.h"
+#include "datatypes/string/descriptor.h"
 
 namespace kvasir {
 
@@ -140,7 +140,6 @@ void register_hyperloglog_commands(HandlerMap& map) {
   map["pfadd"] = pfadd_command;
   map["pfcount"] = pfcount_command;
   map["pfmerge"] = pfmerge_command;
-  register_hll_debug_commands(map);
 }
 
 }  // namespace kvasir

@@ -1,14 +1,11 @@
 // What the HyperLogLog commands share.
 #pragma once
 
-#include "commands/handlers.h"
 #include "datatypes/string/string_value.h"
 #include "state/core.h"
 #include "types/hyperloglog/hyperloglog.h"
 
 namespace kvasir {
-
-void register_hll_debug_commands(HandlerMap& map);
 
 // Whether e is a HyperLogLog; if not, an error was replied.
 bool check_hll(const Call& call, const Entry* e);

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "commands/handlers.h"
+#include "datatypes/string/descriptor.h"
 #include "datatypes/string/hyperloglog.h"
 
 namespace kvasir {

@@ -5,8 +5,8 @@
 
 #include "base/numbers.h"
 #include "commands/expire_args.h"
-#include "commands/handlers.h"
 #include "commands/key_batch.h"
+#include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_condition.h"
 #include "datatypes/string/string_value.h"
 #include "state/core.h"
@@ -366,10 +366,6 @@ void register_string_commands(HandlerMap& map) {
   map["setrange"] = setrange_command;
   map["strlen"] = strlen_command;
   map["substr"] = getrange_command;
-  register_string_condition_commands(map);
-  register_string_counter_commands(map);
-  register_string_increx_command(map);
-  register_string_lcs_command(map);
 }
 
 }  // namespace kvasir

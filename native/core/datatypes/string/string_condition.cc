@@ -3,7 +3,7 @@
 #include <array>
 
 #include "base/xxh3.h"
-#include "commands/handlers.h"
+#include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 
 namespace kvasir {

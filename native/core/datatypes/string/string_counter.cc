@@ -4,7 +4,7 @@
 
 #include "base/numbers.h"
 #include "commands/found_value.h"
-#include "commands/handlers.h"
+#include "datatypes/string/descriptor.h"
 
 namespace kvasir {
 

@@ -6,7 +6,7 @@
 
 #include "base/numbers.h"
 #include "commands/expire_args.h"
-#include "commands/handlers.h"
+#include "datatypes/string/descriptor.h"
 #include "datatypes/string/string_value.h"
 
 namespace kvasir {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/string/descriptor.h"
 #include "state/core.h"
 
 namespace kvasir {

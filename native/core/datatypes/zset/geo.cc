@@ -2,7 +2,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/geo_args.h"
 
 namespace kvasir {

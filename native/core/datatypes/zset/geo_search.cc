@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/geo_args.h"
 #include "types/zset/zset_builder.h"
 

@@ -5,8 +5,8 @@
 
 #include "base/glob.h"
 #include "base/numbers.h"
-#include "commands/handlers.h"
 #include "commands/scan_args.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 
 namespace kvasir {

@@ -3,7 +3,7 @@
 #include <cmath>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 #include "types/set/set.h"
 #include "types/zset/zset_builder.h"

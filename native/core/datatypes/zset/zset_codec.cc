@@ -1,5 +1,4 @@
-#include "persist/zset_codec.h"
-
+// Sorted sets as RDB objects and AOF commands.
 #include <strings.h>
 
 #include <algorithm>
@@ -10,7 +9,11 @@
 #include <string>
 
 #include "base/numbers.h"
+#include "datatypes/zset/descriptor.h"
+#include "persist/element_codec.h"
 #include "persist/rdb_pack.h"
+#include "persist/type_codec.h"
+#include "types/zset/zset.h"
 #include "types/zset/zset_builder.h"
 
 namespace kvasir {
@@ -166,7 +169,7 @@ void rdb_save_scored(RdbWriter& out, const Slice& member, double score) {
   out.real(score);
 }
 
-constinit const TypeDescriptor kZsetDescriptor = {
+constinit const TypeCodec kZsetCodec = {
     .rdb_types = kRdbTypes,
     .rdb_type = type,
     .rdb_save = save,

@@ -4,7 +4,7 @@
 
 #include "base/numbers.h"
 #include "commands/block_timeout.h"
-#include "commands/handlers.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 #include "state/blocking.h"
 

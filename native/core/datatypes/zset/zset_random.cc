@@ -4,7 +4,7 @@
 #include <unordered_set>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 
 namespace kvasir {

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/numbers.h"
-#include "commands/handlers.h"
+#include "datatypes/zset/descriptor.h"
 #include "datatypes/zset/zset_args.h"
 
 namespace kvasir {

@@ -1,11 +1,30 @@
-// Streams as RDB objects and AOF commands.
+// Encoders for the elements that a CollectionSink receives when a large value is saved in pieces. The codecs
+// in datatypes/ define them and use them for whole values too, so both ways write the same format.
 #pragma once
 
 #include "persist/type_codec.h"
+#include "types/hash/hash.h"
+#include "types/list/quicklist.h"
 #include "types/stream/stream.h"
 
 namespace kvasir {
 
+// --- Lists ---
+// One node, after their number.
+void rdb_save_node(RdbWriter& out, const ListNodeView& node);
+
+// --- Sorted sets ---
+// One member of a sorted set that is no listpack, after their number.
+void rdb_save_scored(RdbWriter& out, const Slice& member, double score);
+
+// --- Hashes ---
+// One field of a hash in a table, after their number. dated: of a type that has deadlines.
+void rdb_save_field(RdbWriter& out, const Slice& field, const HashValue& value, bool dated);
+
+// Writes a field that has a deadline.
+void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value);
+
+// --- Streams ---
 // One node, after their number; and the numbers of the stream, which come after all of them.
 void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entries);
 void rdb_save_numbers(RdbWriter& out, const Stream& s);

@@ -1,0 +1,37 @@
+// The only list of data types.
+#include <initializer_list>
+
+#include "datatypes/hash/descriptor.h"
+#include "datatypes/list/descriptor.h"
+#include "datatypes/set/descriptor.h"
+#include "datatypes/stream/descriptor.h"
+#include "datatypes/string/descriptor.h"
+#include "datatypes/zset/descriptor.h"
+
+namespace kvasir {
+
+namespace {
+
+// Fails to compile for an id that is too large or used twice.
+consteval std::array<TypeDescriptor, kMaxTypes> index_by_id(std::initializer_list<TypeDescriptor> types) {
+  std::array<TypeDescriptor, kMaxTypes> table{};
+  for (const TypeDescriptor& type : types) {
+    TypeDescriptor& row = table.at(static_cast<size_t>(type.id));
+    if (row.name != nullptr) throw "two types have the same id";
+    row = type;
+  }
+  return table;
+}
+
+}  // namespace
+
+constinit const std::array<TypeDescriptor, kMaxTypes> kTypeRegistry = index_by_id({
+    kStringType,
+    kListType,
+    kSetType,
+    kZsetType,
+    kHashType,
+    kStreamType,
+});
+
+}  // namespace kvasir

@@ -1,0 +1,37 @@
+// The description of a data type, and the lookup from a Type to it.
+//
+// Each type defines its descriptor in datatypes/<type>/descriptor.h. datatypes/registry.cc lists them and
+// defines the table that is declared here, so that the lower layers need not know any type.
+#pragma once
+
+#include <array>
+#include <span>
+#include <string>
+#include <unordered_map>
+
+#include "types/type.h"
+
+namespace kvasir {
+
+struct Call;
+struct TypeCodec;  // persist/type_codec.h
+
+// Command handlers by symbol: "get", "client|list".
+using HandlerMap = std::unordered_map<std::string, void (*)(Call&)>;
+using RegisterCommands = void (*)(HandlerMap& map);
+
+struct TypeDescriptor {
+  Type id = Type::kString;
+  const char* name = nullptr;  // as TYPE replies it; nullptr: no type has this id
+  // Strings have neither, because their Entry holds the value itself.
+  const CollectionOps* ops = nullptr;
+  const TypeCodec* codec = nullptr;
+  std::span<const RegisterCommands> commands;
+};
+
+// Indexed by Type.
+extern const std::array<TypeDescriptor, kMaxTypes> kTypeRegistry;
+
+inline const TypeDescriptor& descriptor_of(Type type) { return kTypeRegistry[static_cast<size_t>(type)]; }
+
+}  // namespace kvasir
