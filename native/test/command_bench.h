@@ -16,14 +16,12 @@ namespace kvasir {
 
 class RecordedSignals final : public Signals {
  public:
-  void key_modified(Database&, Slice key, bool) override { modified += key.str() + " "; }
   void notify(uint32_t, const char* event, Slice key, int) override {
     events += std::string(event) + ":" + key.str() + " ";
   }
   void propagate_delete(Database&, Slice key, bool lazy) override {
     events += (lazy ? "<unlink " : "<del ") + key.str() + "> ";
   }
-  void expiry_took(int64_t) override {}
   void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
                               bool lazy) override {
     events += "<hdel " + key.str();
@@ -31,12 +29,19 @@ class RecordedSignals final : public Signals {
     events += "> ";
     if (key_gone) propagate_delete(db, key, lazy);
   }
-  void flushed(int) override {}
-  void swapping(int, int) override {}
-  void swapped(int, int) override {}
-  void key_ready(kvasir::Database&, kvasir::Slice, kvasir::Type) override {}
-  void key_gone(kvasir::Database&, kvasir::Slice) override {}
   std::string events, modified;
+};
+
+// Appends the names of changed keys to a string.
+class ChangeRecorder final : private KeyObserver {
+ public:
+  ChangeRecorder(Keyspace* ks, std::string* out) : KeyObserver(&ks->observers, kObserveChanges), out_(*out) {
+    set_observing(true);
+  }
+
+ private:
+  void on_changed(const Database&, Slice key, bool) override { out_ += key.str() + " "; }
+  std::string& out_;
 };
 
 inline constexpr int64_t kNow = 1'700'000'000'000;
@@ -47,7 +52,6 @@ class CommandBench {
       : core(2, false, &signals, &hooks, &propagation_stream), client(std::make_unique<Client>(1, &arena)) {
     core.keyspace.now_ms = kNow;
     core.keyspace.interest_notify = ~0U;
-    core.keyspace.interest_modified = Keyspace::kWatchers;
   }
 
   // Runs a command (words between blanks; '' is the empty word) and returns its reply, line ends as blanks.
@@ -116,6 +120,7 @@ class CommandBench {
   NoHooks hooks;
   ReplicationLog propagation_stream;
   Core core;
+  ChangeRecorder recorder{&core.keyspace, &signals.modified};
   ReplyArena arena;
   std::unique_ptr<Client> client;
   HandlerMap handlers = all_handlers();

@@ -11,20 +11,6 @@ using namespace kvasir;
 
 namespace {
 
-struct Listener final : Signals {
-  void key_modified(Database&, Slice, bool) override {}
-  void notify(uint32_t, const char*, Slice, int) override {}
-  void propagate_delete(Database&, Slice, bool) override {}
-  void expiry_took(int64_t) override {}
-  void propagate_field_delete(kvasir::Database&, kvasir::Slice, std::span<const kvasir::Slice>, bool,
-                              bool) override {}
-  void key_ready(Database&, Slice, Type) override {}
-  void key_gone(Database&, Slice) override {}
-  void flushed(int) override {}
-  void swapping(int, int) override {}
-  void swapped(int, int) override {}
-};
-
 struct Fixture {
   explicit Fixture(bool clustered = false) : ks(3, clustered, &signals), sampler(&ks) {
     ks.now_ms = 60000LL * 1000;
@@ -46,7 +32,7 @@ struct Fixture {
     }
     return gone;
   }
-  Listener signals;
+  Signals signals;
   Keyspace ks;
   EvictionSampler sampler;
 };

@@ -11,19 +11,10 @@ using namespace kvasir;
 namespace {
 
 struct Listener final : Signals {
-  void key_modified(Database&, Slice, bool) override {}
   void notify(uint32_t klass, const char* event, Slice, int) override {
     if (klass == kNotifyExpired && std::string(event) == "expired") events++;
   }
   void propagate_delete(Database&, Slice, bool) override { deletes++; }
-  void expiry_took(int64_t) override {}
-  void propagate_field_delete(kvasir::Database&, kvasir::Slice, std::span<const kvasir::Slice>, bool,
-                              bool) override {}
-  void flushed(int) override {}
-  void swapping(int, int) override {}
-  void swapped(int, int) override {}
-  void key_ready(kvasir::Database&, kvasir::Slice, kvasir::Type) override {}
-  void key_gone(kvasir::Database&, kvasir::Slice) override {}
   int events = 0, deletes = 0;
 };
 

@@ -17,22 +17,8 @@ using namespace kvasir;
 namespace {
 
 struct Listener final : Signals {
-  void key_modified(Database&, Slice, bool) override {}
-  void notify(uint32_t, const char*, Slice, int) override {}
   void propagate_delete(Database&, Slice, bool) override { deletes++; }
-  void expiry_took(int64_t) override {}
-  void propagate_field_delete(kvasir::Database&, kvasir::Slice, std::span<const kvasir::Slice>, bool,
-                              bool) override {}
-  void flushed(int db) override { flushes.push_back(db); }
-  void swapping(int a, int b) override {
-    flushes.push_back(a);
-    flushes.push_back(b);
-  }
-  void swapped(int, int) override {}
-  void key_ready(kvasir::Database&, kvasir::Slice, kvasir::Type) override {}
-  void key_gone(kvasir::Database&, kvasir::Slice) override {}
   int deletes = 0;
-  std::vector<int> flushes;
 };
 
 struct Fixture {
@@ -183,7 +169,6 @@ TEST(take_and_swap_and_flush) {
   put_key(f.ks, f.ks.db(1), a, e);
   CHECK_EQ(f.ks.db(1).expires_size(), 1U);
   f.ks.swap(0, 1);
-  CHECK(f.signals.flushes == (std::vector<int>{0, 1}));
   CHECK_EQ(f.db.expires_size(), 1U);
   CHECK(f.ks.db(1).find(f.ks.ref("b")));
   const LazyfreeStats before = lazyfree_stats();

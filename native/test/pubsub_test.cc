@@ -42,20 +42,6 @@ struct Room {
   std::vector<std::unique_ptr<Client>> clients;
 };
 
-struct NoSignals final : Signals {
-  void key_modified(Database&, Slice, bool) override {}
-  void notify(uint32_t, const char*, Slice, int) override {}
-  void propagate_delete(Database&, Slice, bool) override {}
-  void expiry_took(int64_t) override {}
-  void propagate_field_delete(kvasir::Database&, kvasir::Slice, std::span<const kvasir::Slice>, bool,
-                              bool) override {}
-  void flushed(int) override {}
-  void swapping(int, int) override {}
-  void swapped(int, int) override {}
-  void key_ready(Database&, Slice, Type) override {}
-  void key_gone(Database&, Slice) override {}
-};
-
 }  // namespace
 
 TEST(message_frames) {
@@ -209,16 +195,16 @@ TEST(keys_of_requests) {
 
 TEST(tracking) {
   Room r;
-  NoSignals signals;
+  Signals signals;
   Keyspace ks(1, false, &signals);
   Rng rng;
-  Tracking t(&ks, &r.pushes, &r.by_id, &rng);
+  Tracking t(&ks, &r.pushes, &r.by_id, &rng, [] { return nullptr; });
   Command get;
   get.key_specs = {0, 1, 1, 0, 1, -1, 1, 0};
   Client* c = r.client(3);
-  CHECK_EQ(ks.interest_modified, 0);
+  CHECK(!ks.observers.any(kObserveChanges));
   t.enable(c, {}, {});
-  CHECK_EQ(ks.interest_modified, Keyspace::kTrackers);
+  CHECK(ks.observers.any(kObserveChanges));
   t.max_keys = 100;
   std::vector<std::string> names;
   for (int i = 0; i < 1000; i++) names.push_back("key" + std::to_string(i));
@@ -244,13 +230,13 @@ TEST(tracking) {
   t.remember(*c, get, again);
   t.disable(c);
   // It may come back.
-  CHECK_EQ(ks.interest_modified, Keyspace::kTrackers);
+  CHECK(ks.observers.any(kObserveChanges));
   t.enable(c, {}, {});
   t.key_modified("key1", nullptr);
   CHECK(!r.read(c).empty());
   t.remember(*c, get, again);
   t.forget(c);
-  CHECK_EQ(ks.interest_modified, 0);
+  CHECK(!ks.observers.any(kObserveChanges));
   CHECK_EQ(t.keys(), size_t{0});
 
   const Slice prefixes[] = {"a:", "b:"};

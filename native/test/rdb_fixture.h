@@ -25,18 +25,11 @@
 namespace kvasir::test {
 
 struct SilentSignals : Signals {
-  void key_modified(Database&, Slice, bool) override {}
-  void notify(uint32_t, const char*, Slice, int) override {}
   void propagate_delete(Database&, Slice key, bool) override { told.push_back(key.str()); }
-  void expiry_took(int64_t) override {}
   void propagate_field_delete(Database&, Slice key, std::span<const Slice> fields, bool, bool) override {
     for (const Slice& f : fields) told.push_back(key.str() + "." + f.str());
   }
   void flushed(int) override { flushes++; }
-  void swapping(int, int) override {}
-  void swapped(int, int) override {}
-  void key_ready(Database&, Slice, Type) override {}
-  void key_gone(Database&, Slice) override {}
   std::vector<std::string> told;
   int flushes = 0;
 };

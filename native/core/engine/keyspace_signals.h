@@ -1,4 +1,4 @@
-// Passes changes of the keyspace on to WATCH, tracking, blocked clients, subscribers and the propagator.
+// Passes keyspace events on to subscribers, and deletions by expiry to the propagator.
 #pragma once
 
 #include <span>
@@ -14,17 +14,12 @@ class KeyspaceSignals final : public Signals {
  public:
   explicit KeyspaceSignals(Engine* engine) : engine_(*engine) {}
 
-  void key_modified(Database& db, Slice key, bool by_client) override;
   void notify(uint32_t klass, const char* event, Slice key, int db) override;
   void propagate_delete(Database& db, Slice key, bool lazy) override;
   void expiry_took(int64_t us) override;
   void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
                               bool lazy) override;
   void flushed(int db) override;
-  void swapping(int a, int b) override;
-  void swapped(int a, int b) override;
-  void key_ready(Database& db, Slice key, Type type) override;
-  void key_gone(Database& db, Slice key) override;
 
  private:
   Engine& engine_;

@@ -24,19 +24,7 @@ constexpr uint64_t kServingSliceUs = 1000;
 constexpr size_t kEnough = 512 * 1024;
 
 // Nobody sees what is loaded aside.
-class Unheard final : public Signals {
-  void key_modified(Database&, Slice, bool) override {}
-  void notify(uint32_t, const char*, Slice, int) override {}
-  void propagate_delete(Database&, Slice, bool) override {}
-  void expiry_took(int64_t) override {}
-  void propagate_field_delete(Database&, Slice, std::span<const Slice>, bool, bool) override {}
-  void key_ready(Database&, Slice, Type) override {}
-  void key_gone(Database&, Slice) override {}
-  void flushed(int) override {}
-  void swapping(int, int) override {}
-  void swapped(int, int) override {}
-};
-Unheard unheard;
+Signals unheard;
 
 }  // namespace
 

@@ -31,16 +31,6 @@ class Rehearsal final : private SnapshotTarget, private Signals {
   void end() override {}
   // Signals
   void notify(uint32_t klass, const char* event, Slice key, int db) override;
-  void key_modified(Database& db, Slice key, bool by_client) override {}
-  void propagate_delete(Database& db, Slice key, bool lazy) override {}
-  void expiry_took(int64_t us) override {}
-  void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
-                              bool lazy) override {}
-  void key_ready(Database& db, Slice key, Type type) override {}
-  void key_gone(Database& db, Slice key) override {}
-  void flushed(int db) override {}
-  void swapping(int a, int b) override {}
-  void swapped(int a, int b) override {}
 
   struct Kept {
     int db;

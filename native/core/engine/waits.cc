@@ -42,7 +42,6 @@ void Waits::serve(const DbKey& key) {
     const bool exists = e != nullptr && !core_.keyspace.expired(*e);
     if (!(exists && e->type() == c->waits->type) && !c->waits->unblock_on_gone) continue;
     const std::unique_ptr<BlockedOnKeys> what = core_.waiting.unblock(c);
-    core_.keyspace.interest_ready = core_.waiting.clients() > 0;
     rerun_blocked_command(*c, {what->deadline_ms, what->order, what->run_ns});
   }
 }
@@ -67,7 +66,6 @@ bool Waits::end(Client& c, WaitEnd how) {
         slot, {.cpu_us = c.waits->run_ns / 1000, .bytes_in = request == nullptr ? 0 : request->wire_bytes()});
   }
   const std::unique_ptr<BlockedOnKeys> what = core_.waiting.unblock(&c);
-  core_.keyspace.interest_ready = core_.waiting.clients() > 0;
   c.blocked = Blocked::kNo;
   const uint64_t written = c.reply.written();
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
@@ -95,7 +93,6 @@ void Waits::reject(Client& c, const std::string& error) {
   } else {
     core_.replication.stop_waiting(&c);
   }
-  core_.keyspace.interest_ready = core_.waiting.clients() > 0;
   c.blocked = Blocked::kNo;
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip;
   c.reply.error(error);

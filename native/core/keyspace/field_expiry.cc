@@ -68,17 +68,17 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   std::array<HashField*, kMostFields> due;
   const Collection c = e->collection();
   const size_t n = hash_take_due(c, now_ms, due.data(), std::min(max, due.size()));
-  const bool gone = hash_size(c) == 0;
-  if (!gone) file(db, k.slot, e);
+  const bool emptied = hash_size(c) == 0;
+  if (!emptied) file(db, k.slot, e);
   if (n == 0) return 0;
 
   std::array<Slice, kMostFields> names;
   for (size_t i = 0; i < n; i++) names[i] = due[i]->field();
   stats.expired_fields += n;
-  signals_->propagate_field_delete(db, key, {names.data(), n}, gone, lazyfree_expire);
+  signals_->propagate_field_delete(db, key, {names.data(), n}, emptied, lazyfree_expire);
   for (size_t i = 0; i < n; i++) HashField::destroy(due[i]);
   notify(kNotifyExpired, "hexpired", key, db);
-  if (gone) {
+  if (emptied) {
     remove(db, k, lazyfree_server_del);
     notify(kNotifyGeneric, "del", key, db);
   }

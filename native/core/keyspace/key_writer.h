@@ -166,7 +166,7 @@ class KeyWriter {
   void queue_event(uint32_t event_class, const char* event);
   void finish_pending();
   void inform_observers() {
-    if (ks_.interest_modified != 0) pending_ |= kInform;
+    if (ks_.observers.any(kObserveChanges)) pending_ |= kInform;
   }
 
   // Checked builds only.

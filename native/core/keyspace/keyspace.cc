@@ -63,7 +63,7 @@ void Keyspace::add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* 
     if (is_replica) remember_replica_key(db, *e);
   }
   if (may_be_filed(*e)) file(db, k.slot, e);
-  if (interest_ready && e->type() != Type::kString) signals_->key_ready(db, k.key, e->type());
+  if (e->type() != Type::kString) ready(db, k.key, e->type());
   notify(kNotifyNew, "new", k.key, db);
 }
 
@@ -98,7 +98,7 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   }
   // Those who wait for a collection of the new type are not told, as in Valkey: only what appears or grows
   // serves.
-  if (interest_ready && old->type() != e->type()) signals_->key_gone(db, k.key);
+  if (old->type() != e->type()) gone(db, k.key);
   free_entry(old, lazyfree_server_del);
 }
 
@@ -113,7 +113,7 @@ Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
   if (may_be_filed(*e)) unfile(db, k.slot, e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry)
     db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
-  if (interest_ready) signals_->key_gone(db, k.key);
+  gone(db, k.key);
   return e;
 }
 
@@ -157,6 +157,11 @@ void Keyspace::remember_replica_key(const Database& db, const Entry& e) {
   if (!replica_read_only && !ignore_expiry) replica_keys.emplace(db.id(), e.key().str());
 }
 
+void Keyspace::announce_flush(int db) {
+  signals_->flushed(db);
+  observers.each(kObserveDatabases, [&](KeyObserver& o) { o.before_flush(db); });
+}
+
 size_t Keyspace::flush(int db, bool async) {
   const size_t removed = empty_databases(db, async);
   if (removed > 0) count_changes(removed);
@@ -166,7 +171,7 @@ size_t Keyspace::flush(int db, bool async) {
 size_t Keyspace::empty_databases(int db, bool async) {
   DCHECK(open_writers_.empty());
   // While the keys are still there.
-  signals_->flushed(db);
+  announce_flush(db);
   if (db == -1) replica_keys.clear();
   size_t removed = 0;
   for (auto& d : dbs_) {
@@ -187,13 +192,13 @@ void Keyspace::swap(int a, int b) {
   DCHECK(open_writers_.empty());
   count_changes(1);
   if (a == b) return;
-  signals_->swapping(a, b);
+  observers.each(kObserveDatabases, [&](KeyObserver& o) { o.before_swap(a, b); });
   db(a).swap(db(b));
-  signals_->swapped(a, b);
+  observers.each(kObserveDatabases, [&](KeyObserver& o) { o.after_swap(a, b); });
 }
 
 void Keyspace::exchange(Keyspace& other) {
-  signals_->flushed(-1);
+  announce_flush(-1);
   replica_keys.clear();
   for (size_t i = 0; i < dbs_.size(); i++) {
     dbs_[i]->swap(*other.dbs_[i]);
@@ -201,7 +206,9 @@ void Keyspace::exchange(Keyspace& other) {
     Database::Contents old = other.dbs_[i]->detach();
     if (!snapshots_.retain(&old)) lazyfree_contents(std::move(old));
   }
-  for (size_t i = 0; i < dbs_.size(); i++) signals_->swapped(static_cast<int>(i), static_cast<int>(i));
+  for (int i = 0; i < databases(); i++) {
+    observers.each(kObserveDatabases, [&](KeyObserver& o) { o.after_swap(i, i); });
+  }
 }
 
 const Entry* Keyspace::random_entry(Database& db, Rng& rng) {

@@ -16,6 +16,7 @@
 #include "base/rng.h"
 #include "keyspace/access_context.h"
 #include "keyspace/database.h"
+#include "keyspace/observer.h"
 #include "keyspace/snapshot.h"
 
 namespace kvasir {
@@ -50,31 +51,21 @@ struct KeyspaceStats {
   uint64_t evicted = 0;
 };
 
-// Who hears of changes. Implemented by the engine; called only for what `interest` asks for.
+// What the keyspace reports to the engine, apart from what observers get (observer.h). By default nothing.
 class Signals {
  public:
   virtual ~Signals() = default;
-  // A key's value changed (WATCH, client tracking); by_client: the running command's client did it, rather
-  // than the key's deadline or a lack of memory.
-  virtual void key_modified(Database& db, Slice key, bool by_client) = 0;
-  virtual void notify(uint32_t klass, const char* event, Slice key, int db) = 0;
-  // The key reached its deadline and is being deleted here: replicas and the AOF get a DEL or UNLINK.
-  virtual void propagate_delete(Database& db, Slice key, bool lazy) = 0;
-  // Taking out a key that was due took so long; only while time_expiry is set.
-  virtual void expiry_took(int64_t us) = 0;
-  // Fields reached their deadlines and have been removed; the key with them if none was left (lazy: as in
-  // propagate_delete).
+  // A keyspace event of a class in Keyspace::interest_notify.
+  virtual void notify(uint32_t klass, const char* event, Slice key, int db) {}
+  // The key expired and is being deleted: replicas and the AOF get a DEL or UNLINK.
+  virtual void propagate_delete(Database& db, Slice key, bool lazy) {}
+  // Fields expired and have been removed, and the key with them if none was left.
   virtual void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
-                                      bool lazy) = 0;
-  // A collection appeared under a key, or one was added to: it may serve those who wait for it.
-  virtual void key_ready(Database& db, Slice key, Type type) = 0;
-  // A key was deleted, or what is there now has another type.
-  virtual void key_gone(Database& db, Slice key) = 0;
+                                      bool lazy) {}
+  // The time that deleting an expired key took; only while time_expiry is set.
+  virtual void expiry_took(int64_t us) {}
   // A database is about to be emptied; -1: all.
-  virtual void flushed(int db) = 0;
-  // SWAPDB, before and after the exchange.
-  virtual void swapping(int a, int b) = 0;
-  virtual void swapped(int a, int b) = 0;
+  virtual void flushed(int db) {}
 };
 
 // What has become of a key whose deadline was looked at.
@@ -171,6 +162,7 @@ class Keyspace : public AccessContext {
   // nullptr: Snapshots::kMost walks cover one of the slots.
   std::unique_ptr<SnapshotWalk> start_walk(SnapshotTarget* target,
                                            const std::function<bool(int slot)>& wanted = {}) {
+    observers.each(kObserveDatabases, [](KeyObserver& o) { o.before_snapshot(); });
     return snapshots_.start(dbs_, target, wanted);
   }
   Snapshots& snapshots() { return snapshots_; }
@@ -228,10 +220,7 @@ class Keyspace : public AccessContext {
   bool lazyfree_expire = true, lazyfree_server_del = true;
   bool time_expiry = false;  // the latency monitor is on
   uint32_t interest_notify = 0;
-  // Bits of those who want to hear of modified(): who asks for it keeps its bit.
-  enum Interest : uint8_t { kWatchers = 1, kTrackers = 2 };
-  uint8_t interest_modified = 0;
-  bool interest_ready = false;  // somebody waits for keys
+  KeyObservers observers;
   KeyspaceStats stats;
 
   // Keys with a deadline that were written on a writable replica: its primary knows nothing of them and will
@@ -279,11 +268,15 @@ class Keyspace : public AccessContext {
   void exchange(Keyspace& other);
 
   void modified(Database& db, Slice key, bool by_client) {
-    if (interest_modified != 0) signals_->key_modified(db, key, by_client);
+    observers.each(kObserveChanges, [&](KeyObserver& o) { o.on_changed(db, key, by_client); });
   }
   void ready(Database& db, Slice key, Type type) {
-    if (interest_ready) signals_->key_ready(db, key, type);
+    observers.each(kObservePresence, [&](KeyObserver& o) { o.on_ready(db, key, type); });
   }
+  void gone(Database& db, Slice key) {
+    observers.each(kObservePresence, [&](KeyObserver& o) { o.on_gone(db, key); });
+  }
+  void announce_flush(int db);
   void notify(uint32_t klass, const char* event, Slice key, const Database& db) {
     if ((klass & interest_notify) != 0) signals_->notify(klass, event, key, db.id());
   }

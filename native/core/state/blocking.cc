@@ -17,6 +17,7 @@ void BlockedClients::block(Client* c, int db, std::vector<std::string> keys,
   }
   by_type_[static_cast<size_t>(what->type)]++;
   clients_++;
+  set_observing(true);
   if (what->deadline_ms != kNoDeadline) deadlines_.emplace(what->deadline_ms, c);
   c->waits = std::move(what);
 }
@@ -31,7 +32,7 @@ std::unique_ptr<BlockedOnKeys> BlockedClients::unblock(Client* c) {
     if (it->second.empty()) waiting_.erase(it);
   }
   by_type_[static_cast<size_t>(what->type)]--;
-  clients_--;
+  set_observing(--clients_ > 0);
   if (what->deadline_ms != kNoDeadline) deadlines_.erase({what->deadline_ms, c});
   if (what->retry_ms != kNoDeadline) retries_.erase({what->retry_ms, c});
   what->places.clear();
@@ -44,13 +45,33 @@ void BlockedClients::mark_ready(int db, Slice key) {
   if (std::find(ready_.begin(), ready_.end(), k) == ready_.end()) ready_.push_back(k);
 }
 
-void BlockedClients::key_ready(int db, Slice key, Type type) {
+void BlockedClients::on_ready(const Database& db, Slice key, Type type) {
   // A change of type also wakes the clients that wait for the key's deletion.
-  if (waiting(type) > 0 || !on_gone_.empty()) mark_ready(db, key);
+  if (waiting(type) > 0 || !on_gone_.empty()) mark_ready(db.id(), key);
 }
 
-void BlockedClients::key_gone(int db, Slice key) {
-  if (!on_gone_.empty()) mark_ready(db, key);
+void BlockedClients::on_gone(const Database& db, Slice key) {
+  if (!on_gone_.empty()) mark_ready(db.id(), key);
+}
+
+void BlockedClients::before_flush(int db) {
+  if (on_gone_.empty()) return;
+  for (int i = 0; i < ks_.databases(); i++) {
+    if (db >= 0 && i != db) continue;
+    for (const std::string& name : keys_in(i)) {
+      if (ks_.db(i).find(ks_.ref(name)) != nullptr) mark_ready(i, name);
+    }
+  }
+}
+
+void BlockedClients::after_swap(int a, int b) {
+  for (const int i : {a, b}) {
+    const Database& db = ks_.db(i);
+    for (const std::string& name : keys_in(i)) {
+      const Entry* e = db.find(ks_.ref(name));
+      e != nullptr ? on_ready(db, name, e->type()) : on_gone(db, name);
+    }
+  }
 }
 
 std::vector<Client*> BlockedClients::queue(const DbKey& key) const {

@@ -18,7 +18,7 @@
 
 #include "base/slice.h"
 #include "keyspace/db_key.h"
-#include "types/type.h"
+#include "keyspace/keyspace.h"
 
 namespace kvasir {
 
@@ -44,8 +44,10 @@ struct BlockedOnKeys {
   std::vector<Place> places;
 };
 
-class BlockedClients {
+class BlockedClients final : private KeyObserver {
  public:
+  explicit BlockedClients(Keyspace* ks) : KeyObserver(&ks->observers, kObservePresence), ks_(*ks) {}
+
   // How many clients wait for keys of a type, and for how many keys in all.
   [[nodiscard]] size_t waiting(Type t) const { return by_type_[static_cast<size_t>(t)]; }
   [[nodiscard]] size_t clients() const { return clients_; }
@@ -65,10 +67,7 @@ class BlockedClients {
   // Takes it out of all queues; returns what it waited for.
   std::unique_ptr<BlockedOnKeys> unblock(Client* c);
 
-  // A value of this type appeared under the key, or was added to. Remembered until take_ready().
-  void key_ready(int db, Slice key, Type type);
-  // The key was deleted or its type changed.
-  void key_gone(int db, Slice key);
+  // The keys that may serve a blocked client, or that were deleted, since the last take_ready().
   [[nodiscard]] bool any_ready() const { return !ready_.empty(); }
   std::vector<DbKey> take_ready() { return std::exchange(ready_, {}); }
   // In the order in which they are to be served.
@@ -82,8 +81,13 @@ class BlockedClients {
   [[nodiscard]] int64_t next_deadline_ms() const;
 
  private:
+  void on_ready(const Database& db, Slice key, Type type) override;
+  void on_gone(const Database& db, Slice key) override;
+  void before_flush(int db) override;
+  void after_swap(int a, int b) override;
   void mark_ready(int db, Slice key);
 
+  Keyspace& ks_;
   std::unordered_map<DbKey, BlockedOnKeys::Queue, DbKeyHash> waiting_;
   std::set<std::pair<int64_t, Client*>> deadlines_, retries_;
   uint64_t last_order_ = 0;

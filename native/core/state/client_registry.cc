@@ -12,7 +12,6 @@ void unregister_client(Core& core, Client& c) {
   if (c.waits_for_replicas != nullptr) core.replication.stop_waiting(&c);
   if (c.waits != nullptr) {
     core.waiting.unblock(&c);
-    core.keyspace.interest_ready = core.waiting.clients() > 0;
   }
   core.watched.unwatch(&c);
   c.transaction.reset();

@@ -226,10 +226,11 @@ class Core {
   Core(int databases, bool clustered, Signals* signals, Hooks* hooks, ReplicationLog* stream)
       : keyspace(databases, clustered, signals),
         hooks(hooks),
+        waiting(&keyspace),
         watched(&keyspace),
         pubsub(&pushes),
         monitors(&pushes),
-        tracking(&keyspace, &pushes, &clients, &rng),
+        tracking(&keyspace, &pushes, &clients, &rng, [this] { return executing(); }),
         replication(stream) {}
 
   Keyspace keyspace;

@@ -32,7 +32,6 @@ BlockedOnKeys& Call::block(Type type, std::vector<std::string> keys, int64_t dea
   what->order = client.resumed != nullptr ? client.resumed->order : 0;
   core.waiting.block(&client, client.db, std::move(keys), std::move(what));
   client.blocked = Blocked::kKeys;
-  core.keyspace.interest_ready = true;
   return *client.waits;
 }
 

@@ -64,7 +64,7 @@ void Tracking::enable(Client* c, const TrackingOptions& options, std::span<const
   t.broken_redirect = false;
   trackers_.emplace(c->id, c);
   former_.erase(c->id);
-  ks_->interest_modified |= Keyspace::kTrackers;
+  set_observing(true);
   if (!options.bcast) return;
   const Slice every;
   const size_t present = t.prefixes.size();
@@ -105,9 +105,7 @@ void Tracking::forget(Client* c) {
   update_interest();
 }
 
-void Tracking::update_interest() {
-  if (!interested()) ks_->interest_modified &= ~Keyspace::kTrackers;
-}
+void Tracking::update_interest() { set_observing(interested()); }
 
 void Tracking::drop_table() {
   items_ = 0;

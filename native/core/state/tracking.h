@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -58,10 +59,16 @@ struct ClientTracking {
   [[nodiscard]] size_t memory() const;
 };
 
-class Tracking {
+class Tracking final : private KeyObserver {
  public:
-  Tracking(Keyspace* ks, Pushes* pushes, const std::map<uint64_t, Client*>* clients, Rng* rng)
-      : ks_(ks), pushes_(pushes), clients_(clients), rng_(rng) {}
+  // `executing` returns the client of the running command, or nullptr.
+  Tracking(Keyspace* ks, Pushes* pushes, const std::map<uint64_t, Client*>* clients, Rng* rng,
+           std::function<const Client*()> executing)
+      : KeyObserver(&ks->observers, kObserveChanges),
+        executing_(std::move(executing)),
+        pushes_(pushes),
+        clients_(clients),
+        rng_(rng) {}
 
   size_t max_keys = 1000000;  // 0: no limit
 
@@ -104,6 +111,11 @@ class Tracking {
   void limit_keys();
 
  private:
+  void on_changed(const Database& /*db*/, Slice key, bool by_client) override {
+    key_modified(key, by_client ? executing_() : nullptr);
+  }
+  void before_flush(int /*db*/) override { flushed(); }
+
   struct Key {
     std::string name;
     std::vector<uint64_t> ids;  // ascending
@@ -137,7 +149,7 @@ class Tracking {
   void update_interest();
   Table::node_type take(Table::const_iterator it);
 
-  Keyspace* ks_;
+  std::function<const Client*()> executing_;
   Pushes* pushes_;
   const std::map<uint64_t, Client*>* clients_;
   Rng* rng_;

@@ -30,7 +30,7 @@ void WatchedKeys::watch(Client* c, int db, Slice key) {
   w.bytes += sizeof(Watching::Key) + w.keys.back().name.capacity();
   w.keys.back().was_due = due(w.keys.back());
   index_[{db, key.str()}].push_back(c);
-  ks_->interest_modified |= Keyspace::kWatchers;
+  set_observing(true);
 }
 
 void WatchedKeys::drop(Client* c) {
@@ -43,7 +43,7 @@ void WatchedKeys::drop(Client* c) {
   }
   w.keys.clear();
   w.bytes = 0;
-  if (--clients_ == 0) ks_->interest_modified &= ~Keyspace::kWatchers;
+  if (--clients_ == 0) set_observing(false);
 }
 
 void WatchedKeys::unwatch(Client* c) {
@@ -64,7 +64,7 @@ bool WatchedKeys::broken(const Client& c) const {
                      [&](const Watching::Key& k) { return !k.was_due && due(k); });
 }
 
-void WatchedKeys::key_modified(const Database& db, Slice key) {
+void WatchedKeys::on_changed(const Database& db, Slice key, bool /*by_client*/) {
   const auto it = index_.find({db.id(), key.str()});
   if (it == index_.end()) return;
   const std::vector<Client*> clients = it->second;

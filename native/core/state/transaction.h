@@ -48,9 +48,9 @@ struct Watching {
 };
 
 // Maps keys to the clients that watch them. A client appears under a key at most once.
-class WatchedKeys {
+class WatchedKeys final : private KeyObserver {
  public:
-  explicit WatchedKeys(Keyspace* ks) : ks_(ks) {}
+  explicit WatchedKeys(Keyspace* ks) : KeyObserver(&ks->observers, kObserveChanges), ks_(ks) {}
   [[nodiscard]] size_t clients() const { return clients_; }
   [[nodiscard]] size_t keys() const { return index_.size(); }
 
@@ -60,11 +60,15 @@ class WatchedKeys {
   // Whether EXEC must not run: a key changed, or is past its deadline only now.
   [[nodiscard]] bool broken(const Client& c) const;
 
-  void key_modified(const Database& db, Slice key);
+ private:
+  void on_changed(const Database& db, Slice key, bool by_client) override;
+  void before_flush(int db) override { flushed(db); }
+  void before_swap(int a, int b) override {
+    flushed(a, b);
+    flushed(b, a);
+  }
   // The database (-1: every one) is about to be emptied; swapped with another if `with` is one.
   void flushed(int db, int with = -1);
-
- private:
   void mark_changed(Client* c);
   void drop(Client* c);
   [[nodiscard]] bool due(const Watching::Key& k) const;
