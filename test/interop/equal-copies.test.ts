@@ -210,11 +210,27 @@ test('the append-only file, as logged and as rewritten in both forms', async () 
   }
 });
 
-test('PFCOUNT on a replica leaves the value unchanged', async () => {
+test("PFCOUNT's cache on a replica reaches no write, snapshot or promoted server", async () => {
   const [primary, replica] = await startReplicated('Kvasir');
-  await send(primary, 'PFADD p a b', 'WAIT 1 0');
-  expect(await send(replica, 'PFCOUNT p')).toBe(2);
+  const cache = async (): Promise<unknown> => {
+    await send(primary, 'WAIT 1 0');
+    const uncached = await send(primary, 'GET p');
+    expect(await send(replica, 'PFCOUNT p')).toBe(2);
+    expect(await send(replica, 'GET p')).not.toEqual(uncached);
+    return uncached;
+  };
+  await send(primary, 'PFADD p a b');
+  await cache();
+  await send(primary, 'BITOP OR copy p', 'WAIT 1 0');
   expect(await contents(replica)).toEqual(await contents(primary));
+
+  const uncached = await cache();
+  await send(replica, 'SAVE');
+  expect(await send(replica, 'GET p')).toEqual(uncached);
+
+  await cache();
+  await send(replica, 'REPLICAOF NO ONE');
+  expect(await send(replica, 'GET p')).toEqual(uncached);
 });
 
 test('HRANDFIELD finds the live fields among many expired ones', async () => {

@@ -180,6 +180,7 @@ void ReplicationBinding::ping() { engine.propagator.ping_replicas(); }
 void ReplicationBinding::force_select() { engine.stream.forget_db(); }
 
 void ReplicationBinding::set_role(bool replica, const std::string& primary_address) {
+  core.local_edits.undo();
   core.replica = core.keyspace.is_replica = replica;
   core.primary_address = primary_address;
   if (core.replica) {

@@ -128,6 +128,8 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
 Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   const Origin origin = origin_of(c);
   const int db_before = c.db;
+  if (core_.local_edits.any() && (p.command == nullptr || p.command->fullname != "ping"))
+    core_.local_edits.undo();
   std::string error;
   c.reply.first_error = &error;
   const Result result = admit_and_dispatch(c, p, origin);

@@ -21,6 +21,7 @@
 #include "base/strbuf.h"
 #include "keyspace/eviction.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/local_edits.h"
 #include "persist/load_types.h"
 #include "state/acl.h"
 #include "state/blocking.h"
@@ -234,6 +235,7 @@ class Core {
         replication(stream) {}
 
   Keyspace keyspace;
+  LocalEdits local_edits{&keyspace};
   CommandTable table;
   Settings settings;
   Counters counters;

@@ -83,6 +83,14 @@ bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
   return fine;
 }
 
+// The cache is part of the value, which must stay equal to the primary's, so this edit is temporary.
+void cache_on_replica(const Call& call, const KeyRef& k, uint64_t cardinality) {
+  KeyWriter key = write_key(call, k, Lookup::kRaw);
+  if (!call.core.local_edits.keep_original(key)) return;
+  hll::cache_cardinality(HllValue(key).data, cardinality);
+  key.unchanged();
+}
+
 void pfcount_command(Call& call) {
   if (call.argc() > 2) {
     alignas(64) uint8_t raw[hll::kRegisters] = {};
@@ -99,8 +107,10 @@ void pfcount_command(Call& call) {
   uint64_t cardinality;
   const bool cached = hll::cached_cardinality(e->string_value(nullptr), &cardinality);
   if (ks.is_replica && !call.must_obey()) {
-    // The cache is part of the value, which must stay equal to the primary's.
-    if (!cached && !hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
+    if (!cached) {
+      if (!hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
+      if (ks.replica_read_only) cache_on_replica(call, k, cardinality);
+    }
   } else if (!cached || e->encoding() != Encoding::kRaw) {
     // As in Valkey the string is raw from here on, whether or not it is written to.
     KeyWriter key = write_key(call, k, Lookup::kRaw);
