@@ -162,8 +162,12 @@ class Keyspace : public AccessContext {
   // nullptr: Snapshots::kMost walks cover one of the slots.
   std::unique_ptr<SnapshotWalk> start_walk(SnapshotTarget* target,
                                            const std::function<bool(int slot)>& wanted = {}) {
-    observers.each(kObserveDatabases, [](KeyObserver& o) { o.before_snapshot(); });
+    announce_snapshot();
     return snapshots_.start(dbs_, target, wanted);
+  }
+  // Precedes any copy of the whole data set, with or without a walk.
+  void announce_snapshot() {
+    observers.each(kObserveDatabases, [](KeyObserver& o) { o.before_snapshot(); });
   }
   Snapshots& snapshots() { return snapshots_; }
   [[nodiscard]] SnapshotMemory& snapshot_memory() const { return snapshots_.memory(); }

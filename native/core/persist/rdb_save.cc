@@ -128,6 +128,7 @@ void RdbFileTarget::enter_slot(int slot) {
 }
 
 bool deliver_all(Keyspace& ks, SnapshotTarget& target, const std::function<void()>& after_each) {
+  ks.announce_snapshot();
   std::vector<SnapshotTarget::Size> sizes;
   sizes.reserve(static_cast<size_t>(ks.databases()));
   for (int i = 0; i < ks.databases(); i++) sizes.push_back({ks.db(i).all_keys(), ks.db(i).all_expires()});
