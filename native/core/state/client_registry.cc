@@ -10,9 +10,7 @@ namespace kvasir {
 void unregister_client(Core& core, Client& c) {
   c.task.reset();
   if (c.waits_for_replicas != nullptr) core.replication.stop_waiting(&c);
-  if (c.waits != nullptr) {
-    core.waiting.unblock(&c);
-  }
+  if (c.waits != nullptr) core.waiting.unblock(&c);
   core.watched.unwatch(&c);
   c.transaction.reset();
   core.pubsub.forget(&c);
