@@ -28,7 +28,9 @@ export interface ReplicaFigures {
   ackOffset: number;
   /** Seconds since its last ACK. */
   ackAge: number;
-  /** Seconds for which the transfer of the data set has made no progress. */
+  /** Seconds since it sent anything, or came online. A loading replica sends newlines instead of ACKs. */
+  silentFor: number;
+  /** Seconds for which output has waited while the replica neither read nor sent anything. */
   stuckFor: number;
   /** Bytes of the stream that wait for it. */
   behind: number;

@@ -257,7 +257,7 @@ export class PrimarySide {
     for (const replica of replicas) {
       const onDisk = replica.stage === 'saving' && this.#state.save?.target === 'disk';
       if (replica.stage === 'wait-save' || onDisk) native.replication.send(replica.id, '\n');
-      this.#closeIfLost(replica);
+      this.#closeIfLost(replica, replicas);
     }
     this.waitingForPsync.tick(now, Number(config.value('client-output-buffer-limit').replica.hard));
     this.#freeBacklog(now, replicas.length + this.waitingForPsync.size);
@@ -272,17 +272,19 @@ export class PrimarySide {
     this.#around.native.replication.ping();
   }
 
-  #closeIfLost(replica: ReplicaFigures): void {
+  #closeIfLost(replica: ReplicaFigures, replicas: readonly ReplicaFigures[]): void {
     const { native, config, log } = this.#around;
     const timeout = config.int('repl-timeout');
     const lost = (kind: string) => {
       log.warning(`Disconnecting timedout replica (${kind}): ${replicaName(replica)}`);
       native.replication.close(replica.id);
     };
-    if (replica.stage === 'online' && !replica.oldProtocol && replica.ackAge > timeout) {
+    if (replica.stage === 'online' && !replica.oldProtocol && replica.silentFor > timeout) {
       lost('streaming sync');
-    } else if (replica.stage === 'saving' && replica.stuckFor > timeout) {
-      lost('full sync');
+    } else if ((replica.stage === 'saving' || replica.stage === 'sending') && replica.stuckFor > timeout) {
+      // In a dual-channel sync, a slow replica sends its newlines on the main channel.
+      const main = replicas.find(({ rdbClientId }) => rdbClientId === replica.id);
+      if (main === undefined || main.silentFor > timeout) lost('full sync');
     }
   }
 

@@ -398,7 +398,7 @@ class Step extends DataSetStep {
         this.giveUp();
         return;
       }
-      if (stage === 'receiving' && this.state.mode !== 'file') this.send('\n');
+      if (stage === 'receiving') this.send('\n');
     } else if (phase === 'connected') {
       if (late(heard)) {
         this.warn('PRIMARY timeout: no data nor PING received...');

@@ -92,8 +92,12 @@ export class DataSetStep extends LinkStep {
   }
 
   protected received(): void {
-    // What is loaded as it comes tells when it is loaded.
-    if (!this.receiving || this.state.mode !== 'file') return;
+    if (!this.receiving) return;
+    if (this.state.mode !== 'file') {
+      // The loader has all its input, so the primary's silence is no timeout any more.
+      this.state.stage = 'loading';
+      return;
+    }
     this.log(`${BIO}Done downloading RDB`);
     this.log('Replica main thread detected RDB download completion in Bio thread');
     this.log('Loading the RDB and finalizing primary-replica sync...');

@@ -960,6 +960,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
     "_rdb_client_id,"
     "_ack_offset,"
     "_ack_age,"
+    "_silent_for,"
     "_stuck_for,"
     "_behind,"
     "_initial_offset,"
@@ -983,6 +984,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
     "'rdbClientId': _rdb_client_id,"
     "'ackOffset': _ack_offset,"
     "'ackAge': _ack_age,"
+    "'silentFor': _silent_for,"
     "'stuckFor': _stuck_for,"
     "'behind': _behind,"
     "'initialOffset': _initial_offset,"
@@ -1006,6 +1008,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
     field_to_js(env, value.rdb_client_id),
     field_to_js(env, value.ack_offset),
     field_to_js(env, value.ack_age),
+    field_to_js(env, value.silent_for),
     field_to_js(env, value.stuck_for),
     field_to_js(env, value.behind),
     field_to_js(env, value.initial_offset),

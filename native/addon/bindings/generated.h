@@ -521,6 +521,7 @@ struct ReplicaFigures {
   Number rdb_client_id;
   Number ack_offset;
   Number ack_age;
+  Number silent_for;
   Number stuck_for;
   Number behind;
   Number initial_offset;

@@ -1,6 +1,7 @@
 // Implements src/native/replication.ts.
 #include <fcntl.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <limits>
@@ -24,7 +25,8 @@ ReplicaFigures describe_replica(const Client& c) {
           .rdb_client_id = link.rdb_client_id,
           .ack_offset = link.ack_offset,
           .ack_age = seconds_since(link.ack_s),
-          .stuck_for = link.stuck_since_s == 0 ? 0 : seconds_since(link.stuck_since_s),
+          .silent_for = seconds_since(std::max(link.ack_s, link.input_s)),
+          .stuck_for = c.wants_write() ? seconds_since(c.last_interaction_s) : 0,
           .behind = link.behind(),
           .initial_offset = link.initial_offset,
           .eof = link.capa_eof,
@@ -93,7 +95,6 @@ void ReplicationBinding::set_stage(uint64_t client, const ReplicaStage& stage, b
   ReplicaLink& link = *c->replica;
   link.stage = stage;
   link.held = held;
-  link.stuck_since_s = 0;
   if (link.stage == ReplicaStage::kOnline) link.ack_s = core.mono_s;
   if (link.streams()) reactor.writer().queue_flush(*c);
 }

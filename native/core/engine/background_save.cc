@@ -60,6 +60,7 @@ int BackgroundSaves::begin(int fd, const Options& options, int* id) {
   job->walk = engine_.core.keyspace.start_walk(job->target.get(), [&](int) { return !options.without_data; });
   if (job->walk == nullptr) return EAGAIN;
   *id = next_id_++;
+  if (jobs_.empty()) slice_end_us_ = mono_us();
   jobs_.push_back(std::move(job));
   return 0;
 }
@@ -92,13 +93,15 @@ uint64_t BackgroundSaves::due_us() const {
 
 bool BackgroundSaves::run() {
   if (jobs_.empty()) return false;
-  const uint64_t now = mono_us();
-  const uint64_t slice = std::clamp(now - slice_end_us_, kLeastSliceUs, kMostSliceUs) / jobs_.size();
+  const uint64_t turn_us = mono_us() - slice_end_us_;
+  const uint64_t share_us =
+      std::max(std::clamp(turn_us, kLeastSliceUs, kMostSliceUs), turn_us / kLongTurnDivisor);
+  const uint64_t slice = share_us / jobs_.size();
   bool more = false;
   for (size_t i = 0; i < jobs_.size();) {
     Job& job = *jobs_[i];
     const uint64_t began = mono_us();
-    if (began >= job.due_us && step(job, began, began + slice)) more = true;
+    if (began >= job.due_us && run_slice(job, began, began + slice)) more = true;
     job.peak_memory = std::max(job.peak_memory, engine_.core.keyspace.snapshot_memory().peak());
     if (job.walk != nullptr || !job.writer->done()) {
       i++;
@@ -110,6 +113,14 @@ bool BackgroundSaves::run() {
   }
   slice_end_us_ = mono_us();
   return more;
+}
+
+bool BackgroundSaves::run_slice(Job& job, uint64_t now_us, uint64_t until_us) {
+  while (step(job, now_us, std::min(until_us, now_us + kMostSliceUs))) {
+    now_us = mono_us();
+    if (now_us >= until_us) return true;
+  }
+  return false;
 }
 
 bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {

@@ -23,6 +23,8 @@ class BackgroundSaves {
  public:
   static constexpr uint64_t kLeastSliceUs = 100;
   static constexpr uint64_t kMostSliceUs = 1000;
+  // After a long turn, a slice lasts this fraction of it, so that no load can starve a save.
+  static constexpr uint64_t kLongTurnDivisor = 4;
   // How long to wait for a writer that has enough.
   static constexpr uint64_t kPauseUs = 1000;
 
@@ -68,6 +70,7 @@ class BackgroundSaves {
  private:
   struct Job;
   // True: there is more to do at once.
+  bool run_slice(Job& job, uint64_t now_us, uint64_t until_us);
   bool step(Job& job, uint64_t now_us, uint64_t until_us);
   void report(Job& job);
 

@@ -50,16 +50,24 @@ bool DatasetPipe::backlogged() const {
 }
 
 void DatasetPipe::pump() {
+  if (handle_ == nullptr || paused_) return;
+  // Without replicas there is no back-pressure to end the loop.
+  while (read_piece() && !clients_.empty()) {
+  }
+}
+
+// Returns false if nothing more can be read now. This object may then have been destroyed.
+bool DatasetPipe::read_piece() {
   if (backlogged()) {
     paused_ = true;
     poller_.watch(handle_, false, false);
-    return;
+    return false;
   }
   const StrRef buffer(StrBuf::try_create(0, kReadBytes));
-  if (!buffer) return;
+  if (!buffer) return false;
   const ssize_t n = ::read(fd_, buffer->data(), kReadBytes);
   if (n < 0) {
-    if (errno == EAGAIN || errno == EINTR) return;
+    if (errno == EAGAIN || errno == EINTR) return false;
     core_.log(LogLevel::kWarning, "Diskless rdb transfer, read error sending DB to replicas: %s",
               strerror(errno));
   }
@@ -67,7 +75,7 @@ void DatasetPipe::pump() {
     poller_.remove(handle_);
     handle_ = nullptr;
     core_.hooks->emit(DatasetReadEvent{clients_.size()});
-    return;
+    return false;
   }
   for (const uint64_t id : clients_) {
     Connection* c = connections_.find(id);
@@ -75,6 +83,7 @@ void DatasetPipe::pump() {
     c->out.add_ref(buffer.get(), buffer->data(), static_cast<size_t>(n));
     writer_.queue_flush(*c);
   }
+  return static_cast<size_t>(n) == kReadBytes;
 }
 
 void DatasetPipe::resume_if_drained() {

@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,8 +21,8 @@ namespace {
 constexpr size_t kReadBytes = 128 * 1024;
 // Lines are short, and the room for a read is zeroed first.
 constexpr size_t kLineReadBytes = 4096;
-// What one link contributes to a turn.
-constexpr size_t kReadAtOnce = 1 << 20;
+// A link may read this much in a turn, or more if more was waiting in its socket.
+constexpr size_t kMinBytesPerTurn = 1 << 20;
 
 using Addresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
 
@@ -33,6 +34,11 @@ Addresses find_address(const std::string& address, int port, int family, int fla
   addrinfo* found = nullptr;
   if (getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &found) != 0) found = nullptr;
   return {found, freeaddrinfo};
+}
+
+size_t bytes_in_socket(int fd) {
+  int bytes = 0;
+  return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
 // What the end of a connection that nobody reported an error of is called.
@@ -77,8 +83,10 @@ int OutboundLink::connect_to(const std::string& address) {
     errno = EINVAL;
     return -1;
   }
-  const int protocol = target_.mptcp ? IPPROTO_MPTCP : IPPROTO_TCP;
-  const int fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
+  constexpr int kType = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+  int fd = target_.mptcp ? socket(to->ai_family, kType, IPPROTO_MPTCP) : -1;
+  lacks_mptcp_ = target_.mptcp && fd < 0;
+  if (fd < 0) fd = socket(to->ai_family, kType, IPPROTO_TCP);
   if (fd < 0) return -1;
   bool bound = true;
   if (!target_.source.empty()) {
@@ -119,7 +127,7 @@ void OutboundLink::finish_connecting() {
 }
 
 void OutboundLink::shake_hands() {
-  readable_ = false;
+  readable_ = peer_closed_;
   const Transport::Handshake step = socket_.transport()->shake_hands();
   if (step == Transport::Handshake::kFailed) return fail(socket_.error());
   if (socket_.unsent()) await_writable();
@@ -132,8 +140,9 @@ void OutboundLink::shake_hands() {
 
 // ------------------------------------------------------------------ the socket
 
-void OutboundLink::on_ready(bool readable, bool writable, bool /*ended*/) {
-  readable_ |= readable;
+void OutboundLink::on_ready(bool readable, bool writable, bool ended) {
+  peer_closed_ |= ended;
+  readable_ |= readable || ended;
   writable_ |= writable;
 }
 
@@ -147,7 +156,7 @@ void OutboundLink::wait(int ms) {
 void OutboundLink::drop_socket() {
   if (handle_ != nullptr) poller_.remove(std::exchange(handle_, nullptr));
   socket_.close();
-  readable_ = writable_ = false;
+  readable_ = writable_ = peer_closed_ = false;
 }
 
 void OutboundLink::close() {
@@ -217,7 +226,8 @@ bool OutboundLink::read(int64_t now_s) {
     last_read_s_ = now_s;
     return true;
   }
-  if (n < 0 && errno == EINTR) return true;
+  // TLS reports EAGAIN for an incomplete record, and the poller does not repeat the EOF that follows it.
+  if (n < 0 && (errno == EINTR || (errno == EAGAIN && peer_closed_))) return true;
   readable_ = false;
   if (n == 0) {
     error_ = kLost;
@@ -238,8 +248,11 @@ bool OutboundLink::turn(int64_t now_s) {
     if (closed()) return false;
   }
   if (writable_ && (!out_.empty() || socket_.unsent())) flush();
-  if (phase_ == Phase::kShaking) return false;
-  const uint64_t before = received_;
+  if (phase_ == Phase::kShaking) return readable_;
+  // Time spent waiting for our own sink is not silence of the peer.
+  if (waits_for_sink_) last_read_s_ = now_s;
+  const bool bulk = readable_ && (phase_ == Phase::kPayload || phase_ == Phase::kBuffering);
+  const uint64_t limit = received_ + std::max(kMinBytesPerTurn, bulk ? bytes_in_socket(socket_.fd()) : 0);
   waits_for_sink_ = false;
   while (!closed()) {
     if (deliver()) continue;
@@ -249,7 +262,7 @@ bool OutboundLink::turn(int64_t now_s) {
       return false;
     }
     if (!readable_) return false;
-    if (received_ - before >= kReadAtOnce) return true;
+    if (received_ >= limit) return true;
     read(now_s);
   }
   return false;

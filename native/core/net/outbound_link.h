@@ -89,6 +89,8 @@ class OutboundLink final : public Pollable {
   void close();
   [[nodiscard]] bool closed() const { return phase_ == Phase::kClosed; }
   [[nodiscard]] bool over_tls() const { return socket_.transport() != nullptr; }
+  // The target asked for Multipath TCP, but the kernel refused it and the link uses plain TCP.
+  [[nodiscard]] bool lacks_mptcp() const { return lacks_mptcp_; }
 
   // Queued behind what was written before; leaves when the socket takes it.
   void write(Slice bytes);
@@ -158,6 +160,8 @@ class OutboundLink final : public Pollable {
   Poller::Handle handle_ = nullptr;
   // What the socket reported and we have not yet found to be over.
   bool readable_ = false, writable_ = false;
+  bool peer_closed_ = false;  // EOF or an error follows the unread input
+  bool lacks_mptcp_ = false;
   std::string error_;  // the connection has come to its end; what is here is still good
   std::string in_;     // read; of which at_ bytes are used
   size_t at_ = 0;

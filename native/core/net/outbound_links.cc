@@ -70,7 +70,14 @@ void OutboundLinks::report(const OutboundLink& link, LinkStatus status, Slice te
   core_.hooks->emit(LinkEvent{link.id(), status, text});
 }
 
-void OutboundLinks::link_connected(OutboundLink& link) { report(link, LinkStatus::kConnected, {}); }
+void OutboundLinks::link_connected(OutboundLink& link) {
+  if (link.lacks_mptcp()) {
+    core_.log(LogLevel::kWarning,
+              "WARNING: repl-mptcp is enabled, but this kernel has no Multipath TCP, or sysctl "
+              "net.mptcp.enabled is 0. The link uses plain TCP.");
+  }
+  report(link, LinkStatus::kConnected, {});
+}
 
 void OutboundLinks::link_line(OutboundLink& link, Slice line) { report(link, LinkStatus::kLine, line); }
 

@@ -79,6 +79,8 @@ void Reactor::turn() {
   engine_->load.note_used();
   stats_.begin_execution();
   resume_waiting_clients();
+  if (engine_->core.replication.primary != nullptr) [[unlikely]]
+    catch_up_with_primary();
   // A commit may end a WAIT, which queues that client's next request.
   bool committed;
   do {
@@ -99,6 +101,25 @@ void Reactor::resume_waiting_clients() {
   }
   engine_->waits.end_overdue();
   if (engine_->waits.has_answers()) engine_->waits.run_answered();
+}
+
+// Runs the queued requests, then goes on reading and executing the primary's commands for its share of the
+// turn.
+void Reactor::catch_up_with_primary() {
+  const uint64_t began_us = engine_->core.mono_us;
+  const auto run_queued = [this] { runner_.run_queued(replies_, [this] { deliver(); }); };
+  run_queued();
+  auto* const primary = static_cast<Connection*>(engine_->core.replication.primary);
+  if (primary == nullptr || !primary->unread) return primary_share_.caught_up();
+  const uint64_t until_us = primary_share_.deadline_us(began_us, mono_us());
+  const RequestReader::Mark input = reader_.mark();
+  do {
+    reader_.compact_parsers();
+    reader_.rewind(input);
+    if (!reader_.read_again(*primary)) return primary_share_.caught_up();
+    run_queued();
+  } while (mono_us() < until_us);
+  primary_share_.still_behind(mono_us());
 }
 
 // Hands the executed writes to the AOF and the replicas. Returns false if no reply may be sent.

@@ -14,6 +14,7 @@
 #include "net/listeners.h"
 #include "net/migrate_links.h"
 #include "net/outbound_links.h"
+#include "net/primary_share.h"
 #include "net/request_runner.h"
 
 namespace kvasir {
@@ -58,6 +59,7 @@ class Reactor final : private ConnectionHandler {
 
  private:
   void resume_waiting_clients();
+  void catch_up_with_primary();
   bool commit();
   bool persist();
   void deliver();
@@ -93,6 +95,7 @@ class Reactor final : private ConnectionHandler {
   RequestRunner runner_{engine_,       poller_,  &turn_,       &events_, &io_threads_,
                         &connections_, &reader_, &read_ahead_, &writer_, &replica_feed_};
   ClientCron client_cron_{engine_, &connections_, &io_threads_};
+  PrimaryShare primary_share_;
 
   int64_t cron_hz_ = 0;          // 0: the cron has not started
   uint64_t next_cron_us_ = 0;    // mono_us()

@@ -16,21 +16,31 @@ namespace kvasir {
 namespace {
 
 constexpr int kReplicaIovecs = 64;
-constexpr size_t kMaxBytesPerFlush = 1 << 20;
 constexpr size_t kTlsBufferSize = 64 * 1024;
+
+// The most that one flush sends. It exceeds what is logged between two flushes and grows with the replica's
+// lag, so only the network limits the rate, yet a long backlog does not stall the clients.
+uint64_t flush_budget(const ReplicaLink& link) { return 2 * ReplicaFeed::kFlushEveryBytes + link.behind() / 4; }
 
 }  // namespace
 
 void ReplicaFeed::queue_flushes() {
+  const bool urgent = flush_due();
+  flushed_offset_ = engine_->stream.offset();
+  if (urgent && dataset_ != nullptr) dataset_->pump();
   const std::vector<Client*>& replicas = engine_->core.replication.replicas();
   // Backwards, because a replica over its limit is removed from the list.
   for (size_t i = replicas.size(); i-- > 0;) {
     Client& client = *replicas[i];
     if (client.replica->behind() == 0) continue;
-    if (client.replica->streams()) {
-      writer_->queue_flush(static_cast<Connection&>(client));
+    auto& c = static_cast<Connection&>(client);
+    // The poller reports a drained socket only between turns.
+    if (urgent && c.writing) writer_->on_writable(c);
+    if (c.closing) continue;
+    if (c.replica->streams()) {
+      writer_->queue_flush(c);
     } else {
-      engine_->client_limits.enforce_output_limit(client);
+      engine_->client_limits.enforce_output_limit(c);
     }
   }
 }
@@ -50,8 +60,8 @@ bool ReplicaFeed::send(Connection& c, bool* more) {
   if (link.stage == ReplicaStage::kSending) return send_file(c, more);
   if (!link.streams()) return true;
   Core& core = engine_->core;
-  for (size_t sent = 0; link.behind() > 0;) {
-    if (sent >= kMaxBytesPerFlush) break;
+  const uint64_t budget = flush_budget(link);
+  for (size_t sent = 0; link.behind() > 0 && sent < budget;) {
     iovec iov[kReplicaIovecs];
     const ssize_t n = c.socket.send(iov, link.reader->peek(iov, kReplicaIovecs));
     core.counters.total_writes++;
@@ -89,9 +99,10 @@ ssize_t ReplicaFeed::send_file_range(Socket& socket, int file, uint64_t at, size
 
 bool ReplicaFeed::send_file(Connection& c, bool* more) {
   ReplicaLink& link = *c.replica;
-  for (size_t sent = 0; link.file_at < link.file_size && sent < kMaxBytesPerFlush;) {
+  const uint64_t budget = flush_budget(link);
+  for (size_t sent = 0; link.file_at < link.file_size && sent < budget;) {
     const ssize_t n = send_file_range(c.socket, link.file, link.file_at,
-                                      std::min<uint64_t>(link.file_size - link.file_at, kMaxBytesPerFlush));
+                                      std::min<uint64_t>(link.file_size - link.file_at, budget - sent));
     engine_->core.counters.total_writes++;
     if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) break;
     if (n <= 0) {

@@ -17,6 +17,13 @@ class ReplicaFeed {
   ReplicaFeed(Engine* engine, Poller* poller, ConnectionTable* connections, ReplyWriter* writer)
       : engine_(engine), poller_(poller), connections_(*connections), writer_(writer) {}
 
+  // Replicas are also flushed inside a turn whenever this much has been logged. Otherwise a turn could log
+  // more than a socket buffer holds, and no replica could keep up.
+  static constexpr uint64_t kFlushEveryBytes = 1 << 20;
+  [[nodiscard]] bool flush_due() const {
+    return !engine_->core.replication.replicas().empty() &&
+           engine_->stream.offset() - flushed_offset_ >= kFlushEveryBytes;
+  }
   // Queues a flush for each online replica that is behind, and checks the output limit of the others.
   void queue_flushes();
   // Sends the data that follows a replica's replies and sets *more if some is left. Returns false if the
@@ -41,6 +48,7 @@ class ReplicaFeed {
   ConnectionTable& connections_;
   ReplyWriter* writer_;
   std::unique_ptr<DatasetPipe> dataset_;
+  uint64_t flushed_offset_ = 0;   // of the log at the last queue_flushes()
   std::vector<char> tls_buffer_;  // allocated on first use
 };
 

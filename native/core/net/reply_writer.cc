@@ -54,9 +54,7 @@ bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
 }
 
 bool ReplyWriter::flush(Connection& c) {
-  Core& core = engine_->core;
   io_threads_.recall(c);
-  const size_t had = c.out.bytes();
   while (!c.out.empty()) {
     iovec iov[kReplyIovecs];
     if (!handle_write_result(c, c.socket.send(iov, c.out.peek(iov, kReplyIovecs)))) break;
@@ -67,7 +65,6 @@ bool ReplyWriter::flush(Connection& c) {
     more = c.socket.send(nullptr, 0) < 0;
   if (c.replica != nullptr) [[unlikely]] {
     if (DatasetPipe* pipe = replica_feed_.dataset_pipe()) pipe->resume_if_drained();
-    c.replica->stuck_since_s = !more ? 0 : c.out.bytes() < had ? core.mono_s : c.replica->stuck_since_s;
     if (!more && !replica_feed_.send(c, &more)) return false;
     more |= c.socket.unsent();
     // The send may have stopped with room left in the socket, so no new edge would be reported.

@@ -99,6 +99,14 @@ void RequestReader::read(Connection& c) {
   if (probed && c.expects_big && !c.closing) read_big(c);
 }
 
+bool RequestReader::read_again(Connection& c) {
+  if (c.closing || c.flags.close_after_reply || !c.saved.empty() || turn_.halted) return false;
+  c.read_turn = turn_.number - 1;
+  c.turn_bytes = 0;
+  read(c);
+  return c.turn_bytes > 0;
+}
+
 void RequestReader::queue_parsed(Connection& c, const IoChannel::Input& input) {
   stats_.mark_active();
   begin_read(c);

@@ -39,6 +39,9 @@ class RequestReader {
   void on_readable(Connection& c, bool ended);
   // Reads the connections in SocketEvents::unread(), and queues what the I/O threads have parsed.
   void receive();
+  // Reads a connection once more in this turn, and returns whether it had input. All its requests must have
+  // run, and its parser must have been compacted.
+  bool read_again(Connection& c);
   // Parses the input that the connection's parser holds.
   void parse_rest(Connection& c);
   // Removes the connection's first saved request and prepares it for execution.

@@ -14,6 +14,7 @@ namespace {
 // prefetch_bytes() runs this many requests ahead: a whole batch would exceed the misses that a CPU can
 // overlap.
 constexpr size_t kBytesLookahead = 2;
+constexpr size_t kBatchWithoutPrefetch = 16;
 
 // A printable excerpt of the query buffer for the log: all of it, or its two ends.
 std::string query_sample(Slice rest) {
@@ -60,7 +61,7 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
   const auto max_batch =
       static_cast<size_t>(std::max<int64_t>(1, engine_->core.settings.prefetch_batch_max_size));
   const bool prefetching = max_batch > 1 && running_.size() > 1;
-  const size_t batch = prefetching ? max_batch : running_.size();
+  const size_t batch = prefetching ? max_batch : kBatchWithoutPrefetch;
   if (prefetching) {
     prefetch_buckets(0, 2 * batch);
     prefetch_entries(0, batch);
@@ -81,6 +82,7 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
       run(running_[j]);
       if (replies.crowded()) deliver();
     }
+    if (replica_feed_.flush_due()) deliver();
   }
 }
 

@@ -12,6 +12,8 @@ void TurnStats::count_input(Connection& c, size_t bytes) {
 
 void TurnStats::count_received(Connection& c, size_t n) {
   c.last_interaction_s = core_.mono_s;
+  if (c.replica != nullptr) [[unlikely]]
+    c.replica->input_s = core_.mono_s;
   c.turn_bytes = static_cast<uint32_t>(std::min<size_t>(n, kReadSize));
   count_input(c, n);
 }

@@ -12,7 +12,7 @@ ReplicationLog::~ReplicationLog() {
 }
 
 ReplicationLog::Block* ReplicationLog::grow(size_t n) {
-  const size_t cap = std::clamp<size_t>(n, kBlockBytes, size_t{64} << 20);
+  const size_t cap = std::clamp<size_t>(n, kBlockBytes, kMaxBlockBytes);
   auto* b = static_cast<Block*>(mem_alloc(sizeof(Block) + cap));
   b->next = nullptr;
   b->number = tail_ == nullptr ? 0 : tail_->number + 1;

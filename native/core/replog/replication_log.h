@@ -56,6 +56,8 @@ class ReplicationLog {
     char data[1];
   };
   static constexpr uint32_t kBlockBytes = 16 * 1024;
+  // A reader holds a whole block for its last byte, so a large value spans several.
+  static constexpr uint32_t kMaxBlockBytes = 1 << 20;
 
   void write(const char* p, size_t n);
   void write_header(char type, size_t n);

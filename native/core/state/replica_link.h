@@ -40,7 +40,7 @@ struct ReplicaLink {
   int64_t initial_offset = 0;                      // that its data set was taken at
   int64_t ack_offset = 0, aof_offset = -1;         // applied; durable in its AOF, or -1
   int64_t ack_s = 0;                               // time of its last ACK
-  int64_t stuck_since_s = 0;                       // since when the data set does not get on; 0: it does
+  int64_t input_s = 0;  // time of its last input, which may be a newline while it loads
   // The file that is being sent.
   int file = -1;
   uint64_t file_at = 0, file_size = 0;

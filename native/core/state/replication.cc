@@ -32,7 +32,7 @@ void Replication::trim() {
     if (c->replica->reader != nullptr) to = std::min(to, c->replica->reader->offset());
   }
   for (const auto& [id, place] : places) to = std::min(to, place.reader->offset());
-  if (to > from) backlog_->consume(std::min(to - from, kMostTrimmed));
+  if (to > from) backlog_->consume(std::min(to - from, kMinTrimBytes + (to - from) / 8));
 }
 
 std::unique_ptr<ReplicationLog::Reader> Replication::reader_from(int64_t offset) const {

@@ -58,8 +58,8 @@ class Replication {
   }
   // Bytes that are kept at most; more is kept while a replica still has to get it.
   uint64_t backlog_size = 10 << 20;
-  // In one go: when a slow replica is dropped there may be gigabytes to free.
-  static constexpr uint64_t kMostTrimmed = 4 << 20;
+  // One call frees this much and an eighth of the excess, which is gigabytes after a slow replica is dropped.
+  static constexpr uint64_t kMinTrimBytes = 4 << 20;
   void trim();
   // The backlog has the bytes (first_offset(), offset()].
   [[nodiscard]] int64_t first_offset() const { return base_ + static_cast<int64_t>(backlog_->offset()); }

@@ -347,13 +347,23 @@ describe('a whole data set', () => {
     expect(bench.log).toContain('PRIMARY aborted replication with an error: ERR no memory');
   });
 
+  test('a diskless load that outlasts repl-timeout after the last byte has come', () => {
+    const bench = new Bench();
+    bench.world.mode = 'direct';
+    bench.handshake();
+    bench.line(`+FULLRESYNC ${THEIRS} 500`);
+    bench.line('$1234');
+    bench.send({ type: 'received' });
+    expect(bench.second(200)).toEqual(Array(200).fill('send a newline'));
+  });
+
   test('a primary that falls silent', () => {
     const bench = new Bench();
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     bench.line('$1234');
     bench.world.heard = bench.now + 30_000;
-    expect(bench.second(90)).toEqual([]);
+    expect(bench.second(90)).toEqual(Array(90).fill('send a newline'));
     expect(bench.second()).toEqual(['disconnect', 'connect there:6379']);
   });
 
