@@ -210,6 +210,13 @@ class Step extends DataSetStep {
       case 'ping':
         this.#answeredPing(text);
         break;
+      case 'primary-id-length':
+        if (text === '$40') this.listen();
+        else this.#primaryIdRefused(text);
+        break;
+      case 'primary-id':
+        this.#verifyPrimaryId(text);
+        break;
       case 'psync':
         this.#answeredPsync(text);
         break;
@@ -237,6 +244,24 @@ class Step extends DataSetStep {
     else this.#askForStream();
   }
 
+  #verifyPrimaryId(id: string): void {
+    const expected = this.world.primaryNode?.id;
+    if (id === expected) this.#askForStream();
+    else this.#rejectPrimary(`it is node ${id}, not ${expected}`);
+  }
+
+  /** The replication user may lack the permission for CLUSTER MYID. The cluster bus then has to confirm the address. */
+  #primaryIdRefused(reply: string): void {
+    if (this.world.primaryNode?.confirmedByBus) this.#askForStream();
+    else this.#rejectPrimary(`it has not answered on the cluster bus, and CLUSTER MYID returned '${reply}'`);
+  }
+
+  #rejectPrimary(reason: string): void {
+    const { host, port } = this.state.primary!;
+    this.warn(`Not synchronizing with ${host}:${port}: ${reason}`);
+    this.retryLater();
+  }
+
   #answeredPing(text: string): void {
     const refused = /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(text);
     if (!text.startsWith('+') && !refused) {
@@ -260,6 +285,10 @@ class Step extends DataSetStep {
     if (nodeId !== null) {
       questions.push('node');
       bytes += command('REPLCONF', 'SET-CLUSTER-NODE-ID', nodeId);
+    }
+    if (this.world.primaryNode !== null) {
+      questions.push('primary-id-length', 'primary-id');
+      bytes += command('CLUSTER', 'MYID');
     }
     if (password !== null) {
       questions.unshift('auth');

@@ -17,6 +17,9 @@ export type Question =
   | 'capabilities'
   | 'version'
   | 'node'
+  /** The two lines of the reply to CLUSTER MYID. */
+  | 'primary-id-length'
+  | 'primary-id'
   | 'psync'
   | 'identify'
   | 'stream';
@@ -58,6 +61,13 @@ export interface Place {
   readonly offset: number;
 }
 
+/** The cluster node that this server must replicate. Its address may have passed to another server. */
+export interface PrimaryNode {
+  readonly id: string;
+  /** It has answered on the current bus connection to its address. */
+  readonly confirmedByBus: boolean;
+}
+
 /** What the machine reads of the world. */
 export interface ReplicaWorld {
   readonly port: number;
@@ -68,6 +78,8 @@ export interface ReplicaWorld {
   readonly version: string;
   /** Our id in the cluster; null: we are in none. */
   readonly nodeId: string | null;
+  /** Null outside a cluster. */
+  readonly primaryNode: PrimaryNode | null;
   /** dual-channel-replication-enabled */
   readonly dualChannel: boolean;
   /** A data set is loaded as it comes, by a connection that checks integrity: it needs no checksum. */

@@ -30,6 +30,7 @@ import type {
   Channel,
   LoadMode,
   LoadOutcome,
+  PrimaryNode,
   ReplicaEffect,
   ReplicaEvent,
   ReplicaPhase,
@@ -50,6 +51,7 @@ export interface ReplicaSurroundings {
   port: () => number;
   /** Our id in the cluster; null: we are in none. */
   nodeId: () => string | null;
+  primaryNode: () => PrimaryNode | null;
   /** Our replicas have to ask us anew where they are. */
   dropReplicas: () => void;
   /** The same, and nothing is kept for them any more. */
@@ -197,6 +199,10 @@ export class ReplicaSide implements ReplicaWorld {
 
   get nodeId(): string | null {
     return this.#around.nodeId();
+  }
+
+  get primaryNode(): PrimaryNode | null {
+    return this.#around.primaryNode();
   }
 
   get dualChannel(): boolean {

@@ -27,6 +27,7 @@ import {
 } from './failover-core.js';
 import { History } from './history.js';
 import { PrimarySide, replicaName } from './primary-side.js';
+import type { PrimaryNode } from './replica-link.js';
 import { ReplicaSide } from './replica-side.js';
 
 export interface ReplicationSurroundings {
@@ -40,6 +41,7 @@ export interface ReplicationSurroundings {
   port: () => number;
   /** Our id in the cluster; null: we are in none. */
   nodeId: () => string | null;
+  primaryNode: () => PrimaryNode | null;
   /** In the cluster we are a replica, even if nobody has told us yet where our primary is. */
   clusterReplica: () => boolean;
   roleChanged: (replica: boolean) => void;
@@ -107,6 +109,7 @@ export class Replication {
       rdb: around.rdb,
       port: around.port,
       nodeId: around.nodeId,
+      primaryNode: around.primaryNode,
       dropReplicas: () => this.primarySide.dropReplicas(),
       forgetHistory: () => {
         this.primarySide.dropReplicas();

@@ -406,6 +406,10 @@ export class Server implements ServerContext {
       rdb,
       port: () => (config.bool('tls-replication') && config.int('tls-port')) || this.port,
       nodeId: () => this.cluster?.bus.myself.id ?? null,
+      primaryNode: () => {
+        const node = this.cluster?.bus.myself.primary;
+        return node ? { id: node.id, confirmedByBus: (node.link?.pongs ?? 0) > 0 } : null;
+      },
       clusterReplica: () => this.cluster?.bus.myself.isReplica ?? false,
       roleChanged: (replica) => {
         log.role = replica ? 'replica' : 'primary';

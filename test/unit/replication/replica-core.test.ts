@@ -26,6 +26,7 @@ class Bench {
     password: null,
     version: '9.1.2',
     nodeId: null,
+    primaryNode: null,
     dualChannel: false,
     skipsChecksum: false,
     failingOver: false,
@@ -173,6 +174,21 @@ describe('the handshake', () => {
     expect(bench.log.at(-1)).toBe('Unable to AUTH to PRIMARY: -WRONGPASS no');
     expect(bench.state.phase).toBe('connect');
     expect(bench.second()).toEqual(['connect there:6379']);
+  });
+
+  test.each([
+    { lines: ['$40', THEIRS], confirmedByBus: false, accepted: true },
+    { lines: ['$40', OURS], confirmedByBus: true, accepted: false },
+    { lines: ['-NOPERM no permissions'], confirmedByBus: true, accepted: true },
+    { lines: ['-NOPERM no permissions'], confirmedByBus: false, accepted: false },
+    { lines: ['-ERR This instance has cluster support disabled'], confirmedByBus: false, accepted: false },
+  ])('in a cluster, PSYNC is sent only to the expected node: %j', ({ lines, confirmedByBus, accepted }) => {
+    const bench = new Bench();
+    bench.world.primaryNode = { id: THEIRS, confirmedByBus };
+    expect(bench.handshake()).toEqual(['listen']);
+    const last = lines.map((line) => bench.line(line)).at(-1);
+    expect(last).toEqual(accepted ? [`send PSYNC ${OURS} 101`, 'listen'] : ['disconnect']);
+    expect(bench.state.cached).toBe(true);
   });
 
   test('a wrong answer to PING is tried again later', () => {
