@@ -62,6 +62,8 @@ export interface HistoryFigures {
   streamDb: number;
   /** Commands from the primary that could not be applied. */
   failedCommands: number;
+  /** One of them was a write, so the data differs from the primary's. */
+  diverged: boolean;
 }
 
 export interface ReplicationBinding {
@@ -96,7 +98,8 @@ export interface ReplicationBinding {
   ping(): void;
   /** The number of replicas that count for min-replicas-to-write. */
   setGoodReplicas: Setter<number, 'core.good_replicas'>;
-  setFailedCommands: Setter<number, 'core.replication.failed_commands'>;
+  /** Resets `failedCommands` and `diverged`, after a full sync or a promotion. */
+  clearFailures(): void;
   /** Puts a SELECT before the next command in the log, for a replica that joins. */
   forceSelect(): void;
   setRole(replica: boolean, primaryAddress: string): void;

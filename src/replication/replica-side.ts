@@ -113,8 +113,14 @@ export class ReplicaSide implements ReplicaWorld {
     return present || this.#state.cached ? this.place.offset : 0;
   }
 
-  /** Milliseconds since the primary last sent something or the link was lost. Infinity: there never was a link. */
+  /** A write of the primary could not be applied since the last full sync. The replica must not be promoted. */
+  get diverged(): boolean {
+    return this.#around.native.replication.state().diverged;
+  }
+
+  /** Milliseconds since the primary last sent something or the link was lost. Infinity: no link yet, or diverged. */
   get dataAge(): number {
+    if (this.diverged) return Infinity;
     const { phase, downSince } = this.#state;
     if (phase === 'connected') return this.#idleSeconds * 1000;
     return downSince === 0 ? Infinity : monotonicMs() - downSince;
@@ -328,7 +334,7 @@ export class ReplicaSide implements ReplicaWorld {
         this.#around.forgetHistory();
         break;
       case 'adopt':
-        native.replication.setFailedCommands(0);
+        native.replication.clearFailures();
         history.adopt(
           effect.place?.id ?? randomBytes(20).toString('hex'),
           Math.max(0, effect.place?.offset ?? 0),
@@ -379,7 +385,7 @@ export class ReplicaSide implements ReplicaWorld {
     config.assign('replicaof', host, port);
     native.replication.setRole(primary !== null, primary === null ? '' : `${host}:${port}`);
     this.#syncError = null;
-    if (primary === null) native.replication.setFailedCommands(0);
+    if (primary === null) native.replication.clearFailures();
     roleChanged(primary !== null);
   }
 
@@ -531,11 +537,11 @@ export class ReplicaSide implements ReplicaWorld {
     this.#around.rdb.cancelForFullSync();
   }
 
-  /** Redis has types that we lack, so its file is read once before it may replace any keys. */
+  /** A file that may not load is read once before it replaces any keys: one from Redis, or one after a failed write. */
   #checkAndInstall(): void {
     const { native, config, log } = this.#around;
     const path = this.#transfer!.file!;
-    if (!native.cluster.hasKeys() || !hasRedisMagic(path)) {
+    if (!native.cluster.hasKeys() || !(this.diverged || hasRedisMagic(path))) {
       this.#install();
       return;
     }
@@ -642,7 +648,7 @@ export class ReplicaSide implements ReplicaWorld {
     if (phase === 'transfer') fields.push(...this.#transferFields());
     if (phase !== 'connected') {
       const { downSince } = this.#state;
-      const seconds = downSince === 0 ? -1 : Math.floor(this.dataAge / 1000);
+      const seconds = downSince === 0 ? -1 : Math.floor((monotonicMs() - downSince) / 1000);
       fields.push(['master_link_down_since_seconds', seconds]);
     }
     fields.push(

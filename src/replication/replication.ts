@@ -129,7 +129,8 @@ export class Replication {
 
   /** Where our data are in their history, as other nodes of a cluster compare it. */
   get clusterOffset(): number {
-    return this.following ? this.replicaSide.offset : this.history.offset;
+    if (!this.following) return this.history.offset;
+    return this.replicaSide.diverged ? 0 : this.replicaSide.offset;
   }
 
   /** An RDB file is about to be loaded at start. */

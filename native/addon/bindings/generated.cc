@@ -915,6 +915,7 @@ Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
     "_held,"
     "_stream_db,"
     "_failed_commands,"
+    "_diverged,"
   ") => ({"
     "'recording': _recording,"
     "'offset': _offset,"
@@ -923,6 +924,7 @@ Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
     "'held': _held,"
     "'streamDb': _stream_db,"
     "'failedCommands': _failed_commands,"
+    "'diverged': _diverged,"
   "})", {
     field_to_js(env, value.recording),
     field_to_js(env, value.offset),
@@ -931,6 +933,7 @@ Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
     field_to_js(env, value.held),
     field_to_js(env, value.stream_db),
     field_to_js(env, value.failed_commands),
+    field_to_js(env, value.diverged),
   });
 }
 
@@ -1593,7 +1596,7 @@ constexpr Method<BindingContext> kReplicationBinding[] = {
   {"closeDatasetPipe", invoke_method<&ReplicationBinding::close_dataset_pipe>},
   {"ping", invoke_method<&ReplicationBinding::ping>},
   {"setGoodReplicas", invoke_method<&ReplicationBinding::set_good_replicas>},
-  {"setFailedCommands", invoke_method<&ReplicationBinding::set_failed_commands>},
+  {"clearFailures", invoke_method<&ReplicationBinding::clear_failures>},
   {"forceSelect", invoke_method<&ReplicationBinding::force_select>},
   {"setRole", invoke_method<&ReplicationBinding::set_role>},
   {"pause", invoke_method<&ReplicationBinding::pause>},

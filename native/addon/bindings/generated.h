@@ -509,6 +509,7 @@ struct HistoryFigures {
   Number held;
   Number stream_db;
   Number failed_commands;
+  bool diverged;
 };
 
 struct ReplicaFigures {
@@ -558,7 +559,7 @@ struct ReplicationBinding : BindingContext {
   void close_dataset_pipe();
   void ping();
   void set_good_replicas(int64_t value) { assign(core.good_replicas, value); }
-  void set_failed_commands(int64_t value) { assign(core.replication.failed_commands, value); }
+  void clear_failures();
   void force_select();
   void set_role(bool replica, const std::string& primary_address);
   void pause(const PauseReason& reason);

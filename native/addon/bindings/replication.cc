@@ -46,14 +46,15 @@ ReplicaFigures describe_replica(const Client& c) {
 HistoryFigures ReplicationBinding::state() {
   const Replication& r = core.replication;
   // A replica forwards its primary's bytes, so its log is in the database that the primary selected.
-  const int db = r.primary != nullptr ? r.primary->db : engine.stream.database();
+  const int db = r.primary != nullptr ? r.missing_db.value_or(r.primary->db) : engine.stream.database();
   return {.recording = r.recording(),
           .offset = r.offset(),
           .first_offset = r.recording() ? r.first_offset() : 0,
           .length = r.length(),
           .held = engine.stream.held_bytes(),
           .stream_db = db,
-          .failed_commands = r.failed_commands};
+          .failed_commands = r.failed_commands,
+          .diverged = r.diverged_at.has_value()};
 }
 
 std::vector<ReplicaFigures> ReplicationBinding::replicas() {
@@ -73,6 +74,11 @@ void ReplicationBinding::record_from(int64_t offset) { core.replication.record_f
 void ReplicationBinding::stop_recording() { core.replication.stop_recording(); }
 
 void ReplicationBinding::set_offset(int64_t offset) { core.replication.set_offset(offset); }
+
+void ReplicationBinding::clear_failures() {
+  core.replication.failed_commands = 0;
+  core.replication.diverged_at.reset();
+}
 
 void ReplicationBinding::shift(int64_t bytes) { core.replication.shift(bytes); }
 

@@ -127,6 +127,7 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
 
 Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   const Origin origin = origin_of(c);
+  if (origin == Origin::kPrimary && !engine_.primary_stream.admit(c, p)) return Executed::kDone;
   const int db_before = c.db;
   if (core_.local_edits.any() && (p.command == nullptr || p.command->fullname != "ping"))
     core_.local_edits.undo();
@@ -135,7 +136,10 @@ Executed Dispatcher::execute_replicated(Client& c, Pending& p) {
   const Result result = admit_and_dispatch(c, p, origin);
   c.reply.first_error = nullptr;
   if (origin == Origin::kPrimary) {
-    if (!error.empty()) engine_.stats.report_unexpected_error(c, error);
+    if (!error.empty()) {
+      engine_.primary_stream.failed(p);
+      engine_.stats.report_unexpected_error(c, error);
+    }
     if (result.how != Executed::kPostponed) engine_.primary_stream.applied(c, p, db_before, result.changed);
   } else if (!error.empty()) {
     const char* name = c.last_command == nullptr ? "<unknown>" : c.last_command->fullname.c_str();

@@ -25,7 +25,7 @@ void Engine::forget(Client& c) {
     core.primary_alive = false;
     primary_stream.reset();
     // The control plane decides from these whether a partial resynchronization is possible.
-    core.hooks->emit(PrimaryGoneEvent{c.db, c.flags.protocol_error});
+    core.hooks->emit(PrimaryGoneEvent{core.replication.missing_db.value_or(c.db), c.flags.protocol_error});
   }
   if (c.flags.protocol_error) report_close_reason(c, "Protocol error, or a value above proto-max-bulk-len");
   if (c.flags.slot_export) exports.forget(&c);

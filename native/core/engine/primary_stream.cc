@@ -1,5 +1,8 @@
 #include "engine/primary_stream.h"
 
+#include <climits>
+
+#include "base/numbers.h"
 #include "engine/engine.h"
 #include "persist/aof_object.h"
 
@@ -30,6 +33,38 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
   if (transaction_.capacity() > kKeptTransactionBytes) std::string().swap(transaction_);
 }
 
+// SELECT is examined on arrival, because inside a transaction it fails only when the writes are already
+// queued.
+bool PrimaryStream::admit(Client& primary, const Pending& p) {
+  if (p.command == nullptr) return true;
+  Replication& replication = core_.replication;
+  if (p.command->db_args == DbArgs::kSelect) {
+    int64_t db = -1;
+    const bool valid = p.request.argc == 2 && parse_i64(p.request.argv[1], &db) && db >= 0 && db <= INT_MAX;
+    replication.missing_db.reset();
+    if (!valid || db >= core_.keyspace.databases())
+      replication.missing_db = valid ? static_cast<int>(db) : INT_MAX;
+    return true;
+  }
+  if (!replication.missing_db || (p.command->flags & kCmdWrite) == 0) return true;
+  core_.log(
+      LogLevel::kWarning,
+      "The primary writes to database %d, but this replica has only %d. Replication stops until a full sync "
+      "succeeds. Restart with more databases.",
+      *replication.missing_db, core_.keyspace.databases());
+  replication.failed_commands++;
+  replication.mark_diverged();
+  primary.flags.protocol_error = primary.flags.close_after_reply = true;
+  return false;
+}
+
+void PrimaryStream::failed(const Pending& p) {
+  // Other commands, such as CLUSTER SETSLOT, do not change the data.
+  if (p.command == nullptr || (p.command->flags & kCmdWrite) != 0 || p.command->ends_transaction) {
+    core_.replication.mark_diverged();
+  }
+}
+
 void PrimaryStream::reset() {
   std::string().swap(transaction_);
   core_.replication.owes_ack = false;
@@ -45,10 +80,10 @@ void PrimaryStream::acknowledge() {
   out.begin(durable ? 5 : 3);
   out.arg(Slice("REPLCONF"));
   out.arg(Slice("ACK"));
-  out.arg(core_.replication.offset());
+  out.arg(core_.replication.confirmable(core_.replication.offset()));
   if (durable) {
     out.arg(Slice("FACK"));
-    out.arg(core_.replication.offset_of(durable->offset));
+    out.arg(core_.replication.confirmable(core_.replication.offset_of(durable->offset)));
   }
   primary->reply.muted = false;
   primary->reply.raw(text);

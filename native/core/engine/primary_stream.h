@@ -16,6 +16,11 @@ class PrimaryStream {
  public:
   explicit PrimaryStream(Engine* engine);
 
+  // Called before each command of the primary. Returns false for a write to a database that this server
+  // lacks. The link is then closed, and only a full sync can restore it.
+  bool admit(Client& primary, const Pending& p);
+  // A command of the primary has returned an error.
+  void failed(const Pending& p);
   // A command of the primary has been executed, queued or refused. A transaction is passed on when it is
   // complete. db_before: the database that the primary had selected when the command arrived.
   void applied(const Client& primary, const Pending& p, int db_before, bool changed);

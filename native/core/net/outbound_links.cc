@@ -36,10 +36,12 @@ uint64_t OutboundLinks::convert_to_client(int id, const std::function<void(Clien
 }
 
 uint64_t OutboundLinks::convert_to_primary(int id, int db) {
+  const bool db_exists = db < core_.keyspace.databases();
+  core_.replication.missing_db = db_exists ? std::nullopt : std::optional(db);
   Client* primary = nullptr;
   const uint64_t client = convert_to_client(id, [&](Client& c) {
     c.flags.primary = true;
-    c.db = db;
+    c.db = db_exists ? db : 0;
     primary = &c;
   });
   if (client == 0) return 0;

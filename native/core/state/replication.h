@@ -9,9 +9,11 @@
 // away for a while.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "replog/replication_log.h"
@@ -91,6 +93,18 @@ class Replication {
   // --- the primary of this server ---
   Client* primary = nullptr;     // its connection, once we are synchronised
   uint64_t failed_commands = 0;  // of the primary, since the last full sync
+  // Set once a write of the primary has failed: the last offset at which the data was equal to the primary's.
+  // No later offset is acknowledged until a full sync.
+  std::optional<int64_t> diverged_at;
+  // Set while the primary has selected a database that this server lacks.
+  std::optional<int> missing_db;
+  void mark_diverged() {
+    if (!diverged_at) diverged_at = offset();
+  }
+  // The highest offset up to `offset` that may be acknowledged.
+  [[nodiscard]] int64_t confirmable(int64_t offset) const {
+    return std::min(offset, diverged_at.value_or(offset));
+  }
   // It sent a command, which has been executed and goes on to our own replicas byte by byte; `db` is the one
   // it is in now. Returns where in the stream the command begins.
   uint64_t pass_on(Slice bytes, int db) {
