@@ -134,7 +134,7 @@ const setSlot = handler((cluster, call, args) => {
   if (cluster.bus.myself.isReplica || replicas.length === 0 || !call.client.mayBlock) return run();
   call.server.native.cluster.replicateCommand();
   return primarySide.acks
-    .by(replicas.length, timeout)
+    .waitFor(replicas.length, timeout)
     .then((all) => (all ? run() : new ErrorReply('NOREPLICAS Not enough good replicas to write.')));
 });
 

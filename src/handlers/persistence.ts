@@ -55,5 +55,7 @@ export function debugReload({ server, client }: CommandCall, args: string[]): Re
     return OK;
   };
   const options = { empty: flush, merge };
-  return client.mayBlock ? server.rdb.load(options).then(finish) : finish(server.rdb.loadNow(options));
+  return client.mayBlock
+    ? server.rdb.loader.load(options).then(finish)
+    : finish(server.rdb.loader.loadNow(options));
 }

@@ -6,21 +6,21 @@ import type { SavePoint } from '../config/special.js';
 import { error, type LogEffect, notice, type ReplyEffect, status, warning } from './effects.js';
 import { type SnapshotOutcome, unknownOutcome } from './snapshot-jobs.js';
 
-/** Seconds after a failure in which the points of `save` do not try again. */
+/** Seconds after a failure before a save point can trigger again. */
 const RETRY_DELAY = 5;
 
 /** `sockets`: a diskless sync. It excludes other saves, but its outcome says nothing about the disk. */
 export type SaveTarget = 'disk' | 'sockets';
 
 export interface SaveState {
-  /** When the save that is under way began (monotonic seconds), null: none is. */
+  /** When the running save began, in monotonic seconds; null: none is running. */
   readonly began: number | null;
-  /** One is to begin as soon as nothing is in the way. */
+  /** A save starts as soon as no rewrite or transaction prevents it. */
   readonly scheduled: boolean;
   /** When the last attempt began or ended. */
   readonly lastTry: number;
   readonly lastOk: boolean;
-  /** How long the last one took, seconds; -1: there was none. */
+  /** The duration of the last save in seconds; -1: there was none. */
   readonly lastSeconds: number;
 }
 
@@ -62,7 +62,7 @@ export type SaveEvent =
     };
 
 export type SaveEffect =
-  /** `started` or `not-started` is to follow at once. */
+  /** Starts a save; `started` or `not-started` follows at once. */
   | { readonly type: 'start' }
   /** Cancels the running save; `ended` follows. */
   | { readonly type: 'abort' }

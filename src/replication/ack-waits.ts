@@ -1,4 +1,4 @@
-/** Waiting until replicas have what a command has added to the stream, before the command is carried out here. */
+/** Lets a command wait until replicas have acknowledged it, before it takes effect here. */
 import type { NativeServer } from '../native/addon.js';
 
 interface Wait {
@@ -16,12 +16,12 @@ export class AckWaits {
   }
 
   /**
-   * Called in a command that goes to replicas. Resolves to true when so many of them have acknowledged it, to false when
-   * that took longer than timeout in ms (0: there is no limit).
+   * Called from the handler of a replicated command. Resolves to true when `replicas` have acknowledged it, or to
+   * false after `timeout` ms (0: no limit).
    */
-  async by(replicas: number, timeout: number): Promise<boolean> {
+  async waitFor(replicas: number, timeout: number): Promise<boolean> {
     const native = this.#native;
-    // Only behind the handler is the command in the stream.
+    // The command enters the replication log after its handler has returned.
     await Promise.resolve();
     const { offset } = native.replication.state();
     native.replication.reportAcks(true);
@@ -39,8 +39,8 @@ export class AckWaits {
     return reached;
   }
 
-  /** A replica has said how far it is. */
-  heard(): void {
+  /** Handles the event `replica-ack`. */
+  onAck(): void {
     if (this.#waits.size === 0) return;
     const acked = this.#native.replication.replicas().map(({ ackOffset }) => ackOffset);
     for (const { offset, replicas, done } of this.#waits) {

@@ -1,6 +1,6 @@
 /**
- * DEBUG PAUSE-AFTER-FORK: tests have the process stop (SIGSTOP) in a full sync - a primary when the data set has left, a replica
- * with two channels before it asks for the stream - and let it go on with SIGCONT.
+ * DEBUG PAUSE-AFTER-FORK stops the process with SIGSTOP during a full sync, until a test sends SIGCONT. A primary
+ * stops after sending the RDB, and a dual-channel replica before its PSYNC.
  */
 import type { Log } from '../base/log.js';
 
@@ -12,7 +12,7 @@ export class DebugPause {
     this.#log = log;
   }
 
-  here(): void {
+  stopIfEnabled(): void {
     if (!this.on) return;
     this.#log.notice('Process is about to stop.');
     process.kill(process.pid, 'SIGSTOP');

@@ -1,7 +1,6 @@
 /**
- * FAILOVER: a primary hands its role to one of its replicas without losing a write, as a state machine. Writes are
- * paused; when a replica has everything the primary becomes its replica and asks it, with PSYNC ... FAILOVER, to be
- * the primary. The words are Valkey's.
+ * The state machine of FAILOVER, in which a primary hands its role to a replica without losing a write. Writes are
+ * paused until a replica has caught up. The primary then becomes its replica and promotes it with PSYNC ... FAILOVER.
  */
 import { error, type LogEffect, notice, type ReplyEffect, status } from '../persistence/effects.js';
 
@@ -18,15 +17,15 @@ export interface FailoverReplica extends Address {
 export interface FailoverState {
   readonly phase: 'none' | 'waiting' | 'in-progress';
   readonly target: Address | null;
-  /** ms; null: no end. */
+  /** Monotonic ms; null: no timeout. */
   readonly deadline: number | null;
-  /** When the time is over it happens all the same. */
+  /** Fail over at the deadline even if the target has not caught up. */
   readonly force: boolean;
 }
 
 export const NO_FAILOVER: FailoverState = { phase: 'none', target: null, deadline: null, force: false };
 
-/** As INFO shows it. */
+/** The values of master_failover_state in INFO. */
 export const FAILOVER_PHASES = {
   none: 'no-failover',
   waiting: 'waiting-for-sync',
@@ -37,7 +36,7 @@ export type FailoverEvent =
   | {
       type: 'request';
       now: number;
-      /** ms; null: none was given. */
+      /** In ms; null: no TIMEOUT option. */
       timeout: number | null;
       target: Address | null;
       force: boolean;
@@ -47,14 +46,14 @@ export type FailoverEvent =
   /** FAILOVER ABORT */
   | { type: 'abort' }
   | { type: 'tick'; now: number; offset: number; replicas: readonly FailoverReplica[] }
-  /** How the target answered. */
+  /** The target's reply to PSYNC ... FAILOVER. */
   | { type: 'answered'; accepted: boolean };
 
 export type FailoverEffect =
   | ReplyEffect
   | LogEffect
   | { type: 'pause' }
-  /** disconnect: blocked clients wait for what will happen elsewhere. */
+  /** `disconnect`: also reject blocked clients, because this server is now a replica. */
   | { type: 'unpause'; disconnect: boolean }
   | { type: 'follow'; target: Address }
   | { type: 'unfollow' };
@@ -94,10 +93,10 @@ function request(state: FailoverState, event: FailoverEvent & { type: 'request' 
     if (replica === undefined) return refuse('FAILOVER target HOST and PORT is not a replica.');
     if (!replica.online) return refuse('FAILOVER target replica is not online.');
   }
-  const whom = target === null ? 'any replica' : `${target.host}:${target.port}`;
+  const targetName = target === null ? 'any replica' : `${target.host}:${target.port}`;
   return {
     state: { phase: 'waiting', target, force, deadline: timeout === null ? null : now + timeout },
-    effects: [notice(`FAILOVER requested to ${whom}.`), { type: 'pause' }, status('OK')],
+    effects: [notice(`FAILOVER requested to ${targetName}.`), { type: 'pause' }, status('OK')],
   };
 }
 
@@ -108,9 +107,9 @@ function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): Fa
     const { host, port } = state.target;
     return follow(state, state.target, `FAILOVER to ${host}:${port} time out exceeded, failing over.`);
   }
-  const level = (r: FailoverReplica | undefined) => r !== undefined && r.ackOffset === event.offset;
-  const replica = state.target === null ? event.replicas.find(level) : find(event.replicas, state.target);
-  if (replica === undefined || !level(replica)) return { state, effects: [] };
+  const caughtUp = (r: FailoverReplica | undefined) => r !== undefined && r.ackOffset === event.offset;
+  const replica = state.target === null ? event.replicas.find(caughtUp) : find(event.replicas, state.target);
+  if (replica === undefined || !caughtUp(replica)) return { state, effects: [] };
   const target = { host: replica.host, port: replica.port };
   return follow(state, target, `Failover target ${target.host}:${target.port} is synced, failing over.`);
 }
@@ -124,8 +123,8 @@ function follow(state: FailoverState, target: Address, text: string): FailoverSt
 
 function abort(state: FailoverState, why: string, then: FailoverEffect[] = []): FailoverStep {
   const { target } = state;
-  const whom = target === null ? 'any replica' : `${target.host}:${target.port}`;
-  const effects: FailoverEffect[] = [notice(`FAILOVER to ${whom} aborted: ${why}`)];
+  const targetName = target === null ? 'any replica' : `${target.host}:${target.port}`;
+  const effects: FailoverEffect[] = [notice(`FAILOVER to ${targetName} aborted: ${why}`)];
   if (state.phase === 'in-progress') effects.push({ type: 'unfollow' });
   effects.push({ type: 'unpause', disconnect: false }, ...then);
   return { state: NO_FAILOVER, effects };

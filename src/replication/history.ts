@@ -1,15 +1,14 @@
 /**
- * Which history of changes the data are part of, and how far: the replication ids and offsets of PSYNC.
+ * The replication IDs and offsets of PSYNC. A history is the sequence of writes under one ID.
  *
- * A server that is promoted begins a history of its own, of which the old one is a part up to there: who followed the
- * old primary may go on with this one (the second id). Offsets count the bytes of a history; the core keeps the present
- * one (native/core/state/replication.h).
+ * A promoted server starts a new history and keeps the old ID as its second ID, so that replicas of the old primary
+ * can continue with it. The core holds the current offset (native/core/state/replication.h).
  */
 import { randomBytes } from 'node:crypto';
 import type { Log } from '../base/log.js';
 import type { NativeServer } from '../native/addon.js';
 
-/** No history. */
+/** The second ID when there is none. */
 export const NO_ID = '0'.repeat(40);
 
 export class History {
@@ -33,28 +32,28 @@ export class History {
     return this.#secondId;
   }
 
-  /** The first byte that need not be of the second history; -1: there is none. */
+  /** The highest PSYNC offset that is valid with the second ID; -1: none. */
   get secondOffset(): number {
     return this.#secondOffset;
   }
 
-  /** Bytes of the present history. */
+  /** The replication offset. */
   get offset(): number {
     return this.#native.replication.state().offset;
   }
 
-  /** Another history begins, of which nobody else knows. */
+  /** Starts a new history, with which no replica can continue. */
   renew(): void {
     this.#id = newId();
-    this.forgetSecond();
+    this.clearSecondId();
   }
 
-  forgetSecond(): void {
+  clearSecondId(): void {
     this.#secondId = NO_ID;
     this.#secondOffset = -1;
   }
 
-  /** The present history goes on as one of our own (promotion). */
+  /** Continues the history under a new ID, after a promotion. */
   branch(): void {
     this.rename(newId());
     this.#log.notice(
@@ -63,43 +62,40 @@ export class History {
     );
   }
 
-  /** A primary's history is ours from now on; what is recorded begins behind `offset` bytes of it. */
+  /** Takes over the primary's ID and offset after a full sync, with an empty backlog. */
   adopt(id: string, offset: number): void {
     this.#id = id;
-    this.forgetSecond();
+    this.clearSecondId();
     this.#native.replication.recordFrom(offset);
   }
 
-  /** It goes on under another id: ours, or that of a primary that was promoted while we followed it. */
+  /** Continues the history under `id`, and keeps the current ID as the second one. */
   rename(id: string): void {
     this.#secondId = this.#id;
-    // A replica asks for the first byte that it does not have.
+    // PSYNC names the first byte that the replica lacks.
     this.#secondOffset = this.offset + 1;
     this.#id = id;
   }
 
-  /**
-   * At start, before a primary loads its data: what it finds expired in them is a change that its replicas have to hear
-   * of.
-   */
-  expectPast(): void {
+  /** Called before a primary loads its RDB file, so that the deletions of expired keys reach the backlog. */
+  recordDuringLoad(): void {
     this.#native.replication.recordFrom(0);
   }
 
-  /** The data were those of an old history up to there: who followed it may go on with this one. */
-  succeed(id: string, offset: number): void {
+  /** Makes the position in the loaded file the second ID, so that former replicas can continue. */
+  continueFromFile(id: string, offset: number): void {
     this.#secondId = id;
     this.#secondOffset = offset + 1;
     this.#native.replication.shift(offset);
   }
 
-  /** The data are of no history. */
-  expectNothing(): void {
+  /** Called when the loaded file has no replication position. */
+  startEmpty(): void {
     this.#native.replication.stopRecording();
     this.#native.replication.setOffset(0);
   }
 
-  /** What a file of data said, at start: we have so much of that history. */
+  /** Sets a replica's position from the file that it loaded at start-up. */
   resume(id: string, offset: number): void {
     this.#id = id;
     this.#native.replication.setOffset(offset);

@@ -1,40 +1,37 @@
 /**
- * How a primary brings its replicas up to date, as a state machine without sockets, files or clocks: who waits for the
- * data set, when a save for them begins and of which kind, and what they get when it has ended. See
- * docs/internals/replication-protocol.md; the words of the log are Valkey's.
+ * The primary's state machine for full syncs, without sockets, files or clocks: which replicas wait, when their save
+ * starts, and what they are sent when it ends. See docs/internals/replication-protocol.md.
  *
- * A replica that cannot go on from where it was (its PSYNC is judged before it comes here) waits for a save. Saves go
- * to disk, or straight to the replicas' sockets when all who take part can tell where such a data set ends. The changes
- * since the beginning of the save wait for each in the stream. Of replicas that want different things one kind is
- * served at a time.
+ * A save goes to disk, or directly to the sockets if all its replicas understand EOF marks. It serves only replicas
+ * with the same requirements. Each of them holds the replication log from the save's offset.
  */
 import { type SnapshotOutcome, unknownOutcome } from '../persistence/snapshot-jobs.js';
 
 export type Stage = 'wait-save' | 'saving' | 'sending' | 'online' | 'transmitted';
 
-export interface ReplicaWishes {
+export interface SyncRequirements {
   /** For the log. */
   name: string;
-  /** It finds the end of a data set by a mark (capa eof). */
+  /** It understands EOF marks (capa eof). */
   eof: boolean;
-  /** It came with SYNC and is told no offset. */
+  /** It sent SYNC instead of PSYNC, and is told no offset. */
   oldProtocol: boolean;
   /** The version of RDB that it reads. */
   rdbVersion: number;
   withoutData: boolean;
   withoutFunctions: boolean;
-  /** It is there for the data set only, the stream has a connection of its own. */
+  /** The connection is the RDB channel of a dual-channel sync. */
   rdbChannel: boolean;
   rdbOnly: boolean;
 }
 
-interface Replica extends ReplicaWishes {
+interface Replica extends SyncRequirements {
   stage: Stage;
-  /** ms */
+  /** When it asked for the sync, in monotonic ms. */
   since: number;
 }
 
-export interface SaveOrder {
+export interface SavePlan {
   target: 'disk' | 'sockets';
   clients: readonly number[];
   rdbVersion: number;
@@ -44,51 +41,51 @@ export interface SaveOrder {
 }
 
 export interface PrimaryState {
-  /** By client, in the order of their coming. */
+  /** By client ID, in order of arrival. */
   readonly replicas: ReadonlyMap<number, Replica>;
-  readonly save: SaveOrder | null;
+  readonly save: SavePlan | null;
 }
 
 export interface PrimarySettings {
   diskless: boolean;
-  /** ms that a diskless save waits for more replicas. */
+  /** How long a diskless save waits for more replicas, in ms. */
   disklessDelay: number;
-  /** So many waiting replicas have it begin at once; 0: none do. */
-  disklessMost: number;
+  /** The number of waiting replicas that ends the delay; 0: no such number. */
+  disklessMaxReplicas: number;
   /** The RDB version that is written to disk. */
   rdbVersion: number;
-  /** A file is saved for its own sake as well: a save is not given up for want of replicas. */
-  keepsFiles: boolean;
+  /** With save points, a save to disk continues after its last replica has gone. */
+  hasSavePoints: boolean;
 }
 
 export type PrimaryEvent =
-  | { type: 'sync'; client: number; now: number; wishes: ReplicaWishes; busy: boolean }
+  | { type: 'sync'; client: number; now: number; requirements: SyncRequirements; busy: boolean }
   | { type: 'gone'; client: number }
   | { type: 'tick'; now: number; busy: boolean }
-  /** The order of the last `save` effect could not be carried out. */
-  | { type: 'not-begun' }
+  /** The save of the last `save` effect failed to start. */
+  | { type: 'save-not-started' }
   /** The only event that ends a running save. */
   | { type: 'save-ended'; outcome: SnapshotOutcome }
-  /** A replica has got the whole file. */
+  /** The whole RDB file has been sent to a replica. */
   | { type: 'sent'; client: number }
-  /** A replica whose stream is held back, or is not there yet, has acknowledged. */
+  /** The first ACK of a replica for which the log is held back. */
   | { type: 'acknowledged'; client: number };
 
 export type PrimaryEffect =
   | { type: 'log'; level: 'notice' | 'warning'; text: string }
-  /** Begin it; the replicas are told the offset that it is taken at, and the stream waits for them from there. */
-  | { type: 'save'; order: SaveOrder }
-  /** It gets what the save under way for `like` brings, and the stream from the same place. */
+  /** Starts the save, tells its replicas the offset, and positions them in the log. */
+  | { type: 'save'; plan: SavePlan }
+  /** Attaches `client` to the running save, at the log position of `like`. */
   | { type: 'join'; client: number; like: number }
   /** Cancels the running save; `save-ended` follows. */
   | { type: 'abort' }
   | { type: 'send-file'; client: number }
-  /** What marks the end of a data set that came through the socket. */
+  /** Sends the EOF mark of a diskless payload. */
   | { type: 'send-mark'; client: number }
   | { type: 'stage'; client: number; stage: Stage; held: boolean }
   | { type: 'refuse'; client: number; error: string }
   | { type: 'close'; client: number }
-  /** Close it when it has got what was sent to it. */
+  /** Closes the connection after its output has been sent. */
   | { type: 'finish'; client: number };
 
 export interface PrimaryStep {
@@ -110,7 +107,7 @@ export function primaryStep(
 
 class Step {
   readonly replicas: Map<number, Replica>;
-  save: SaveOrder | null;
+  save: SavePlan | null;
   readonly effects: PrimaryEffect[] = [];
   readonly #settings: PrimarySettings;
 
@@ -123,41 +120,41 @@ class Step {
   run(event: PrimaryEvent): void {
     switch (event.type) {
       case 'sync':
-        this.replicas.set(event.client, { ...event.wishes, stage: 'wait-save', since: event.now });
-        this.#place(event.client, event.busy);
+        this.replicas.set(event.client, { ...event.requirements, stage: 'wait-save', since: event.now });
+        this.#assignSave(event.client, event.busy);
         break;
       case 'gone':
-        this.#gone(event.client);
+        this.#onReplicaGone(event.client);
         break;
       case 'tick':
-        this.#begin(event.now, event.busy);
+        this.#startWaitingSave(event.now, event.busy);
         break;
-      case 'not-begun':
-        this.#notBegun();
+      case 'save-not-started':
+        this.#onSaveNotStarted();
         break;
       case 'save-ended':
-        this.#saveEnded(event.outcome);
+        this.#onSaveEnded(event.outcome);
         break;
       case 'sent':
-        if (this.#stageOf(event.client) === 'sending') this.#online(event.client, false);
+        if (this.#stageOf(event.client) === 'sending') this.#finishSync(event.client, false);
         break;
       case 'acknowledged':
-        this.#stage(event.client, 'online');
+        this.#setStage(event.client, 'online');
         break;
     }
   }
 
-  /** What is to become of a replica that has just come. */
-  #place(client: number, busy: boolean): void {
+  /** Attaches a new replica to the running save, starts one, or lets it wait. */
+  #assignSave(client: number, busy: boolean): void {
     const replica = this.replicas.get(client)!;
     if (this.save?.target === 'disk') {
-      const like = this.#fellow(replica);
+      const like = this.#findCompatibleReplica(replica);
       if (like === undefined) {
         this.#log("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC");
         return;
       }
       this.effects.push({ type: 'join', client, like });
-      this.#stage(client, 'saving');
+      this.#setStage(client, 'saving');
       this.#log('Waiting for end of BGSAVE for SYNC');
     } else if (this.save !== null) {
       this.#log('Current BGSAVE has socket target. Waiting for next BGSAVE for SYNC');
@@ -166,66 +163,66 @@ class Step {
     } else if (busy) {
       this.#log('No BGSAVE in progress, but another BG operation is active. BGSAVE for replication delayed');
     } else {
-      this.#order([client]);
+      this.#planSave([client]);
     }
   }
 
-  /** A replica that waits for the save under way, which serves this one as well. */
-  #fellow(replica: Replica): number | undefined {
+  /** Finds a replica of the running save whose file also suits `replica`. */
+  #findCompatibleReplica(replica: Replica): number | undefined {
     for (const [id, other] of this.replicas) {
       if (other.stage !== 'saving' || other === replica) continue;
       if (other.rdbOnly && !replica.rdbOnly) continue;
-      return alike(other, replica) && (replica.eof || !other.eof) ? id : undefined;
+      return sameRequirements(other, replica) && (replica.eof || !other.eof) ? id : undefined;
     }
     return undefined;
   }
 
-  #begin(now: number, busy: boolean): void {
+  #startWaitingSave(now: number, busy: boolean): void {
     if (busy || this.save !== null) return;
-    const { diskless, disklessDelay, disklessMost } = this.#settings;
+    const { diskless, disklessDelay, disklessMaxReplicas } = this.#settings;
     const waiting = [...this.replicas].filter(([, r]) => r.stage === 'wait-save');
     const first = waiting[0]?.[1];
     if (first === undefined) return;
-    const group = waiting.filter(([, r]) => alike(r, first));
+    const group = waiting.filter(([, r]) => sameRequirements(r, first));
     const longest = Math.max(...group.map(([, r]) => now - r.since));
-    const enough = disklessMost > 0 && group.length >= disklessMost;
+    const enough = disklessMaxReplicas > 0 && group.length >= disklessMaxReplicas;
     if (diskless && !enough && longest < disklessDelay) return;
-    this.#order(group.map(([id]) => id));
+    this.#planSave(group.map(([id]) => id));
   }
 
-  #order(clients: number[]): void {
+  #planSave(clients: number[]): void {
     const all = clients.map((id) => this.replicas.get(id)!);
     const [{ rdbVersion, withoutData, withoutFunctions, rdbChannel }] = all as [Replica];
     const special = withoutData || withoutFunctions || rdbChannel || rdbVersion !== this.#settings.rdbVersion;
-    // A file on disk has to be good for everybody.
+    // The file on disk is also the server's own RDB file, so it must be complete and current.
     const target = all.every((r) => r.eof) && (this.#settings.diskless || special) ? 'sockets' : 'disk';
-    const order = { target, clients, rdbVersion, withoutData, withoutFunctions, rdbChannel } as const;
+    const plan = { target, clients, rdbVersion, withoutData, withoutFunctions, rdbChannel } as const;
     this.#log(
       `Starting BGSAVE for SYNC with target: ${target === 'disk' ? 'disk' : 'replicas sockets'} using: ` +
         (rdbChannel ? 'dual-channel' : 'normal sync'),
     );
-    this.save = order;
-    for (const id of clients) this.#stage(id, 'saving');
-    this.effects.push({ type: 'save', order });
+    this.save = plan;
+    for (const id of clients) this.#setStage(id, 'saving');
+    this.effects.push({ type: 'save', plan });
   }
 
-  #notBegun(): void {
-    const order = this.save;
+  #onSaveNotStarted(): void {
+    const plan = this.save;
     this.save = null;
     this.#warn('BGSAVE for replication failed');
-    for (const client of order?.clients ?? []) {
+    for (const client of plan?.clients ?? []) {
       this.replicas.delete(client);
       this.effects.push({ type: 'refuse', client, error: "ERR BGSAVE failed, replication can't continue" });
     }
   }
 
-  #gone(client: number): void {
+  #onReplicaGone(client: number): void {
     const replica = this.replicas.get(client);
     this.replicas.delete(client);
     if (replica?.stage !== 'saving' || this.save === null || this.#waitingForSave().length > 0) return;
     if (this.save.target === 'sockets') {
       this.#log('Diskless rdb transfer, last replica dropped, killing fork child.');
-    } else if (this.#settings.keepsFiles) {
+    } else if (this.#settings.hasSavePoints) {
       return;
     } else {
       this.#log('Background saving, persistence disabled, last replica dropped, cancelling the save.');
@@ -237,17 +234,17 @@ class Step {
     return [...this.replicas].filter(([, r]) => r.stage === 'saving').map(([id]) => id);
   }
 
-  #saveEnded(outcome: SnapshotOutcome): void {
-    const order = this.save;
-    if (order === null) return;
+  #onSaveEnded(outcome: SnapshotOutcome): void {
+    const plan = this.save;
+    if (plan === null) return;
     this.save = null;
-    if (order.target === 'sockets') {
+    if (plan.target === 'sockets') {
       if (outcome.kind === 'done') this.#log('Background RDB transfer terminated with success');
-      else if (outcome.kind === 'failed' || order.rdbChannel) this.#warn('Background RDB transfer error');
+      else if (outcome.kind === 'failed' || plan.rdbChannel) this.#warn('Background RDB transfer error');
     }
     switch (outcome.kind) {
       case 'done':
-        this.#deliver(order);
+        this.#deliverSnapshot(plan);
         break;
       case 'failed':
         this.#closeWaiting('SYNC failed. BGSAVE returned an error');
@@ -269,10 +266,10 @@ class Step {
     }
   }
 
-  #deliver(order: SaveOrder): void {
+  #deliverSnapshot(plan: SavePlan): void {
     for (const client of this.#waitingForSave()) {
-      if (order.target === 'disk') {
-        this.#stage(client, 'sending');
+      if (plan.target === 'disk') {
+        this.#setStage(client, 'sending');
         this.effects.push({ type: 'send-file', client });
       } else {
         const { name } = this.replicas.get(client)!;
@@ -281,21 +278,21 @@ class Step {
             'enable streaming',
         );
         this.effects.push({ type: 'send-mark', client });
-        this.#online(client, true);
+        this.#finishSync(client, true);
       }
     }
   }
 
-  /** It has the data set; held: until it says so. */
-  #online(client: number, held: boolean): void {
+  /** The RDB has been sent. `held`: the log is not sent before the replica's first ACK. */
+  #finishSync(client: number, held: boolean): void {
     const { name, rdbOnly, rdbChannel } = this.replicas.get(client)!;
     if (rdbOnly || rdbChannel) {
-      this.#stage(client, 'transmitted');
+      this.#setStage(client, 'transmitted');
       this.#log(`RDB transfer completed, rdb only replica (${name}) should be disconnected asap`);
       if (!rdbChannel) this.effects.push({ type: 'finish', client });
       return;
     }
-    this.#stage(client, 'online', held);
+    this.#setStage(client, 'online', held);
     this.#log(`Synchronization with replica ${name} succeeded`);
   }
 
@@ -303,7 +300,7 @@ class Step {
     return this.replicas.get(client)?.stage;
   }
 
-  #stage(client: number, stage: Stage, held = false): void {
+  #setStage(client: number, stage: Stage, held = false): void {
     const replica = this.replicas.get(client);
     if (replica === undefined) return;
     this.replicas.set(client, { ...replica, stage });
@@ -319,7 +316,7 @@ class Step {
   }
 }
 
-function alike(a: ReplicaWishes, b: ReplicaWishes): boolean {
+function sameRequirements(a: SyncRequirements, b: SyncRequirements): boolean {
   return (
     a.rdbVersion === b.rdbVersion &&
     a.withoutData === b.withoutData &&

@@ -1,28 +1,28 @@
 /**
- * A replica's link to its primary as a state machine without sockets, files or clocks: (state, event, now) -> (state,
- * effects). See docs/internals/replication-protocol.md; the words of the log are Valkey's.
+ * The replica's state machine, without sockets, files or clocks: (state, event, now) -> (state, effects).
+ * See docs/internals/replication-protocol.md.
  *
  *   none --follow--> connect --> connecting --> handshake --> transfer --> connected
  *                       ^            |              |   |         |            ^ |
  *                       |            |              |   `-----------+CONTINUE--' |
  *                       `------------+--------------+-------------+--------------'
- *                                        what fails is tried again
+ *                                        every failure is retried
  *
- * `cached`: our data are part of a history, at a place, from which a primary of the same history can go on. That is so
- * after the link was lost, after a restart, and where we were the primary. It ends when other data are loaded.
+ * `cached`: the data has a replication position from which a partial sync is possible. That holds after a lost link,
+ * a restart or a demotion, until other data is loaded.
  */
 import { command } from './command.js';
-import { authentication, openDataChannel } from './dual-channel.js';
-import { DataSetStep, ID } from './replica-data-set.js';
+import { authCommand, openRdbChannel } from './dual-channel.js';
+import { FullSyncStep, REPLICATION_ID } from './replica-full-sync.js';
 import type {
   Address,
   Channel,
-  Question,
+  PendingReply,
   ReplicaEffect,
+  ReplicaEnvironment,
   ReplicaEvent,
   ReplicaState,
-  ReplicaWorld,
-} from './replica-link.js';
+} from './replica-types.js';
 
 export interface ReplicaStep {
   readonly state: ReplicaState;
@@ -33,36 +33,36 @@ export const NOT_A_REPLICA: ReplicaState = {
   primary: null,
   phase: 'none',
   cached: false,
-  questions: [],
+  pendingReplies: [],
   stage: 'header',
   mode: 'file',
   start: null,
-  lastHeard: 0,
+  lastInputAt: 0,
   downSince: 0,
-  second: -Infinity,
+  tickedAt: -Infinity,
   retriedAt: -Infinity,
   backoff: 0,
   aofStopped: false,
   data: null,
 };
 
-/** What a tick does it does once a second, and for a replica only. */
-export function tickIsDue({ primary, second }: ReplicaState, now: number): boolean {
-  return primary !== null && now - second >= 1000;
+/** Ticks act once a second, and only on a replica. */
+export function tickIsDue({ primary, tickedAt }: ReplicaState, now: number): boolean {
+  return primary !== null && now - tickedAt >= 1000;
 }
 
 export function replicaStep(
   state: ReplicaState,
   event: ReplicaEvent,
   now: number,
-  world: ReplicaWorld,
+  env: ReplicaEnvironment,
 ): ReplicaStep {
-  const step = new Step(state, now, world);
+  const step = new Step(state, now, env);
   step.run(event);
   return { state: step.state, effects: step.effects };
 }
 
-class Step extends DataSetStep {
+class Step extends FullSyncStep {
   run(event: ReplicaEvent): void {
     switch (event.type) {
       case 'follow':
@@ -74,10 +74,10 @@ class Step extends DataSetStep {
       case 'configured':
         this.state.primary = event.primary;
         this.state.phase = 'connect';
-        this.do({ type: 'role', primary: event.primary });
+        this.emit({ type: 'role', primary: event.primary });
         break;
       case 'restored':
-        this.#cacheMyself();
+        this.#cacheOwnPosition();
         break;
       case 'tick':
         this.#tick();
@@ -86,87 +86,87 @@ class Step extends DataSetStep {
         this.log('PRIMARY <-> REPLICA sync started');
         break;
       case 'refused':
-        this.#refused(event.channel, event.error);
+        this.#onConnectError(event.channel, event.error);
         break;
       case 'connected':
-        if (event.channel === 'main') this.#connected();
-        else this.answered(openDataChannel(this.world));
+        if (event.channel === 'main') this.#onConnected();
+        else this.applyRdbChannelStep(openRdbChannel(this.env));
         break;
       case 'line':
-        this.state.lastHeard = this.now;
-        if (event.channel === 'main') this.#line(event.text);
-        else this.dataLine(event.text);
+        this.state.lastInputAt = this.now;
+        if (event.channel === 'main') this.#onLine(event.text);
+        else this.onRdbChannelLine(event.text);
         break;
       case 'failed':
-        if (event.channel === 'main') this.#failed(event.error);
-        else this.dataFailed(event.error);
+        if (event.channel === 'main') this.#onLinkFailed(event.error);
+        else this.onRdbChannelFailed(event.error);
         break;
       case 'received':
-        this.received();
+        this.onReceived();
         break;
       case 'unopened':
         this.warn(`Opening the temp file needed for PRIMARY <-> REPLICA synchronization: ${event.error}`);
         this.retryLater();
         break;
       case 'unwritable':
-        this.unwritable(event.error);
+        this.onWriteError(event.error);
         break;
       case 'installed':
-        this.installed(event.ok);
+        this.onInstalled(event.ok);
         break;
       case 'unloadable':
         this.backOff();
         break;
       case 'loaded':
-        this.loaded(event.outcome);
+        this.onLoaded(event.outcome);
         break;
       case 'gone':
-        this.#gone(event.broken);
+        this.#onPrimaryGone(event.broken);
         break;
     }
   }
 
-  // ------------------------------------------------------------------ whom we follow
+  // ------------------------------------------------------------------ role changes
 
   #follow(primary: Address, handingOver: boolean, unrelated: boolean): void {
     const wasPrimary = this.state.primary === null;
-    this.#leave();
+    this.#leavePrimary();
     this.state.primary = primary;
     this.state.backoff = 0;
     if (unrelated) this.discardCached();
-    else if (wasPrimary) this.#cacheMyself();
-    this.do({ type: 'role', primary });
-    if (!handingOver) this.do({ type: 'turn-away-blocked' });
+    else if (wasPrimary) this.#cacheOwnPosition();
+    this.emit({ type: 'role', primary });
+    if (!handingOver) this.emit({ type: 'reject-blocked-clients' });
     this.log(`Connecting to PRIMARY ${primary.host}:${primary.port}`);
     this.connect();
   }
 
   #unfollow(): void {
     if (this.state.primary === null) return;
-    this.#leave();
+    this.#leavePrimary();
     this.discardCached();
     this.state.primary = null;
     this.state.phase = 'none';
     this.state.downSince = 0;
-    this.do({ type: 'branch' });
-    this.do({ type: 'drop-replicas' });
-    this.do({ type: 'role', primary: null });
+    this.emit({ type: 'branch-history' });
+    this.emit({ type: 'drop-replicas' });
+    this.emit({ type: 'role', primary: null });
     this.restartAof(false);
   }
 
-  /** Ends whatever there is with the present primary. */
-  #leave(): void {
+  /** Closes the link to the current primary, in any phase. */
+  #leavePrimary(): void {
     if (this.state.phase === 'connected') {
-      this.#noteLost(false);
+      this.#recordDisconnect(false);
       this.state.downSince = this.now;
-      this.do({ type: 'close-primary' });
+      this.emit({ type: 'close-primary' });
     } else {
       this.disconnect();
     }
     this.state.phase = 'connect';
   }
 
-  #cacheMyself(): void {
+  #cacheOwnPosition(): void {
     this.discardCached();
     this.log(
       'Before turning into a replica, using my own primary parameters to synthesize a cached primary: I may be able to ' +
@@ -177,82 +177,82 @@ class Step extends DataSetStep {
 
   // ------------------------------------------------------------------ the link
 
-  #refused(channel: Channel, error: string): void {
+  #onConnectError(channel: Channel, error: string): void {
     if (channel === 'data') {
-      this.dataFailed(error);
+      this.onRdbChannelFailed(error);
       return;
     }
     this.warn(`Unable to connect to PRIMARY: ${error}`);
     this.state.phase = 'connect';
   }
 
-  #connected(): void {
+  #onConnected(): void {
     if (this.state.phase !== 'connecting') return;
     this.log('Non blocking connect for SYNC fired the event.');
     this.state.phase = 'handshake';
-    this.ask(['ping'], command('PING'));
+    this.request(['ping'], command('PING'));
   }
 
-  #line(text: string): void {
+  #onLine(text: string): void {
     if (this.state.phase === 'transfer') {
-      this.header('main', text);
+      this.onPayloadHeader('main', text);
       return;
     }
-    const [question, ...rest] = this.state.questions;
-    if (this.state.phase !== 'handshake' || question === undefined) return;
-    // A primary that has nothing to say yet keeps us from giving it up.
-    if ((question === 'psync' || question === 'stream') && text === '') {
-      this.listen();
+    const [pending, ...rest] = this.state.pendingReplies;
+    if (this.state.phase !== 'handshake' || pending === undefined) return;
+    // A keepalive.
+    if ((pending === 'psync' || pending === 'main-channel-psync') && text === '') {
+      this.readLine();
       return;
     }
-    this.state.questions = rest;
-    switch (question) {
+    this.state.pendingReplies = rest;
+    switch (pending) {
       case 'ping':
-        this.#answeredPing(text);
+        this.#onPingReply(text);
         break;
       case 'primary-id-length':
-        if (text === '$40') this.listen();
+        if (text === '$40') this.readLine();
         else this.#primaryIdRefused(text);
         break;
       case 'primary-id':
         this.#verifyPrimaryId(text);
         break;
       case 'psync':
-        this.#answeredPsync(text);
+        this.#onPsyncReply(text);
         break;
-      case 'identify':
-        this.identified(text);
+      case 'rdb-client-id':
+        this.onRdbClientIdReply(text);
         break;
-      case 'stream':
-        this.streams(text);
+      case 'main-channel-psync':
+        this.onMainChannelPsyncReply(text);
         break;
       default:
-        this.#answeredOption(question, text);
+        this.#onOptionReply(pending, text);
     }
   }
 
-  #answeredOption(question: Question, text: string): void {
-    if (question === 'auth' && text.startsWith('-')) {
+  #onOptionReply(pending: PendingReply, text: string): void {
+    if (pending === 'auth' && text.startsWith('-')) {
       this.warn(`Unable to AUTH to PRIMARY: ${text}`);
       this.retryLater();
       return;
     }
     if (text.startsWith('-')) {
-      this.log(`(Non critical) Primary does not understand REPLCONF ${OPTION_NAMES[question]}: ${text}`);
+      this.log(`(Non critical) Primary does not understand REPLCONF ${OPTION_NAMES[pending]}: ${text}`);
     }
-    if (this.state.questions.length > 0) this.listen();
-    else this.#askForStream();
+    if (this.state.pendingReplies.length > 0) this.readLine();
+    else this.#sendPsync();
   }
 
   #verifyPrimaryId(id: string): void {
-    const expected = this.world.primaryNode?.id;
-    if (id === expected) this.#askForStream();
+    const expected = this.env.primaryNode?.id;
+    if (id === expected) this.#sendPsync();
     else this.#rejectPrimary(`it is node ${id}, not ${expected}`);
   }
 
   /** The replication user may lack the permission for CLUSTER MYID. The cluster bus then has to confirm the address. */
   #primaryIdRefused(reply: string): void {
-    if (this.world.primaryNode?.confirmedByBus) this.#askForStream();
+    if (this.env.primaryNode?.confirmedByBus) this.#sendPsync();
     else this.#rejectPrimary(`it has not answered on the cluster bus, and CLUSTER MYID returned '${reply}'`);
   }
 
@@ -262,7 +262,7 @@ class Step extends DataSetStep {
     this.retryLater();
   }
 
-  #answeredPing(text: string): void {
+  #onPingReply(text: string): void {
     const refused = /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(text);
     if (!text.startsWith('+') && !refused) {
       this.warn(`Error reply to PING from primary: '${text}'`);
@@ -270,11 +270,11 @@ class Step extends DataSetStep {
       return;
     }
     this.log('Primary replied to PING, replication can continue...');
-    const { password, port, address, version, nodeId, dualChannel, skipsChecksum } = this.world;
-    const questions: Question[] = ['port', 'capabilities', 'version'];
+    const { password, port, address, version, nodeId, dualChannel, skipsChecksum } = this.env;
+    const pendingReplies: PendingReply[] = ['port', 'capabilities', 'version'];
     let bytes = command('REPLCONF', 'listening-port', String(port));
     if (address !== null) {
-      questions.splice(1, 0, 'address');
+      pendingReplies.splice(1, 0, 'address');
       bytes += command('REPLCONF', 'ip-address', address);
     }
     const capabilities = ['eof', 'psync2'];
@@ -283,51 +283,51 @@ class Step extends DataSetStep {
     bytes += command('REPLCONF', ...capabilities.flatMap((name) => ['capa', name]));
     bytes += command('REPLCONF', 'version', version);
     if (nodeId !== null) {
-      questions.push('node');
+      pendingReplies.push('node');
       bytes += command('REPLCONF', 'SET-CLUSTER-NODE-ID', nodeId);
     }
-    if (this.world.primaryNode !== null) {
-      questions.push('primary-id-length', 'primary-id');
+    if (this.env.primaryNode !== null) {
+      pendingReplies.push('primary-id-length', 'primary-id');
       bytes += command('CLUSTER', 'MYID');
     }
     if (password !== null) {
-      questions.unshift('auth');
-      bytes = authentication(this.world) + bytes;
+      pendingReplies.unshift('auth');
+      bytes = authCommand(this.env) + bytes;
     }
-    this.ask(questions, bytes);
+    this.request(pendingReplies, bytes);
   }
 
-  #askForStream(): void {
-    const { id, offset } = this.world.place;
+  #sendPsync(): void {
+    const { id, offset } = this.env.position;
     if (this.state.cached) {
       this.log(`Trying a partial resynchronization (request ${id}:${offset + 1}).`);
     } else {
       this.log('Partial resynchronization not possible (no cached primary)');
     }
     const wanted = this.state.cached ? [id, String(offset + 1)] : ['?', '-1'];
-    if (this.world.failingOver) wanted.push('FAILOVER');
-    this.ask(['psync'], command('PSYNC', ...wanted));
+    if (this.env.failingOver) wanted.push('FAILOVER');
+    this.request(['psync'], command('PSYNC', ...wanted));
   }
 
-  #answeredPsync(text: string): void {
-    if (this.world.failingOver) {
+  #onPsyncReply(text: string): void {
+    if (this.env.failingOver) {
       const accepted = /^\+(FULLRESYNC|CONTINUE|DUALCHANNELSYNC)/.test(text);
-      this.do({ type: 'failover-answered', accepted });
+      this.emit({ type: 'failover-answered', accepted });
       if (!accepted) {
         this.retryLater();
         return;
       }
     }
     if (text.startsWith('+FULLRESYNC')) {
-      this.fullSync(text);
+      this.onFullResync(text);
       return;
     }
     if (text.startsWith('+CONTINUE')) {
-      this.#goOn(text.slice('+CONTINUE '.length).trimEnd());
+      this.#onContinue(text.slice('+CONTINUE '.length).trimEnd());
       return;
     }
     if (text.startsWith('+DUALCHANNELSYNC')) {
-      this.openDataChannel();
+      this.openRdbChannel();
       return;
     }
     if (text.startsWith('-NOMASTERLINK') || text.startsWith('-LOADING')) {
@@ -342,35 +342,35 @@ class Step extends DataSetStep {
     }
     this.log('Retrying with SYNC...');
     this.send('SYNC\r\n');
-    this.expectDataSet(null);
+    this.expectRdb(null);
   }
 
-  #goOn(id: string): void {
+  #onContinue(id: string): void {
     if (!this.state.cached) {
       this.warn('Unexpected reply to PSYNC from primary: it was not asked to continue');
       this.retryLater();
       return;
     }
     this.log('Successful partial resynchronization with primary.');
-    if (ID.test(id) && id !== this.world.place.id) {
+    if (REPLICATION_ID.test(id) && id !== this.env.position.id) {
       this.log(`Primary replication ID changed to ${id}`);
-      this.do({ type: 'rename', id });
-      this.do({ type: 'drop-replicas' });
+      this.emit({ type: 'rename', id });
+      this.emit({ type: 'drop-replicas' });
     }
-    this.do({ type: 'record' });
+    this.emit({ type: 'create-backlog' });
     this.state.cached = false;
-    this.state.start = this.world.place;
-    this.online('kept');
+    this.state.start = this.env.position;
+    this.goOnline('kept');
     this.log('PRIMARY <-> REPLICA sync: Primary accepted a Partial Resynchronization.');
     this.restartAof(false);
   }
 
-  // ------------------------------------------------------------------ what goes wrong
+  // ------------------------------------------------------------------ failures
 
-  #failed(error: string): void {
+  #onLinkFailed(error: string): void {
     if (this.state.data !== null) {
       this.warn('Dual channel replication: Provisional primary closed connection');
-      this.giveUp();
+      this.abortSync();
       return;
     }
     switch (this.state.phase) {
@@ -380,26 +380,27 @@ class Step extends DataSetStep {
         break;
       case 'handshake':
         this.warn(`Failed to read response from the server: ${error}`);
-        if (this.state.questions[0] === 'psync') this.warn('Primary did not reply to PSYNC, will try later');
+        if (this.state.pendingReplies[0] === 'psync')
+          this.warn('Primary did not reply to PSYNC, will try later');
         this.retryLater();
         break;
       case 'transfer':
-        this.transferFailed(error);
+        this.onTransferFailed(error);
         break;
     }
   }
 
-  #noteLost(broken: boolean): void {
+  #recordDisconnect(broken: boolean): void {
     this.log('Connection with primary lost.');
-    // A primary without offsets cannot go on anywhere.
+    // A primary that supports only SYNC has no offsets to continue from.
     if (broken || this.state.start === null) return;
     this.log('Caching the disconnected primary state.');
     this.state.cached = true;
   }
 
-  #gone(broken: boolean): void {
+  #onPrimaryGone(broken: boolean): void {
     if (this.state.phase !== 'connected') return;
-    this.#noteLost(broken);
+    this.#recordDisconnect(broken);
     this.state.downSince = this.now;
     this.reconnect();
   }
@@ -408,32 +409,32 @@ class Step extends DataSetStep {
 
   #tick(): void {
     if (!tickIsDue(this.state, this.now)) return;
-    this.state.second = this.now;
-    const { timeout, heard } = this.world;
-    const late = (since: number) => this.now - since > timeout;
+    this.state.tickedAt = this.now;
+    const { timeout, linkInputAt } = this.env;
+    const timedOut = (since: number) => this.now - since > timeout;
     const { phase, stage } = this.state;
-    if ((phase === 'connecting' || phase === 'handshake') && late(this.state.lastHeard)) {
+    if ((phase === 'connecting' || phase === 'handshake') && timedOut(this.state.lastInputAt)) {
       this.warn('Timeout connecting to the PRIMARY...');
-      this.giveUp();
+      this.abortSync();
     } else if (phase === 'transfer' && (stage === 'installing' || stage === 'loading')) {
-      // The primary may take us for dead while we are busy.
+      // A keepalive, because no ACK is sent before the load ends.
       this.send('\n');
     } else if (phase === 'transfer') {
-      if (late(Math.max(heard, this.state.lastHeard))) {
+      if (timedOut(Math.max(linkInputAt, this.state.lastInputAt))) {
         this.warn(
           "Timeout receiving bulk data from PRIMARY... If the problem persists try to set the 'repl-timeout' parameter " +
             'in valkey.conf to a larger value.',
         );
-        this.giveUp();
+        this.abortSync();
         return;
       }
       if (stage === 'receiving') this.send('\n');
     } else if (phase === 'connected') {
-      if (late(heard)) {
+      if (timedOut(linkInputAt)) {
         this.warn('PRIMARY timeout: no data nor PING received...');
-        this.do({ type: 'close-primary' });
+        this.emit({ type: 'close-primary' });
       } else if (this.state.start !== null) {
-        this.do({ type: 'acknowledge' });
+        this.emit({ type: 'acknowledge' });
       }
     } else if (phase === 'connect' && this.now - this.state.retriedAt >= this.state.backoff) {
       this.state.retriedAt = this.now;
@@ -444,7 +445,7 @@ class Step extends DataSetStep {
   }
 }
 
-const OPTION_NAMES: Partial<Record<Question, string>> = {
+const OPTION_NAMES: Partial<Record<PendingReply, string>> = {
   port: 'listening-port',
   address: 'ip-address',
   capabilities: 'capa',

@@ -1,52 +1,59 @@
-/** What every part of the state machine of a replica's link is made of: connecting, asking, giving up, saying so. */
-import type { Channel, Question, ReplicaEffect, ReplicaState, ReplicaWorld } from './replica-link.js';
+/** The transitions that all parts of the replica's state machine share: connecting, retrying and logging. */
+import type {
+  Channel,
+  PendingReply,
+  ReplicaEffect,
+  ReplicaEnvironment,
+  ReplicaState,
+} from './replica-types.js';
 
 const RETRY_INTERVAL_MS = 1000;
 const MAX_BACKOFF_MS = 60_000;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** One step: a state that becomes the next one, and what is to be done. */
+/** Collects the next state and the effects of one event. */
 export class LinkStep {
   readonly state: Writable<ReplicaState>;
   readonly effects: ReplicaEffect[] = [];
   protected readonly now: number;
-  protected readonly world: ReplicaWorld;
+  protected readonly env: ReplicaEnvironment;
 
-  constructor(state: ReplicaState, now: number, world: ReplicaWorld) {
+  constructor(state: ReplicaState, now: number, env: ReplicaEnvironment) {
     this.state = { ...state };
     this.now = now;
-    this.world = world;
+    this.env = env;
   }
 
   protected disconnect(): void {
     const { phase, stage, mode } = this.state;
     if (phase === 'none' || phase === 'connect') return;
-    const half = this.receiving && (stage === 'loading' || (stage === 'receiving' && mode !== 'file'));
+    const partlyLoaded =
+      this.receiving && (stage === 'loading' || (stage === 'receiving' && mode !== 'file'));
     if (this.state.data !== null) this.log('Dual channel replication: Aborting dual channel sync');
     this.state.data = null;
-    this.do({ type: 'disconnect' });
-    if (!half) return;
-    this.loadFailed('socket');
-    this.dropHalf();
+    this.emit({ type: 'disconnect' });
+    if (!partlyLoaded) return;
+    this.logLoadFailure('socket');
+    this.discardPartialLoad();
   }
 
-  /** A data set is on its way. */
+  /** A full sync is running. */
   protected get receiving(): boolean {
     return this.state.phase === 'transfer' || this.state.data !== null;
   }
 
-  protected loadFailed(from: 'disk' | 'socket'): void {
+  protected logLoadFailure(from: 'disk' | 'socket'): void {
     this.warn(`Failed trying to load the PRIMARY synchronization DB from ${from}, check server logs.`);
   }
 
-  protected dropHalf(): void {
+  protected discardPartialLoad(): void {
     if (this.state.mode === 'aside') {
       this.log('PRIMARY <-> REPLICA sync: Discarding temporary DB in background');
-      this.do({ type: 'drop-aside' });
+      this.emit({ type: 'discard-loaded' });
     } else {
       this.log('PRIMARY <-> REPLICA sync: Discarding the half-loaded data');
-      this.do({ type: 'empty' });
+      this.emit({ type: 'clear-dataset' });
     }
   }
 
@@ -58,25 +65,25 @@ export class LinkStep {
 
   protected connect(): void {
     this.state.phase = 'connecting';
-    this.state.questions = [];
-    this.state.lastHeard = this.now;
-    this.do({ type: 'connect', channel: 'main', primary: this.state.primary! });
+    this.state.pendingReplies = [];
+    this.state.lastInputAt = this.now;
+    this.emit({ type: 'connect', channel: 'main', primary: this.state.primary! });
   }
 
-  protected ask(questions: readonly Question[], bytes: string): void {
-    this.state.questions = questions;
+  protected request(pendingReplies: readonly PendingReply[], bytes: string): void {
+    this.state.pendingReplies = pendingReplies;
     this.send(bytes);
-    this.listen();
+    this.readLine();
   }
 
-  protected online(db: number | 'file' | 'kept'): void {
+  protected goOnline(db: number | 'file' | 'kept'): void {
     this.state.phase = 'connected';
     this.state.downSince = 0;
     this.state.backoff = 0;
-    this.do({ type: 'obey', db });
+    this.emit({ type: 'start-streaming', db });
   }
 
-  /** The next second will do. */
+  /** Disconnects, and leaves the next attempt to the tick. */
   protected retryLater(): void {
     this.disconnect();
     this.state.phase = 'connect';
@@ -92,7 +99,7 @@ export class LinkStep {
   }
 
   /** Abandons the synchronization and starts again. */
-  protected giveUp(): void {
+  protected abortSync(): void {
     this.retryLater();
     this.reconnect(' after failure');
   }
@@ -113,26 +120,26 @@ export class LinkStep {
   protected restartAof(reuse: boolean): void {
     if (!this.state.aofStopped) return;
     this.state.aofStopped = false;
-    this.do({ type: 'restart-aof', reuse });
+    this.emit({ type: 'restart-aof', reuse });
   }
 
   protected send(bytes: string, channel: Channel = 'main'): void {
-    this.do({ type: 'send', channel, bytes });
+    this.emit({ type: 'send', channel, bytes });
   }
 
-  protected listen(channel: Channel = 'main'): void {
-    this.do({ type: 'listen', channel });
+  protected readLine(channel: Channel = 'main'): void {
+    this.emit({ type: 'read-line', channel });
   }
 
-  protected do(effect: ReplicaEffect): void {
+  protected emit(effect: ReplicaEffect): void {
     this.effects.push(effect);
   }
 
   protected log(text: string): void {
-    this.do({ type: 'log', level: 'notice', text });
+    this.emit({ type: 'log', level: 'notice', text });
   }
 
   protected warn(text: string): void {
-    this.do({ type: 'log', level: 'warning', text });
+    this.emit({ type: 'log', level: 'warning', text });
   }
 }

@@ -1,10 +1,6 @@
-/**
- * Replication of a server: its place in a history of changes, those who follow it, and whom it follows. This joins the
- * parts (history.ts, primary-side.ts, replica-side.ts) and answers for them.
- */
+/** Composes a server's replication: its history, its primary and replica sides, and FAILOVER. */
 
 import { randomBytes } from 'node:crypto';
-import { escapeListValue } from '../base/bytes.js';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
@@ -26,11 +22,12 @@ import {
   NO_FAILOVER,
 } from './failover-core.js';
 import { History } from './history.js';
+import { lagOf, replicationInfo, STAGE_NAMES } from './info.js';
 import { PrimarySide, replicaName } from './primary-side.js';
-import type { PrimaryNode } from './replica-link.js';
 import { ReplicaSide } from './replica-side.js';
+import type { PrimaryNode } from './replica-types.js';
 
-export interface ReplicationSurroundings {
+export interface ReplicationDependencies {
   config: Config;
   log: Log;
   boundary: ErrorBoundary;
@@ -39,36 +36,26 @@ export interface ReplicationSurroundings {
   rdb: Rdb;
   /** The port that clients of this server connect to. */
   port: () => number;
-  /** Our id in the cluster; null: we are in none. */
+  /** This server's cluster node ID; null outside a cluster. */
   nodeId: () => string | null;
   primaryNode: () => PrimaryNode | null;
-  /** In the cluster we are a replica, even if nobody has told us yet where our primary is. */
+  /** The cluster configuration makes this server a replica, even if its primary's address is not known yet. */
   clusterReplica: () => boolean;
   roleChanged: (replica: boolean) => void;
-  /** Those of a primary are about to take the place of our data. */
+  /** Called before a full sync replaces the data. */
   dataReplaced: () => void;
   rewriting: () => boolean;
 }
 
-/** What PSYNC asks for: the bytes of a history from one on; and perhaps to be its primary. */
+/** The arguments of PSYNC. */
 export interface SyncRequest {
   id: string;
   offset: number;
   failover: boolean;
 }
 
-/** What FAILOVER is asked for. */
+/** The arguments of FAILOVER. */
 export type FailoverTarget = Pick<FailoverEvent & { type: 'request' }, 'timeout' | 'target' | 'force'>;
-
-/** As INFO names how far a replica is; those that it does not name are not shown. */
-const STATES: Partial<Record<ReplicaFigures['stage'], string>> = {
-  'wait-save': 'wait_bgsave',
-  saving: 'wait_bgsave',
-  sending: 'send_bulk',
-  online: 'online',
-  transmitted: 'rdb_transmitted',
-  'loads-apart': 'bg_transfer',
-};
 
 export class Replication {
   readonly history: History;
@@ -76,47 +63,47 @@ export class Replication {
   readonly replicaSide: ReplicaSide;
   /** DEBUG PAUSE-AFTER-FORK */
   readonly pause: DebugPause;
-  readonly #around: ReplicationSurroundings;
+  readonly #deps: ReplicationDependencies;
   #failover = NO_FAILOVER;
-  /** In which the last tick of the primary's side fell. */
-  #second = 0;
+  /** The monotonic second in which the primary side last ticked. */
+  #tickedSecond = 0;
 
-  constructor(around: ReplicationSurroundings) {
-    this.#around = around;
-    const { config, log, native, rewriting } = around;
+  constructor(deps: ReplicationDependencies) {
+    this.#deps = deps;
+    const { config, log, native, rewriting } = deps;
     this.history = new History(native, log);
     this.pause = new DebugPause(log);
     this.primarySide = new PrimarySide({
-      boundary: around.boundary,
+      boundary: deps.boundary,
       config,
       log,
       native,
       pause: this.pause,
       history: this.history,
-      rdb: around.rdb,
+      rdb: deps.rdb,
       rewriting,
       following: () => this.following,
       pausing: () => this.#failover.phase !== 'none',
     });
     this.replicaSide = new ReplicaSide({
-      boundary: around.boundary,
+      boundary: deps.boundary,
       config,
       log,
       native,
       pause: this.pause,
       history: this.history,
-      aof: around.aof,
-      rdb: around.rdb,
-      port: around.port,
-      nodeId: around.nodeId,
-      primaryNode: around.primaryNode,
+      aof: deps.aof,
+      rdb: deps.rdb,
+      port: deps.port,
+      nodeId: deps.nodeId,
+      primaryNode: deps.primaryNode,
       dropReplicas: () => this.primarySide.dropReplicas(),
       forgetHistory: () => {
         this.primarySide.dropReplicas();
         native.replication.stopRecording();
-        around.dataReplaced();
+        deps.dataReplaced();
       },
-      roleChanged: around.roleChanged,
+      roleChanged: deps.roleChanged,
       failingOver: () => this.#failover.phase === 'in-progress',
       failoverAnswered: (accepted) => void this.#stepFailover({ type: 'answered', accepted }),
     });
@@ -127,7 +114,7 @@ export class Replication {
     return this.replicaSide.primary !== null;
   }
 
-  /** Where our data are in their history, as other nodes of a cluster compare it. */
+  /** The offset by which the cluster ranks this node. A diverged replica reports 0. */
   get clusterOffset(): number {
     if (!this.following) return this.history.offset;
     return this.replicaSide.diverged ? 0 : this.replicaSide.offset;
@@ -135,44 +122,43 @@ export class Replication {
 
   /** An RDB file is about to be loaded at start. */
   restoring(): void {
-    if (!this.#follower) this.history.expectPast();
+    if (!this.#startsAsReplica) this.history.recordDuringLoad();
   }
 
-  /** What is loaded at start was our primary's. */
-  get #follower(): boolean {
-    return this.following || this.#around.clusterReplica();
+  get #startsAsReplica(): boolean {
+    return this.following || this.#deps.clusterReplica();
   }
 
-  /** Data have been loaded at start: where in a history they stand, if their file says so. */
+  /** Called after the load at start-up: restores the file's replication position, if it has one. */
   restored(): void {
-    const { replicationId, replicationOffset, streamDb } = this.#around.native.rdb.loading();
+    const { replicationId, replicationOffset, streamDb } = this.#deps.native.rdb.loading();
     const known = replicationId !== '' && replicationOffset >= 0;
-    if (this.#follower) {
+    if (this.#startsAsReplica) {
       if (known) this.replicaSide.restored(replicationId, replicationOffset, streamDb);
     } else if (known) {
-      this.history.succeed(replicationId, replicationOffset);
+      this.history.continueFromFile(replicationId, replicationOffset);
     } else {
-      this.history.expectNothing();
+      this.history.startEmpty();
     }
   }
 
-  /** What files of data say of their place in the history; null: nobody else knows of it. */
+  /** The replication position to store in an RDB file; null if there is no backlog. */
   fields(): ReplicationFields | null {
-    const { recording, offset, streamDb, failedCommands } = this.#around.native.replication.state();
+    const { recording, offset, streamDb, failedCommands } = this.#deps.native.replication.state();
     if (!recording) return null;
-    const away = this.following && this.#around.native.links.primary() === undefined;
-    const db = away ? this.replicaSide.streamDb : streamDb;
+    const disconnected = this.following && this.#deps.native.links.primary() === undefined;
+    const db = disconnected ? this.replicaSide.streamDb : streamDb;
     // Data with a gap gets an ID that no primary knows, so that a restart leads to a full sync.
     const replicationId = failedCommands > 0 ? randomBytes(20).toString('hex') : this.history.id;
     return { replicationId, replicationOffset: offset, streamDb: Math.max(0, db) };
   }
 
-  /** At least once a second. True: the next one is awaited. */
+  /** Called at least once a second. Returns true to be called at the next cron round. */
   tick(): boolean {
     const now = monotonicMs();
     const second = Math.floor(now / 1000);
-    if (second !== this.#second) this.primarySide.tick();
-    this.#second = second;
+    if (second !== this.#tickedSecond) this.primarySide.tick();
+    this.#tickedSecond = second;
     this.primarySide.startNextSave();
     this.replicaSide.tick();
     if (this.#failover.phase === 'waiting') {
@@ -210,7 +196,7 @@ export class Replication {
   }
 
   #stepFailover(event: FailoverEvent): Reply {
-    const { native, log } = this.#around;
+    const { native, log } = this.#deps;
     const { state, effects } = failoverStep(this.#failover, event);
     this.#failover = state;
     for (const effect of effects) {
@@ -229,11 +215,11 @@ export class Replication {
     return reply.error ? new ErrorReply(`ERR ${reply.text}`) : new Status(reply.text);
   }
 
-  // ------------------------------------------------------------------ the end
+  // ------------------------------------------------------------------ shutdown
 
   /** A shutdown waits for replicas to have everything. */
   get drain(): ReplicaDrain {
-    const { native } = this.#around;
+    const { native } = this.#deps;
     const lagging = () => {
       const { offset } = this.history;
       return this.primarySide.replicas.filter(({ ackOffset }) => ackOffset !== offset);
@@ -245,26 +231,26 @@ export class Replication {
         native.replication.requestAcks();
       },
       cancel: () => native.replication.unpause('shutdown'),
-      report: () => this.#reportReplicas(lagging()),
+      report: () => this.#logLaggingReplicas(lagging()),
     };
   }
 
-  #reportReplicas(lagging: readonly ReplicaFigures[]): void {
-    const { log } = this.#around;
+  #logLaggingReplicas(lagging: readonly ReplicaFigures[]): void {
+    const { log } = this.#deps;
     const all = this.primarySide.replicas.length;
     for (const replica of lagging) {
       const behind = this.history.offset - replica.ackOffset;
       log.notice(
         `Lagging replica ${replicaName(replica)} reported offset ${behind} behind master, lag=${lagOf(replica)}, ` +
-          `state=${STATES[replica.stage] ?? ''}.`,
+          `state=${STAGE_NAMES[replica.stage] ?? ''}.`,
       );
     }
     if (all > 0) log.notice(`${all - lagging.length} of ${all} replicas are in sync when shutting down.`);
   }
 
-  /** PSYNC ... FAILOVER: our primary hands its role over. Undefined: we have it now. */
-  #takeOver(client: number, id: string): Reply | undefined {
-    const { log, native } = this.#around;
+  /** Handles PSYNC ... FAILOVER. Returns an error, or undefined after the promotion. */
+  #promoteForFailover(client: number, id: string): Reply | undefined {
+    const { log, native } = this.#deps;
     log.notice(`Failover request received for replid ${id}.`);
     if (!this.following) return new ErrorReply("ERR PSYNC FAILOVER can't be sent to a master.");
     if (id.toLowerCase() !== this.history.id)
@@ -276,10 +262,10 @@ export class Replication {
 
   /** PSYNC and SYNC. */
   synchronise(client: number, wanted: SyncRequest | null): Reply {
-    const link = this.#around.native.replication.describe(client);
+    const link = this.#deps.native.replication.describe(client);
     if (link === undefined || link.stage !== 'none') return NO_REPLY;
     if (wanted?.failover) {
-      const refusal = this.#takeOver(client, wanted.id);
+      const refusal = this.#promoteForFailover(client, wanted.id);
       if (refusal !== undefined) return refusal;
     }
     if (this.#failover.phase !== 'none') return new ErrorReply("NOMASTERLINK Can't SYNC while failing over");
@@ -295,31 +281,7 @@ export class Replication {
   // ------------------------------------------------------------------ INFO and ROLE
 
   infoFields(): InfoField[] {
-    const { config, native } = this.#around;
-    const state = native.replication.state();
-    const replicas = this.primarySide.replicas;
-    const fields: InfoField[] = [
-      ['role', this.following ? 'slave' : 'master'],
-      ...(this.following ? this.replicaSide.infoFields() : []),
-      ['connected_slaves', replicas.length],
-    ];
-    const lag = config.int('min-replicas-max-lag');
-    if (config.int('min-replicas-to-write') !== 0 && lag !== 0)
-      fields.push(['min_slaves_good_slaves', this.primarySide.goodReplicas(lag)]);
-    fields.push(...replicas.flatMap(described).map((text, i): InfoField => [`slave${i}`, text]));
-    fields.push(
-      ['replicas_waiting_psync', this.primarySide.waitingForPsync.size],
-      ['master_failover_state', FAILOVER_PHASES[this.#failover.phase]],
-      ['master_replid', this.history.id],
-      ['master_replid2', this.history.secondId],
-      ['master_repl_offset', state.offset],
-      ['second_repl_offset', this.history.secondOffset],
-      ['repl_backlog_active', state.recording ? 1 : 0],
-      ['repl_backlog_size', config.int('repl-backlog-size')],
-      ['repl_backlog_first_byte_offset', state.recording ? state.firstOffset + 1 : 0],
-      ['repl_backlog_histlen', state.length],
-    );
-    return fields;
+    return replicationInfo(this.#deps, this, FAILOVER_PHASES[this.#failover.phase]);
   }
 
   /** ROLE */
@@ -332,21 +294,6 @@ export class Replication {
       online.map(({ address, port, ackOffset }) => [address, String(port), String(ackOffset)]),
     ];
   }
-}
-
-/** Seconds since it was heard of. */
-function lagOf({ stage, ackAge }: ReplicaFigures): number {
-  return stage === 'online' ? ackAge : 0;
-}
-
-/** As INFO describes a replica; nothing of one that it does not show. */
-function described(r: ReplicaFigures): string[] {
-  const state = STATES[r.stage];
-  if (state === undefined) return [];
-  const type = r.rdbChannel ? 'rdb-channel' : r.stage === 'loads-apart' ? 'main-channel' : 'replica';
-  return [
-    `ip=${escapeListValue(r.address)},port=${r.port},state=${state},offset=${r.ackOffset},lag=${lagOf(r)},type=${type}`,
-  ];
 }
 
 /** Replicas get time to catch up before a shutdown, unless NOW. */

@@ -1,7 +1,6 @@
 /**
- * Replicas that get their data set through a connection of its own and have not asked for the stream yet, on the other
- * one. What they are going to ask for is kept: by the connection as long as it is there, then by a place in the
- * stream, for a while. The words of the log are Valkey's.
+ * Dual-channel replicas whose main channel has not sent PSYNC yet. The replication log is retained for each from the
+ * offset of its snapshot: while its RDB channel is open, and for a grace period after that.
  */
 
 import type { Log } from '../base/log.js';
@@ -9,9 +8,9 @@ import type { NativeServer } from '../native/addon.js';
 
 interface Waiting {
   name: string;
-  /** ms; when the connection of its data set was lost. null: it is there. */
-  lost: number | null;
-  /** There was nothing in the backlog to hold on to when its data set was taken. */
+  /** When the RDB channel closed, in monotonic ms; null: it is open. */
+  closedAt: number | null;
+  /** The backlog was empty when the snapshot began. Only affects the debug log. */
   detached: boolean;
 }
 
@@ -20,7 +19,7 @@ export class WaitingForPsync {
   graceSeconds = 60;
   readonly #native: NativeServer;
   readonly #log: Log;
-  /** By the client that the data set goes to. */
+  /** By the client ID of the RDB channel. */
   readonly #clients = new Map<number, Waiting>();
 
   constructor(native: NativeServer, log: Log) {
@@ -32,18 +31,18 @@ export class WaitingForPsync {
     return this.#clients.size;
   }
 
-  /** A data set has begun to be sent to it. */
+  /** Called when the snapshot for an RDB channel has started. */
   add(client: number, name: string): void {
     const detached = this.#native.replication.state().length === 0;
-    this.#clients.set(client, { name, lost: null, detached });
+    this.#clients.set(client, { name, closedAt: null, detached });
     this.#debug(
       `Add rdb replica ${name} to waiting psync, with cid ${client}, ` +
         (detached ? 'no repl-backlog to track' : 'tracking repl-backlog tail'),
     );
   }
 
-  /** The stream has been asked for: what was kept for it is no longer needed. */
-  joined(client: number, name: string): void {
+  /** Releases the log, which the main channel now holds itself. */
+  onPsync(client: number, name: string): void {
     if (!this.#clients.has(client)) return;
     this.#debug(
       `Remove psync waiting replica ${name} with cid ${client}, repl buffer block ` +
@@ -52,26 +51,26 @@ export class WaitingForPsync {
     this.#forget(client);
   }
 
-  /** The connection is gone. */
-  lost(client: number, now: number): void {
+  /** Called when any replica connection has closed. */
+  onClosed(client: number, now: number): void {
     const waiting = this.#clients.get(client);
     if (waiting === undefined) {
       this.#native.replication.release(client);
       return;
     }
-    waiting.lost = now;
+    waiting.closedAt = now;
     this.#log.write(
       'verbose',
       `Dual channel replication: Postpone RDB client id=${client} (${waiting.name}) free for ${this.graceSeconds} seconds`,
     );
   }
 
-  /** Nobody who waits will be served. */
+  /** Releases the log for all of them. */
   clear(): void {
     for (const client of [...this.#clients.keys()]) this.#forget(client);
   }
 
-  /** Once a second. limit: bytes that may be kept for one of them; 0: any number. */
+  /** Called once a second. `limit`: the most bytes to retain for one replica; 0: no limit. */
   tick(now: number, limit: number): void {
     const growing = this.#native.replication.state().length > 0;
     for (const [client, waiting] of this.#clients) {
@@ -79,8 +78,8 @@ export class WaitingForPsync {
         waiting.detached = false;
         this.#debug(`Attach replica rdb client ${client} to repl buf block`);
       }
-      if (waiting.lost === null) continue;
-      const seconds = Math.floor((now - waiting.lost) / 1000);
+      if (waiting.closedAt === null) continue;
+      const seconds = Math.floor((now - waiting.closedAt) / 1000);
       if (seconds > this.graceSeconds) {
         this.#log.notice(
           'Dual channel replication: Replica main channel failed to establish PSYNC within the grace period ' +

@@ -216,7 +216,7 @@ export class Server implements ServerContext {
   async #load(): Promise<void> {
     if (!this.config.bool('appendonly')) {
       this.replication.restoring();
-      await this.rdb.restore();
+      await this.rdb.loader.restore();
       this.replication.restored();
     }
     await this.aof.start();
@@ -266,7 +266,7 @@ export class Server implements ServerContext {
   // ------------------------------------------------------------------ calls from the loop
 
   readonly #eventHandlers: EventHandlers = {
-    loaded: ({ result }) => this.rdb.loadEnded(result),
+    loaded: ({ result }) => this.rdb.loader.loadEnded(result),
     saved: ({ save }) => this.#snapshots.onSaved(save),
     'save-failed': ({ save, operation, error }) => this.#snapshots.onSaveFailed(save, { operation, error }),
     flushall: () => this.rdb.flushed(),
@@ -277,10 +277,10 @@ export class Server implements ServerContext {
       if (this.cluster?.migrations.linkEvent(link, status, text)) return;
       this.replication.replicaSide.linkEvent(link, status, text);
     },
-    'replica-sync-ack': ({ client }) => this.replication.primarySide.acknowledged(client),
-    'replica-ack': () => this.replication.primarySide.acks.heard(),
-    'replica-file-sent': ({ client }) => this.replication.primarySide.sent(client),
-    'replica-gone': ({ client }) => this.replication.primarySide.gone(client),
+    'replica-sync-ack': ({ client }) => this.replication.primarySide.onSyncAck(client),
+    'replica-ack': () => this.replication.primarySide.acks.onAck(),
+    'replica-file-sent': ({ client }) => this.replication.primarySide.onFileSent(client),
+    'replica-gone': ({ client }) => this.replication.primarySide.onReplicaGone(client),
     'dataset-read': ({ replicas }) => {
       if (replicas > 0)
         this.log.notice(`Diskless rdb transfer, done reading from pipe, ${replicas} replicas still up.`);
@@ -369,7 +369,7 @@ export class Server implements ServerContext {
       midChange: () => this.loading || this.programs.execution.running !== null,
       rewrite: (path, format) => this.rdb.rewriteBase(path, format === 'aof'),
       rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
-      loadRdb: (path, now) => this.rdb.loadBase(path, now),
+      loadRdb: (path, now) => this.rdb.loader.loadBase(path, now),
       emptied: () => this.programs.functions.flush(),
       slots,
       fatal: () => this.#fail('ERR_KVASIR_FATAL', 'The append-only file cannot be opened.'),

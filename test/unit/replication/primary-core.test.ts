@@ -6,18 +6,18 @@ import {
   type PrimarySettings,
   type PrimaryState,
   primaryStep,
-  type ReplicaWishes,
+  type SyncRequirements,
 } from '../../../src/replication/primary-core.js';
 
 const SETTINGS: PrimarySettings = {
   diskless: true,
   disklessDelay: 5000,
-  disklessMost: 0,
+  disklessMaxReplicas: 0,
   rdbVersion: 80,
-  keepsFiles: false,
+  hasSavePoints: false,
 };
 
-const WISHES: ReplicaWishes = {
+const REQUIREMENTS: SyncRequirements = {
   name: '127.0.0.1:1',
   eof: true,
   oldProtocol: false,
@@ -46,12 +46,18 @@ class Machine {
     return effects.filter(({ type }) => type !== 'log');
   }
 
-  sync(client: number, wishes: Partial<ReplicaWishes> = {}, now = 0): PrimaryEffect[] {
-    return this.feed({ type: 'sync', client, now, busy: false, wishes: { ...WISHES, ...wishes } });
+  sync(client: number, requirements: Partial<SyncRequirements> = {}, now = 0): PrimaryEffect[] {
+    return this.feed({
+      type: 'sync',
+      client,
+      now,
+      busy: false,
+      requirements: { ...REQUIREMENTS, ...requirements },
+    });
   }
 
   saves(effects: PrimaryEffect[]) {
-    return effects.filter((e) => e.type === 'save').map((e) => [e.order.target, ...e.order.clients]);
+    return effects.filter((e) => e.type === 'save').map((e) => [e.plan.target, ...e.plan.clients]);
   }
 }
 
@@ -66,7 +72,7 @@ describe('a save for replicas', () => {
 
   test('begins at once when there are enough', () => {
     const m = new Machine();
-    m.settings.disklessMost = 2;
+    m.settings.disklessMaxReplicas = 2;
     m.sync(1);
     m.sync(2);
     expect(m.saves(m.feed({ type: 'tick', now: 10, busy: false }))).toEqual([['sockets', 1, 2]]);
@@ -75,8 +81,8 @@ describe('a save for replicas', () => {
   test('waits while something else is written', () => {
     const m = new Machine();
     m.settings.diskless = false;
-    const wishes = WISHES;
-    expect(m.feed({ type: 'sync', client: 1, now: 0, busy: true, wishes })).toEqual([]);
+    const requirements = REQUIREMENTS;
+    expect(m.feed({ type: 'sync', client: 1, now: 0, busy: true, requirements })).toEqual([]);
     expect(m.feed({ type: 'tick', now: 1000, busy: true })).toEqual([]);
     expect(m.saves(m.feed({ type: 'tick', now: 2000, busy: false }))).toEqual([['disk', 1]]);
   });
@@ -149,7 +155,7 @@ describe('a replica', () => {
     expect(m.feed(FAILED)).toEqual([{ type: 'close', client: 1 }]);
     m.feed({ type: 'gone', client: 1 });
     m.sync(2);
-    expect(m.feed({ type: 'not-begun' }).map(({ type }) => type)).toEqual(['refuse']);
+    expect(m.feed({ type: 'save-not-started' }).map(({ type }) => type)).toEqual(['refuse']);
     expect(m.state.replicas.size).toBe(0);
   });
 
@@ -170,7 +176,7 @@ describe('a replica', () => {
     expect(m.feed(CANCELLED)).toEqual([]);
     expect(m.state.save).toBeNull();
     m.settings.diskless = false;
-    m.settings.keepsFiles = true;
+    m.settings.hasSavePoints = true;
     m.sync(2);
     expect(m.feed({ type: 'gone', client: 2 })).toEqual([]);
   });

@@ -4,10 +4,10 @@ import type {
   Channel,
   LoadMode,
   ReplicaEffect,
+  ReplicaEnvironment,
   ReplicaEvent,
   ReplicaState,
-  ReplicaWorld,
-} from '../../../src/replication/replica-link.js';
+} from '../../../src/replication/replica-types.js';
 
 const OURS = 'a'.repeat(40);
 const THEIRS = 'b'.repeat(40);
@@ -19,7 +19,7 @@ class Bench {
   state: ReplicaState = NOT_A_REPLICA;
   now = 1_000_000;
   log: string[] = [];
-  readonly world: { -readonly [K in keyof ReplicaWorld]: ReplicaWorld[K] } = {
+  readonly env: { -readonly [K in keyof ReplicaEnvironment]: ReplicaEnvironment[K] } = {
     port: 7000,
     address: null,
     user: null,
@@ -32,12 +32,12 @@ class Bench {
     failingOver: false,
     timeout: 60_000,
     mode: 'file',
-    place: { id: OURS, offset: 100 },
-    heard: 0,
+    position: { id: OURS, offset: 100 },
+    linkInputAt: 0,
   };
 
   send(event: ReplicaEvent): string[] {
-    const { state, effects } = replicaStep(this.state, event, this.now, this.world);
+    const { state, effects } = replicaStep(this.state, event, this.now, this.env);
     this.state = state;
     const words: string[] = [];
     for (const effect of effects) {
@@ -64,7 +64,7 @@ class Bench {
 
   /** Up to where the stream flows, after a whole data set. */
   synchronise(mode: LoadMode = 'file'): string[] {
-    this.world.mode = mode;
+    this.env.mode = mode;
     this.handshake();
     this.line(`+FULLRESYNC ${THEIRS} 500`);
     this.line(`$EOF:${MARK}`);
@@ -73,7 +73,7 @@ class Bench {
       this.send({ type: 'installed', ok: true });
     }
     const words = this.send({ type: 'loaded', outcome: 'ok' });
-    this.world.place = { id: THEIRS, offset: 500 };
+    this.env.position = { id: THEIRS, offset: 500 };
     return words;
   }
 
@@ -101,14 +101,16 @@ function word(effect: ReplicaEffect): string {
       return `receive ${on(effect.channel)}${effect.length} '${effect.mark}' ${effect.mode}${effect.serving ? ' serving' : ''}`;
     case 'connect':
       return `connect ${on(effect.channel)}${effect.primary.host}:${effect.primary.port}`;
-    case 'listen':
-      return effect.channel === 'data' ? 'listen data' : 'listen';
+    case 'read-line':
+      return effect.channel === 'data' ? 'read-line data' : 'read-line';
     case 'adopt':
-      return `adopt ${effect.place === null ? 'nothing' : `${effect.place.id[0]} ${effect.place.offset}`}`;
+      return `adopt ${effect.place === null ? 'nothing' : `${effect.position.id[0]} ${effect.position.offset}`}`;
     case 'rename':
       return `rename ${effect.id[0]}`;
-    case 'obey':
-      return effect.db === 'kept' ? 'obey' : `obey ${effect.db === 'file' ? 'fresh' : effect.db}`;
+    case 'start-streaming':
+      return effect.db === 'kept'
+        ? 'start-streaming'
+        : `start-streaming ${effect.db === 'file' ? 'fresh' : effect.db}`;
     case 'role':
       return effect.primary === null ? 'primary' : 'replica';
     case 'failover-answered':
@@ -125,18 +127,18 @@ describe('the handshake', () => {
     const bench = new Bench();
     expect(bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false })).toEqual([
       'replica',
-      'turn-away-blocked',
+      'reject-blocked-clients',
       'connect there:6379',
     ]);
-    expect(bench.send({ type: 'connected', channel: 'main' })).toEqual(['send PING', 'listen']);
+    expect(bench.send({ type: 'connected', channel: 'main' })).toEqual(['send PING', 'read-line']);
     expect(bench.line('+PONG')).toEqual([
       'send REPLCONF listening-port 7000 REPLCONF capa eof capa psync2 REPLCONF version 9.1.2',
-      'listen',
+      'read-line',
     ]);
-    expect(bench.line('+OK')).toEqual(['listen']);
-    expect(bench.line('-ERR what?')).toEqual(['listen']);
+    expect(bench.line('+OK')).toEqual(['read-line']);
+    expect(bench.line('-ERR what?')).toEqual(['read-line']);
     expect(bench.log).toContain('(Non critical) Primary does not understand REPLCONF capa: -ERR what?');
-    expect(bench.line('+OK')).toEqual([`send PSYNC ${OURS} 101`, 'listen']);
+    expect(bench.line('+OK')).toEqual([`send PSYNC ${OURS} 101`, 'read-line']);
     expect(bench.state.phase).toBe('handshake');
   });
 
@@ -158,12 +160,12 @@ describe('the handshake', () => {
     bench.line('+PONG');
     bench.line('+OK');
     bench.line('+OK');
-    expect(bench.line('+OK')).toEqual(['send PSYNC ? -1', 'listen']);
+    expect(bench.line('+OK')).toEqual(['send PSYNC ? -1', 'read-line']);
   });
 
   test('authenticates, announces its address and needs no checksum where it is told to', () => {
     const bench = new Bench();
-    Object.assign(bench.world, { user: 'me', password: 'secret', address: '10.0.0.1', skipsChecksum: true });
+    Object.assign(bench.env, { user: 'me', password: 'secret', address: '10.0.0.1', skipsChecksum: true });
     bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
     bench.send({ type: 'connected', channel: 'main' });
     expect(bench.line('-NOAUTH Authentication required.')[0]).toBe(
@@ -184,10 +186,10 @@ describe('the handshake', () => {
     { lines: ['-ERR This instance has cluster support disabled'], confirmedByBus: false, accepted: false },
   ])('in a cluster, PSYNC is sent only to the expected node: %j', ({ lines, confirmedByBus, accepted }) => {
     const bench = new Bench();
-    bench.world.primaryNode = { id: THEIRS, confirmedByBus };
-    expect(bench.handshake()).toEqual(['listen']);
+    bench.env.primaryNode = { id: THEIRS, confirmedByBus };
+    expect(bench.handshake()).toEqual(['read-line']);
     const last = lines.map((line) => bench.line(line)).at(-1);
-    expect(last).toEqual(accepted ? [`send PSYNC ${OURS} 101`, 'listen'] : ['disconnect']);
+    expect(last).toEqual(accepted ? [`send PSYNC ${OURS} 101`, 'read-line'] : ['disconnect']);
     expect(bench.state.cached).toBe(true);
   });
 
@@ -226,7 +228,7 @@ describe('the handshake', () => {
     bench.handshake();
     for (let i = 0; i < 5; i++) {
       expect(bench.second(50)).toEqual([]);
-      expect(bench.line('')).toEqual(['listen']);
+      expect(bench.line('')).toEqual(['read-line']);
     }
     expect(bench.state.phase).toBe('handshake');
   });
@@ -244,15 +246,15 @@ describe('a whole data set', () => {
   test('through a file', () => {
     const bench = new Bench();
     bench.handshake();
-    expect(bench.line(`+FULLRESYNC ${THEIRS} 500`)).toEqual(['listen']);
-    expect(bench.line('')).toEqual(['listen']);
+    expect(bench.line(`+FULLRESYNC ${THEIRS} 500`)).toEqual(['read-line']);
+    expect(bench.line('')).toEqual(['read-line']);
     expect(bench.line('$1234')).toEqual(["receive 1234 '' file"]);
     expect(bench.send({ type: 'received' })).toEqual(['prepare-load', 'install']);
     expect(bench.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
     expect(bench.second()).toEqual(['send a newline']);
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt b 500',
-      'obey fresh',
+      'start-streaming fresh',
       'acknowledge',
       'restart-aof with the file',
     ]);
@@ -265,7 +267,7 @@ describe('a whole data set', () => {
 
   test('into memory: what we had is forgotten before anything comes', () => {
     const bench = new Bench();
-    bench.world.mode = 'direct';
+    bench.env.mode = 'direct';
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     expect(bench.line(`$EOF:${MARK}`)).toEqual([
@@ -277,7 +279,7 @@ describe('a whole data set', () => {
     expect(bench.send({ type: 'received' })).toEqual([]);
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt b 500',
-      'obey fresh',
+      'start-streaming fresh',
       'acknowledge',
       'restart-aof',
     ]);
@@ -285,16 +287,16 @@ describe('a whole data set', () => {
 
   test('aside: what we had is there until it is whole', () => {
     const bench = new Bench();
-    bench.world.mode = 'aside';
+    bench.env.mode = 'aside';
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     expect(bench.line(`$EOF:${MARK}`)).toEqual(['prepare-load', `receive 0 '${MARK}' aside`]);
     expect(bench.state.cached).toBe(true);
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'forget-history',
-      'take-aside',
+      'swap-in-loaded',
       'adopt b 500',
-      'obey fresh',
+      'start-streaming fresh',
       'acknowledge',
       'restart-aof',
     ]);
@@ -302,12 +304,12 @@ describe('a whole data set', () => {
 
   test('aside, of our own history: clients are served', () => {
     const bench = new Bench();
-    bench.world.mode = 'aside';
+    bench.env.mode = 'aside';
     bench.handshake();
     bench.line(`+FULLRESYNC ${OURS} 500`);
     expect(bench.line(`$EOF:${MARK}`).at(-1)).toBe(`receive 0 '${MARK}' aside serving`);
     expect(bench.send({ type: 'loaded', outcome: 'failed' })).toEqual([
-      'drop-aside',
+      'discard-loaded',
       'disconnect',
       'connect there:6379',
     ]);
@@ -316,7 +318,7 @@ describe('a whole data set', () => {
 
   test.each(['file', 'direct'] as const)('%s: half a data set is thrown away', (mode) => {
     const bench = new Bench();
-    bench.world.mode = mode;
+    bench.env.mode = mode;
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     bench.line(`$EOF:${MARK}`);
@@ -325,7 +327,7 @@ describe('a whole data set', () => {
       bench.send({ type: 'installed', ok: true });
     }
     expect(bench.send({ type: 'loaded', outcome: 'failed' })).toEqual([
-      'empty',
+      'clear-dataset',
       'disconnect',
       'connect there:6379',
     ]);
@@ -334,7 +336,7 @@ describe('a whole data set', () => {
 
   test('what cannot be read leaves the old data', () => {
     const bench = new Bench();
-    bench.world.mode = 'direct';
+    bench.env.mode = 'direct';
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     bench.line(`$EOF:${MARK}`);
@@ -365,7 +367,7 @@ describe('a whole data set', () => {
 
   test('a diskless load that outlasts repl-timeout after the last byte has come', () => {
     const bench = new Bench();
-    bench.world.mode = 'direct';
+    bench.env.mode = 'direct';
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     bench.line('$1234');
@@ -378,7 +380,7 @@ describe('a whole data set', () => {
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     bench.line('$1234');
-    bench.world.heard = bench.now + 30_000;
+    bench.env.linkInputAt = bench.now + 30_000;
     expect(bench.second(90)).toEqual(Array(90).fill('send a newline'));
     expect(bench.second()).toEqual(['disconnect', 'connect there:6379']);
   });
@@ -386,16 +388,16 @@ describe('a whole data set', () => {
   test('SYNC, where PSYNC is not known: no acknowledgements, and nothing to go on from', () => {
     const bench = new Bench();
     bench.handshake();
-    expect(bench.line("-ERR unknown command 'PSYNC'")).toEqual(['send SYNC', 'listen']);
+    expect(bench.line("-ERR unknown command 'PSYNC'")).toEqual(['send SYNC', 'read-line']);
     bench.line('$1234');
     bench.send({ type: 'received' });
     bench.send({ type: 'installed', ok: true });
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt nothing',
-      'obey fresh',
+      'start-streaming fresh',
       'restart-aof with the file',
     ]);
-    bench.world.heard = bench.now;
+    bench.env.linkInputAt = bench.now;
     expect(bench.second()).toEqual([]);
     bench.send({ type: 'gone', broken: false });
     expect(bench.state.cached).toBe(false);
@@ -406,7 +408,7 @@ describe('going on', () => {
   test('after a lost connection', () => {
     const bench = new Bench();
     bench.synchronise();
-    bench.world.place = { id: THEIRS, offset: 700 };
+    bench.env.position = { id: THEIRS, offset: 700 };
     expect(bench.send({ type: 'gone', broken: false })).toEqual(['connect there:6379']);
     expect(bench.log.slice(-3)).toEqual([
       'Connection with primary lost.',
@@ -418,14 +420,19 @@ describe('going on', () => {
     bench.line('+OK');
     bench.line('+OK');
     expect(bench.line('+OK')[0]).toBe(`send PSYNC ${THEIRS} 701`);
-    expect(bench.line('+CONTINUE')).toEqual(['record', 'obey']);
+    expect(bench.line('+CONTINUE')).toEqual(['create-backlog', 'start-streaming']);
     expect(bench.state.phase).toBe('connected');
   });
 
   test('under another id', () => {
     const bench = new Bench();
     bench.handshake();
-    expect(bench.line(`+CONTINUE ${THEIRS}`)).toEqual(['rename b', 'drop-replicas', 'record', 'obey']);
+    expect(bench.line(`+CONTINUE ${THEIRS}`)).toEqual([
+      'rename b',
+      'drop-replicas',
+      'create-backlog',
+      'start-streaming',
+    ]);
     bench.send({ type: 'gone', broken: false });
     expect(bench.state.cached).toBe(true);
   });
@@ -463,7 +470,7 @@ describe('over two channels', () => {
   /** Up to where the second connection is asked for. */
   function opened(mode: LoadMode = 'direct'): Bench {
     const bench = new Bench();
-    Object.assign(bench.world, { dualChannel: true, mode });
+    Object.assign(bench.env, { dualChannel: true, mode });
     bench.handshake();
     expect(bench.line('+DUALCHANNELSYNC')).toEqual(['connect data there:6379']);
     return bench;
@@ -484,16 +491,16 @@ describe('over two channels', () => {
     const bench = opened();
     expect(bench.send({ type: 'connected', channel: 'data' })).toEqual([
       'send data REPLCONF capa eof rdb-only 1 rdb-channel 1 listening-port 7000 version 9.1.2',
-      'listen data',
+      'read-line data',
     ]);
-    expect(onData(bench, '+OK')).toEqual(['send data SYNC', 'listen data']);
-    expect(onData(bench, '')).toEqual(['listen data']);
+    expect(onData(bench, '+OK')).toEqual(['send data SYNC', 'read-line data']);
+    expect(onData(bench, '')).toEqual(['read-line data']);
     expect(onData(bench, `$ENDOFF:500 ${THEIRS} 3 17`)).toEqual([
-      'listen data',
+      'read-line data',
       'send REPLCONF set-rdb-client-id 17',
-      'listen',
+      'read-line',
     ]);
-    expect(bench.line('+OK')).toEqual(['pause', `send PSYNC ${THEIRS} 501`, 'listen']);
+    expect(bench.line('+OK')).toEqual(['pause', `send PSYNC ${THEIRS} 501`, 'read-line']);
     expect(onData(bench, `$EOF:${MARK}`)).toEqual([
       'prepare-load',
       'forget-history',
@@ -504,7 +511,7 @@ describe('over two channels', () => {
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'close-data',
       'adopt b 500',
-      'obey 3',
+      'start-streaming 3',
       'acknowledge',
       'restart-aof',
     ]);
@@ -519,7 +526,7 @@ describe('over two channels', () => {
     expect(bench.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual(['close-data']);
     expect(bench.send({ type: 'failed', channel: 'data', error: 'connection lost' })).toEqual([]);
-    expect(bench.line('+CONTINUE').slice(0, 2)).toEqual(['adopt b 500', 'obey 3']);
+    expect(bench.line('+CONTINUE').slice(0, 2)).toEqual(['adopt b 500', 'start-streaming 3']);
   });
 
   test.each(['+what', '-ERR no'])('an answer that makes no sense: %s', (answer) => {
@@ -544,7 +551,7 @@ describe('over two channels', () => {
     bench.line('+CONTINUE');
     expect(bench.send({ type: 'failed', channel: 'main', error: 'connection lost' })).toEqual([
       'disconnect',
-      'empty',
+      'clear-dataset',
       'connect there:6379',
     ]);
   });
@@ -560,14 +567,14 @@ describe('the stream', () => {
   test('is acknowledged once a second', () => {
     const bench = new Bench();
     bench.synchronise();
-    bench.world.heard = bench.now + 5000;
+    bench.env.linkInputAt = bench.now + 5000;
     expect(bench.second(3)).toEqual(['acknowledge', 'acknowledge', 'acknowledge']);
   });
 
   test('that stops is given up after repl-timeout', () => {
     const bench = new Bench();
     bench.synchronise();
-    bench.world.heard = bench.now;
+    bench.env.linkInputAt = bench.now;
     bench.second(60);
     expect(bench.second()).toEqual(['close-primary']);
     expect(bench.log.at(-1)).toBe('PRIMARY timeout: no data nor PING received...');
@@ -599,7 +606,7 @@ describe('another primary, or none', () => {
     expect(following.send({ type: 'follow', primary: OTHER, handingOver: false, unrelated: false })).toEqual([
       ...leave,
       'replica',
-      'turn-away-blocked',
+      'reject-blocked-clients',
       'connect elsewhere:1',
     ]);
     // What the old connection still tells is of no interest.
@@ -607,7 +614,12 @@ describe('another primary, or none', () => {
 
     const alone = new Bench();
     reach[phase](alone);
-    expect(alone.send({ type: 'unfollow' })).toEqual([...leave, 'branch', 'drop-replicas', 'primary']);
+    expect(alone.send({ type: 'unfollow' })).toEqual([
+      ...leave,
+      'branch-history',
+      'drop-replicas',
+      'primary',
+    ]);
     expect(alone.send({ type: 'gone', broken: false })).toEqual([]);
     expect(alone.second(3)).toEqual([]);
     expect(alone.state).toMatchObject({ phase: 'none', primary: null, cached: false });
@@ -615,14 +627,14 @@ describe('another primary, or none', () => {
 
   test('in the middle of a load: what is half there goes, and the append-only file begins again', () => {
     const bench = new Bench();
-    bench.world.mode = 'direct';
+    bench.env.mode = 'direct';
     bench.handshake();
     bench.line(`+FULLRESYNC ${THEIRS} 500`);
     bench.line('$1234');
     expect(bench.send({ type: 'unfollow' })).toEqual([
       'disconnect',
-      'empty',
-      'branch',
+      'clear-dataset',
+      'branch-history',
       'drop-replicas',
       'primary',
       'restart-aof',
@@ -632,7 +644,7 @@ describe('another primary, or none', () => {
 
   test('a server that is asked to take our role over', () => {
     const bench = new Bench();
-    bench.world.failingOver = true;
+    bench.env.failingOver = true;
     expect(bench.send({ type: 'follow', primary: OTHER, handingOver: true, unrelated: false })).toEqual([
       'replica',
       'connect elsewhere:1',
@@ -644,7 +656,7 @@ describe('another primary, or none', () => {
     expect(bench.line('+OK')[0]).toBe(`send PSYNC ${OURS} 101 FAILOVER`);
     const refusing = new Bench();
     Object.assign(refusing, { state: bench.state });
-    refusing.world.failingOver = true;
+    refusing.env.failingOver = true;
     expect(refusing.line('-ERR no')).toEqual(['refused', 'disconnect']);
     expect(bench.line(`+CONTINUE ${THEIRS}`)[0]).toBe('accepted');
   });
@@ -661,7 +673,7 @@ describe('a lasting failure is retried once at once, then once a second', () => 
       bench.line('-NOAUTH Authentication required.');
     },
     'the RDB cannot be read': (bench) => {
-      bench.world.mode = 'aside';
+      bench.env.mode = 'aside';
       bench.line(`+FULLRESYNC ${THEIRS} 500`);
       bench.line('$100');
       bench.send({ type: 'loaded', outcome: 'refused' });

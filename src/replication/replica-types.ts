@@ -1,0 +1,213 @@
+/** The state, events and effects of the replica's state machine (replica-core.ts). */
+
+/** `data` is the RDB channel of a dual-channel sync. */
+export type Channel = 'main' | 'data';
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** A reply that the main channel waits for. The last two occur only in a dual-channel sync. */
+export type PendingReply =
+  | 'ping'
+  | 'auth'
+  | 'port'
+  | 'address'
+  | 'capabilities'
+  | 'version'
+  | 'node'
+  /** The two lines of the reply to CLUSTER MYID. */
+  | 'primary-id-length'
+  | 'primary-id'
+  | 'psync'
+  | 'rdb-client-id'
+  | 'main-channel-psync';
+
+export type ReplicaPhase = 'none' | 'connect' | 'connecting' | 'handshake' | 'transfer' | 'connected';
+
+export interface ReplicaState {
+  readonly primary: Address | null;
+  readonly phase: ReplicaPhase;
+  readonly cached: boolean;
+  readonly pendingReplies: readonly PendingReply[];
+  /** The progress of a full sync. `header`: the payload's header has not arrived. */
+  readonly stage: 'header' | 'receiving' | 'installing' | 'loading';
+  readonly mode: LoadMode;
+  /** The position of the snapshot or partial sync; null: the primary supports only SYNC. */
+  readonly start: Position | null;
+  /** When the last line of the handshake arrived. This and the following times are monotonic ms. */
+  readonly lastInputAt: number;
+  /** When the link went down; 0: it is up, or never was. */
+  readonly downSince: number;
+  /** When the once-a-second work last ran. */
+  readonly tickedAt: number;
+  /** When the last automatic connection attempt began. */
+  readonly retriedAt: number;
+  /** The wait after `retriedAt`, while the primary sends data that cannot be loaded. */
+  readonly backoff: number;
+  /** The AOF was stopped for a full sync that has not finished. */
+  readonly aofStopped: boolean;
+  /** Null unless a dual-channel sync is running. */
+  readonly data: RdbChannel | null;
+}
+
+/** Where the RDB goes: to a file, into the emptied keyspace, or into a second keyspace (swapdb). */
+export type LoadMode = 'file' | 'direct' | 'aside';
+
+/** A replication ID and offset. */
+export interface Position {
+  readonly id: string;
+  readonly offset: number;
+}
+
+/** The cluster node that this server must replicate. Its address may have passed to another server. */
+export interface PrimaryNode {
+  readonly id: string;
+  /** It has answered on the current bus connection to its address. */
+  readonly confirmedByBus: boolean;
+}
+
+/** The settings and facts that the state machine reads. */
+export interface ReplicaEnvironment {
+  readonly port: number;
+  /** replica-announce-ip */
+  readonly address: string | null;
+  readonly user: string | null;
+  readonly password: string | null;
+  readonly version: string;
+  /** This server's cluster node ID; null outside a cluster. */
+  readonly nodeId: string | null;
+  /** Null outside a cluster. */
+  readonly primaryNode: PrimaryNode | null;
+  /** dual-channel-replication-enabled */
+  readonly dualChannel: boolean;
+  /** A diskless load over TLS needs no RDB checksum. */
+  readonly skipsChecksum: boolean;
+  /** A FAILOVER is promoting the primary that we connect to. */
+  readonly failingOver: boolean;
+  /** repl-timeout in ms. */
+  readonly timeout: number;
+  /** Follows from repl-diskless-load and whether the keyspace is empty. */
+  readonly mode: LoadMode;
+  /** The replication position of our data. */
+  readonly position: Position;
+  /** When the link last received input, in monotonic ms. */
+  readonly linkInputAt: number;
+}
+
+/** `refused`: the old data is untouched. `failed`: part of the RDB was loaded. */
+export type LoadOutcome = 'ok' | 'refused' | 'failed';
+
+export type ReplicaEvent =
+  /**
+   * `handingOver`: part of a FAILOVER, so blocked clients keep waiting. `unrelated`: the new primary has another
+   * history, so no partial sync is tried.
+   */
+  | {
+      readonly type: 'follow';
+      readonly primary: Address;
+      readonly handingOver: boolean;
+      readonly unrelated: boolean;
+    }
+  | { readonly type: 'unfollow' }
+  /** At start-up: `replicaof` is configured. */
+  | { readonly type: 'configured'; readonly primary: Address }
+  /** At start-up: the loaded file had a replication position. */
+  | { readonly type: 'restored' }
+  | { readonly type: 'tick' }
+  /** `opening`: the connection attempt has started. `refused`: it could not be started. */
+  | { readonly type: 'opening' }
+  | { readonly type: 'refused'; readonly channel: Channel; readonly error: string }
+  | { readonly type: 'connected'; readonly channel: Channel }
+  | { readonly type: 'line'; readonly channel: Channel; readonly text: string }
+  | { readonly type: 'failed'; readonly channel: Channel; readonly error: string }
+  /** The payload is complete, or its temporary file cannot be opened or written. */
+  | { readonly type: 'received' }
+  | { readonly type: 'unopened'; readonly error: string }
+  | { readonly type: 'unwritable'; readonly error: string }
+  /** The received file was renamed to `dbfilename`, or the failure has been logged. */
+  | { readonly type: 'installed'; readonly ok: boolean }
+  /** Another sync would probably fail in the same way. Precedes a failed `installed` or `loaded`. */
+  | { readonly type: 'unloadable' }
+  | { readonly type: 'loaded'; readonly outcome: LoadOutcome }
+  /** The primary's client connection has closed. `broken`: a partial sync would fail in the same way. */
+  | { readonly type: 'gone'; readonly broken: boolean };
+
+export type ReplicaEffect =
+  | { readonly type: 'log'; readonly level: 'debug' | 'notice' | 'warning'; readonly text: string }
+  | { readonly type: 'connect'; readonly channel: Channel; readonly primary: Address }
+  /** Requests one `line` event. */
+  | { readonly type: 'read-line'; readonly channel: Channel }
+  | { readonly type: 'send'; readonly channel: Channel; readonly bytes: string }
+  /** Where DEBUG PAUSE-AFTER-FORK stops the process. */
+  | { readonly type: 'pause' }
+  /** Buffers the replication log on the main channel while the RDB loads. */
+  | { readonly type: 'buffer' }
+  /** Closes both channels, and cancels the transfer and the load. */
+  | { readonly type: 'disconnect' }
+  | { readonly type: 'close-data' }
+  /** Receives `length` bytes, or up to `mark` if there is one. `serving`: clients may read the old data meanwhile. */
+  | {
+      readonly type: 'receive';
+      readonly channel: Channel;
+      readonly length: number;
+      readonly mark: string;
+      readonly mode: LoadMode;
+      readonly serving: boolean;
+    }
+  /** Stops the AOF and cancels a background save. */
+  | { readonly type: 'prepare-load' }
+  /** Renames the received file to `dbfilename`; `installed` follows. */
+  | { readonly type: 'install' }
+  /** Loads that file; `loaded` follows. */
+  | { readonly type: 'load' }
+  /** Replaces the keyspace with the second one, or frees the second one. */
+  | { readonly type: 'swap-in-loaded' | 'discard-loaded' }
+  /** Deletes a partly loaded data set. */
+  | { readonly type: 'clear-dataset' }
+  /** Disconnects our replicas and frees the backlog. */
+  | { readonly type: 'forget-history' }
+  /** Takes over the primary's position; null: generates a new ID. */
+  | { readonly type: 'adopt'; readonly position: Position | null }
+  /** Continues the history under the primary's new ID. */
+  | { readonly type: 'rename'; readonly id: string }
+  /** Continues the history under an ID of our own. */
+  | { readonly type: 'branch-history' }
+  /** Creates the backlog, unless it exists. */
+  | { readonly type: 'create-backlog' }
+  /** Disconnects our replicas, so that they learn the new ID. */
+  | { readonly type: 'drop-replicas' }
+  /**
+   * Converts the link into the primary's client. Its database is `db`, the one in the RDB (`file`), or the last one
+   * (`kept`).
+   */
+  | { readonly type: 'start-streaming'; readonly db: number | 'file' | 'kept' }
+  | { readonly type: 'acknowledge' }
+  | { readonly type: 'close-primary' }
+  | { readonly type: 'reject-blocked-clients' }
+  /** The FAILOVER target's reply to PSYNC. */
+  | { readonly type: 'failover-answered'; readonly accepted: boolean }
+  | { readonly type: 'role'; readonly primary: Address | null }
+  /** `reuse`: the received file can become the AOF's base. */
+  | { readonly type: 'restart-aof'; readonly reuse: boolean };
+
+export type RdbChannelReply = 'auth' | 'options' | 'address' | 'end-offset';
+
+/** The contents of $ENDOFF. */
+export interface Snapshot {
+  readonly id: string;
+  readonly offset: number;
+  /** The database that is selected at that offset. */
+  readonly db: number;
+  /** The primary's client ID for the RDB channel. */
+  readonly client: string;
+}
+
+export interface RdbChannel {
+  readonly pendingReplies: readonly RdbChannelReply[];
+  readonly snapshot: Snapshot | null;
+  /** The main channel has received +CONTINUE. */
+  readonly streaming: boolean;
+  readonly loaded: boolean;
+}
