@@ -37,7 +37,7 @@ struct BackgroundSaves::Job {
   std::unique_ptr<FileWriter> writer;
   std::unique_ptr<SnapshotTarget> target;
   const RdbFileTarget* rdb = nullptr;  // the target, if it is one
-  std::unique_ptr<SnapshotWalk> walk;  // until the writer was told of the end
+  std::unique_ptr<SnapshotWalk> walk;  // null once the writer has all data
   bool exhausted = false;              // the walk has nothing more to deliver
   uint64_t due_us = 0;
   size_t peak_memory = 0;
@@ -68,7 +68,7 @@ int BackgroundSaves::begin(int fd, const Options& options, int* id) {
 void BackgroundSaves::cancel(int id) {
   const auto at = std::ranges::find_if(jobs_, [id](const auto& job) { return job->id == id; });
   if (at == jobs_.end()) return;
-  // Its thread may be waiting for the disk, which the loop does not.
+  // Destroying the writer joins its thread, which may be blocked on the disk.
   std::shared_ptr<FileWriter> writer = std::move((*at)->writer);
   writer->abandon();
   jobs_.erase(at);
@@ -95,7 +95,7 @@ bool BackgroundSaves::run() {
   if (jobs_.empty()) return false;
   const uint64_t turn_us = mono_us() - slice_end_us_;
   const uint64_t share_us =
-      std::max(std::clamp(turn_us, kLeastSliceUs, kMostSliceUs), turn_us / kLongTurnDivisor);
+      std::max(std::clamp(turn_us, kMinSliceUs, kMaxSliceUs), turn_us / kLongTurnDivisor);
   const uint64_t slice = share_us / jobs_.size();
   bool more = false;
   for (size_t i = 0; i < jobs_.size();) {
@@ -116,7 +116,7 @@ bool BackgroundSaves::run() {
 }
 
 bool BackgroundSaves::run_slice(Job& job, uint64_t now_us, uint64_t until_us) {
-  while (step(job, now_us, std::min(until_us, now_us + kMostSliceUs))) {
+  while (step(job, now_us, std::min(until_us, now_us + kMaxSliceUs))) {
     now_us = mono_us();
     if (now_us >= until_us) return true;
   }
@@ -127,7 +127,6 @@ bool BackgroundSaves::step(Job& job, uint64_t now_us, uint64_t until_us) {
   job.due_us = now_us + kPauseUs;
   if (job.walk == nullptr) return false;
   if (job.walk->error() != 0) job.writer->fail("rdbSaveRio", job.walk->error());
-  // Nobody reads a file that cannot be completed.
   const bool failed = job.writer->error().operation != nullptr || job.walk->refused();
   if (failed || job.exhausted) {
     failed ? job.writer->finish() : job.target->end();

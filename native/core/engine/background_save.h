@@ -1,10 +1,9 @@
-// Files that are written from walks over the keyspace while the loop goes on: BGSAVE, AOF rewrite, full sync
-// to disk.
+// Writes snapshots while the event loop runs: BGSAVE, AOF rewrites and full syncs.
 //
-// The loop serialises in the slices that belong to its turns, a thread of each file does the rest
-// (persist/file_writer.h). A slice takes about as long as the turn before it, between kLeastSliceUs and
-// kMostSliceUs: a busy server gives a save half of its time at most, an idle one all of it. While the writer
-// has as much as it can hold, slices are left out.
+// The loop serializes keys in slices between turns, and one thread per file writes them
+// (persist/file_writer.h). A slice lasts about as long as the turn before it, between kMinSliceUs and
+// kMaxSliceUs, so a busy server gives a save at most half of its time. Slices are skipped while the
+// writer's queue is full.
 #pragma once
 
 #include <cstdint>
@@ -21,11 +20,11 @@ class Engine;
 
 class BackgroundSaves {
  public:
-  static constexpr uint64_t kLeastSliceUs = 100;
-  static constexpr uint64_t kMostSliceUs = 1000;
+  static constexpr uint64_t kMinSliceUs = 100;
+  static constexpr uint64_t kMaxSliceUs = 1000;
   // After a long turn, a slice lasts this fraction of it, so that no load can starve a save.
   static constexpr uint64_t kLongTurnDivisor = 4;
-  // How long to wait for a writer that has enough.
+  // How long to wait when the writer's queue is full.
   static constexpr uint64_t kPauseUs = 1000;
 
   enum class Form : uint8_t { kRdb, kCommands };
@@ -34,7 +33,7 @@ class BackgroundSaves {
     FileWriter::Options file;
     RdbFileTarget::Options rdb;
     bool without_data = false;  // the file has no keys
-    // Microseconds to lose after each key; negative: one for every so many keys. For tests.
+    // rdb-key-save-delay: microseconds per key, or if negative, keys per microsecond.
     int64_t key_delay_us = 0;
   };
 
@@ -43,16 +42,15 @@ class BackgroundSaves {
   BackgroundSaves(const BackgroundSaves&) = delete;
   BackgroundSaves& operator=(const BackgroundSaves&) = delete;
 
-  // Begins to write what the databases hold now. *id names it from then on. Returns errno, 0 on success;
-  // EAGAIN: too many walks are under way. When it has ended the control plane hears "saved", "<id> ok" or
-  // "<id> <operation> <why>", or "<id> unstorable <db> <key>".
+  // Starts writing the current contents of all databases, and sets *id. Returns 0 or errno; EAGAIN means
+  // too many snapshots. The job ends with one SavedEvent or SaveFailedEvent, unless it is cancelled.
   int begin(const std::string& path, const Options& options, int* id);
-  // Into a descriptor that is given away, whatever happens.
+  // Takes ownership of `fd`, also on failure.
   int begin(int fd, const Options& options, int* id);
-  // Ends it without a word; the file stays as it is. Nothing if it has ended.
+  // Ends the job without an event and leaves its file. Does nothing if it has ended.
   void cancel(int id);
   [[nodiscard]] bool any() const { return !jobs_.empty(); }
-  // The slice that belongs to a turn. True: the loop should turn again soon.
+  // Runs one slice. Returns true if work is left.
   bool run();
   // When the next slice is due, as mono_us(); 0: nothing waits.
   [[nodiscard]] uint64_t due_us() const;
@@ -69,7 +67,7 @@ class BackgroundSaves {
 
  private:
   struct Job;
-  // True: there is more to do at once.
+  // Both return true if the job can continue at once.
   bool run_slice(Job& job, uint64_t now_us, uint64_t until_us);
   bool step(Job& job, uint64_t now_us, uint64_t until_us);
   void report(Job& job);

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/check.h"
 #include "keyspace/lazyfree.h"
 #include "net/socket.h"
 
@@ -41,8 +42,8 @@ size_t bytes_in_socket(int fd) {
   return ioctl(fd, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
-// What the end of a connection that nobody reported an error of is called.
-const char kLost[] = "connection lost";
+// The error text for EOF.
+const char kConnectionLost[] = "connection lost";
 
 }  // namespace
 
@@ -76,7 +77,7 @@ bool OutboundLink::connect_next() {
   return false;
 }
 
-// -1: errno.
+// Returns the socket, or -1 with errno set.
 int OutboundLink::connect_to(const std::string& address) {
   const Addresses to = find_address(address, target_.port, AF_UNSPEC, AI_NUMERICHOST);
   if (to == nullptr) {
@@ -119,14 +120,14 @@ void OutboundLink::finish_connecting() {
     std::unique_ptr<Transport> transport = target_.secure->connect(socket_.fd());
     if (transport == nullptr) return fail("TLS is not configured");
     socket_.wrap(std::move(transport));
-    phase_ = Phase::kShaking;
-    return shake_hands();
+    phase_ = Phase::kHandshaking;
+    return continue_handshake();
   }
-  phase_ = Phase::kResting;
+  phase_ = Phase::kIdle;
   owner_.link_connected(*this);
 }
 
-void OutboundLink::shake_hands() {
+void OutboundLink::continue_handshake() {
   readable_ = peer_closed_;
   const Transport::Handshake step = socket_.transport()->shake_hands();
   if (step == Transport::Handshake::kFailed) return fail(socket_.error());
@@ -134,7 +135,7 @@ void OutboundLink::shake_hands() {
   if (step == Transport::Handshake::kGoesOn) return;
   // The last flight may have brought more than the handshake.
   readable_ = true;
-  phase_ = Phase::kResting;
+  phase_ = Phase::kIdle;
   owner_.link_connected(*this);
 }
 
@@ -161,7 +162,7 @@ void OutboundLink::drop_socket() {
 
 void OutboundLink::close() {
   drop_socket();
-  // A sink that was not told of an end gives up.
+  // Destroying a sink before end() abandons its payload.
   sink_.reset();
   phase_ = Phase::kClosed;
 }
@@ -175,7 +176,7 @@ void OutboundLink::fail(const std::string& error) {
 }
 
 Socket OutboundLink::release(std::deque<std::string>* rest) {
-  keep_piece();
+  buffer_input();
   *rest = std::move(pieces_);
   if (handle_ != nullptr) poller_.remove(std::exchange(handle_, nullptr));
   phase_ = Phase::kClosed;
@@ -186,16 +187,16 @@ void OutboundLink::write(Slice bytes) {
   if (socket_.fd() < 0) return;
   out_.append(bytes.data, bytes.size);
   writable_ = true;
-  if (phase_ != Phase::kConnecting && phase_ != Phase::kShaking) flush();
+  if (phase_ != Phase::kConnecting && phase_ != Phase::kHandshaking) flush();
 }
 
-// Errors show themselves in a read as well, after what came before them.
+// Ignores errors: the next read reports them, after the input that preceded them.
 void OutboundLink::flush() {
-  // During a handshake only what belongs to it may leave.
-  const bool ours = phase_ != Phase::kShaking;
-  while ((ours && !out_.empty()) || socket_.unsent()) {
+  // During the TLS handshake, only its own records are sent.
+  const bool established = phase_ != Phase::kHandshaking;
+  while ((established && !out_.empty()) || socket_.unsent()) {
     const iovec part{out_.data(), out_.size()};
-    const ssize_t n = socket_.send(&part, ours && !out_.empty() ? 1 : 0);
+    const ssize_t n = socket_.send(&part, established && !out_.empty() ? 1 : 0);
     if (n < 0) {
       if (errno == EINTR) continue;
       writable_ = false;
@@ -206,13 +207,13 @@ void OutboundLink::flush() {
   }
 }
 
-// Reported once there is room again.
+// Rearms the edge-triggered write event.
 void OutboundLink::await_writable() { poller_.watch(handle_, true, true); }
 
 bool OutboundLink::read(int64_t now_s) {
-  if (at_ == in_.size()) {
+  if (consumed_ == in_.size()) {
     in_.clear();
-    at_ = 0;
+    consumed_ = 0;
   }
   const size_t had = in_.size();
   size_t most = phase_ == Phase::kLine ? kLineReadBytes : kReadBytes;
@@ -230,7 +231,7 @@ bool OutboundLink::read(int64_t now_s) {
   if (n < 0 && (errno == EINTR || (errno == EAGAIN && peer_closed_))) return true;
   readable_ = false;
   if (n == 0) {
-    error_ = kLost;
+    error_ = kConnectionLost;
   } else if (errno != EAGAIN) {
     error_ = socket_.error();
   }
@@ -243,12 +244,12 @@ bool OutboundLink::turn(int64_t now_s) {
   if (phase_ == Phase::kConnecting) {
     if (readable_ || writable_) finish_connecting();
     if (phase_ == Phase::kConnecting || closed()) return false;
-  } else if (phase_ == Phase::kShaking && readable_) {
-    shake_hands();
+  } else if (phase_ == Phase::kHandshaking && readable_) {
+    continue_handshake();
     if (closed()) return false;
   }
   if (writable_ && (!out_.empty() || socket_.unsent())) flush();
-  if (phase_ == Phase::kShaking) return readable_;
+  if (phase_ == Phase::kHandshaking) return readable_;
   // Time spent waiting for our own sink is not silence of the peer.
   if (waits_for_sink_) last_read_s_ = now_s;
   const bool bulk = readable_ && (phase_ == Phase::kPayload || phase_ == Phase::kBuffering);
@@ -256,7 +257,7 @@ bool OutboundLink::turn(int64_t now_s) {
   waits_for_sink_ = false;
   while (!closed()) {
     if (deliver()) continue;
-    if (closed() || has_enough()) return false;
+    if (closed() || reading_paused()) return false;
     if (!error_.empty()) {
       fail(error_);
       return false;
@@ -268,10 +269,10 @@ bool OutboundLink::turn(int64_t now_s) {
   return false;
 }
 
-bool OutboundLink::has_enough() {
-  if (waits_for_sink_ || phase_ == Phase::kResting) return true;
+bool OutboundLink::reading_paused() {
+  if (waits_for_sink_ || phase_ == Phase::kIdle) return true;
   if (phase_ != Phase::kBuffering || buffered_ <= buffer_limit_) return false;
-  if (!std::exchange(told_full_, true)) owner_.link_full(*this);
+  if (!std::exchange(reported_full_, true)) owner_.link_full(*this);
   return true;
 }
 
@@ -281,41 +282,42 @@ bool OutboundLink::deliver() {
       return deliver_line();
     case Phase::kPayload:
       return deliver_payload();
-    case Phase::kEnding:
-      look_after_sink();
-      return phase_ != Phase::kEnding;
+    case Phase::kDraining:
+      poll_sink();
+      return phase_ != Phase::kDraining;
     case Phase::kBuffering:
-      return keep_piece();
+      return buffer_input();
     case Phase::kConnecting:
-    case Phase::kShaking:
-    case Phase::kResting:
+    case Phase::kHandshaking:
+    case Phase::kIdle:
     case Phase::kClosed:
       break;
   }
   return false;
 }
 
-void OutboundLink::used(size_t n) {
-  at_ += n;
-  // What is left of a payload's piece is short.
-  if (at_ == in_.size() || at_ >= kReadBytes) {
-    in_.erase(0, at_);
-    at_ = 0;
+void OutboundLink::consume(size_t n) {
+  DCHECK(n <= in_.size() - consumed_);
+  consumed_ += n;
+  // The remainder is short, so moving it is cheap.
+  if (consumed_ == in_.size() || consumed_ >= kReadBytes) {
+    in_.erase(0, consumed_);
+    consumed_ = 0;
   }
 }
 
 bool OutboundLink::deliver_line() {
-  const Slice bytes = here();
+  const Slice bytes = unconsumed();
   const void* const found = bytes.empty() ? nullptr : memchr(bytes.data, '\n', bytes.size);
   if (found == nullptr) {
-    if (bytes.size > kMostLine) fail("reply line too long");
+    if (bytes.size > kMaxLineBytes) fail("reply line too long");
     return false;
   }
   const auto size = static_cast<size_t>(static_cast<const char*>(found) - bytes.data);
   std::string line(bytes.data, size);
   if (!line.empty() && line.back() == '\r') line.pop_back();
-  used(size + 1);
-  phase_ = Phase::kResting;
+  consume(size + 1);
+  phase_ = Phase::kIdle;
   owner_.link_line(*this, line);
   return true;
 }
@@ -328,18 +330,18 @@ void OutboundLink::receive(PayloadFrame frame, std::unique_ptr<PayloadSink> sink
 
 bool OutboundLink::deliver_payload() {
   if (sink_->state() == PayloadSink::State::kFailed) {
-    look_after_sink();
+    poll_sink();
     return true;
   }
   if (sink_->crowded()) {
     waits_for_sink_ = true;
     return false;
   }
-  const PayloadFrame::Part part = frame_.next(here());
-  if (part.payload > 0) sink_->take({here().data, part.payload});
-  used(part.payload + part.skipped);
+  const PayloadFrame::Part part = frame_.next(unconsumed());
+  if (part.payload > 0) sink_->take({unconsumed().data, part.payload});
+  consume(part.payload + part.skipped);
   if (part.ended) {
-    phase_ = Phase::kEnding;
+    phase_ = Phase::kDraining;
     sink_->end(true);
   }
   return part.ended || part.payload > 0;
@@ -350,17 +352,17 @@ void OutboundLink::buffer(uint64_t limit) {
   phase_ = Phase::kBuffering;
 }
 
-bool OutboundLink::keep_piece() {
-  const Slice bytes = here();
+bool OutboundLink::buffer_input() {
+  const Slice bytes = unconsumed();
   if (bytes.empty()) return false;
   pieces_.push_back(bytes.str());
   buffered_ += bytes.size;
-  used(bytes.size);
+  consume(bytes.size);
   return true;
 }
 
-// The data set is through, but not yet where it should be.
-void OutboundLink::look_after_sink() {
+// Reports the sink's result once it has one.
+void OutboundLink::poll_sink() {
   const PayloadSink::State state = sink_->state();
   if (state == PayloadSink::State::kOpen) {
     waits_for_sink_ = true;
@@ -368,7 +370,7 @@ void OutboundLink::look_after_sink() {
   }
   const std::string error = state == PayloadSink::State::kFailed ? sink_->error() : std::string();
   sink_.reset();
-  phase_ = Phase::kResting;
+  phase_ = Phase::kIdle;
   state == PayloadSink::State::kDone ? owner_.link_received(*this) : owner_.link_unwritable(*this, error);
 }
 

@@ -1,17 +1,15 @@
-// A connection that we open: to a primary, or to whoever speaks in lines first and may send a data set then.
-// The control plane tells what to do with what arrives and hears of it:
+// An outbound connection: to a primary, a migration target or a MIGRATE peer. Its owner chooses how input is
+// consumed next:
 //
-//   connecting --> resting <--> line          (released: a client's connection from then on)
-//                     ^ `----> payload ----> resting
-//                     `------> buffering
+//   connecting --> idle <--> line        (release() hands the socket to a client connection)
+//                   ^ `----> payload --> idle
+//                   `------> buffering
 //
-// resting: what arrives waits. line: one line is handed over, and nothing behind it is touched. payload: a
-// data set goes to a sink until its frame says that it ends. buffering: what arrives is kept here, up to a
-// limit, so that the other side need not keep it.
+// idle: input waits. line: one line is delivered. payload: an RDB goes to a sink until its frame ends.
+// buffering: input is kept here, up to a limit, so that the peer need not keep it.
 //
-// All work is done in turns of the loop, a bounded piece in each; what the socket reports in between is only
-// remembered. Sockets are watched edge-triggered, so that one that nobody wants to read at the moment is not
-// reported again and again.
+// All work happens in turn(); on_ready() only records events. The socket is edge-triggered, so an idle link
+// is not reported repeatedly.
 #pragma once
 
 #include <cstdint>
@@ -30,43 +28,43 @@ namespace kvasir {
 
 class OutboundLink;
 
-// Where a data set goes.
+// The destination of an RDB payload.
 class PayloadSink {
  public:
   enum class State : uint8_t { kOpen, kDone, kFailed };
 
   virtual ~PayloadSink() = default;
-  // It has enough at the moment; it is asked again in the next turn.
+  // True while it accepts no more bytes. Polled in each turn.
   virtual bool crowded() = 0;
   virtual void take(Slice bytes) = 0;
-  // All has been given. done: it is complete; otherwise no more will come.
+  // No more bytes will come. `complete`: the whole payload has been delivered.
   virtual void end(bool complete) = 0;
-  // kDone: it is where it should be, after end(true).
+  // kDone once the payload is stored, after end(true).
   virtual State state() = 0;
-  // Why it failed: the text of errno.
+  // The text of errno, in the state kFailed.
   [[nodiscard]] virtual std::string error() = 0;
 };
 
-// Hears of a link, in turns of the loop. It may do anything to the link but destroy it.
+// Receives a link's events during turn(). It may call any method of the link, but must not destroy it.
 class LinkOwner {
  public:
   virtual ~LinkOwner() = default;
   virtual void link_connected(OutboundLink& link) = 0;
   virtual void link_line(OutboundLink& link, Slice line) = 0;
-  // The data set is where it should be.
+  // The sink has stored the whole payload.
   virtual void link_received(OutboundLink& link) = 0;
-  // The sink cannot take any more; the link itself is whole.
+  // The sink has failed; the connection is still open.
   virtual void link_unwritable(OutboundLink& link, const std::string& error) = 0;
-  // buffer() keeps as much as it may.
+  // The limit of buffer() is reached.
   virtual void link_full(OutboundLink& link) = 0;
-  // It is closed, by the other side or because of an error.
+  // The peer has closed the connection, or an error has occurred.
   virtual void link_failed(OutboundLink& link, const std::string& error) = 0;
 };
 
 class OutboundLink final : public Pollable {
  public:
   // Longer lines end the connection.
-  static constexpr size_t kMostLine = 64 * 1024;
+  static constexpr size_t kMaxLineBytes = 64 * 1024;
 
   struct Target {
     std::vector<std::string> addresses;  // numeric; they are tried in this order
@@ -83,34 +81,34 @@ class OutboundLink final : public Pollable {
   OutboundLink& operator=(const OutboundLink&) = delete;
 
   [[nodiscard]] int id() const { return id_; }
-  // Begins to connect. Empty, or why it cannot.
+  // Starts connecting. Returns an error message, or an empty string.
   std::string open(Target target);
-  // Nothing is heard of it any more.
+  // The owner receives no further events.
   void close();
   [[nodiscard]] bool closed() const { return phase_ == Phase::kClosed; }
   [[nodiscard]] bool over_tls() const { return socket_.transport() != nullptr; }
   // The target asked for Multipath TCP, but the kernel refused it and the link uses plain TCP.
   [[nodiscard]] bool lacks_mptcp() const { return lacks_mptcp_; }
 
-  // Queued behind what was written before; leaves when the socket takes it.
+  // Queues the bytes, and sends as many as the socket takes.
   void write(Slice bytes);
   // Bytes given to write() that the socket has not taken.
   [[nodiscard]] size_t unsent() const { return out_.size(); }
   // Blocks until turn() has work, for at most ms: for a caller that cannot return to the event loop.
   void wait(int ms);
-  // The next line is wanted.
+  // Requests one link_line() event.
   void read_line() { phase_ = Phase::kLine; }
   void receive(PayloadFrame frame, std::unique_ptr<PayloadSink> sink);
   void buffer(uint64_t limit);
-  // Gives the socket away, and with it the bytes that were read and not used, in pieces.
+  // Returns the socket, and moves the unconsumed input to *rest.
   Socket release(std::deque<std::string>* rest);
 
-  // The piece of work that belongs to a turn. now_s: monotonic clock. True: the loop should turn again soon.
+  // Does one turn's I/O. `now_s` is monotonic. Returns true if work is left.
   bool turn(int64_t now_s);
-  // It waits for a sink, which does not tell when it has got on.
+  // The caller must poll, because a sink does not signal progress.
   [[nodiscard]] bool waits_for_sink() const { return waits_for_sink_; }
 
-  // Bytes read, those of them that buffer() keeps, and those since the last call.
+  // Bytes read in all, bytes held by buffer(), and bytes read since the last take_received().
   [[nodiscard]] uint64_t received() const { return received_; }
   [[nodiscard]] uint64_t buffered() const { return buffered_; }
   uint64_t take_received() { return std::exchange(unreported_, 0); }
@@ -121,11 +119,11 @@ class OutboundLink final : public Pollable {
  private:
   enum class Phase : uint8_t {
     kConnecting,
-    kShaking,
-    kResting,
+    kHandshaking,
+    kIdle,
     kLine,
     kPayload,
-    kEnding,
+    kDraining,
     kBuffering,
     kClosed
   };
@@ -133,22 +131,21 @@ class OutboundLink final : public Pollable {
   bool connect_next();
   int connect_to(const std::string& address);
   void finish_connecting();
-  void shake_hands();
+  void continue_handshake();
   void flush();
   void await_writable();
   bool read(int64_t now_s);
-  // Hands on what is here. True: something has become of it.
+  // Delivers unconsumed input. Returns true if it made progress.
   bool deliver();
   bool deliver_line();
   bool deliver_payload();
-  bool keep_piece();
-  void look_after_sink();
+  bool buffer_input();
+  void poll_sink();
   void fail(const std::string& error);
   void drop_socket();
-  // Nothing more is to be read at the moment.
-  bool has_enough();
-  [[nodiscard]] Slice here() const { return {in_.data() + at_, in_.size() - at_}; }
-  void used(size_t n);
+  bool reading_paused();
+  [[nodiscard]] Slice unconsumed() const { return {in_.data() + consumed_, in_.size() - consumed_}; }
+  void consume(size_t n);
 
   const int id_;
   LinkOwner& owner_;
@@ -158,20 +155,20 @@ class OutboundLink final : public Pollable {
   size_t next_address_ = 0;
   Socket socket_;
   Poller::Handle handle_ = nullptr;
-  // What the socket reported and we have not yet found to be over.
+  // Set by the poller, and cleared when a call would block.
   bool readable_ = false, writable_ = false;
   bool peer_closed_ = false;  // EOF or an error follows the unread input
   bool lacks_mptcp_ = false;
-  std::string error_;  // the connection has come to its end; what is here is still good
-  std::string in_;     // read; of which at_ bytes are used
-  size_t at_ = 0;
-  std::deque<std::string> pieces_;  // what was read before in_
+  std::string error_;  // why the connection ended; earlier input is still delivered
+  std::string in_;     // input; the first consumed_ bytes are delivered
+  size_t consumed_ = 0;
+  std::deque<std::string> pieces_;  // buffered input that precedes in_
   uint64_t buffered_ = 0, buffer_limit_ = 0;
   std::string out_;
   PayloadFrame frame_{0, {}};
   std::unique_ptr<PayloadSink> sink_;
   bool waits_for_sink_ = false;
-  bool told_full_ = false;
+  bool reported_full_ = false;
   uint64_t received_ = 0, unreported_ = 0;
   int64_t last_read_s_ = 0;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/numbers.h"
 
 namespace kvasir {
@@ -31,7 +32,7 @@ ReplicationLog::Block* ReplicationLog::grow(size_t n) {
 }
 
 void ReplicationLog::release(Block* b) {
-  // Letting go of a block lets go of the one behind it, which may have waited only for that.
+  // Each block holds a reference to its successor.
   while (b != nullptr && --b->refs == 0) {
     Block* next = b->next;
     held_bytes_ -= b->cap;
@@ -94,6 +95,7 @@ ReplicationLog::Reader::Reader(ReplicationLog* stream) : stream_(stream), offset
 
 ReplicationLog::Reader::Reader(const Reader& other, uint64_t offset)
     : stream_(other.stream_), block_(other.block_), offset_(offset) {
+  CHECK(other.offset_ <= offset && offset <= stream_->offset_);
   stream_->readers_++;
   while (block_->next != nullptr && offset_ >= block_->start + block_->used) block_ = block_->next;
   block_->refs++;
@@ -108,6 +110,7 @@ ReplicationLog::Reader::~Reader() {
 }
 
 int ReplicationLog::Reader::peek(iovec* iov, int max, uint64_t skip, uint64_t most) const {
+  DCHECK(skip <= pending());
   int n = 0;
   uint64_t at = offset_ + skip;
   for (Block* b = block_; b != nullptr && n < max && most > 0; b = b->next) {
@@ -125,8 +128,9 @@ int ReplicationLog::Reader::peek(iovec* iov, int max, uint64_t skip, uint64_t mo
 }
 
 void ReplicationLog::Reader::consume(uint64_t n) {
+  DCHECK(n <= pending());
   offset_ += n;
-  // A full block behind the position is let go; the tail is kept, since bytes will follow in it.
+  // Releases the blocks before the position. The tail stays, because more bytes will go into it.
   while (block_->next != nullptr && offset_ >= block_->start + block_->used) {
     Block* next = block_->next;
     next->refs++;

@@ -72,12 +72,11 @@ class ReplicationLog {
   uint32_t readers_ = 0;
 };
 
-// A reader stands at the stream's end when it is made and sees everything appended from then on.
+// A new reader starts at the end of the log.
 class ReplicationLog::Reader {
  public:
   explicit Reader(ReplicationLog* stream);
-  // One that stands at `offset`, of which `other` still holds the bytes; the SELECT before them is not
-  // repeated. Precondition: other.offset() <= offset <= the stream's.
+  // Starts at `offset`, without forcing a SELECT. `other` must hold the bytes from there on.
   Reader(const Reader& other, uint64_t offset);
   ~Reader();
   Reader(const Reader&) = delete;

@@ -9,35 +9,35 @@
 
 namespace kvasir {
 
-// How far a replica is; names in INFO behind.
+// The progress of a replica's sync, with its name in INFO.
 enum class ReplicaStage : uint8_t {
-  kNone,         // has not asked to be synchronised
-  kWaitSave,     // a save has to begin for it                                         wait_bgsave
-  kSaving,       // the save is under way, and the stream waits for it from there on   wait_bgsave
-  kSending,      // the file is being sent                                             send_bulk
-  kOnline,       // gets the stream, or will with its first ACK                        online
-  kTransmitted,  // wanted nothing but the data set and has it                         rdb_transmitted
-  kLoadsApart,   // gets the stream while it loads what another connection brought     bg_transfer
+  kNone,         // has not sent PSYNC or SYNC
+  kWaitSave,     // wait_bgsave: its save has not started
+  kSaving,       // wait_bgsave: its save is running, and the log is retained from there
+  kSending,      // send_bulk: the RDB file is being sent
+  kOnline,       // online: receives the log, or will after its first ACK
+  kTransmitted,  // rdb_transmitted: asked only for the RDB, which has been sent
+  kLoadsApart,   // bg_transfer: receives the log while it loads the RDB from its RDB channel
 };
 
 struct ReplicaLink {
   ReplicaStage stage = ReplicaStage::kNone;
-  // --- what it said ---
+  // --- from REPLCONF ---
   bool capa_eof = false, capa_psync2 = false, capa_dual_channel = false;
   bool skip_checksum = false;  // its connection checks integrity: the data set needs no checksum
-  bool rdb_only = false;       // wants no stream
-  bool rdb_channel = false;    // is the second connection of a dual-channel synchronisation
+  bool rdb_only = false;       // wants no replication log
+  bool rdb_channel = false;    // the RDB channel of a dual-channel sync
   bool without_data = false, without_functions = false;  // rdb-filter-only
-  bool old_protocol = false;                             // came with SYNC: acknowledges nothing
+  bool old_protocol = false;                             // sent SYNC, and sends no ACKs
   uint32_t version = 0;                                  // 0xMMmmpp; 0: not known
   int listening_port = 0;
   std::string address;         // replica-announce-ip
-  uint64_t rdb_client_id = 0;  // of its second connection
-  std::string node_id;         // in the cluster; empty: it did not say
-  // --- what we know ---
-  std::unique_ptr<ReplicationLog::Reader> reader;  // where it stands in the stream
-  bool held = false;                               // nothing of the stream before its first ACK
-  int64_t initial_offset = 0;                      // that its data set was taken at
+  uint64_t rdb_client_id = 0;  // the client ID of its RDB channel
+  std::string node_id;         // its cluster node ID; may be empty
+  // --- sync state ---
+  std::unique_ptr<ReplicationLog::Reader> reader;  // its position in the log
+  bool held = false;                               // the log is not sent before its first ACK
+  int64_t initial_offset = 0;                      // the offset of its snapshot
   int64_t ack_offset = 0, aof_offset = -1;         // applied; durable in its AOF, or -1
   int64_t ack_s = 0;                               // time of its last ACK
   int64_t input_s = 0;  // time of its last input, which may be a newline while it loads
@@ -50,12 +50,12 @@ struct ReplicaLink {
   ReplicaLink(const ReplicaLink&) = delete;
   ReplicaLink& operator=(const ReplicaLink&) = delete;
 
-  // Whether the stream is to be sent to it now.
+  // Whether the log may be sent now.
   [[nodiscard]] bool streams() const {
     return reader != nullptr && !held &&
            (stage == ReplicaStage::kOnline || stage == ReplicaStage::kLoadsApart);
   }
-  // Bytes of the stream that wait for it.
+  // Bytes of the log that have not been sent.
   [[nodiscard]] uint64_t behind() const { return reader == nullptr ? 0 : reader->pending(); }
 };
 

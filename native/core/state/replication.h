@@ -42,23 +42,23 @@ class Replication {
 
   // --- the history ---
   [[nodiscard]] bool recording() const { return backlog_ != nullptr; }
-  // How many bytes it has.
+  // The replication offset.
   [[nodiscard]] int64_t offset() const {
     return recording() ? base_ + static_cast<int64_t>(stream_->offset()) : resting_offset_;
   }
-  // Records from here on, where the history has so many bytes. What was kept before is forgotten.
+  // Starts an empty backlog at replication offset `offset`.
   void record_from(int64_t offset);
   // Drops the backlog. Precondition: only the AOF still reads the log.
   void stop_recording();
-  // What is recorded turns out to follow so many bytes more of the history.
+  // Adds `bytes` to the offsets of everything recorded.
   void shift(int64_t bytes) { base_ += bytes; }
-  // While nothing is recorded: where the history stands.
+  // Sets the offset while there is no backlog.
   void set_offset(int64_t offset) { resting_offset_ = offset; }
-  // A command went into the stream.
+  // Called for each command that is appended to the log.
   void count_command() {
     if (!recording()) resting_offset_++;
   }
-  // Bytes that are kept at most; more is kept while a replica still has to get it.
+  // repl-backlog-size. More is kept while a replica still needs it.
   uint64_t backlog_size = 10 << 20;
   // One call frees this much and an eighth of the excess, which is gigabytes after a slow replica is dropped.
   static constexpr uint64_t kMinTrimBytes = 4 << 20;
@@ -66,26 +66,23 @@ class Replication {
   // The backlog has the bytes (first_offset(), offset()].
   [[nodiscard]] int64_t first_offset() const { return base_ + static_cast<int64_t>(backlog_->offset()); }
   [[nodiscard]] int64_t length() const { return recording() ? static_cast<int64_t>(backlog_->pending()) : 0; }
-  // A reader of what follows the history's first `offset` bytes; nullptr: they are not kept.
+  // Returns a reader at `offset`, or nullptr if the backlog does not cover it.
   std::unique_ptr<ReplicationLog::Reader> reader_from(int64_t offset) const;
 
-  // --- replicas of this server ---
-  // In the order of their coming; each has a link with a stage.
+  // In order of arrival. Each has a ReplicaLink.
   [[nodiscard]] const std::vector<Client*>& replicas() const { return replicas_; }
   void add(Client* c);
-  // The client is gone, or was none. If a data set came with it whose stream another connection is to ask
-  // for, what that needs stays here.
+  // Removes the client, if it is listed. The log position of an RDB channel moves to `places`.
   void remove(Client* c);
-  // By the id of the client that is gone.
+  // The log retained for closed RDB channels, by client ID.
   struct Place {
     std::unique_ptr<ReplicationLog::Reader> reader;
     int64_t offset;  // of the history
   };
   std::map<uint64_t, Place> places;
-  // An ACK has come.
   void acknowledged(Client& c, int64_t offset, int64_t aof_offset, int64_t now_s);
 
-  // An offset of the stream as one of the history.
+  // Converts an offset of the log to a replication offset.
   [[nodiscard]] int64_t offset_of(uint64_t stream_offset) const {
     return base_ + static_cast<int64_t>(stream_offset);
   }
@@ -123,7 +120,7 @@ class Replication {
   [[nodiscard]] int64_t next_deadline_ms() const;
   // A waiting client needs REPLCONF GETACK to be sent.
   bool wants_acks = false;
-  // The primary asked how far we are.
+  // The primary has sent REPLCONF GETACK.
   bool owes_ack = false;
 
  private:
