@@ -159,3 +159,29 @@ test('FLUSHALL during a diskless sync reaches the replica after the snapshot', a
   expect(await replica.client.send('DBSIZE')).toBe(2);
   expect(await figure(primary.client, 'sync_full')).toBe('1');
 });
+
+test('a replica keeps its data when its primary falls silent in the middle of a swapdb load', async () => {
+  const [primary, replica] = await Promise.all([start(), start('--repl-diskless-load', 'swapdb')]);
+  await replica.client.send('SET', 'own', 'v');
+  await slowSnapshots(primary);
+  await beginSync(primary, replica);
+  await replica.server.logged(/Loading DB in memory/);
+  process.kill(primary.server.pid, 'SIGSTOP');
+  await replica.client.send('CONFIG', 'SET', 'repl-timeout', 1);
+  await replica.server.logged(/Discarding temporary DB in background/);
+  expect(await replica.client.send('KEYS', '*')).toEqual(['own']);
+});
+
+test('a replica that is repointed as its link is killed connects once', async () => {
+  const [first, second, replica] = await Promise.all([start(), start(), start()]);
+  await replica.client.send('REPLICAOF', '127.0.0.1', first.server.port);
+  await linked(replica.client);
+  await replica.client.pipeline([
+    ['CLIENT', 'KILL', 'TYPE', 'primary'],
+    ['REPLICAOF', '127.0.0.1', second.server.port],
+  ]);
+  await linked(replica.client);
+  await expect.poll(() => figure(first.client, 'connected_slaves')).toBe('0');
+  expect(await figure(second.client, 'connected_slaves')).toBe('1');
+  expect(await figure(second.client, 'sync_full')).toBe('1');
+});
