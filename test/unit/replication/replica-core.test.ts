@@ -104,7 +104,7 @@ function word(effect: ReplicaEffect): string {
     case 'read-line':
       return effect.channel === 'data' ? 'read-line data' : 'read-line';
     case 'adopt':
-      return `adopt ${effect.place === null ? 'nothing' : `${effect.position.id[0]} ${effect.position.offset}`}`;
+      return `adopt ${effect.position === null ? 'nothing' : `${effect.position.id[0]} ${effect.position.offset}`}`;
     case 'rename':
       return `rename ${effect.id[0]}`;
     case 'start-streaming':
