@@ -46,6 +46,8 @@ int SSL_CTX_load_verify_locations(SSL_CTX* ctx, const char* file, const char* di
 int SSL_CTX_set_cipher_list(SSL_CTX* ctx, const char* list);
 int SSL_CTX_set_ciphersuites(SSL_CTX* ctx, const char* list);
 int SSL_CTX_set_session_id_context(SSL_CTX* ctx, const unsigned char* id, unsigned int size);
+int SSL_CTX_set_num_tickets(SSL_CTX* ctx, size_t count);
+long SSL_CTX_get_timeout(const SSL_CTX* ctx);
 long SSL_CTX_set_timeout(SSL_CTX* ctx, long seconds);
 void SSL_CTX_set_default_read_buffer_len(SSL_CTX* ctx, size_t size);
 int SSL_CTX_set0_tmp_dh_pkey(SSL_CTX* ctx, EVP_PKEY* parameters);
@@ -110,7 +112,7 @@ constexpr long kModeReleaseBuffers = 0x10;
 constexpr long kSessionCacheOff = 0, kSessionCacheServer = 2;
 
 constexpr uint64_t kNoCompression = uint64_t{1} << 17, kNoRenegotiation = uint64_t{1} << 30;
-constexpr uint64_t kCipherServerPreference = uint64_t{1} << 22;
+constexpr uint64_t kCipherServerPreference = uint64_t{1} << 22, kNoTicket = uint64_t{1} << 14;
 constexpr uint64_t kNoSsl3 = uint64_t{1} << 25, kNoTls1 = uint64_t{1} << 26, kNoTls11 = uint64_t{1} << 28;
 constexpr uint64_t kNoTls12 = uint64_t{1} << 27, kNoTls13 = uint64_t{1} << 29;
 

@@ -7,6 +7,8 @@
 #include <cstring>
 #include <sstream>
 
+#include "base/clock.h"
+
 namespace kvasir {
 
 namespace {
@@ -123,10 +125,11 @@ std::string TlsContexts::configure(const TlsOptions& options) {
     SSL_CTX_ctrl(ctx, kCtrlSessionCacheMode, kSessionCacheServer, nullptr);
     SSL_CTX_ctrl(ctx, kCtrlSessionCacheSize, options.session_cache_size, nullptr);
     SSL_CTX_set_timeout(ctx, options.session_cache_timeout_s);
-    static constexpr unsigned char kId[] = "kvasir";
-    SSL_CTX_set_session_id_context(ctx, kId, sizeof kId - 1);
   } else {
     SSL_CTX_ctrl(ctx, kCtrlSessionCacheMode, kSessionCacheOff, nullptr);
+    // Tickets resume sessions without the cache.
+    SSL_CTX_set_options(ctx, kNoTicket);
+    SSL_CTX_set_num_tickets(ctx, 0);
   }
   if (options.prefer_server_ciphers) SSL_CTX_set_options(ctx, kCipherServerPreference);
   if (options.dh_parameters.empty()) {
@@ -141,11 +144,28 @@ std::string TlsContexts::configure(const TlsOptions& options) {
   }
   server_ = std::move(server);
   client_ = std::move(client);
+  sessions_end_us_ = 0;
   return {};
 }
 
+// OpenSSL resumes a session only under the id context that created it, and does not verify the certificate
+// again. In TLS 1.3 each resumption also yields a fresh ticket, so without a new id context a client could
+// outlast the expiry of its certificate.
+void TlsContexts::end_sessions_if_due() {
+  const uint64_t now = mono_us();
+  if (now < sessions_end_us_) return;
+  constexpr long kOpenSslDefaultSeconds = 7200;
+  const long seconds = SSL_CTX_get_timeout(server_.get());
+  sessions_end_us_ = now + static_cast<uint64_t>(seconds > 0 ? seconds : kOpenSslDefaultSeconds) * 1000000;
+  session_generation_++;
+  SSL_CTX_set_session_id_context(server_.get(), reinterpret_cast<const unsigned char*>(&session_generation_),
+                                 sizeof session_generation_);
+}
+
 std::unique_ptr<Transport> TlsContexts::accept(int fd) {
-  SSL* const ssl = server_ == nullptr ? nullptr : SSL_new(server_.get());
+  if (server_ == nullptr) return nullptr;
+  end_sessions_if_due();
+  SSL* const ssl = SSL_new(server_.get());
   if (ssl == nullptr) return nullptr;
   if (certificate_ != ClientCertificate::kRequired) {
     SSL_set_verify(ssl, certificate_ == ClientCertificate::kNone ? kVerifyNone : kVerifyPeer, nullptr);

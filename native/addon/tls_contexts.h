@@ -31,7 +31,9 @@ class TlsContexts final : public TransportSource {
   // Reads the files anew; connections that there are keep what they have. Empty, or why everything stays as
   // it was.
   std::string configure(const TlsOptions& options);
+  // Applies to new connections. After a change they cannot resume earlier sessions.
   void expect(ClientCertificate certificate, CertificateNames names) {
+    if (certificate != certificate_ || names != names_) sessions_end_us_ = 0;
     certificate_ = certificate;
     names_ = names;
   }
@@ -48,8 +50,11 @@ class TlsContexts final : public TransportSource {
   };
   using Context = std::unique_ptr<SSL_CTX, Free>;
   static Context create(const TlsOptions& options, const TlsOptions::Identity& identity, std::string* error);
+  void end_sessions_if_due();
 
   Context server_, client_;
+  uint64_t session_generation_ = 0;
+  uint64_t sessions_end_us_ = 0;  // on the monotonic clock
   ClientCertificate certificate_ = ClientCertificate::kRequired;
   CertificateNames names_ = CertificateNames::kNone;
   std::atomic<bool> refusing_ = false;

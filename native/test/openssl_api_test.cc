@@ -18,6 +18,7 @@ static_assert(kModeReleaseBuffers == SSL_MODE_RELEASE_BUFFERS);
 static_assert(kSessionCacheOff == SSL_SESS_CACHE_OFF && kSessionCacheServer == SSL_SESS_CACHE_SERVER);
 static_assert(kNoCompression == SSL_OP_NO_COMPRESSION && kNoRenegotiation == SSL_OP_NO_RENEGOTIATION);
 static_assert(kCipherServerPreference == SSL_OP_CIPHER_SERVER_PREFERENCE && kNoSsl3 == SSL_OP_NO_SSLv3);
+static_assert(kNoTicket == SSL_OP_NO_TICKET);
 static_assert(kNoTls1 == SSL_OP_NO_TLSv1 && kNoTls11 == SSL_OP_NO_TLSv1_1);
 static_assert(kNoTls12 == SSL_OP_NO_TLSv1_2 && kNoTls13 == SSL_OP_NO_TLSv1_3);
 static_assert(kVerifyNone == SSL_VERIFY_NONE && kVerifyPeer == SSL_VERIFY_PEER);

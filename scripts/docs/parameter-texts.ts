@@ -71,7 +71,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'tls-dh-params-file': 'Diffie-Hellman parameters.',
     'tls-session-caching': 'Let clients resume sessions.',
     'tls-session-cache-size': 'Sessions cached.',
-    'tls-session-cache-timeout': 'Seconds that a session can be resumed.',
+    'tls-session-cache-timeout': 'Longest time in seconds that a session can be resumed.',
     'max-new-tls-connections-per-cycle': 'TLS connections accepted per loop iteration.',
   },
   Server: {
