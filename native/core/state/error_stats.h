@@ -20,6 +20,10 @@ class ErrorStats {
 
   void add(Slice code, uint64_t times, bool custom) {
     std::string key = code.str();
+    // A code becomes part of a field's name, and a script can choose it.
+    for (char& c : key) {
+      if (static_cast<unsigned char>(c) <= ' ' || c == '\x7f' || c == ':' || c == '#') c = '_';
+    }
     if (custom && counts_.size() >= kMaxCodes && !counts_.contains(key)) key = kOverflow;
     counts_[key] += times;
   }
