@@ -183,10 +183,6 @@ TEST(keys_of_requests) {
   // MGET: index 1, range to the last.
   CHECK_EQ(keys({0, 1, 1, 0, 1, -1, 1, 0}, {"mget", "a", "b", "c"}), std::string("a b c "));
   CHECK_EQ(keys({0, 1, 1, 0, 1, -1, 2, 0}, {"mset", "a", "1", "b", "2"}), std::string("a b "));
-  // XREAD: keyword STREAMS, the first half of what follows.
-  CHECK_EQ(keys({0, 2, 3, 1, 1, -1, 1, 2}, {"xread", "count", "1", "streams", "a", "b", "0", "0"}),
-           std::string("a b "));
-  CHECK_EQ(keys({0, 2, 3, 1, 1, -1, 1, 2}, {"xread", "count", "1"}), std::string());
   // ZINTER: numkeys at 1; a number that claims more than there is.
   CHECK_EQ(keys({0, 1, 1, 0, 2, 0, 1, 1}, {"zinter", "2", "a", "b", "weights"}), std::string("a b "));
   CHECK_EQ(keys({0, 1, 1, 0, 2, 0, 1, 1}, {"zinter", "9", "a"}), std::string());

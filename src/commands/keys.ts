@@ -34,7 +34,8 @@ export function hasKeys(command: Command): boolean {
  */
 export function getKeys(command: Command, args: readonly string[]): KeyReference[] {
   const variable = command.keySpecFlags.some((flags) => flags & KEY_FLAG.variable_flags);
-  if (!variable && hasRealKeySpec(command)) {
+  // The spec of XREADGROUP would take a group or consumer named STREAMS for the option.
+  if (!variable && hasRealKeySpec(command) && command.spec.getKeys !== 'xread') {
     const keys = keysFromSpecs(command, args);
     if (keys !== undefined) return keys;
   }
@@ -58,6 +59,9 @@ function keysFromSpecs(command: Command, args: readonly string[]): KeyReference[
     const range = rangeOf(spec.find, begin, args);
     if (range === undefined) return undefined;
     const { first, last, step } = range;
+    // PFMERGE needs no source.
+    if (keys.length > 0 && spec.find.type === 'range' && spec.find.lastKey === -1 && first === args.length)
+      continue;
     if (last >= args.length || last < first || first >= args.length) return undefined;
     for (let position = first; position <= last; position += step) keys.push({ position, flags });
     if (flags & KEY_FLAG.incomplete) return undefined;
@@ -186,7 +190,7 @@ function sortKeys(args: readonly string[]): KeyReference[] {
     const arg = args[i]!;
     if (isWord(arg, 'limit')) i += 2;
     else if (isWord(arg, 'get') || isWord(arg, 'by')) i += 1;
-    else if (isWord(arg, 'store') && i + 1 < args.length) store = { position: i + 1, flags: OVERWRITE };
+    else if (isWord(arg, 'store') && i + 1 < args.length) store = { position: ++i, flags: OVERWRITE };
   }
   return store === undefined ? [source] : [source, store];
 }
@@ -221,20 +225,14 @@ function georadiusKeys(args: readonly string[]): KeyReference[] {
   return store === undefined ? [source] : [source, store];
 }
 
-/** STREAMS may also be the name of a group or of a stream, so the options before it have to be understood. */
+/** The first half of what follows STREAMS, which may also be the name of a group or consumer. */
 function xreadKeys(args: readonly string[]): KeyReference[] {
   for (let i = 1; i < args.length; i++) {
-    const arg = args[i]!;
-    if (isWord(arg, 'block') || isWord(arg, 'count') || isWord(arg, 'claim')) {
-      i += 1;
-    } else if (isWord(arg, 'group')) {
+    if (isWord(args[i]!, 'group')) {
       i += 2;
-    } else if (isWord(arg, 'streams')) {
-      const rest = args.length - i - 1;
-      if (rest % 2 !== 0) return [];
-      return Array.from({ length: rest / 2 }, (_, j) => ({ position: i + 1 + j, flags: 0 }));
-    } else if (!isWord(arg, 'noack')) {
-      return [];
+    } else if (isWord(args[i]!, 'streams')) {
+      const length = Math.floor((args.length - i - 1) / 2);
+      return Array.from({ length }, (_, j) => ({ position: i + 1 + j, flags: READ }));
     }
   }
   return [];

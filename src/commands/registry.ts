@@ -221,27 +221,17 @@ function elementOf({ handler }: CommandSpec): number {
   return typeof handler === 'object' ? (handler.element ?? 0) : 0;
 }
 
-/** The keywords that key specs look for, by their number in encoded key specs. */
-export const KEY_SPEC_KEYWORDS: readonly string[] = ['KEYS', 'STORE', 'STOREDIST', 'STREAMS'];
 export const KEY_SPEC_INTS = 8;
 export const BEGIN_SEARCH = { unknown: 0, index: 1, keyword: 2 } as const;
 export const FIND_KEYS = { unknown: 0, range: 1, keynum: 2 } as const;
 
 /**
- * A key spec as numbers: KEY_FLAG bits; BEGIN_SEARCH type with (index, 0) or (number in KEY_SPEC_KEYWORDS, startFrom);
+ * A key spec as numbers: KEY_FLAG bits; BEGIN_SEARCH type with (index, 0), as the core never searches for a keyword;
  * FIND_KEYS type with (lastKey, keyStep, limit) or (keyNumIndex, firstKey, keyStep). Unused numbers are 0.
  */
 export function encodeKeySpec({ flags, begin, find }: KeySpec): number[] {
   const out = [mask(KEY_FLAG, flags), BEGIN_SEARCH[begin.type]];
-  if (begin.type === 'index') {
-    out.push(begin.index, 0);
-  } else if (begin.type === 'keyword') {
-    const keyword = KEY_SPEC_KEYWORDS.indexOf(begin.keyword);
-    if (keyword < 0) throw new Error(`keyword '${begin.keyword}' is missing in KEY_SPEC_KEYWORDS`);
-    out.push(keyword, begin.startFrom);
-  } else {
-    out.push(0, 0);
-  }
+  out.push(begin.type === 'index' ? begin.index : 0, 0);
   out.push(FIND_KEYS[find.type]);
   if (find.type === 'range') out.push(find.lastKey, find.keyStep, find.limit);
   else if (find.type === 'keynum') out.push(find.keyNumIndex, find.firstKey, find.keyStep);

@@ -168,7 +168,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     });
 
     test('keys of generated calls', async () => {
-      const calls = generateCalls();
+      const calls = generateCalls().filter((call) => !misleadsValkey(call));
       for (const subcommand of ['GETKEYS', 'GETKEYSANDFLAGS']) {
         const commands = calls.map((call) => ['COMMAND', subcommand, ...call]);
         for (let i = 0; i < commands.length; i += 500) {
@@ -184,6 +184,17 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
     });
   });
 });
+
+/** Calls in which Valkey can miss a key. test/integration/key-positions.test.ts covers them. */
+function misleadsValkey(call: readonly string[]): boolean {
+  const line = call.map((word) => word.split('\0')[0]!.replaceAll(' ', '_')).join(' ');
+  return [
+    /^pfmerge \S*$/i,
+    /^sort .* store (store|by|get|limit) /i,
+    /^xread(group)? (.* )?group (\S* )?streams /i,
+    /^xreadgroup (\S* ){0,2}streams /i,
+  ].some((pattern) => pattern.test(line));
+}
 
 /** Words that mean something to one of the key extraction functions, numbers good and bad, and plain arguments. */
 const WORDS = [

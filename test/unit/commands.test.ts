@@ -8,7 +8,6 @@ import {
   encodeKeySpec,
   FIND_KEYS,
   KEY_SPEC_INTS,
-  KEY_SPEC_KEYWORDS,
 } from '../../src/commands/registry.js';
 import {
   ACL_CATEGORY,
@@ -306,7 +305,7 @@ describe('compileForNative', () => {
     }
     expect(encodeKeySpec(keyAfter('STOREDIST', 6, ['OW']))).toEqual([
       KEY_FLAG.OW,
-      ...[BEGIN_SEARCH.keyword, KEY_SPEC_KEYWORDS.indexOf('STOREDIST'), 6],
+      ...[BEGIN_SEARCH.keyword, 0, 0],
       ...[FIND_KEYS.range, 0, 1, 0],
     ]);
     expect(encodeKeySpec(keysCounted(2, ['RO'], { step: 2 }))).toEqual([
@@ -315,6 +314,5 @@ describe('compileForNative', () => {
       ...[FIND_KEYS.keynum, 0, 1, 2],
     ]);
     expect(encodeKeySpec(keysUnknown(['RM'], ''))).toEqual([KEY_FLAG.RM, 0, 0, 0, 0, 0, 0, 0]);
-    expect(() => encodeKeySpec(keyAfter('NOSUCH', 1, ['RO']))).toThrow(/NOSUCH/);
   });
 });

@@ -13,7 +13,7 @@ constexpr int kCrossSlot = -2;
 // Of the keys of a request, or of the channels that it is routed by.
 int slot_of(const Command& command, std::span<const Slice> argv) {
   int slot = kNoSlot;
-  each_routing_key(command, argv, [&](int i) {
+  each_key(command, argv, [&](int i) {
     const int one = static_cast<int>(key_slot(argv[static_cast<size_t>(i)]));
     if (slot == kNoSlot) slot = one;
     if (slot != one) slot = kCrossSlot;
@@ -50,7 +50,7 @@ class MovingKeysOf {
       int64_t id;
       if (parse_i64(argv[1], &id) && id >= 0 && id < core_.keyspace.databases()) db_ = static_cast<int>(id);
     }
-    each_routing_key(command, argv, [&](int i) { add_key(argv[static_cast<size_t>(i)]); });
+    each_key(command, argv, [&](int i) { add_key(argv[static_cast<size_t>(i)]); });
     if (command.fullname == "move" || (command.fullname == "copy" && leaves_database(argv))) {
       found_.unstable = true;
     }

@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 
+#include "base/check.h"
 #include "state/command_keys.h"
 #include "state/key_access.h"
 
@@ -43,6 +44,9 @@ Command* CommandTable::add(std::unique_ptr<Command> c) {
   p->subscriber_may = std::find(kSubscriber.begin(), kSubscriber.end(), p->fullname) != kSubscriber.end();
   p->channel_args = channel_args(p->fullname);
   p->lone_key_flags = lone_key_flags(*p);
+  for (size_t s = 0; s < p->key_specs.size(); s += KeySpecView::kInts) {
+    CHECK(KeySpecView{&p->key_specs[s]}.begin() != KeySpecView::kKeyword || has_option_keys(*p));
+  }
   all_.push_back(std::move(c));
   if (p->parent != nullptr) {
     p->parent->is_container = true;

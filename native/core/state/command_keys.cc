@@ -1,31 +1,78 @@
 #include "state/command_keys.h"
 
+#include "base/check.h"
+
 namespace kvasir {
 
 namespace {
-// As KEY_SPEC_KEYWORDS of src/commands/registry.ts.
-constexpr const char* kKeywords[] = {"KEYS", "STORE", "STOREDIST", "STREAMS"};
-}  // namespace
 
-int key_spec_begin(const KeySpecView& spec, std::span<const Slice> argv) {
-  if (spec.begin() == KeySpecView::kIndex) return spec.at[2];
-  if (spec.begin() != KeySpecView::kKeyword) return 0;
-  const Slice keyword(kKeywords[spec.at[2]]);
-  const int argc = static_cast<int>(argv.size());
-  const auto found = [&](int i) { return is_word(argv[static_cast<size_t>(i)], keyword); };
-  // A negative start counts from the end and searches backwards. Neither the last argument of a search nor
-  // the first of one backwards is looked at.
-  const int from = spec.at[3];
-  if (from > 0) {
-    for (int i = from; i < argc - 1; i++) {
-      if (found(i)) return i + 1;
-    }
-  } else {
-    for (int i = argc + from; i > 1; i--) {
-      if (found(i)) return i + 1;
+OptionKeys with_destination(size_t at) {
+  const int first = static_cast<int>(at);
+  return {.source = 1, .first = first, .end = at == 0 ? 0 : first + 1};
+}
+
+// The last STORE wins.
+OptionKeys sort_option_keys(std::span<const Slice> argv) {
+  size_t store = 0;
+  for (size_t i = 2; i + 1 < argv.size(); i++) {
+    if (is_word(argv[i], "limit")) {
+      i += 2;
+    } else if (is_word(argv[i], "get") || is_word(argv[i], "by")) {
+      i++;
+    } else if (is_word(argv[i], "store")) {
+      store = ++i;
     }
   }
-  return 0;
+  return with_destination(store);
+}
+
+// The last STORE or STOREDIST wins. Argument 5 is the first option of GEORADIUSBYMEMBER and the unit of
+// GEORADIUS; neither a unit nor a count can be spelt like these options.
+OptionKeys georadius_option_keys(std::span<const Slice> argv) {
+  size_t store = 0;
+  for (size_t i = 5; i + 1 < argv.size(); i++) {
+    if (is_word(argv[i], "store") || is_word(argv[i], "storedist")) store = ++i;
+  }
+  return with_destination(store);
+}
+
+// The first half of what follows STREAMS.
+OptionKeys xread_option_keys(std::span<const Slice> argv) {
+  for (size_t i = 1; i < argv.size(); i++) {
+    if (is_word(argv[i], "group")) {
+      i += 2;
+    } else if (is_word(argv[i], "streams")) {
+      const size_t first = i + 1;
+      return {.first = static_cast<int>(first), .end = static_cast<int>(first + (argv.size() - first) / 2)};
+    }
+  }
+  return {};
+}
+
+// One key, or an empty one and the real ones after KEYS.
+OptionKeys migrate_option_keys(std::span<const Slice> argv) {
+  for (size_t i = 6; i < argv.size(); i++) {
+    if (is_word(argv[i], "auth")) {
+      i++;
+    } else if (is_word(argv[i], "auth2")) {
+      i += 2;
+    } else if (is_word(argv[i], "keys")) {
+      if (!argv[3].empty()) return {};
+      return {.first = static_cast<int>(i) + 1, .end = static_cast<int>(argv.size())};
+    }
+  }
+  return {.first = 3, .end = 4};
+}
+
+}  // namespace
+
+OptionKeys find_option_keys(const Command& command, std::span<const Slice> argv) {
+  DCHECK(has_option_keys(command));
+  if (std::ssize(argv) < -command.arity) return {};
+  if (command.key_rule == KeyRule::kSort) return sort_option_keys(argv);
+  if (command.key_rule == KeyRule::kGeoradius) return georadius_option_keys(argv);
+  if (command.key_rule == KeyRule::kXread) return xread_option_keys(argv);
+  return migrate_option_keys(argv);
 }
 
 }  // namespace kvasir

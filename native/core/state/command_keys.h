@@ -1,5 +1,6 @@
-// Where the keys of a request are, by the key specs of the command table (src/commands/registry.ts,
-// encodeKeySpec).
+// The positions of a request's keys, for routing and tracking. Most follow from the key specs of the command
+// table (src/commands/registry.ts, encodeKeySpec). Keys that follow an option are found by parsing the
+// options, because a search for the option's name would also match a value that is spelt like it.
 #pragma once
 
 #include <algorithm>
@@ -17,6 +18,8 @@ struct KeySpecView {
   enum Find : int32_t { kFindUnknown = 0, kRange = 1, kKeynum = 2 };
   const int32_t* at;
   [[nodiscard]] int32_t begin() const { return at[1]; }
+  // The argument at which the spec begins; 0 unless it is fixed.
+  [[nodiscard]] int32_t index() const { return begin() == kIndex ? at[2] : 0; }
   [[nodiscard]] int32_t find() const { return at[4]; }
 };
 
@@ -26,16 +29,34 @@ inline bool is_word(Slice arg, Slice word) {
   return arg.size >= word.size && equals_nocase({arg.data, word.size}, word);
 }
 
-// The first argument that the spec's search begins with; 0: the request has none.
-int key_spec_begin(const KeySpecView& spec, std::span<const Slice> argv);
+// The keys of a command for which has_option_keys() holds.
+struct OptionKeys {
+  int source = 0;          // a key that precedes the options; 0: none
+  int first = 0, end = 0;  // the keys that the options select
+};
 
-// Calls f(index of an argument) for every key that the specs tell; specs that say "unknown" tell nothing.
+inline bool has_option_keys(const Command& command) {
+  const KeyRule rule = command.key_rule;
+  return rule == KeyRule::kSort || rule == KeyRule::kGeoradius || rule == KeyRule::kXread ||
+         rule == KeyRule::kMigrate;
+}
+
+// Agrees with the command's handler on every request that the handler accepts.
+OptionKeys find_option_keys(const Command& command, std::span<const Slice> argv);
+
+// Calls f(index of an argument) for every key, and for the channels of commands that are routed by channel.
 template <class F>
 void each_key(const Command& command, std::span<const Slice> argv, F f) {
+  if (has_option_keys(command)) {
+    const OptionKeys keys = find_option_keys(command, argv);
+    if (keys.source != 0) f(keys.source);
+    for (int i = keys.first; i < keys.end; i++) f(i);
+    return;
+  }
   const int argc = static_cast<int>(argv.size());
   for (size_t s = 0; s + KeySpecView::kInts <= command.key_specs.size(); s += KeySpecView::kInts) {
     const KeySpecView spec{command.key_specs.data() + s};
-    int first = key_spec_begin(spec, argv);
+    int first = spec.index();
     if (first <= 0 || first >= argc) continue;
     int last = -1;
     int step = 1;
@@ -57,41 +78,6 @@ void each_key(const Command& command, std::span<const Slice> argv, F f) {
       last = first + (static_cast<int>(n) - 1) * step;
     }
     for (int i = first; i <= std::min(last, argc - 1); i += std::max(step, 1)) f(i);
-  }
-}
-
-// The same for commands of every rule, and the channels of those that are routed by channel.
-template <class F>
-void each_routing_key(const Command& command, std::span<const Slice> argv, F f) {
-  const auto argc = argv.size();
-  if (command.key_rule == KeyRule::kMigrate) {
-    // Either one key, or none there and many behind KEYS.
-    if (argc > 3 && argv[3].size > 0) return f(3);
-    for (size_t i = 6; i < argc; i++) {
-      // A password may be anything, also this word.
-      if (equals_nocase(argv[i], "auth")) {
-        i++;
-      } else if (equals_nocase(argv[i], "auth2")) {
-        i += 2;
-      } else if (equals_nocase(argv[i], "keys")) {
-        for (i++; i < argc; i++) f(static_cast<int>(i));
-      }
-    }
-    return;
-  }
-  each_key(command, argv, f);
-  if (command.key_rule == KeyRule::kSort) {
-    int store = 0;
-    for (size_t i = 2; i + 1 < argc; i++) {
-      if (equals_nocase(argv[i], "limit")) {
-        i += 2;
-      } else if (equals_nocase(argv[i], "get") || equals_nocase(argv[i], "by")) {
-        i++;
-      } else if (equals_nocase(argv[i], "store")) {
-        store = static_cast<int>(++i);
-      }
-    }
-    if (store > 0) f(store);
   }
 }
 

@@ -30,6 +30,7 @@
 #include "state/command.h"
 #include "state/error_stats.h"
 #include "state/execution.h"
+#include "state/key_access.h"
 #include "state/migrate.h"
 #include "state/monitors.h"
 #include "state/pause.h"
@@ -333,6 +334,7 @@ inline Execution::~Execution() {
 inline Keyspace& Call::ks() const { return core.keyspace; }
 inline Database& Call::db() const { return core.keyspace.db(client.db); }
 inline KeyRef Call::key(int i) const {
+  DCHECK(is_checked_and_routed(command, argv, i));
   const Slice k = arg(i);
   const int slot = core.keyspace.clustered() ? static_cast<int>(key_slot(k)) : 0;
   if (i == command.first_key && first_hash != 0) return {k, first_hash, slot};

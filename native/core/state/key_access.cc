@@ -26,9 +26,8 @@ bool keys_by_specs(const Command& command, std::span<const Slice> argv, Keys* ou
     const KeySpecView spec{command.key_specs.data() + s};
     const auto flags = static_cast<uint32_t>(spec.at[0]);
     if ((flags & kKeyNone) != 0) continue;
-    if (spec.begin() == KeySpecView::kBeginUnknown || spec.find() == KeySpecView::kFindUnknown) return false;
-    int first = key_spec_begin(spec, argv);
-    if (first == 0) continue;  // the keyword is not there
+    if (spec.begin() != KeySpecView::kIndex || spec.find() == KeySpecView::kFindUnknown) return false;
+    int first = spec.index();
     int last = 0;
     int step = 1;
     if (spec.find() == KeySpecView::kKeynum) {
@@ -84,75 +83,14 @@ uint32_t bitfield_access(std::span<const Slice> argv) {
   return kRead;
 }
 
-// The last of several STORE options wins, as in SORT itself.
-int sort_store(std::span<const Slice> argv) {
-  int store = 0;
-  for (size_t i = 2; i < argv.size(); i++) {
-    if (is_word(argv[i], "limit")) {
-      i += 2;
-    } else if (is_word(argv[i], "get") || is_word(argv[i], "by")) {
-      i++;
-    } else if (is_word(argv[i], "store") && i + 1 < argv.size()) {
-      store = static_cast<int>(i) + 1;
-    }
-  }
-  return store;
+void add_option_keys(const Command& command, std::span<const Slice> argv, uint32_t flags, Keys* out) {
+  const OptionKeys keys = find_option_keys(command, argv);
+  if (keys.source != 0) out->push_back({keys.source, kRead});
+  for (int i = keys.first; i < keys.end; i++) out->push_back({i, flags});
 }
 
-// One key, or an empty one and the real ones after KEYS.
-void migrate_keys(std::span<const Slice> argv, Keys* out) {
-  size_t first = 3;
-  size_t end = 4;
-  for (size_t i = 6; i < argv.size(); i++) {
-    if (is_word(argv[i], "keys")) {
-      if (!argv[3].empty()) return;
-      first = i + 1;
-      end = argv.size();
-      break;
-    }
-    if (is_word(argv[i], "auth")) {
-      i++;
-    } else if (is_word(argv[i], "auth2")) {
-      i += 2;
-    }
-  }
-  for (size_t i = first; i < end; i++) out->push_back({static_cast<int>(i), kMoveAway});
-}
-
-// The last of several STORE and STOREDIST options wins, as in GEORADIUS itself.
-int georadius_store(std::span<const Slice> argv) {
-  int store = 0;
-  for (size_t i = 5; i + 1 < argv.size(); i++) {
-    if (is_word(argv[i], "store") || is_word(argv[i], "storedist")) store = static_cast<int>(++i);
-  }
-  return store;
-}
-
-// STREAMS may also be the name of a group or of a stream: the options before it have to be understood.
-void xread_keys(std::span<const Slice> argv, Keys* out) {
-  for (size_t i = 1; i < argv.size(); i++) {
-    if (is_word(argv[i], "block") || is_word(argv[i], "count") || is_word(argv[i], "claim")) {
-      i++;
-    } else if (is_word(argv[i], "group")) {
-      i += 2;
-    } else if (is_word(argv[i], "streams")) {
-      const size_t rest = argv.size() - i - 1;
-      if (rest % 2 != 0) return;
-      for (size_t k = 0; k < rest / 2; k++) out->push_back({static_cast<int>(i + 1 + k), 0});
-      return;
-    } else if (!is_word(argv[i], "noack")) {
-      return;
-    }
-  }
-}
-
-void source_and_store(int store, Keys* out) {
-  out->push_back({1, kRead});
-  if (store > 0) out->push_back({store, kOverwrite});
-}
-
-void keys_by_rule(KeyRule rule, std::span<const Slice> argv, Keys* out) {
-  switch (rule) {
+void keys_by_rule(const Command& command, std::span<const Slice> argv, Keys* out) {
+  switch (command.key_rule) {
     case KeyRule::kSpecs:
       return;
     case KeyRule::kSet:
@@ -162,16 +100,15 @@ void keys_by_rule(KeyRule rule, std::span<const Slice> argv, Keys* out) {
       return out->push_back({1, kKeyReadsAndWrites | kKeyDelete});
     case KeyRule::kBitfield:
       return out->push_back({1, bitfield_access(argv)});
-    case KeyRule::kSort:
-      return source_and_store(sort_store(argv), out);
     case KeyRule::kSortRo:
-      return source_and_store(0, out);
-    case KeyRule::kMigrate:
-      return migrate_keys(argv, out);
+      return out->push_back({1, kRead});
+    case KeyRule::kSort:
     case KeyRule::kGeoradius:
-      return source_and_store(georadius_store(argv), out);
+      return add_option_keys(command, argv, kOverwrite, out);
+    case KeyRule::kMigrate:
+      return add_option_keys(command, argv, kMoveAway, out);
     case KeyRule::kXread:
-      return xread_keys(argv, out);
+      return add_option_keys(command, argv, kRead, out);
     case KeyRule::kCountAt1:
       return counted(argv, 1, out);
     case KeyRule::kCountAt2:
@@ -203,11 +140,26 @@ bool has_keys(const Command& command) {
 void find_keys(const Command& command, std::span<const Slice> argv, Keys* out) {
   out->clear();
   const bool variable = any_spec(command, [](uint32_t flags) { return (flags & kKeyVariable) != 0; });
-  if (!variable && has_real_spec(command)) {
-    if (keys_by_specs(command, argv, out)) return;
+  if (!variable && !has_option_keys(command) && has_real_spec(command)) {
+    // One spec that does not fit, such as PFMERGE's without sources, leaves the keys of the earlier ones.
+    if (keys_by_specs(command, argv, out) || command.key_rule == KeyRule::kSpecs) return;
     out->clear();
   }
-  keys_by_rule(command.key_rule, argv, out);
+  keys_by_rule(command, argv, out);
+}
+
+bool is_checked_and_routed(const Command& command, std::span<const Slice> argv, int at) {
+  // Asked for each key, this takes quadratic time.
+  constexpr size_t kMaxArguments = 64;
+  if (argv.size() > kMaxArguments) return true;
+  // Unit tests call handlers with a command that is in no table.
+  if (command.arity == 0) return true;
+  if (command.lone_key_flags != 0) return at == command.first_key;
+  bool routed = false;
+  each_key(command, argv, [&](int i) { routed = routed || i == at; });
+  Keys checked;
+  find_keys(command, argv, &checked);
+  return routed && std::any_of(checked.begin(), checked.end(), [at](KeyAccess key) { return key.at == at; });
 }
 
 }  // namespace kvasir
