@@ -152,8 +152,8 @@ bool is_checked_and_routed(const Command& command, std::span<const Slice> argv, 
   // Asked for each key, this takes quadratic time.
   constexpr size_t kMaxArguments = 64;
   if (argv.size() > kMaxArguments) return true;
-  // Unit tests call handlers with a command that is in no table.
-  if (command.arity == 0) return true;
+  // Unit tests declare their commands without key specs.
+  if (command.key_specs.empty()) return true;
   if (command.lone_key_flags != 0) return at == command.first_key;
   bool routed = false;
   each_key(command, argv, [&](int i) { routed = routed || i == at; });

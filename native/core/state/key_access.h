@@ -40,7 +40,7 @@ struct KeyAccess {
 void find_keys(const Command& command, std::span<const Slice> argv, std::vector<KeyAccess>* out);
 
 // For assertions: whether both the ACL check and cluster routing take argument `at` for a key. Requests of
-// more than 64 arguments pass unexamined.
+// more than 64 arguments, and commands without key specs, pass unexamined.
 [[nodiscard]] bool is_checked_and_routed(const Command& command, std::span<const Slice> argv, int at);
 
 }  // namespace kvasir
