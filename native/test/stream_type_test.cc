@@ -9,6 +9,7 @@
 
 #include "base/rng.h"
 #include "check.h"
+#include "datatypes/stream/descriptor.h"
 #include "persist/element_codec.h"
 #include "types/stream/stream.h"
 
@@ -132,11 +133,10 @@ void compare_all(const Stream& s, const Model& model) {
 void check_rdb(const Collection& c, const Model& model) {
   std::string bytes;
   RdbWriter out(&bytes, true);
-  kStreamDescriptor.rdb_save(out, c);
+  kStreamCodec.rdb_save(out, c);
   RdbInput in(bytes);
   Collection copy;
-  CHECK(kStreamDescriptor.rdb_load(in, RdbType::kStreamListpacks3, EncodingLimits{}, &copy) ==
-        RdbLoaded::kOk);
+  CHECK(kStreamCodec.rdb_load(in, RdbType::kStreamListpacks3, EncodingLimits{}, &copy) == RdbLoaded::kOk);
   CHECK_EQ(in.left(), size_t{0});
   compare_all(Stream::of(copy), model);
   kStreamOps.destroy(copy);
@@ -430,7 +430,7 @@ TEST(payloads_that_do_not_agree_with_themselves_are_refused) {
   g->assign({1, 2}, g->add_consumer("d"));
   std::string good;
   RdbWriter out(&good, false);
-  kStreamDescriptor.rdb_save(out, c);
+  kStreamCodec.rdb_save(out, c);
   kStreamOps.destroy(c);
   size_t read = 0;
   for (size_t i = 0; i < good.size(); i++) {
@@ -439,8 +439,7 @@ TEST(payloads_that_do_not_agree_with_themselves_are_refused) {
       bad[i] = static_cast<char>(bad[i] ^ (1U << bit));
       RdbInput in(bad);
       Collection copy;
-      if (kStreamDescriptor.rdb_load(in, RdbType::kStreamListpacks3, EncodingLimits{}, &copy) !=
-          RdbLoaded::kOk)
+      if (kStreamCodec.rdb_load(in, RdbType::kStreamListpacks3, EncodingLimits{}, &copy) != RdbLoaded::kOk)
         continue;
       // An id, a time, a name or a text is another one: it can be used all the same.
       read++;
@@ -454,7 +453,7 @@ TEST(payloads_that_do_not_agree_with_themselves_are_refused) {
     }
     RdbInput in({good.data(), i});
     Collection copy;
-    CHECK(kStreamDescriptor.rdb_load(in, RdbType::kStreamListpacks3, EncodingLimits{}, &copy) ==
+    CHECK(kStreamCodec.rdb_load(in, RdbType::kStreamListpacks3, EncodingLimits{}, &copy) ==
           RdbLoaded::kCorrupt);
   }
   CHECK(read > 0 && read < good.size() * 8);
