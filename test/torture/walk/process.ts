@@ -43,10 +43,14 @@ export async function eventually(
   patienceMs: number,
   holds: () => Promise<boolean> | boolean,
 ): Promise<void> {
-  // Counting the pauses, and not the clock, leaves out the time for which this process or the server was not scheduled.
-  for (let waited = 0, pause = 5; !(await holds()); waited += pause, pause = Math.min(2 * pause, 100)) {
+  let waited = 0;
+  for (let pause = 5; ; pause = Math.min(2 * pause, 100)) {
+    const started = performance.now();
+    if (await holds()) return;
     if (waited > patienceMs) throw new Finding(`hang: ${what()}`);
     await sleep(pause);
+    // A machine that stalls uses up little of the patience.
+    waited += Math.min(performance.now() - started, 1000);
   }
 }
 

@@ -139,7 +139,7 @@ export async function settle(walk: Walk): Promise<void> {
   );
   const { primary } = walk;
   if (primary.hasAof && primary.parameters.appendfsync !== 'no')
-    await waitUntil(walk, 'a write is never synced', () => waitForAof(walk, 1, 0, 5000));
+    await waitUntil(walk, 'a write is never synced', () => waitForAof(walk, 1, 0, 2500));
   await waitForReplicas(walk, false);
   await waitUntil(walk, 'a rewrite does not end', () =>
     nodes.every(({ info }) => info.aof_rewrite_in_progress === '0' && info.aof_rewrite_scheduled === '0'),
