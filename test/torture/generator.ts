@@ -37,7 +37,7 @@ export interface Profile {
   readonly cache?: boolean;
   /** Leave out the commands that Valkey lacks. */
   readonly withoutRedis?: boolean;
-  /** Leave out the commands whose effect Valkey does not replicate exactly. */
+  /** A node runs Valkey: leave out the commands whose effect it may not replicate exactly. */
   readonly valkeyNode?: boolean;
 }
 

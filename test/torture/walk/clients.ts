@@ -265,7 +265,7 @@ async function writeAndHalfClose(session: Session): Promise<void> {
   await observer.send('DEL', key);
 }
 
-/** The replies that wait for a reader keep the values that they had, and count against its limits. */
+/** Replies wait for a reader while their value changes. They must arrive whole, and count against the reader's limits. */
 async function stopReading(session: Session): Promise<void> {
   const { random, key, walk } = session;
   const [reader, updater] = [await session.connect(), await session.connect()];

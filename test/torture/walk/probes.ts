@@ -1,4 +1,5 @@
 /** Actions that ask for a promise, or check one, in the middle of a walk. */
+import { RespError } from '../../support/resp-client.js';
 import { type Action, needsReplica } from './action.js';
 import { checkImage, imageAfterPowerLoss } from './files.js';
 import { type Entry, includes, POSITION_KEY } from './history.js';
@@ -46,12 +47,8 @@ export async function waitForAof(
 async function mayHaveReceived(node: Node, entry: Entry): Promise<boolean> {
   if ((await node.process.send('SELECT', entry.operation.db)) !== 'OK') return true;
   const position = await node.process.send('GET', POSITION_KEY);
-  return (
-    position === `${entry.id}` ||
-    !(await node.observe()) ||
-    node.info.master_link_status !== 'up' ||
-    position instanceof Object
-  );
+  if (position === `${entry.id}` || position instanceof RespError) return true;
+  return !(await node.observe()) || node.info.master_link_status !== 'up';
 }
 
 export const PROBES: readonly Action[] = [

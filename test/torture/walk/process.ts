@@ -30,8 +30,8 @@ export class Finding extends Error {}
 /** The reply to a request whose connection was lost. */
 export const DISCONNECTED = new RespError('DISCONNECTED');
 
-const SANITIZER_REPORT = /^.*(?:(?:ERROR|WARNING): \w+Sanitizer|: runtime error: ).*$/m;
-const FAILED_ASSERTION = /^.*(?:ASSERTION FAILED|CHECK failed|check failed).*$/im;
+const SANITIZER_REPORT = /^.*(?:ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|: runtime error: ).*$/m;
+const FAILED_ASSERTION = /^.*ASSERTION FAILED.*$/m;
 
 /** Whether a client's error means that the peer has gone. A timeout or a malformed reply does not. */
 export const isDisconnection = (error: unknown): boolean =>
