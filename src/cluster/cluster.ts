@@ -3,6 +3,7 @@
  * replication. What the core decides is made known to the data plane as a map (native/core/state/cluster_map.h),
  * which judges requests by it.
  */
+import { type LookupAddress, lookup } from 'node:dns';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
@@ -11,6 +12,7 @@ import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SlotFields } from '../native/rdb.js';
+import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import { ClusterBus } from './bus/core.js';
@@ -19,6 +21,7 @@ import { parseNodesConf, type SavedCluster } from './bus/nodes-conf.js';
 import type { BusSettings, BusWorld, Level, PrimaryAddress } from './bus/world.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
+import { CLEAN_SHUTDOWN, DURABILITY_PARAMETERS, isComplete, runningDurability } from './durability.js';
 import { ClusterMapWriter } from './map.js';
 import { receiveModuleMessage } from './migration/bus-world.js';
 import { Migrations } from './migration/migrations.js';
@@ -52,6 +55,7 @@ export interface ClusterSurroundings {
   log: Log;
   boundary: ErrorBoundary;
   native: NativeServer;
+  aof: AppendOnlyFile;
   rdb: Rdb;
   replication: Replication;
   /** The port that clients of this server connect to; 0: none. */
@@ -74,6 +78,8 @@ export class Cluster {
   readonly ticker: Ticker;
   #wasPrimary: boolean;
   #restored = false;
+  /** What nodes.conf says of the data files. Until they are loaded, what the last run wrote. */
+  #durability: string | null;
   #mapChanged = false;
   #settling = false;
   #closed = false;
@@ -99,6 +105,7 @@ export class Cluster {
             warn: (text) => log.warning(text),
           });
     const saved = this.#load();
+    this.#durability = saved?.durability ?? null;
     this.#map = new ClusterMapWriter(native);
     this.#sockets = new BusSockets(
       {
@@ -123,15 +130,24 @@ export class Cluster {
         config,
         log,
         native,
+        aof: around.aof,
+        rdb: around.rdb,
         bus: this.bus,
         settle: () => this.settle(),
         settleSoon: () => this.#settleSoon(),
         restoring: () => this.restoring,
         swept: () => this.migrations.swept(),
+        proceed: () => {
+          if (!this.#closed) this.migrations.proceed();
+        },
       }),
     );
     this.settle();
     config.onChange((names) => {
+      if (this.#restored && names.some((name) => DURABILITY_PARAMETERS.includes(name))) {
+        this.#recordDurability();
+        this.#settleSoon();
+      }
       if (!names.some(concernsTheBus)) return;
       this.bus.configured(this.settings());
       // Parameters change in the middle of what the bus does, too: when it changes whom we follow.
@@ -193,11 +209,22 @@ export class Cluster {
 
   /** The data of the last run are here: from now on time passes. */
   loaded(): void {
+    const { config, native, replication } = this.#around;
     this.#restored = true;
     this.migrations.restored();
-    this.bus.loaded();
+    const complete = isComplete(this.#durability, config.bool('appendonly') && native.cluster.hasKeys());
+    // The current offset also counts the deletions of keys that expired while the server was down.
+    this.bus.loaded(complete ? null : Math.max(0, replication.history.secondOffset - 1));
+    this.#recordDurability();
     this.settle();
     this.ticker.start();
+  }
+
+  #recordDurability(): void {
+    const durability = runningDurability(this.#around.config);
+    if (durability === this.#durability) return;
+    this.#durability = durability;
+    this.bus.commands.saveConfig();
   }
 
   #idleTicks(): number {
@@ -238,7 +265,8 @@ export class Cluster {
     const { log } = this.#around;
     if (handOver && this.bus.myself.isPrimary) this.#handOver();
     log.notice('Saving the cluster configuration file before exiting.');
-    this.#file?.save(this.bus.nodesConf(), true);
+    if (this.#restored) this.#durability = CLEAN_SHUTDOWN;
+    this.#file?.save(this.bus.nodesConf(this.#durability), true);
   }
 
   #handOver(): void {
@@ -340,6 +368,11 @@ export class Cluster {
     return !this.#restored || this.#around.native.rdb.loading().active;
   }
 
+  /** A sync could replace a replica's data with older data. */
+  get refusesSyncs(): boolean {
+    return !this.#restored || this.bus.recovering;
+  }
+
   get linkCount(): number {
     return this.#sockets.count;
   }
@@ -408,11 +441,13 @@ export class Cluster {
       allocate: (bytes) => Buffer.allocUnsafe(bytes),
       connect: (link: Link, host, port) =>
         this.#sockets.connect(link, host, port, config.str('bind-source-addr')),
+      resolve: (id, hostname) => this.#resolve(id, hostname),
       send: (link, bytes) => this.#sockets.send(link, bytes),
       close: (link) => this.#sockets.close(link),
       buffered: (link) => this.#sockets.buffered(link),
       offset: () => replication.clusterOffset,
       dataAge: () => replication.replicaSide.dataAge,
+      diverged: () => replication.replicaSide.diverged,
       replicates: () => replication.following,
       keysInSlot: (slot) => native.cluster.countKeys(slot),
       slotsWithKeys: (slots) => native.cluster.slotsWithKeys(slots.flat()),
@@ -434,9 +469,27 @@ export class Cluster {
       },
       pauseWrites: () => native.replication.pause('failover'),
       resumeWrites: () => native.replication.unpause('failover'),
+      setWriteLease: (until, repliesUntil) => this.#setWriteLease(until, repliesUntil),
       publish: native.cluster.publish,
       moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };
+  }
+
+  #setWriteLease(until: number, repliesUntil: number): void {
+    const { cluster } = this.#around.native;
+    // In this order, a freeze between the two readings shortens the lease.
+    const offset = cluster.clockMs() - (BUS_CLOCK_START + monotonicMs());
+    const inCore = (time: number) => (Number.isFinite(time) ? Math.max(0, Math.floor(time + offset)) : -1);
+    cluster.setWriteLease(inCore(until), inCore(repliesUntil));
+  }
+
+  #resolve(id: string, hostname: string): void {
+    const done = (error: Error | null, found: LookupAddress[]): void => {
+      if (this.#closed) return;
+      this.bus.resolved(id, error === null ? found.map(({ address }) => address) : []);
+      this.#settleSoon();
+    };
+    lookup(hostname, { all: true }, this.#around.boundary.wrap('a host lookup', 'continue', done));
   }
 
   /** Ignores the rounding of the two clocks, so that replies show the same Unix time for the same event. */
@@ -464,7 +517,7 @@ export class Cluster {
 
   #save(fsync: boolean): void {
     const { config, log, fatal } = this.#around;
-    this.#saveError = this.#file?.save(this.bus.nodesConf(), fsync) ?? null;
+    this.#saveError = this.#file?.save(this.bus.nodesConf(this.#durability), fsync) ?? null;
     if (this.#saveError === null) return;
     if (config.choice('cluster-config-save-behavior') === 'best-effort') {
       const now = monotonicMs();

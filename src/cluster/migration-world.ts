@@ -3,19 +3,19 @@ import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
-import type { Config } from '../config/config.js';
-import type { NativeServer } from '../native/addon.js';
 import type { ClusterBus } from './bus/core.js';
 import { HANDOVER_PAUSE } from './bus/doubtful.js';
 import type { ClusterNode } from './bus/node.js';
+import { type PersistenceDependencies, persistImport } from './import-persistence.js';
 import { migrationBus } from './migration/bus-world.js';
 import type { MigrationWorld, Peer } from './migration/world.js';
 
-export interface MigrationSurroundings {
-  config: Config;
+/** How often an import checks its replicas while the source's writers are paused, in ms. */
+const PROCEED_SOON = 2;
+
+export interface MigrationSurroundings extends PersistenceDependencies {
   log: Log;
   boundary: ErrorBoundary;
-  native: NativeServer;
   bus: ClusterBus;
   /** Does what has become due on the bus. */
   settle: () => void;
@@ -23,6 +23,7 @@ export interface MigrationSurroundings {
   /** Data of an earlier run are being read. */
   restoring: () => boolean;
   swept: () => void;
+  proceed: () => void;
 }
 
 export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
@@ -34,6 +35,11 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     port: config.bool('tls-replication') ? node.tlsPort : node.tcpPort,
   });
   const known = (id: string): ClusterNode | undefined => bus.commands.find(id);
+  let isProceedDue = false;
+  const proceed = around.boundary.wrap('a slot migration', 'stop', () => {
+    isProceedDue = false;
+    around.proceed();
+  });
   return {
     ...migrationBus(bus, around.settleSoon),
     now: monotonicMs,
@@ -109,12 +115,21 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
       settle();
     },
     bytesReceived: (client) => native.migration.receivedBytes(client),
-    trackReplicas: () => {
+    requestAcks: () => {
       const { replication } = native;
       const { offset } = replication.state();
-      const online = () => replication.replicas().filter((replica) => replica.stage === 'online');
-      if (online().length > 0) replication.requestAcks();
-      return () => online().reduce((sum, replica) => sum + Math.max(0, offset - replica.ackOffset), 0);
+      if (replication.replicas().length > 0) replication.requestAcks();
+      return offset;
+    },
+    replicaLinks: () =>
+      native.replication
+        .replicas()
+        .filter(({ rdbOnly, rdbChannel }) => !rdbOnly && !rdbChannel)
+        .map(({ nodeId, stage, ackOffset }) => ({ id: nodeId, online: stage === 'online', ackOffset })),
+    persist: (slots, phase) => persistImport(around, slots, phase),
+    proceedSoon: () => {
+      if (!isProceedDue) setTimeout(proceed, PROCEED_SOON).unref();
+      isProceedDue = true;
     },
     selectDatabaseZero: (client) => native.migration.selectFirstDatabase(client),
     markImport: (client) => native.migration.beginImport(client),

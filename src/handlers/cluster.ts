@@ -256,6 +256,7 @@ const syncSlots = handler((cluster, call, args) => {
   const tracking = fromPrimary || cluster.restoring;
   if (word === 'establish') return migrationAnswer(migrations.establish(args, tracking ? 0 : id));
   if (word === 'finish') return migrationAnswer(migrations.finish(args));
+  if (fromPrimary && word === 'capa') migrations.primaryCapability(args.slice(3));
   if (fromPrimary || bus.myself.isReplica) return OK;
   const refusal = migrations.message(word, id, args.slice(3));
   return refusal === undefined ? NO_REPLY : migrationAnswer(refusal);

@@ -7,9 +7,11 @@ import type { FailoverTarget } from '../replication/replication.js';
 import type { CommandCall } from './context.js';
 
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');
+const RECOVERING = new ErrorReply("NOMASTERLINK Can't SYNC while a replica may have newer data");
 
 /** PSYNC replicationid offset [FAILOVER] */
 export function psync({ server, client }: CommandCall, args: string[]): Reply {
+  if (server.cluster?.refusesSyncs) return RECOVERING;
   const offset = parseInteger(args[2]!);
   if (offset === null) {
     server.log.warning(`Replica client id #${client.id} asks for synchronization but with a wrong offset`);
@@ -20,6 +22,7 @@ export function psync({ server, client }: CommandCall, args: string[]): Reply {
 }
 
 export function sync({ server, client }: CommandCall): Reply {
+  if (server.cluster?.refusesSyncs) return RECOVERING;
   return server.replication.synchronise(client.id, null);
 }
 

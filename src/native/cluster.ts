@@ -24,6 +24,10 @@ export interface LoadedSlots {
 /** @wakesLoop */
 export interface ClusterBinding {
   setMap(map: ClusterMapState): void;
+  /** The core's monotonic clock in ms. */
+  clockMs(): number;
+  /** native/core/state/write_lease.h. Times are of clockMs(); -1 is unlimited. */
+  setWriteLease(writesUntil: number, repliesUntil: number): void;
   /** Counts over all databases. */
   countKeys(slot: Int): number;
   /** `ranges` holds the first and the last slot of each range. */

@@ -125,6 +125,13 @@ export class Rdb {
     return this.#reply({ type: 'request', schedule, rewriting: rewriting(), inTransaction });
   }
 
+  /** Starts a background save, unless a snapshot is running or the caller is inside a transaction. */
+  startIfIdle(): SnapshotJob | 'busy' | 'failed' {
+    const { native, rewriting } = this.#deps;
+    if (this.saving || rewriting() || native.aof.state().nested) return 'busy';
+    return this.#startFileSave(false)?.job ?? 'failed';
+  }
+
   /** BGSAVE CANCEL */
   cancel(): ReplyEffect {
     return this.#reply({ type: 'cancel' });

@@ -421,12 +421,13 @@ export class Server implements ServerContext {
   }
 
   #createCluster(): Cluster {
-    const { config, log, native, rdb, replication } = this;
+    const { config, log, native, aof, rdb, replication } = this;
     return new Cluster({
       boundary: this.boundary,
       config,
       log,
       native,
+      aof,
       rdb,
       replication,
       port: () => this.port,

@@ -18,10 +18,13 @@ export type DataWorld = Pick<
   | 'deleteKeys'
   | 'pauseWrites'
   | 'resumeWrites'
+  | 'setWriteLease'
 >;
 
 export interface NodeData {
   readonly world: DataWorld;
+  /** Until when, on its own clock, the node may accept writes. */
+  readonly leaseUntil: number;
   /** A process starts: its bus is not there yet; then it is. */
   begin(): void;
   loaded(): void;
@@ -41,6 +44,7 @@ export const FULL_SYNC = 500;
 /** They are in memory only. */
 export class CountedData implements NodeData {
   readonly world: DataWorld;
+  leaseUntil = Number.POSITIVE_INFINITY;
   #offset = 0;
   #source: PrimaryAddress | null = null;
   #syncing = 0;
@@ -73,6 +77,9 @@ export class CountedData implements NodeData {
       resumeWrites: () => {
         this.#paused = 0;
       },
+      setWriteLease: (until) => {
+        this.leaseUntil = until;
+      },
     };
   }
 
@@ -82,7 +89,10 @@ export class CountedData implements NodeData {
     this.#paused = 0;
   }
 
-  loaded(): void {}
+  loaded(): void {
+    const { node } = this;
+    if (node.life > 1) node.turn((bus) => bus.loaded(0));
+  }
 
   end(): void {
     this.#offset = 0;
@@ -97,12 +107,17 @@ export class CountedData implements NodeData {
     const bus = node.bus!;
     if (this.#source === null) {
       const written =
-        bus.up && bus.myself.isPrimary && bus.myself.slots.count > 0 && node.now >= this.#paused;
+        bus.up &&
+        bus.myself.isPrimary &&
+        bus.myself.slots.count > 0 &&
+        node.now >= this.#paused &&
+        node.now <= this.leaseUntil;
       if (written) this.#offset += simulation.random.below(100);
       return;
     }
     const source = simulation.hosts.get(`${this.#source.host}:${BUS_PORT}`);
     if (source === undefined || !simulation.network.connects(node, source)) return;
+    if (source.id !== this.#source.id || source.bus!.recovering) return;
     const { data } = source;
     if (!(data instanceof CountedData)) return;
     this.#heard = node.now;

@@ -82,7 +82,7 @@ describe('a migration that is interrupted after the grant', () => {
   test.each(Object.keys(FAULTS) as (keyof typeof FAULTS)[])('loses no write: %s', (fault) => {
     const { handovers, excuses } = interrupt(fault);
     expect(handovers).toBe(1);
-    expect(excuses).toEqual({ doomed: 0, handover: 0, empty: 0, stale: 0 });
+    expect(excuses).toEqual({ doomed: 0, handover: 0, files: 0, empty: 0, stale: 0 });
   });
 
   test('loses writes if the replicas are not told of the offer', () => {
@@ -108,6 +108,8 @@ describe('a migration that is interrupted after the grant', () => {
 
 describe('a replica that was down when its primary gained a slot, and is promoted while the slot is offered', () => {
   function ownsSlotAfterPromotion(): boolean {
+    // As after a full sync, which does not bring the takeover.
+    vi.spyOn(Claims.prototype, 'primaryTook').mockReturnValue();
     const { simulation, ledger, source, target, migrations, begin } = start();
     const replica = simulation.nodes.find((node) => node.bus!.myself.primary?.id === target.id)!;
     replica.kill(false);
@@ -116,7 +118,7 @@ describe('a replica that was down when its primary gained a slot, and is promote
     simulation.run(200);
     migrations(source).debug.preventFailover = true;
     target.turn(() => migrate(target.data as KeyedData, [[SLOT, SLOT]], source.id));
-    simulation.until(() => migrations(target).jobs[0]?.state === 'waiting-to-pause', 5000);
+    simulation.until(() => migrations(target).jobs[0]?.state === 'failover-granted', 5000);
     replica.start();
     simulation.run(1000);
     replica.turn((bus) => bus.commands.failover('takeover', 'test'));

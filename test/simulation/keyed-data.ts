@@ -2,7 +2,7 @@
 import { Migrations } from '../../src/cluster/migration/migrations.js';
 import { slotsIn } from '../../src/cluster/migration/ranges.js';
 import type { DataWorld, NodeData } from './data.js';
-import { type Change, Keyspace } from './keyspace.js';
+import { type Change, type DataSet, Keyspace } from './keyspace.js';
 import { type Doorman, migrationWorld } from './migration-world.js';
 import type { End, Holder } from './network.js';
 import type { SimNode } from './node.js';
@@ -48,6 +48,11 @@ export class KeyedData implements NodeData {
   readonly hidden = new Set<number>();
   /** What is on the disk is being read. */
   loading = false;
+  leaseUntil = Number.POSITIVE_INFINITY;
+  /** What the process loads at its next start after loseUnsaved(). */
+  #saved: DataSet | null = null;
+  /** The data are from an old file, and no full sync has replaced them yet. */
+  #outdated = false;
   #doorman: Doorman | null = null;
   /** The command that is being obeyed, for who asks to pass it on. */
   #running: readonly string[] | null = null;
@@ -72,6 +77,7 @@ export class KeyedData implements NodeData {
         this.migrations!.replaced();
       },
       replaced: () => {
+        this.#outdated = false;
         this.#adopt();
         this.migrations!.restored();
       },
@@ -102,7 +108,28 @@ export class KeyedData implements NodeData {
         this.#paused = false;
         this.judgeWaiting();
       },
+      setWriteLease: (until) => {
+        const expired = node.now > this.leaseUntil;
+        this.leaseUntil = until;
+        // Not within the bus's turn.
+        if (expired && node.now <= until)
+          node.simulation.clock.after(0, () => node.turn(() => this.judgeWaiting()));
+      },
     };
+  }
+
+  /** Takes the snapshot that loseUnsaved() goes back to. */
+  save(): void {
+    this.#saved = this.keyspace.copy(this.migrations!.imports());
+  }
+
+  /** While the process is down: its files are only as new as the last save, or empty. */
+  loseUnsaved(): void {
+    const { keyspace } = this;
+    const saved = this.#saved?.id === keyspace.id ? this.#saved : null;
+    keyspace.replace(saved ?? { id: '', offset: 0, slots: new Map(), imports: [] });
+    keyspace.branch();
+    this.#outdated = true;
   }
 
   // ------------------------------------------------------------------ the process
@@ -132,7 +159,7 @@ export class KeyedData implements NodeData {
     for (const argv of this.keyspace.imports.values()) migrations.establish(argv, 0);
     this.loading = false;
     migrations.restored();
-    bus!.loaded();
+    bus!.loaded(this.#outdated ? this.keyspace.offset : null);
     node.settle();
   }
 
@@ -147,7 +174,15 @@ export class KeyedData implements NodeData {
       this.stream.tick(this.node.simulation.settings.keys!.replicationTimeout);
       this.migrations!.tick();
       this.#confirm();
+      this.#reportOutdated();
     });
+  }
+
+  #reportOutdated(): void {
+    const { bus, simulation } = this.node;
+    if (!this.#outdated || !bus!.myself.isPrimary || bus!.recovering) return;
+    this.#outdated = false;
+    simulation.ledger?.servesOldFiles(this.node);
   }
 
   /** The bus has changed its mind about slots, about roles, or about being up. */
@@ -162,6 +197,7 @@ export class KeyedData implements NodeData {
     this.#wasPrimary = isPrimary;
     if (this.#empty) this.node.simulation.ledger?.lost(this.node);
     this.#empty = false;
+    this.#reportOutdated();
     if (!isPrimary) this.#unconfirmed = [];
     this.migrations.ownershipChanged();
     this.judgeWaiting();
@@ -195,6 +231,7 @@ export class KeyedData implements NodeData {
     this.keyspace.apply(change);
     if (change.kind !== 'command') return;
     if (change.argv[2]!.toLowerCase() === 'establish') this.migrations!.establish(change.argv, 0);
+    else if (change.argv[2] === 'CAPA') this.migrations!.primaryCapability(change.argv.slice(3));
     else this.migrations!.finish(change.argv);
   }
 
@@ -266,7 +303,7 @@ export class KeyedData implements NodeData {
 
   /** Writes to the slot wait. */
   waits(slot: number): boolean {
-    if (this.#paused) return true;
+    if (this.#paused || this.node.now > this.leaseUntil) return true;
     for (const job of this.exports.values()) if (job.gate && job.has(slot)) return true;
     return false;
   }

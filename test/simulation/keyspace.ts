@@ -74,6 +74,7 @@ export class Keyspace {
   }
 
   #note(argv: readonly string[]): void {
+    if (argv[2] === 'CAPA') return;
     const name = argv[argv.findIndex((word) => word.toLowerCase() === 'name') + 1]!;
     if (argv[2]!.toLowerCase() === 'establish') this.imports.set(name, argv);
     else {

@@ -4,15 +4,13 @@
  * replication does not promise to anybody, in Valkey neither. Such a key is excused until it is written again (and not by
  * the late word of replicas about a write from before):
  *
- *   doomed    another node of the shard had a newer claim to the slot already, of which the one that was written to had not heard, or
- *             that one did not reach a majority of the primaries
- *   handover  a node that had taken slots over was lost before a replica of it had what the migration brought, or a
- *             replica was promoted that had not heard of the takeover on the bus
+ *   doomed    another node of the shard had a newer claim to the slot already, of which the one that was written to had not heard
+ *   handover  a replica of a migration's target was promoted that had heard of the takeover neither on the bus nor in the log
+ *   files     a primary served old files, because no replica with newer data answered or was elected in time
  *   empty     its shard came to be led by a replica that had just come from another and had no data of it yet, as none
  *             was left that had
  *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
  */
-import type { ClusterBus } from '../../src/cluster/bus/core.js';
 import { ExportJob } from '../../src/cluster/migration/export.js';
 import type { Confirmed, KeyedData } from './keyed-data.js';
 import type { SimNode } from './node.js';
@@ -28,25 +26,16 @@ export interface Entry {
   excusedAt: number;
 }
 
-export type Excuse = 'doomed' | 'handover' | 'empty' | 'stale';
-
-interface Handover {
-  readonly node: SimNode;
-  readonly life: number;
-  readonly slots: ReadonlySet<number>;
-  /** Of its history, up to where the migration has brought it. */
-  readonly offset: number;
-}
+export type Excuse = 'doomed' | 'handover' | 'files' | 'empty' | 'stale';
 
 const LOOK_EVERY = 10;
 
 export class Ledger {
   readonly entries = new Map<string, Entry>();
   acknowledged = 0;
-  readonly excuses: Record<Excuse, number> = { doomed: 0, handover: 0, empty: 0, stale: 0 };
+  readonly excuses: Record<Excuse, number> = { doomed: 0, handover: 0, files: 0, empty: 0, stale: 0 };
   /** Slots that were taken over. */
   handovers = 0;
-  #pending: Handover[] = [];
   /** Replicas that do not know that their primary has taken slots. */
   #unaware: { replica: SimNode; primary: string; epoch: number; slots: readonly number[] }[] = [];
   /** Replicas that do not know of a grant. */
@@ -55,7 +44,6 @@ export class Ledger {
   constructor(private readonly simulation: Simulation) {
     simulation.ledger = this;
     const look = () => {
-      this.#pending = this.#pending.filter((handover) => this.#unsafe(handover));
       this.#excuseStale();
       this.#excuseUnaware();
       simulation.clock.after(LOOK_EVERY, look);
@@ -70,7 +58,7 @@ export class Ledger {
       if (job instanceof ExportJob && handsOver && job.has(slot))
         throw new Violation(`node ${by.number} writes to slot ${slot}, which it is handing over`);
     }
-    return this.#newest(by, slot) && this.#reachesMajority(by);
+    return this.#newest(by, slot);
   }
 
   /** Its primary says that all its replicas have the write. */
@@ -117,8 +105,6 @@ export class Ledger {
   /** A node has made slots its own. */
   took(node: SimNode, slots: readonly number[]): void {
     this.handovers++;
-    const { offset } = (node.data as KeyedData).keyspace;
-    this.#pending.push({ node, life: node.life, slots: new Set(slots), offset });
     const { replicas, configEpoch } = node.bus!.myself;
     for (const { id } of replicas) {
       const replica = this.simulation.nodes.find((one) => one.id === id)!;
@@ -143,11 +129,22 @@ export class Ledger {
     for (const entry of this.entries.values()) if (slots.has(entry.slot)) this.#excuse(entry, 'empty');
   }
 
-  #unsafe({ node, life, slots, offset }: Handover): boolean {
-    const lost = node.bus === null || node.life !== life || replaced(node.bus, slots);
-    if (!lost) return !(node.data as KeyedData).replicated(offset);
-    for (const entry of this.entries.values()) if (slots.has(entry.slot)) this.#excuse(entry, 'handover');
-    return false;
+  /** A primary that was restarted with old files begins to serve them. */
+  servesOldFiles(node: SimNode): void {
+    const { myself } = node.bus!;
+    const { offset } = (node.data as KeyedData).keyspace;
+    const ignored = this.simulation.nodes.find(
+      (other) =>
+        myself.replicas.some(({ id, failed }) => id === other.id && !failed) &&
+        other.bus?.myself.primary?.id === node.id &&
+        (other.data as KeyedData).stream.offset > offset,
+    );
+    const timedOut = node.log.some((line) => line.includes('Serving the loaded data'));
+    if (ignored !== undefined && !timedOut)
+      throw new Violation(
+        `node ${node.number} serves old files although replica ${ignored.number} has newer data`,
+      );
+    for (const entry of this.entries.values()) if (myself.slots.has(entry.slot)) this.#excuse(entry, 'files');
   }
 
   /**
@@ -164,13 +161,6 @@ export class Ledger {
     );
   }
 
-  #reachesMajority(node: SimNode): boolean {
-    const { nodes, network } = this.simulation;
-    const primaries = nodes.filter((other) => other.bus?.myself.votes);
-    const reached = primaries.filter((other) => other === node || network.connects(node, other)).length;
-    return reached > this.simulation.settings.shards / 2;
-  }
-
   /** What is wrong with the keys of a cluster that has come to rest; null: nothing. */
   judge(owners: (slot: number) => SimNode): string | null {
     for (const [key, { slot, value, open, excused }] of this.entries) {
@@ -183,14 +173,6 @@ export class Ledger {
     }
     return null;
   }
-}
-
-/** A replica has taken over the slots, perhaps not all that the node has. */
-function replaced({ myself, table }: ClusterBus, slots: ReadonlySet<number>): boolean {
-  if (!myself.isPrimary) return true;
-  const [slot] = slots;
-  const owner = table.owner(slot!);
-  return owner !== null && owner !== myself && owner.shardId === myself.shardId;
 }
 
 /** The epoch under which a node claims a slot as a primary; -1: it does not. */

@@ -97,6 +97,7 @@ export class MigrationScenario {
       while (simulation.clock.now < end) {
         if (random.chance(0.6)) this.#migrate();
         if (random.chance(0.4)) this.#fault(random.pick(simulation.nodes), null);
+        (random.pick(simulation.live).data as KeyedData).save();
         simulation.run(random.between(100, 3000));
       }
       this.#peace();
@@ -203,7 +204,7 @@ export class MigrationScenario {
         if (!this.#calm) undo();
       });
     };
-    switch (random.below(9)) {
+    switch (random.below(12)) {
       case 0:
       case 1: {
         if (node.bus === null || simulation.live.length < (simulation.nodes.length * 2) / 3) return;
@@ -278,6 +279,26 @@ export class MigrationScenario {
         });
         return;
       }
+      case 9: {
+        const ms = Math.round(random.between(0, random.pick([300, 3000, 15_000])));
+        this.#note(`freeze ${node.number} for ${ms} ms`);
+        node.freeze(ms);
+        return;
+      }
+      case 10:
+        node.diskDelay = random.pick([50, 500, 3000]);
+        this.#note(`fsync of ${node.number} takes ${node.diskDelay} ms`);
+        later(() => {
+          node.diskDelay = 0;
+        });
+        return;
+      case 11:
+        if (!node.bus?.myself.votes) return;
+        this.#note(`restart ${node.number} with old files`);
+        node.kill(false);
+        (node.data as KeyedData).loseUnsaved();
+        node.start();
+        return;
       case 8:
         node.turn(() => {
           const { migrations } = node.data as KeyedData;
@@ -294,6 +315,7 @@ export class MigrationScenario {
     simulation.network.heal();
     for (const node of simulation.nodes) {
       node.lag = 0;
+      node.diskDelay = 0;
       if (node.bus === null) node.start();
     }
   }
@@ -307,7 +329,7 @@ export class MigrationScenario {
     return simulation.nodes.every((node) => {
       const data = node.data as KeyedData;
       const { myself } = node.bus!;
-      if (data.migrations!.jobs.some((job) => !job.ended)) return false;
+      if (node.frozen || data.migrations!.jobs.some((job) => !job.ended)) return false;
       if (node.bus!.table.unclaimedOf(myself).length > 0) return false;
       // Who does not hear of its primary has not noticed yet that it has lost it.
       return myself.isPrimary || (data.stream.connected && data.stream.age < 1000);

@@ -11,6 +11,9 @@ export interface Doorman {
   serve(peer: () => End): Holder;
 }
 
+/** ms */
+const PROCEED_SOON = 10;
+
 interface Client {
   readonly end: End;
   received: number;
@@ -34,6 +37,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
   /** Connections that are no clients yet. */
   const links = new Map<number, End>();
   let numbers = 0;
+  let proceeds = false;
 
   const newClient = (end: End): number => {
     clients.set(++numbers, { end, received: 0 });
@@ -198,15 +202,18 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     },
 
     bytesReceived: (client) => clients.get(client)?.received ?? 0,
-    trackReplicas: () => {
-      const { offset } = keyspace;
-      return () =>
-        bus.myself.replicas
-          .map(({ id }) => data.stream.acknowledgedBy(id))
-          .reduce(
-            (sum, acknowledged) => sum + (acknowledged < 0 ? 0 : Math.max(0, offset - acknowledged)),
-            0,
-          );
+    requestAcks: () => keyspace.offset,
+    replicaLinks: () => data.stream.links,
+    persist: () => () => 'done',
+    proceedSoon: () => {
+      if (proceeds) return;
+      proceeds = true;
+      simulation.clock.after(PROCEED_SOON, () =>
+        node.turn((current) => {
+          proceeds = false;
+          if (current === bus) data.migrations!.proceed();
+        }),
+      );
     },
     selectDatabaseZero: () => {},
     markImport: () => {},

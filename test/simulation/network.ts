@@ -45,6 +45,8 @@ export interface End {
   waiting: readonly unknown[];
   waitingBytes: number;
   closed: boolean;
+  /** Its own process has closed it, and reads no more. */
+  shut: boolean;
 }
 
 function isHolder(holder: Link | Holder): holder is Holder {
@@ -110,6 +112,7 @@ export class Network {
       waiting: NOTHING,
       waitingBytes: 0,
       closed: false,
+      shut: false,
     };
     node.ends.add(end);
     return end;
@@ -137,7 +140,7 @@ export class Network {
       this.clock.after(this.#delay(end.node), () => {
         if (end.closed || !this.#alive(end)) return;
         const { holder } = end;
-        end.node.turn((bus) => (isHolder(holder) ? holder.up() : bus.linkUp(holder)));
+        end.node.turn((bus) => (isHolder(holder) ? end.shut || holder.up() : bus.linkUp(holder)));
         this.#flush(end);
       });
     });
@@ -174,6 +177,7 @@ export class Network {
 
   send(link: Link, bytes: Buffer): void {
     const end = link.handle as End;
+    if (end.closed) return;
     this.bytes += bytes.length;
     this.messages++;
     if (!this.#waits(end)) {
@@ -188,11 +192,10 @@ export class Network {
 
   /** By a connection that is none of the bus. */
   pass(end: End, what: unknown): void {
-    if (!this.#waits(end)) {
-      this.#transmit(end, what);
-      return;
-    }
-    this.#keep(end, what);
+    end.node.emit(() => {
+      if (this.#waits(end)) this.#keep(end, what);
+      else this.#transmit(end, what);
+    });
   }
 
   #keep(end: End, what: unknown): void {
@@ -223,9 +226,11 @@ export class Network {
       return;
     }
     const { holder } = peer;
-    peer.node.turn((bus) =>
-      isHolder(holder) ? holder.received(what) : bus.received(holder, what as Buffer),
-    );
+    const kept = this.ring !== null && peer.node.frozen ? Buffer.from(what as Buffer) : what;
+    peer.node.turn((bus) => {
+      if (!isHolder(holder)) bus.received(holder, kept as Buffer);
+      else if (!peer.shut) holder.received(kept);
+    });
   }
 
   /** We have closed our end. */
@@ -234,6 +239,7 @@ export class Network {
   }
 
   shut(end: End): void {
+    end.shut = true;
     if (end.closed) return;
     this.#forget(end);
     const { peer } = end;
@@ -301,7 +307,7 @@ export class Network {
 
   /** Both reach each other. */
   connects(a: SimNode, b: SimNode): boolean {
-    return a.bus !== null && b.bus !== null && !this.#cutBetween(a, b);
+    return a.bus !== null && b.bus !== null && !a.frozen && !b.frozen && !this.#cutBetween(a, b);
   }
 
   #flush(end: End): void {

@@ -19,13 +19,21 @@ export class SimNode {
   powered = true;
   /** Counts starts of the process. */
   life = 0;
-  readonly ip: string;
+  ip: string;
   /** What a process that is started reads: as of the last write, and as of the last fsync. */
   disk = '';
   safeDisk = '';
+  /** Of this life. */
   readonly log: string[] = [];
   /** ms that whatever goes to it or comes from it takes longer. */
   lag = 0;
+  /** ms that an fsync of nodes.conf blocks the process. */
+  diskDelay = 0;
+  /** What has happened to a frozen process, in order; null: it runs. */
+  #missed: (() => void)[] | null = null;
+  #thawsAt = 0;
+  /** What the current turn sends while the disk is slow. It leaves after the fsync. */
+  #outbox: (() => void)[] = [];
   /** ms that the clock is ahead, and how much faster it goes. */
   readonly #skew: number;
   readonly #drift: number;
@@ -52,6 +60,14 @@ export class SimNode {
     return this.saved!.myself;
   }
 
+  get frozen(): boolean {
+    return this.#missed !== null;
+  }
+
+  get hostname(): string {
+    return `node-${this.number}`;
+  }
+
   /** The epoch under which a process that would start now claims a slot as a primary; -1: it would not. */
   savedClaim(slot: number): number {
     if (this.#onDisk?.text !== this.disk) {
@@ -76,6 +92,7 @@ export class SimNode {
     this.life++;
     this.powered = true;
     this.ends = new Set();
+    this.log.length = 0;
     this.data.begin();
     this.bus = new ClusterBus(this.#world(), this.#settings(), saved);
     this.settle();
@@ -83,6 +100,8 @@ export class SimNode {
     const { life } = this;
     const tick = () => {
       if (this.life !== life || this.bus === null) return;
+      simulation.clock.after(TICK / this.#drift, tick);
+      if (this.frozen) return;
       this.data.tick();
       this.turn((bus) => {
         // A server sleeps through such ticks.
@@ -92,7 +111,6 @@ export class SimNode {
         if (isIdle && (bus.unsettled || bus.stats.bytesSent !== bytesSent))
           throw new Error('an idle tick had work');
       });
-      simulation.clock.after(TICK / this.#drift, tick);
     };
     simulation.clock.after(simulation.random.between(0, TICK), tick);
   }
@@ -106,14 +124,46 @@ export class SimNode {
     }
     this.data.end();
     this.bus = null;
+    this.#missed = null;
+    this.#outbox = [];
     this.simulation.network.died(this);
+  }
+
+  /** The process stops between two turns. Its clock goes on, and its host keeps what arrives. */
+  freeze(ms: number): void {
+    const { clock } = this.simulation;
+    if (this.bus === null) return;
+    this.#thawsAt = this.frozen ? Math.max(this.#thawsAt, clock.now + ms) : clock.now + ms;
+    this.#missed ??= [];
+    const missed = this.#missed;
+    clock.at(this.#thawsAt, () => {
+      if (this.#missed !== missed || clock.now < this.#thawsAt) return;
+      this.#missed = null;
+      this.#flush();
+      for (const event of missed) event();
+    });
+  }
+
+  /** Runs `send` now, or when a slow disk has the turn's state. */
+  emit(send: () => void): void {
+    if (this.diskDelay === 0 && this.#outbox.length === 0) send();
+    else this.#outbox.push(send);
+  }
+
+  #flush(): void {
+    if (!this.frozen) for (const send of this.#outbox.splice(0)) send();
   }
 
   /** Everything that a node does is a turn: something happens, then it settles. */
   turn(run: (bus: ClusterBus) => void): void {
     if (this.bus === null) return;
+    if (this.#missed !== null) {
+      this.#missed.push(() => this.turn(run));
+      return;
+    }
     run(this.bus);
     this.settle();
+    this.#flush();
   }
 
   /** What a turn has led to; the data hear of it. */
@@ -134,7 +184,7 @@ export class SimNode {
       ...this.simulation.settings.bus,
       tcpPort: 6379,
       busPort: BUS_PORT,
-      announced: NOTHING_ANNOUNCED,
+      announced: { ...NOTHING_ANNOUNCED, hostname: this.simulation.settings.disks ? this.hostname : '' },
     };
   }
 
@@ -152,14 +202,23 @@ export class SimNode {
       },
       allocate: (bytes) => simulation.ring?.allocate(bytes) ?? Buffer.allocUnsafe(bytes),
       connect: (link, host, port) => network.connect(this, link, host, port),
-      send: (link, bytes) => network.send(link, bytes),
+      resolve: (id, hostname) => {
+        const { life } = this;
+        simulation.clock.after(random.between(1, 50), () => {
+          const found = simulation.nodes.filter((node) => node.hostname === hostname).map(({ ip }) => ip);
+          if (this.life === life) this.turn((bus) => bus.resolved(id, found));
+        });
+      },
+      send: (link, bytes) => this.emit(() => network.send(link, bytes)),
       close: (link) => network.close(link),
       buffered: (link) => network.buffered(link),
       ...this.data.world,
+      diverged: () => false,
       saveNodes: (fsync) => {
         if (!settings.disks) return;
         this.disk = this.bus!.nodesConf();
         if (fsync) this.safeDisk = this.disk;
+        if (fsync && this.diskDelay > 0) this.freeze(this.diskDelay);
       },
       slotsChanged: () => {
         this.#slotsChanged = true;
@@ -194,8 +253,8 @@ export class SimNode {
         createdAt: now - 10 * timeout,
         up: true,
         extensions: true,
-        pings: 0,
-        pongs: 0,
+        pings: 1,
+        pongs: 1,
         peerIp: node.ip,
         localIp: this.ip,
         closed: false,

@@ -1,5 +1,6 @@
 /** Replication in the simulator: a primary hands its changes to replicas, who go on from where they are if they can (PSYNC). */
 import type { PrimaryAddress } from '../../src/cluster/bus/world.js';
+import type { ReplicaLink } from '../../src/cluster/migration/world.js';
 import type { SlotImportRecord } from '../../src/native/rdb.js';
 import { FULL_SYNC } from './data.js';
 import type { Change, DataSet, Keyspace } from './keyspace.js';
@@ -83,7 +84,7 @@ export class ReplicaStream {
   // ------------------------------------------------------------------ as a replica
 
   follow(source: PrimaryAddress, unrelated: boolean): void {
-    if (this.source?.host === source.host) return;
+    if (this.source?.id === source.id && this.source.host === source.host) return;
     this.#leave();
     if (unrelated) this.#related = false;
     this.#dropReplicas();
@@ -118,7 +119,7 @@ export class ReplicaStream {
     const { network, hosts } = node.simulation;
     const target = hosts.get(`${source!.host}:${BUS_PORT}`);
     this.#tried = node.now;
-    if (target === undefined) return;
+    if (target?.id !== source!.id) return;
     const end = network.open(
       node,
       {
@@ -195,7 +196,7 @@ export class ReplicaStream {
       return;
     }
     if (message.type !== 'psync') return;
-    if (!node.bus!.myself.isPrimary) {
+    if (!node.bus!.myself.isPrimary || node.bus!.recovering) {
       this.#say(end, { type: 'not-now' });
       return;
     }
@@ -208,11 +209,13 @@ export class ReplicaStream {
       for (const change of missing) this.#say(end, { type: 'change', change });
       return;
     }
-    node.simulation.clock.after(FULL_SYNC, () => {
-      if (this.#fed.get(end) !== fed || end.closed) return;
-      fed.online = true;
-      this.#say(end, { type: 'full', data: keyspace.copy(this.events.imports()) });
-    });
+    node.simulation.clock.after(FULL_SYNC, () =>
+      node.turn(() => {
+        if (this.#fed.get(end) !== fed || end.closed) return;
+        fed.online = true;
+        this.#say(end, { type: 'full', data: keyspace.copy(this.events.imports()) });
+      }),
+    );
   }
 
   feed(change: Change): void {
@@ -226,6 +229,14 @@ export class ReplicaStream {
   #dropReplicas(): void {
     for (const end of this.#fed.keys()) this.node.simulation.network.shut(end);
     this.#fed.clear();
+  }
+
+  get links(): ReplicaLink[] {
+    return [...this.#fed.values()].map(({ node, online, acknowledged }) => ({
+      id: node,
+      online,
+      ackOffset: acknowledged,
+    }));
   }
 
   /** What a replica is known to have; -1: nothing is known. */

@@ -83,6 +83,7 @@ function migrations(): void {
     `writes: ${sum(({ acknowledged }) => acknowledged)} acknowledged by all replicas, of ${sum(({ keys }) => keys)} keys; ` +
       `excused: ` +
       `${sum(({ excuses }) => excuses.doomed)} doomed, ${sum(({ excuses }) => excuses.handover)} handover, ` +
+      `${sum(({ excuses }) => excuses.files)} files, ` +
       `${sum(({ excuses }) => excuses.empty)} empty, ${sum(({ excuses }) => excuses.stale)} stale`,
   );
   console.log(`at rest within (ms): ${spread(outcomes.flatMap(({ rested }) => rested ?? []))}`);

@@ -136,7 +136,7 @@ export class Scenario {
     const note = (what: string) => this.faults.push(`${Math.round(simulation.elapsed)} ${what}`);
     const { live } = simulation;
     const dead = simulation.nodes.filter((node) => node.bus === null);
-    switch (random.below(10)) {
+    switch (random.below(13)) {
       case 0:
       case 1: {
         if (live.length <= (simulation.nodes.length * 2) / 3) break;
@@ -193,6 +193,30 @@ export class Scenario {
           });
         }
         break;
+      case 10: {
+        const node = random.pick(live);
+        const ms = Math.round(random.between(0, 3 * this.#timeout));
+        note(`freeze ${node.number} for ${ms} ms`);
+        node.freeze(ms);
+        break;
+      }
+      case 11: {
+        const node = random.pick(live);
+        node.diskDelay = random.pick([0, 50, 500]);
+        note(`fsync of ${node.number} takes ${node.diskDelay} ms`);
+        break;
+      }
+      case 12: {
+        const moved = random.sample(simulation.nodes, 2 + random.below(2));
+        note(`${moved.map((node) => node.number)} restart on each other's addresses`);
+        for (const node of moved) node.kill(false);
+        simulation.readdress(
+          moved,
+          [...moved.slice(1), moved[0]!].map(({ ip }) => ip),
+        );
+        for (const node of moved) node.start();
+        break;
+      }
       case 7: {
         const replica = random.pick(live);
         const how = random.pick(['default', 'force'] as const);
@@ -222,7 +246,10 @@ export class Scenario {
   #peace(): void {
     const { simulation } = this;
     simulation.network.heal();
-    for (const node of simulation.nodes) if (node.bus === null) node.start();
+    for (const node of simulation.nodes) {
+      node.diskDelay = 0;
+      if (node.bus === null) node.start();
+    }
     this.faults.push(`${Math.round(simulation.elapsed)} peace`);
   }
 
@@ -230,6 +257,7 @@ export class Scenario {
   #massacre(): void {
     const { simulation } = this;
     // Replicas must have had the time to get data, and to tell so.
+    simulation.until(() => simulation.nodes.every((node) => !node.frozen), 3 * this.#timeout);
     simulation.run(2 * this.#timeout);
     const primaries = this.#primaries;
     const replaceable = primaries.filter((node) => node.bus!.myself.replicas.length > 0);

@@ -147,6 +147,15 @@ export class Simulation {
     return this.nodes.filter((node) => node.bus !== null);
   }
 
+  /** Stopped nodes get other addresses. Each may get one that another of them had. */
+  readdress(nodes: readonly SimNode[], addresses: readonly string[]): void {
+    for (const { ip } of nodes) this.hosts.delete(`${ip}:${BUS_PORT}`);
+    for (const [i, node] of nodes.entries()) {
+      node.ip = addresses[i]!;
+      this.hosts.set(`${node.ip}:${BUS_PORT}`, node);
+    }
+  }
+
   run(ms: number, stop?: () => boolean): void {
     this.clock.runUntil(this.clock.now + ms, stop);
   }
@@ -174,7 +183,7 @@ export class Simulation {
       const { bus } = node;
       if (bus === null || !bus.myself.votes) continue;
       if (this.settings.keys === null) this.#owns(node, bus.myself.configEpoch);
-      if (bus.up) serving.push(node);
+      if (bus.up && node.now <= node.data.leaseUntil) serving.push(node);
     }
     this.#yield(this.#overlapping(serving));
   }

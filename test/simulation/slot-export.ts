@@ -96,7 +96,7 @@ export class SlotExport {
     const { life, simulation } = this.node;
     simulation.clock.after(SLICE_EVERY, () => {
       if (this.#gone || this.node.life !== life) return;
-      this.node.turn(() => this.#slice());
+      if (!this.node.frozen) this.node.turn(() => this.#slice());
       this.#sliceSoon();
     });
   }

@@ -109,14 +109,14 @@ export class RunningKvasir {
   }
 
   /** Ends it and starts it again: same address, same options, same directory. */
-  async restart(): Promise<void> {
-    this.#relaunched = this.#relaunch();
+  async restart({ crash = false } = {}): Promise<void> {
+    this.#relaunched = this.#relaunch(crash);
     await this.#relaunched;
     await this.#process.ready();
   }
 
-  async #relaunch(): Promise<void> {
-    await this.#end('SIGTERM');
+  async #relaunch(crash: boolean): Promise<void> {
+    await (crash ? this.#process.kill() : this.#end('SIGTERM'));
     this.#before = this.log;
     this.#process = await KvasirProcess.launch(this.directory, this.options, this.settings);
   }

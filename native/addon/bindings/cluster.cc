@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "base/clock.h"
 #include "engine/redirect.h"
 #include "generated.h"
 
@@ -32,6 +33,15 @@ void ClusterBinding::set_map(const ClusterMapState& map) {
   state.primary = map.primary;
   state.up = map.up;
   apply_cluster_state(engine, std::move(state));
+}
+
+Number ClusterBinding::clock_ms() { return mono_ms(); }
+
+void ClusterBinding::set_write_lease(int64_t writes_until, int64_t replies_until) {
+  const auto time = [](int64_t ms) { return ms < 0 ? WriteLease::kUnlimited : ms; };
+  core.write_lease = {.writes_until_ms = time(writes_until), .replies_until_ms = time(replies_until)};
+  core.pauses.end(PauseReason::kWriteLease);
+  core.update_pauses();
 }
 
 Number ClusterBinding::count_keys(int slot) { return core.keyspace.keys_in_slot(slot); }

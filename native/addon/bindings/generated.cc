@@ -1342,6 +1342,8 @@ constexpr Method<BindingContext> kAofBinding[] = {
 
 constexpr Method<BindingContext> kClusterBinding[] = {
   {"setMap", invoke_method<&ClusterBinding::set_map>},
+  {"clockMs", invoke_method<&ClusterBinding::clock_ms>},
+  {"setWriteLease", invoke_method<&ClusterBinding::set_write_lease>},
   {"countKeys", invoke_method<&ClusterBinding::count_keys>},
   {"slotsWithKeys", invoke_method<&ClusterBinding::slots_with_keys>},
   {"hasKeys", invoke_method<&ClusterBinding::has_keys>},

@@ -102,6 +102,8 @@ struct LoadedSlots {
 
 struct ClusterBinding : BindingContext {
   void set_map(const ClusterMapState& map);
+  Number clock_ms();
+  void set_write_lease(int64_t writes_until, int64_t replies_until);
   Number count_keys(int slot);
   std::vector<int> slots_with_keys(const std::vector<int>& ranges);
   bool has_keys();

@@ -4,9 +4,27 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/clock.h"
+
 namespace kvasir {
 
+// A replica may have replaced this node since these writes were admitted. A closed connection tells the
+// client that the outcome is unknown.
+void ReplyWriter::close_writers_if_lease_expired(const Connection* busy) {
+  const uint64_t offset = engine_->stream.offset();
+  const uint64_t replied = std::exchange(replied_offset_, offset);
+  const int64_t until_ms = engine_->core.write_lease.replies_until_ms;
+  if (offset == replied || until_ms == WriteLease::kUnlimited || mono_ms() <= until_ms) return;
+  connections_.for_each([&](Connection& c) {
+    if (&c == busy || c.closing || c.write_offset <= replied || c.flags.slot_import) return;
+    engine_->core.log(LogLevel::kNotice, "Closing a client whose write outlasted cluster-node-timeout.");
+    connections_.close(c);
+    c.out.clear();
+  });
+}
+
 void ReplyWriter::send_queued(const Connection* busy) {
+  if (engine_->core.keyspace.clustered()) close_writers_if_lease_expired(busy);
   // Closing a connection may append others to the queue.
   for (size_t i = 0; i < queue_.size(); i++) {
     Connection* const c = queue_[i].get();

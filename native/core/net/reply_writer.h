@@ -43,6 +43,7 @@ class ReplyWriter {
  private:
   bool handle_write_result(Connection& c, ssize_t n);
   void flush_and_settle(Connection& c);
+  void close_writers_if_lease_expired(const Connection* busy);
 
   Engine* engine_;
   Poller* poller_;
@@ -52,6 +53,7 @@ class ReplyWriter {
   ConnectionTable& connections_;
   ReplicaFeed& replica_feed_;
   std::vector<ConnectionHandle> queue_;
+  uint64_t replied_offset_ = 0;  // in cluster mode, the end of the replication log at the last send
 };
 
 }  // namespace kvasir

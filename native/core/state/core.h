@@ -42,6 +42,7 @@
 #include "state/task.h"
 #include "state/tracking.h"
 #include "state/transaction.h"
+#include "state/write_lease.h"
 
 namespace kvasir {
 
@@ -276,9 +277,12 @@ class Core {
   [[nodiscard]] int64_t max_timeout_ms() const { return INT64_MAX - std::max(wall_ms, mono_ms); }
 
   Pauses pauses;
+  WriteLease write_lease;
   // To be called after changing pauses, and by the engine as time goes by.
   void update_pauses() {
     pauses.update(mono_ms);
+    if (mono_ms > write_lease.writes_until_ms) [[unlikely]]
+      pauses.pause(PauseReason::kWriteLease, WriteLease::kUnlimited, PauseScope::kWrites);
     keyspace.expire_paused = pauses.scope() != PauseScope::kNone;
   }
 

@@ -1,5 +1,5 @@
-// Client pauses: CLIENT PAUSE, a shutdown that waits for replicas, a failover, a slot migration. Each reason
-// has one pause, and the strictest active one applies.
+// Client pauses: CLIENT PAUSE, a shutdown that waits for replicas, a failover, a slot migration, an expired
+// write lease. Each reason has one pause, and the strictest active one applies.
 #pragma once
 
 #include <array>
@@ -8,8 +8,8 @@
 
 namespace kvasir {
 
-enum class PauseReason : uint8_t { kClient, kShutdown, kFailover, kSlotMigration };
-inline constexpr size_t kPauseReasons = 4;
+enum class PauseReason : uint8_t { kClient, kShutdown, kFailover, kSlotMigration, kWriteLease };
+inline constexpr size_t kPauseReasons = 5;
 
 enum class PauseScope : uint8_t { kNone, kWrites, kAll };
 
@@ -51,7 +51,8 @@ class Pauses {
   // INFO's paused_reason: the reason of that scope which lasts longest. *left_ms: how long.
   [[nodiscard]] const char* longest(int64_t now_ms, int64_t* left_ms) const {
     static constexpr const char* kNames[kPauseReasons] = {
-        "client_pause", "shutdown_in_progress", "failover_in_progress", "slot_migration_in_progress"};
+        "client_pause", "shutdown_in_progress", "failover_in_progress", "slot_migration_in_progress",
+        "write_lease_expired"};
     const char* name = "none";
     *left_ms = 0;
     for (size_t i = 0; i < kPauseReasons; i++) {

@@ -38,6 +38,25 @@ export class Claims {
     }
   }
 
+  /** From the replication log, which may be ahead of the bus or far behind it. A newer claim stays. */
+  primaryTook(slots: readonly number[], epoch: number): void {
+    const { context } = this;
+    const { table } = context;
+    const { primary } = context.myself;
+    if (primary === null) return;
+    const isNews = primary.configEpoch <= epoch;
+    for (const slot of slots) {
+      const owner = table.owner(slot);
+      if (owner === primary) continue;
+      if (owner === null || owner.configEpoch < epoch || (isNews && table.isUnclaimed(slot))) {
+        context.setOwner(slot, primary);
+        context.saveAndJudge(true);
+      }
+    }
+    primary.configEpoch = Math.max(primary.configEpoch, epoch);
+    context.currentEpoch = Math.max(context.currentEpoch, epoch);
+  }
+
   /** An owner claims these slots, some of which it may have left out before. */
   claimAgain(owner: ClusterNode, slots: Uint8Array): void {
     const { context } = this;

@@ -5,6 +5,7 @@
  * that Valkey logs. Gossip is decoded entry by entry by whom it concerns (node-table.ts): a ping of a large cluster
  * carries hundreds of entries.
  */
+import { addressOrNone } from './announced-text.js';
 import { type ExtensionSpan, scanExtensions, text } from './extensions.js';
 import {
   BITMAP_BYTES,
@@ -214,7 +215,7 @@ function decodeHeader(bytes: Buffer): Header {
       bytes[Field.replicaOf] === 0
         ? null
         : bytes.toString('latin1', Field.replicaOf, Field.replicaOf + ID_BYTES),
-    ip: text(bytes, Field.ip, Field.ip + IP_BYTES - 1),
+    ip: addressOrNone(text(bytes, Field.ip, Field.ip + IP_BYTES - 1)),
     port: bytes.readUInt16BE(Field.port),
     otherPort: bytes.readUInt16BE(Field.otherPort),
     busPort: bytes.readUInt16BE(Field.busPort),
@@ -326,7 +327,7 @@ export function decodeGossip(gossip: Buffer, index: number): GossipEntry {
     id: gossip.toString('latin1', at, at + ID_BYTES),
     pingSent: gossip.readUInt32BE(at + Gossip.pingSent),
     pongReceived: gossip.readUInt32BE(at + Gossip.pongReceived),
-    ip: text(gossip, at + Gossip.ip, at + Gossip.ip + IP_BYTES - 1),
+    ip: addressOrNone(text(gossip, at + Gossip.ip, at + Gossip.ip + IP_BYTES - 1)),
     port: gossip.readUInt16BE(at + Gossip.port),
     otherPort: gossip.readUInt16BE(at + Gossip.otherPort),
     busPort: gossip.readUInt16BE(at + Gossip.busPort),

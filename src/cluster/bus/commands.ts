@@ -273,6 +273,9 @@ export class Commands {
     if (how === 'default' && (primary.failed || primary.link === null)) {
       return 'Master is down or failed, please use CLUSTER FAILOVER FORCE';
     }
+    if (how !== 'takeover' && context.world.diverged()) {
+      return 'This replica has diverged from its primary. Wait for a full sync, or use CLUSTER FAILOVER TAKEOVER';
+    }
     manual.reset();
     manual.end = now + settings.manualFailoverTimeout;
     switch (how) {

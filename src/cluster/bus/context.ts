@@ -45,6 +45,14 @@ export class BusContext {
   size = 0;
   /** Our vote would be of a node that knows what it is doing: see state.ts. */
   safeToVote = false;
+  /** We neither suspect nor have marked as failed a majority of the primaries that own slots. */
+  reachesMajority = true;
+  /** We are a primary whose replicas may have newer data: see recovery.ts. */
+  recovering = false;
+  /** While recovering, the replication offset of the loaded data. */
+  loadedOffset = 0;
+  /** When any node last answered a ping of ours. */
+  lastPong = 0;
   readonly todo: Todo = noTodo();
   readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
   readonly election = new Election();

@@ -6,6 +6,7 @@
  * over: then what the turn has led to is done once: the state is judged, elections go on, nodes.conf is saved, and the
  * others are told.
  */
+import { acceptable } from './announced-text.js';
 import { Claims } from './claims.js';
 import { Commands } from './commands.js';
 import { BusContext, type BusDebug } from './context.js';
@@ -19,6 +20,8 @@ import type { ClusterNode, Link } from './node.js';
 import type { NodeTable } from './node-table.js';
 import { restore, type SavedCluster, writeNodesConf } from './nodes-conf.js';
 import { Receiver } from './receiver.js';
+import { Recovery } from './recovery.js';
+import { Rediscovery } from './rediscovery.js';
 import { Roles } from './roles.js';
 import { type BusStats, Sender } from './sender.js';
 import { ranges } from './slot-set.js';
@@ -26,6 +29,7 @@ import { ClusterState } from './state.js';
 import { Views } from './views.js';
 import { Flag } from './wire.js';
 import type { BusSettings, BusWorld } from './world.js';
+import { WriteLease } from './write-lease.js';
 
 const TICKS_PER_SECOND = 10;
 const OURS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
@@ -37,12 +41,16 @@ export class ClusterBus {
   readonly #context: BusContext;
   readonly #sender: Sender;
   readonly #links: Links;
+  readonly #rediscovery: Rediscovery;
   readonly #roles: Roles;
   readonly #failures: Failures;
   readonly #failover: Failover;
   readonly #doubtful: DoubtfulSlots;
+  readonly #recovery: Recovery;
+  readonly #claims: Claims;
   readonly #receiver: Receiver;
   readonly #state: ClusterState;
+  readonly #lease: WriteLease;
   #ticks = 0;
 
   /** saved null: a node that has never been in a cluster; it gets an id, and nodes.conf is written at the first settle. */
@@ -59,21 +67,25 @@ export class ClusterBus {
     this.#sender = new Sender(context);
     this.#roles = new Roles(context);
     this.#links = new Links(context, this.#sender, this.#roles);
-    this.#failures = new Failures(context, this.#sender, this.#links);
+    this.#rediscovery = new Rediscovery(context, this.#links);
+    this.#failures = new Failures(context, this.#sender, this.#links, this.#rediscovery);
     this.#failover = new Failover(context, this.#sender, this.#roles);
     this.#doubtful = new DoubtfulSlots(context, this.#sender);
+    this.#recovery = new Recovery(context, this.#sender);
     this.handover = new Handover(context, this.#sender);
-    const claims = new Claims(context, this.#roles);
+    this.#claims = new Claims(context, this.#roles);
     this.#receiver = new Receiver(context, {
       sender: this.#sender,
       links: this.#links,
       roles: this.#roles,
       failures: this.#failures,
       gossip: new GossipReader(context, this.#links, this.#failures, this.#roles),
-      claims,
+      claims: this.#claims,
+      rediscovery: this.#rediscovery,
       failover: this.#failover,
     });
     this.#state = new ClusterState(context);
+    this.#lease = new WriteLease(context, this.#sender, saved !== null);
     this.commands = new Commands(context, {
       sender: this.#sender,
       links: this.#links,
@@ -102,6 +114,11 @@ export class ClusterBus {
     return this.#context.up;
   }
 
+  /** Our replicas may have newer data, so they must not sync from us (recovery.ts). */
+  get recovering(): boolean {
+    return this.#context.recovering;
+  }
+
   get currentEpoch(): number {
     return this.#context.currentEpoch;
   }
@@ -121,7 +138,7 @@ export class ClusterBus {
 
   /** A manual failover is under way, on either side. */
   get handingOver(): boolean {
-    return this.#context.manual.active;
+    return this.#context.manual.pending;
   }
 
   // ------------------------------------------------------------------ time
@@ -129,7 +146,8 @@ export class ClusterBus {
   /** How many ticks after the last one would do nothing. Any other call may lower it. Must cover all that tick() does. */
   get idleTicks(): number {
     const { up, todo, manual, myself, world, now } = this.#context;
-    if (!up || todo.saveLater || manual.active || !this.#doubtful.isIdle) return 0;
+    if (!up || todo.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
+    if (!this.#rediscovery.isIdle || this.#lease.isDue(now + 1000)) return 0;
     if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
     return this.#failures.isIdleUntil(now + 1000)
       ? TICKS_PER_SECOND - 1 - (this.#ticks % TICKS_PER_SECOND)
@@ -145,6 +163,7 @@ export class ClusterBus {
     if (context.todo.saveLater) context.save();
     if (everySecond) this.#failures.pingOneAtRandom();
     this.#failures.tendAll();
+    this.#rediscovery.tick();
     const primary = myself.primary;
     if (myself.isReplica && primary !== null && !primary.is(Flag.noaddr) && !world.replicates()) {
       this.#roles.replicate(primary, false, false);
@@ -156,19 +175,25 @@ export class ClusterBus {
       if (everySecond) this.#failover.migrate();
     }
     this.#doubtful.tick();
+    this.#recovery.tick();
+    if (everySecond || this.#lease.isDue(context.now)) this.#lease.renew();
     if (!context.up) context.todo.state = true;
   }
 
   /** The end of a turn. */
   settle(): void {
     const { todo, world, myself } = this.#context;
+    const wasUp = this.up;
+    let judged = todo.state;
     if (todo.state) this.#state.judge();
     if (todo.manualFailover && myself.isReplica) this.#failover.proceedManual();
     if (todo.failover && myself.isReplica) this.#failover.proceed();
     todo.manualFailover = false;
     todo.failover = false;
     // What an election has changed is judged at once: a new primary serves.
+    judged ||= todo.state;
     if (todo.state) this.#state.judge();
+    if (judged && (wasUp || this.up)) this.#lease.renew();
     if (todo.slots) {
       todo.slots = false;
       world.slotsChanged();
@@ -192,9 +217,9 @@ export class ClusterBus {
     return todo.state || todo.failover || todo.manualFailover || todo.slots || todo.save || todo.broadcast;
   }
 
-  /** The text of nodes.conf as it is to be now. */
-  nodesConf(): string {
-    return writeNodesConf(this.#context);
+  /** The text of nodes.conf as it is to be now. `durability` comes back in SavedCluster, unless our data are in question. */
+  nodesConf(durability: string | null = null): string {
+    return writeNodesConf(this.#context, this.recovering ? null : durability);
   }
 
   // ------------------------------------------------------------------ links and messages
@@ -223,6 +248,11 @@ export class ClusterBus {
   /** A connection has ended. */
   linkDown(link: Link): void {
     this.#links.lost(link);
+  }
+
+  /** The result of `BusWorld.resolve`; no addresses if it failed. */
+  resolved(id: string, addresses: readonly string[]): void {
+    this.#rediscovery.resolved(id, addresses);
   }
 
   /** A whole message (framer.ts). */
@@ -259,15 +289,16 @@ export class ClusterBus {
     context.settings = settings;
     table.wakeAll();
     table.setAddress(myself, ip, settings.tcpPort, settings.tlsPort, settings.busPort);
-    myself.announced = settings.announced;
+    myself.announced = acceptable(settings.announced);
     myself.flags &= ~Flag.nofailover;
     myself.flags |= OURS | (settings.replicaNoFailover ? Flag.nofailover : 0);
     context.saveAndJudge();
     context.todo.slots = true;
   }
 
-  /** The data set has been loaded: keys and slots are made to agree. */
-  loaded(): void {
+  /** The data set has been loaded: keys and slots are made to agree. `outdatedAt`: its offset, if it may lack writes. */
+  loaded(outdatedAt: number | null = null): void {
+    if (outdatedAt !== null) this.#recovery.begin(outdatedAt);
     this.#roles.verifySlots();
   }
 
@@ -296,6 +327,11 @@ export class ClusterBus {
     for (const [first, last] of ranges(slots)) context.setOwners(first, last, context.myself);
     context.saveAndJudge(true);
     context.todo.broadcast = true;
+  }
+
+  /** The replication log says that our primary has taken these slots with this epoch. */
+  primaryTook(slots: readonly number[], epoch: number): void {
+    this.#claims.primaryTook(slots, epoch);
   }
 
   // ------------------------------------------------------------------ messages of others

@@ -1,5 +1,5 @@
 /** Where an election and a manual failover stand. Times are in ms; 0: there is none. */
-import type { ClusterNode } from './node.js';
+import type { ClusterNode, Link } from './node.js';
 import type { BusWorld } from './world.js';
 
 /** A replica's election. */
@@ -30,10 +30,19 @@ export class ManualFailover {
   primaryOffset: number | null = null;
   /** Of the primary: who takes over. */
   replica: ClusterNode | null = null;
+  /** Of the primary, after the timeout: writes stay paused until the replica has answered, or until `until`. */
+  outcome: { readonly until: number; readonly barrier: { answered(link: Link | null): boolean } } | null =
+    null;
 
   constructor(private readonly world: BusWorld) {}
 
+  /** It may go on. Reads the clock, because the process may have been frozen since the last tick. */
   get active(): boolean {
+    return this.end !== 0 && this.world.now() <= this.end;
+  }
+
+  /** It is active, or has timed out and is not cleaned up yet. */
+  get pending(): boolean {
     return this.end !== 0;
   }
 
@@ -44,5 +53,6 @@ export class ManualFailover {
     this.canStart = false;
     this.primaryOffset = null;
     this.replica = null;
+    this.outcome = null;
   }
 }

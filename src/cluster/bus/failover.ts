@@ -5,6 +5,7 @@
 import type { Header } from './codec.js';
 import type { BusContext } from './context.js';
 import type { ClusterNode, Link } from './node.js';
+import { PingBarrier } from './ping-barrier.js';
 import type { Roles } from './roles.js';
 import type { Sender } from './sender.js';
 import { rangesOf } from './slot-set.js';
@@ -25,12 +26,13 @@ const ORDERS_FIRST = 1000;
 /** ms between lines that say the same. */
 const LOG_PERIOD = 1000;
 
-type Obstacle = 'none' | 'age' | 'delay' | 'expired' | 'votes';
+type Obstacle = 'none' | 'diverged' | 'age' | 'delay' | 'expired' | 'votes';
 
 const OBSTACLES: Record<Exclude<Obstacle, 'none'>, string> = {
   age:
     'Disconnected from primary for longer than allowed. Please check the ' +
     "'cluster-replica-validity-factor' configuration option.",
+  diverged: 'My data have diverged from my primary.',
   delay: 'Waiting the delay before I can start a new failover.',
   expired: 'Failover attempt expired.',
   votes: 'Waiting for votes, but majority still not reached.',
@@ -59,6 +61,10 @@ export class Failover {
     const primary = myself.isReplica ? myself.primary : null;
     if (primary === null || (!wanted && (!primary.failed || settings.replicaNoFailover))) {
       this.#obstacle = 'none';
+      return;
+    }
+    if (context.world.diverged()) {
+      this.#cannot('diverged');
       return;
     }
     if (!wanted && this.#dataTooOld()) {
@@ -234,7 +240,7 @@ export class Failover {
   #cannot(obstacle: Exclude<Obstacle, 'none'>): void {
     const { context } = this;
     const { now, election } = context;
-    const period = obstacle === 'age' ? 10 * LOG_PERIOD : LOG_PERIOD;
+    const period = obstacle === 'age' || obstacle === 'diverged' ? 10 * LOG_PERIOD : LOG_PERIOD;
     if (obstacle === this.#obstacle && now - this.#obstacleLogged < period) return;
     this.#obstacle = obstacle;
     this.#obstacleLogged = now;
@@ -301,7 +307,8 @@ export class Failover {
     }
     const { primary } = replica;
     const forced = (request.messageFlags & MessageFlag.forceAck) !== 0;
-    if (replica.isPrimary || primary === null || (!primary.failed && !forced)) {
+    const abdicates = primary === context.myself && context.recovering;
+    if (replica.isPrimary || primary === null || (!primary.failed && !forced && !abdicates)) {
       const up = primary === null ? "I don't know its primary" : 'its primary is up';
       deny(` for epoch ${request.currentEpoch}: ${replica.isPrimary ? 'it is a primary node' : up}`);
       return;
@@ -312,6 +319,16 @@ export class Failover {
       deny(`: slot ${slot} epoch (${owner.configEpoch}) > reqConfigEpoch (${request.configEpoch})`);
       // It will not be elected before it knows better.
       this.sendUpdate(replica, owner);
+      return;
+    }
+    // It has missed its primary's first slots, and would delete their keys.
+    if (
+      primary.configEpoch > request.configEpoch &&
+      primary.slots.count > 0 &&
+      rangesOf(request.slots).length === 0
+    ) {
+      deny(`: its primary's epoch (${primary.configEpoch}) > reqConfigEpoch (${request.configEpoch})`);
+      this.sendUpdate(replica, primary);
       return;
     }
     context.lastVoteEpoch = context.currentEpoch;
@@ -342,6 +359,19 @@ export class Failover {
     context.world.pauseWrites(now + settings.manualFailoverTimeout * PAUSE_TIMEOUTS);
     context.notice(`Manual failover requested by replica ${context.name(replica)}.`);
     this.sender.ping(link, MessageType.ping);
+  }
+
+  /** Our primary has restarted with older data than ours (recovery.ts). */
+  takeOverRequested(primary: ClusterNode): void {
+    const { context } = this;
+    const { manual, myself, settings, now } = context;
+    if (myself.primary !== primary || settings.replicaNoFailover) return;
+    context.notice(
+      `Primary ${context.name(primary)} has restarted with older data. Starting a manual failover.`,
+    );
+    manual.reset();
+    manual.end = now + settings.manualFailoverTimeout;
+    this.sender.startManualFailover(primary);
   }
 
   /** Our primary says where it stopped. */
@@ -381,11 +411,21 @@ export class Failover {
     context.todo.failover = true;
   }
 
+  /**
+   * The replica may have won just before its deadline, with its claim still on the way. So the primary resumes writes only
+   * when the replica has answered after the deadline, or after a second timeout.
+   */
   checkManualTimeout(): void {
-    const { manual, now } = this.context;
-    if (!manual.active || manual.end >= now) return;
-    this.context.warn('Manual failover timed out.');
-    manual.reset();
+    const { context } = this;
+    const { manual, now, settings } = context;
+    if (!manual.pending || manual.active) return;
+    if (manual.outcome === null) {
+      context.warn('Manual failover timed out.');
+      const until = manual.end + settings.manualFailoverTimeout * (PAUSE_TIMEOUTS - 1);
+      manual.outcome = { until, barrier: new PingBarrier(context, this.sender) };
+    }
+    const { replica, outcome } = manual;
+    if (replica === null || now >= outcome.until || outcome.barrier.answered(replica.link)) manual.reset();
   }
 
   // ------------------------------------------------------------------ replicas that move

@@ -2,6 +2,7 @@
 import type { BusContext } from './context.js';
 import type { Links } from './links.js';
 import type { ClusterNode } from './node.js';
+import type { Rediscovery } from './rediscovery.js';
 import type { Sender } from './sender.js';
 import { Flag, MessageType } from './wire.js';
 
@@ -23,6 +24,7 @@ export class Failures {
     private readonly context: BusContext,
     private readonly sender: Sender,
     private readonly links: Links,
+    private readonly rediscovery: Rediscovery,
   ) {}
 
   // ------------------------------------------------------------------ as time passes
@@ -53,6 +55,7 @@ export class Failures {
     for (let at = table.lastAwake(nodes.length, now); at >= 0; at = table.lastAwake(at, now)) {
       const node = nodes[at]!;
       this.links.tend(node, now);
+      this.rediscovery.watch(node, now);
       if (!node.is(Flag.myself | Flag.noaddr | Flag.handshake)) this.#watch(node, now);
       if (this.#mayRest(node)) table.rest(node, this.#pingDue(node));
     }

@@ -1,4 +1,5 @@
 /** What others say of others, in the gossip and in the extensions of their pings. */
+import { acceptable } from './announced-text.js';
 import { decodeGossip, type Message } from './codec.js';
 import type { BusContext } from './context.js';
 import { type Announced, decodeExtensions } from './extensions.js';
@@ -82,9 +83,11 @@ export class GossipReader {
       if (credible && this.failures.reports(node) === 0) node.pongReceived = heard;
     }
     // We cannot reach it, who can tells us another address.
-    if (node.is(DOWN) && (flags & Flag.noaddr) === 0) {
+    // A node that has answered at a new address stays marked as failed for a while.
+    const answers = node.failed && node.link !== null && node.link.pongs > 0 && node.pingSent === 0;
+    if (node.is(DOWN) && !answers && (flags & Flag.noaddr) === 0) {
       const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
-      this.links.moveTo(node, entry.ip, this.links.ports(entry), entry.busPort);
+      if (entry.ip !== '') this.links.moveTo(node, entry.ip, this.links.ports(entry), entry.busPort);
     }
   }
 
@@ -112,7 +115,8 @@ export class GossipReader {
     const { context } = this;
     const { table } = context;
     const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
-    if ((entry.flags & Flag.noaddr) !== 0 || table.isForgotten(entry.id, context.now)) return;
+    if (entry.ip === '' || (entry.flags & Flag.noaddr) !== 0 || table.isForgotten(entry.id, context.now))
+      return;
     // What its gossiper does about it is not our business.
     const node = context.newNode(entry.id, entry.flags & ~(Flag.myself | Flag.handshake | Flag.meet));
     const { tcpPort, tlsPort } = this.links.ports(entry);
@@ -135,7 +139,7 @@ export class GossipReader {
       this.links.delete(node);
       context.saveAndJudge();
     }
-    this.#announced(sender, extensions.announced);
+    this.#announced(sender, acceptable(extensions.announced));
     this.roles.updateShard(sender, extensions.shardId ?? (sender.primary ?? sender).shardId);
   }
 

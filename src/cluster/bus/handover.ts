@@ -27,7 +27,7 @@ export class Handover {
   offer(slots: readonly number[], target: ClusterNode): string | null {
     const { context } = this;
     const { myself, offered, table } = context;
-    if (context.manual.active) {
+    if (context.manual.pending) {
       this.revoke(slots);
       return 'a manual failover is in progress';
     }

@@ -41,12 +41,19 @@ export class Links {
     };
   }
 
+  /** Opens an extra link to an address that the node may have. */
+  probe(node: ClusterNode, ip: string, busPort: number): Link {
+    const link: Link = { ...this.#link(node, false, ip, '', null), probe: true };
+    this.context.world.connect(link, ip, busPort);
+    return link;
+  }
+
   /** It is there: a PING goes out at once, or a MEET until there is an answer to one. */
   connected(link: Link): void {
     const { node } = link;
     if (link.closed || node === null) return;
     link.up = true;
-    this.sender.ping(link, node.is(Flag.meet) ? MessageType.meet : MessageType.ping);
+    this.sender.ping(link, node.is(Flag.meet) && !link.probe ? MessageType.meet : MessageType.ping);
     this.context.log('debug', `Connecting with Node ${node.id} at ${node.ip}:${node.busPort}`);
   }
 
@@ -149,6 +156,7 @@ export class Links {
     context.notice(`Address updated for node ${context.name(node)}, now ${ip}:${context.table.port(node)}`);
     if (context.myself.isReplica && context.myself.primary === node) this.roles.replicate(node, false, true);
     context.todo.slots = true;
+    context.saveAndJudge();
     return true;
   }
 

@@ -12,6 +12,8 @@ export interface Link {
   readonly createdAt: number;
   /** Not while TLS is being established: that costs the peer work, and is waited for. */
   up: boolean;
+  /** An outbound link to an address that the node may have moved to (rediscovery.ts). */
+  readonly probe?: true;
   /** The peer knows ping extensions. */
   extensions: boolean;
   /** Counts of PINGs and MEETs sent, and of PONGs received: see PingBarrier. */
@@ -40,6 +42,8 @@ export class ClusterNode {
   tcpPort = 0;
   tlsPort = 0;
   busPort = 0;
+  /** Its bus port before another node answered at its address. */
+  formerBusPort = 0;
   announced: Announced = NOTHING_ANNOUNCED;
   /** The connection that we opened to it, being established too. */
   link: Link | null = null;

@@ -3,10 +3,11 @@
  * (docs/internals/cluster-protocol.md):
  *
  *   <id> <ip>:<port>@<bus port>,[hostname],[aux=value,...] <flags> <primary|-> <ping ms> <pong ms> <epoch> <link> [slots]
- *   vars currentEpoch <n> lastVoteEpoch <n> [doubtfulSlots <first>-<last>,...]
+ *   vars currentEpoch <n> lastVoteEpoch <n> [doubtfulSlots <first>-<last>,...] [durability <word>]
  *
- * The last is our own (doubtful.ts); Valkey skips what it does not know there.
+ * The last two are our own (doubtful.ts, ../durability.ts); Valkey skips what it does not know there.
  */
+import { escapeAux, isAuxText, isIpv6Text, unescapeAux } from './announced-text.js';
 import type { BusContext } from './context.js';
 import { type Announced, NOTHING_ANNOUNCED } from './extensions.js';
 import { ClusterNode, flagNames } from './node.js';
@@ -43,6 +44,7 @@ export interface SavedCluster {
   readonly lastVoteEpoch: number;
   /** Slots that their owner does not claim, or has offered (doubtful.ts). Those on no node's line are ours. */
   readonly doubtful: readonly number[];
+  readonly durability?: string;
 }
 
 export type ParsedNodes =
@@ -53,14 +55,15 @@ export type ParsedNodes =
 // ---------------------------------------------------------------------- writing
 
 /** All nodes but those that are only being met. */
-export function writeNodesConf(context: BusContext): string {
+export function writeNodesConf(context: BusContext, durability: string | null): string {
   const lines: string[] = [];
   for (const node of context.table.nodes) {
     if (!node.is(Flag.handshake)) lines.push(savedLine(context, node));
   }
   const { currentEpoch, lastVoteEpoch, table, offered } = context;
   const doubtful = [...table.unclaimed.ranges(), ...offered.ranges()];
-  const also = doubtful.length === 0 ? '' : ` doubtfulSlots ${doubtful.map(rangeText).join(',')}`;
+  let also = doubtful.length === 0 ? '' : ` doubtfulSlots ${doubtful.map(rangeText).join(',')}`;
+  if (durability !== null) also += ` durability ${durability}`;
   lines.push(`vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${also}`);
   return `${lines.join('\n')}\n`;
 }
@@ -68,7 +71,8 @@ export function writeNodesConf(context: BusContext): string {
 function savedLine(context: BusContext, node: ClusterNode): string {
   const { announced } = node;
   let address = `${node.ip}:${node.tcpPort}@${node.busPort},${announced.hostname}`;
-  if (announced.availabilityZone !== '') address += `,availability-zone=${announced.availabilityZone}`;
+  if (announced.availabilityZone !== '')
+    address += `,availability-zone=${escapeAux(announced.availabilityZone)}`;
   if (announced.clientTlsPort > 0) address += `,client-tls-port=${announced.clientTlsPort}`;
   if (announced.clientPort > 0) address += `,client-tcp-port=${announced.clientPort}`;
   if (announced.clientIpv6 !== '') address += `,client-ipv6=${announced.clientIpv6}`;
@@ -142,6 +146,22 @@ function corrupt(): never {
 
 /** tls: the port of an old file, that names but one, is the TLS port. */
 export function parseNodesConf(text: string, tls: boolean): ParsedNodes {
+  const parsed = parse(text, tls);
+  if (parsed.ok) return parsed;
+  const repaired = parse(
+    text.replace(
+      RAW_ZONE,
+      (_, zone: string) => `,availability-zone=${isAuxText(zone) ? zone : escapeAux(zone)}`,
+    ),
+    tls,
+  );
+  return repaired.ok ? repaired : parsed;
+}
+
+/** Valkey and earlier releases write a zone unescaped, whatever it contains. A port or an address always follows it. */
+const RAW_ZONE = /,availability-zone=(.*?)(?=,(?:(?:client-)?(?:tls|tcp)-port|client-ipv[46])=)/gs;
+
+function parse(text: string, tls: boolean): ParsedNodes {
   const parser = new Parser(tls);
   let line = '';
   try {
@@ -165,6 +185,7 @@ class Parser {
   #currentEpoch = 0;
   #lastVoteEpoch = 0;
   readonly #doubtful: number[] = [];
+  #durability: string | null = null;
 
   constructor(private readonly tls: boolean) {}
 
@@ -186,6 +207,7 @@ class Parser {
       currentEpoch,
       lastVoteEpoch: this.#lastVoteEpoch,
       doubtful: this.#doubtful,
+      ...(this.#durability === null ? {} : { durability: this.#durability }),
     };
   }
 
@@ -196,6 +218,7 @@ class Parser {
       if (name === 'currentepoch') this.#currentEpoch = natural(fields[i + 1]!);
       else if (name === 'lastvoteepoch') this.#lastVoteEpoch = natural(fields[i + 1]!);
       else if (name === 'doubtfulslots') this.#doubts(fields[i + 1]!);
+      else if (name === 'durability') this.#durability = fields[i + 1]!;
       else this.log.push(`Skipping unknown cluster config variable '${fields[i]}'`);
     }
   }
@@ -276,7 +299,7 @@ class Parser {
       clientIpv6: values.get('client-ipv6') ?? '',
       clientPort: Number(values.get('client-tcp-port') ?? 0),
       clientTlsPort: Number(values.get('client-tls-port') ?? 0),
-      availabilityZone: values.get('availability-zone') ?? '',
+      availabilityZone: unescapeAux(values.get('availability-zone') ?? ''),
     };
     const nothing = Object.values(announced).every((value) => value === '' || value === 0);
     return {
@@ -321,7 +344,7 @@ const AUX_CHECKS: Readonly<Record<string, (value: string) => boolean>> = {
   'tcp-port': isPort,
   'tls-port': isPort,
   'client-ipv4': (value) => value === '' || isIpv4(value),
-  'client-ipv6': (value) => value === '' || isIpv6(value),
+  'client-ipv6': (value) => value === '' || isIpv6Text(value),
   'client-tcp-port': isPort,
   'client-tls-port': isPort,
   'availability-zone': () => true,
@@ -340,25 +363,12 @@ function auxValues(aux: readonly string[]): Map<string, string> {
   return values;
 }
 
-/** What names and zones may consist of: nothing that means something in the file. */
-export function isAuxText(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    if (code <= 0x2c || code === 0x7f || ';<=>?@[]^{|}~\\'.includes(text[i]!)) return false;
-  }
-  return true;
-}
-
 function isPort(value: string): boolean {
   return /^\d{1,5}$/.test(value) && Number(value) <= 65535;
 }
 
 function isIpv4(value: string): boolean {
   return /^\d{1,3}(\.\d{1,3}){3}$/.test(value) && value.split('.').every((part) => Number(part) <= 255);
-}
-
-function isIpv6(value: string): boolean {
-  return /^[0-9a-fA-F:.]+$/.test(value) && value.includes(':');
 }
 
 /** As C reads numbers: what is not a digit ends it. */

@@ -7,6 +7,7 @@ import type { Failures } from './failures.js';
 import type { GossipReader } from './gossip.js';
 import type { Links } from './links.js';
 import type { ClusterNode, Link } from './node.js';
+import type { Rediscovery } from './rediscovery.js';
 import type { Roles } from './roles.js';
 import type { Sender } from './sender.js';
 import { bitmapHas } from './slot-set.js';
@@ -24,6 +25,10 @@ import {
 /** What a node's own messages say of it, each time anew. */
 const TOLD = Flag.lightPublish | Flag.lightModule | Flag.myPrimaryFail;
 
+function isLoopback(ip: string): boolean {
+  return ip.startsWith('127.') || ip === '::1';
+}
+
 export interface ReceiverParts {
   readonly sender: Sender;
   readonly links: Links;
@@ -32,9 +37,13 @@ export interface ReceiverParts {
   readonly gossip: GossipReader;
   readonly claims: Claims;
   readonly failover: Failover;
+  readonly rediscovery: Rediscovery;
 }
 
 export class Receiver {
+  /** Another node has reached us at our address since the start. Until then it is the one in nodes.conf. */
+  #addressConfirmed = false;
+
   constructor(
     private readonly context: BusContext,
     private readonly parts: ReceiverParts,
@@ -102,7 +111,16 @@ export class Receiver {
 
   #full(link: Link, message: Message, header: Header): void {
     const { context, parts } = this;
+    if (link.probe) {
+      parts.rediscovery.answered(link, header);
+      return;
+    }
     if (header.sender === context.myself.id && this.#ourselves(link, message)) return;
+    // Before anything in the header is attributed to the node.
+    if (!link.inbound && !link.node!.is(Flag.handshake) && link.node!.id !== header.sender) {
+      this.#addressTaken(link, link.node!);
+      return;
+    }
     const sender = this.#senderOf(link, header);
     if ((header.messageFlags & MessageFlag.extensions) !== 0) link.extensions = true;
     if (sender !== null) this.#heardFrom(sender, link, header);
@@ -186,7 +204,7 @@ export class Receiver {
     if (message.type === MessageType.pong) {
       link.pongs++;
     } else {
-      this.#learnOurAddress(link, message.type);
+      this.#learnOurAddress(link, message.type, sender);
       if (message.type === MessageType.meet && !this.#met(link, message, header, sender)) return;
       parts.sender.ping(link, MessageType.pong);
     }
@@ -202,7 +220,7 @@ export class Receiver {
         context.save();
       }
       if (message.type === MessageType.ping && !sender.is(Flag.handshake)) {
-        if (parts.links.updateAddress(sender, link, header)) context.saveAndJudge();
+        parts.links.updateAddress(sender, link, header);
       }
     }
     if (!link.inbound && message.type === MessageType.pong) this.#ponged(link.node!);
@@ -224,12 +242,17 @@ export class Receiver {
     parts.gossip.extensions(message, sender);
   }
 
-  /** Who meets us uses the address that the others will know us by; a PING is good enough where we know none. */
-  #learnOurAddress(link: Link, type: number): void {
+  /** Who meets us uses the address that the others will know us by; a PING is good enough if we know none, or may have moved. */
+  #learnOurAddress(link: Link, type: number, sender: ClusterNode | null): void {
     const { context } = this;
     const { myself, table, settings } = context;
-    if (settings.ip !== '' || (type !== MessageType.meet && myself.ip !== '')) return;
-    if (link.localIp === '' || link.localIp === myself.ip) return;
+    if (settings.ip !== '' || link.localIp === '') return;
+    // A node on the same host may use loopback, which is of no use to the others.
+    const mayHaveMoved =
+      !this.#addressConfirmed && sender !== null && (isLoopback(myself.ip) || !isLoopback(link.localIp));
+    if (type !== MessageType.meet && myself.ip !== '' && !mayHaveMoved) return;
+    this.#addressConfirmed = true;
+    if (link.localIp === myself.ip) return;
     table.setAddress(myself, link.localIp, myself.tcpPort, myself.tlsPort, myself.busPort);
     context.notice(`IP address for this node updated to ${myself.ip}`);
     context.save();
@@ -276,7 +299,7 @@ export class Receiver {
     return true;
   }
 
-  /** On a link that we opened, an answer comes from whom we meant; false: it did not, and the link is closed. */
+  /** Completes a handshake on a link that we opened. False: the node was known already, and the link is closed. */
   #isWho(link: Link, header: Header, sender: ClusterNode | null): boolean {
     const { context, parts } = this;
     const node = link.node!;
@@ -287,7 +310,7 @@ export class Receiver {
             'verbose',
             `Handshake: we already know node ${context.name(sender)}, updating the address if needed.`,
           );
-          if (parts.links.updateAddress(sender, link, header)) context.saveAndJudge();
+          parts.links.updateAddress(sender, link, header);
         }
         parts.links.delete(node);
         return false;
@@ -300,13 +323,19 @@ export class Receiver {
       context.save();
       return true;
     }
-    if (node.id === header.sender) return true;
+    return true;
+  }
+
+  /** Another node has answered at this node's address. */
+  #addressTaken(link: Link, node: ClusterNode): void {
+    const { context, parts } = this;
     context.notice(
       `PONG contains mismatching sender ID. About node ${context.name(node)} in shard ${node.shardId} added ` +
         `${context.now - node.createdAt} ms ago, having flags ${node.flags}`,
     );
     parts.links.close(link);
     node.flags |= Flag.noaddr;
+    node.formerBusPort = node.busPort;
     context.table.setAddress(node, '', 0, 0, 0);
     // Nobody will be at that address again: its slots need somebody.
     if (!node.failed) {
@@ -314,11 +343,11 @@ export class Receiver {
       parts.sender.fail(node.id);
     }
     context.saveAndJudge();
-    return false;
   }
 
   #ponged(node: ClusterNode): void {
     node.pongReceived = this.context.now;
+    this.context.lastPong = node.pongReceived;
     node.pingSent = 0;
     node.patience = this.parts.failures.newPatience();
     if (node.is(Flag.pfail)) {
@@ -378,7 +407,8 @@ export class Receiver {
     sender.primary = primary;
     this.#leaveChain();
     roles.updateShard(sender, primary.shardId);
-    context.save();
+    // After a power loss we must know which replicas to ask (recovery.ts).
+    context.save(primary === context.myself);
     context.todo.slots = true;
     return true;
   }
@@ -506,8 +536,10 @@ export class Receiver {
         body.kind === 'publishshard',
       );
     } else if (body.kind === 'module') {
-      const withheld = body.module === KVASIR_MODULE && body.event === KvasirEvent.withheld;
-      if (!withheld) world.moduleMessage(sender.id, body.module, body.event, body.payload);
+      const event = body.module === KVASIR_MODULE ? body.event : null;
+      if (event === KvasirEvent.takeOver) this.parts.failover.takeOverRequested(sender);
+      else if (event !== KvasirEvent.withheld)
+        world.moduleMessage(sender.id, body.module, body.event, body.payload);
       else if (body.payload.length === BITMAP_BYTES) this.parts.claims.withheld(sender, body.payload);
     }
   }

@@ -289,6 +289,13 @@ export class Sender {
     return manual.active && myself.isPrimary && offered.count === 0;
   }
 
+  /** A recovering primary has nothing that a replica with newer data must wait for (recovery.ts). */
+  get #offset(): number {
+    const { recovering, loadedOffset, manual, world } = this.context;
+    const theirs = manual.replica?.offset ?? 0;
+    return recovering && theirs > loadedOffset ? theirs : world.offset();
+  }
+
   /** A replica shows the slots and the epoch of its primary. */
   #writeHeader(
     target: Buffer,
@@ -304,7 +311,7 @@ export class Sender {
     writeHeader(target, type, length, {
       currentEpoch: context.currentEpoch,
       configEpoch: shown.configEpoch,
-      offset: context.world.offset(),
+      offset: this.#offset,
       sender: myself.id,
       slots:
         shown !== myself || !doubts

@@ -1,20 +1,27 @@
 /** Whether the cluster is up, from where we stand. */
 import type { BusContext } from './context.js';
 import { Flag, SLOTS } from './wire.js';
+import type { BusSettings } from './world.js';
 
 const LONGEST_REJOIN = 5000;
 const SHORTEST_REJOIN = 500;
 /** A primary that has just started gives the others so long to tell it that it is not one any more. */
 const WRITABLE_AFTER = 2000;
 
-type Reason = 'none' | 'coverage' | 'minority';
+type Reason = 'none' | 'coverage' | 'minority' | 'recovery';
 
 const REASONS: Record<Exclude<Reason, 'none'>, string> = {
   coverage:
     "At least one hash slot is not served by any available node. Please check the 'cluster-require-full-coverage' " +
     'configuration.',
   minority: 'I am part of a minority partition.',
+  recovery: 'A replica of mine may have newer data than I have loaded.',
 };
+
+/** How long a primary that was cut off waits to hear who has taken its slots, in ms. */
+export function rejoinDelay({ nodeTimeout }: BusSettings): number {
+  return Math.min(Math.max(nodeTimeout, SHORTEST_REJOIN), LONGEST_REJOIN);
+}
 
 export class ClusterState {
   #firstJudged = 0;
@@ -34,6 +41,7 @@ export class ClusterState {
       context.size++;
       if (!node.is(Flag.fail | Flag.pfail)) reachable++;
     }
+    context.reachesMajority = reachable >= context.quorum;
     // From the first time on, not from the start: loading data takes its time.
     if (this.#firstJudged === 0) this.#firstJudged = now;
     const starting = myself.isPrimary && !context.up && now - this.#firstJudged < WRITABLE_AFTER;
@@ -44,7 +52,8 @@ export class ClusterState {
     context.safeToVote = true;
 
     let reason: Reason = context.settings.requireFullCoverage && !this.#covered() ? 'coverage' : 'none';
-    if (reachable < context.quorum) {
+    if (context.recovering) reason = 'recovery';
+    if (!context.reachesMajority) {
       reason = 'minority';
       this.#inMinority = now;
     }
@@ -62,8 +71,7 @@ export class ClusterState {
     const { context } = this;
     const up = reason === 'none';
     if (up !== context.up) {
-      // A primary that was cut off waits, so that it can hear first who has taken its slots.
-      const delay = Math.min(Math.max(context.settings.nodeTimeout, SHORTEST_REJOIN), LONGEST_REJOIN);
+      const delay = rejoinDelay(context.settings);
       if (up && context.myself.isPrimary && now - this.#inMinority < delay) return;
       context.log(up ? 'notice' : 'warning', `Cluster state changed: ${up ? 'ok' : 'fail'}`);
       context.up = up;

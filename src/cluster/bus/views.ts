@@ -114,11 +114,12 @@ export class Views {
         if (node.votes) nodes.votingFail++;
       }
     }
+    const inDoubt = myself.isPrimary ? table.unclaimedOf(myself).length : 0;
     // Line breaks lead, so that each field adds two pieces to the string.
     return (
       `cluster_state:${context.up ? 'ok' : 'fail'}` +
       `\r\ncluster_slots_assigned:${slots.assigned}` +
-      `\r\ncluster_slots_ok:${slots.ok}` +
+      `\r\ncluster_slots_ok:${slots.ok - inDoubt}` +
       `\r\ncluster_slots_pfail:${slots.pfail}` +
       `\r\ncluster_slots_fail:${slots.fail}` +
       `\r\ncluster_nodes_pfail:${nodes.pfail}` +
@@ -137,7 +138,8 @@ export class Views {
       `\r\ncluster_stats_pubsub_bytes_received:${stats.pubsubBytesReceived}` +
       `\r\ncluster_stats_module_bytes_sent:${stats.moduleBytesSent}` +
       `\r\ncluster_stats_module_bytes_received:${stats.moduleBytesReceived}` +
-      `\r\ntotal_cluster_links_buffer_limit_exceeded:${stats.linksOverLimit}\r\n`
+      `\r\ntotal_cluster_links_buffer_limit_exceeded:${stats.linksOverLimit}` +
+      `\r\ncluster_slots_in_doubt:${inDoubt}\r\n`
     );
   }
 

@@ -153,4 +153,6 @@ export const KvasirEvent = {
   abort: 1,
   /** From a primary to its replica: a bitmap of the slots that it holds but does not claim. */
   withheld: 2,
+  /** From a primary with outdated data to its replica, without payload: start a manual failover. */
+  takeOver: 3,
 } as const;

@@ -96,6 +96,8 @@ export interface BusWorld {
    * when the turn has been settled: a vote, or an epoch, must be on disk before anybody hears of it.
    */
   send(link: Link, bytes: Buffer): void;
+  /** Looks up the addresses of a node's hostname. `ClusterBus.resolved` follows exactly once. */
+  resolve(id: string, hostname: string): void;
   /** The link is not ours any more, and nothing is to be told of it. */
   close(link: Link): void;
   /** Bytes that wait to be sent. */
@@ -105,6 +107,8 @@ export interface BusWorld {
   offset(): number;
   /** ms since our primary was heard of, or since when it has not been connected. */
   dataAge(): number;
+  /** As a replica, we have failed to apply a command, so our data differ from our primary's. */
+  diverged(): boolean;
   /** Replication is set up with an address, of whatever primary. */
   replicates(): boolean;
   keysInSlot(slot: number): number;
@@ -128,6 +132,11 @@ export interface BusWorld {
   /** `until` is a time in ms. */
   pauseWrites(until: number): void;
   resumeWrites(): void;
+  /**
+   * From `until` on, writes wait. From `repliesUntil` on, a write that was already executed is not acknowledged. Infinity
+   * means never.
+   */
+  setWriteLease(until: number, repliesUntil: number): void;
   /** The channel and the message are adjacent ranges of `bytes`. */
   publish(bytes: Buffer, channelAt: number, messageAt: number, end: number, sharded: boolean): void;
   /** The last step in handling a message, so it may call the core. */

@@ -13,6 +13,7 @@ export function migrationBus(bus: ClusterBus, settleSoon: () => void): Migration
   const find = (id: string) => bus.commands.find(id);
   return {
     ownerOf: (slot) => bus.table.owner(slot)?.id ?? null,
+    recovering: () => bus.recovering,
     sameShard: (a, b) => find(a) !== undefined && find(a)?.shardId === find(b)?.shardId,
     rivalEpoch: (id) => {
       const node = find(id);
@@ -36,6 +37,11 @@ export function migrationBus(bus: ClusterBus, settleSoon: () => void): Migration
     },
     revoke: (slots) => {
       bus.handover.revoke(slots);
+      settleSoon();
+    },
+    myReplicas: () => bus.myself.replicas,
+    primaryTook: (slots, epoch) => {
+      bus.primaryTook(slots, epoch);
       settleSoon();
     },
     sendAbort: (peer, name, reason) => {

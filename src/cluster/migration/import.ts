@@ -8,13 +8,12 @@
  * to our replicas, who follow the job (`occurring-on-primary`) from its ESTABLISH to its FINISH.
  */
 import { SHORTEST_GRANT } from '../bus/doubtful.js';
-import { type EndState, Job, type JobOrigin, PLACE } from './job.js';
-import type { MigrationWorld } from './world.js';
+import { ImportSafety } from './import-safety.js';
+import { type EndState, Job, type JobOrigin, PLACE, TAKEN } from './job.js';
+import type { ImportPhase, MigrationWorld } from './world.js';
 
 /** That the news of a new owner may take to the source: ms. */
 const NEWS = 500;
-/** Replicas that acknowledge nothing new for this long no longer delay an import, in ms. */
-const REPLICA_STALL = 3000;
 
 export class ImportJob extends Job {
   /** DEBUG SLOTMIGRATION PREVENT-FAILOVER */
@@ -27,8 +26,8 @@ export class ImportJob extends Job {
   /** See LEASE; null: the source has not sent one. */
   #lease: number | null = null;
   #bytesReceived = 0;
-  /** Set while replicas lack a part of the snapshot. */
-  #replicas: { lag: () => number; lastLag: number; progressAt: number } | null = null;
+  /** Set while our replicas or our disk lack a part of what was received. */
+  #awaited: { readonly phase: ImportPhase; readonly safety: ImportSafety } | null = null;
   readonly #rivalEpochAtStart: number;
 
   /** client 0: it follows a job of our primary, or of a file. */
@@ -72,28 +71,35 @@ export class ImportJob extends Job {
     // Valkey 9.1 assumes database 0 from here on, wherever its snapshot ended. Kvasir always sends a SELECT.
     this.world.selectDatabaseZero(this.client);
     this.become('waiting-for-paused');
-    this.#replicas = { lag: this.world.trackReplicas(), lastLag: Number.POSITIVE_INFINITY, progressAt: 0 };
+    this.#await('snapshot');
+  }
+
+  #await(phase: ImportPhase): void {
+    this.#awaited = { phase, safety: new ImportSafety(this.world, this.slots, phase) };
     this.proceed();
   }
 
-  /** The source deletes its copy at the handover, so our replicas need theirs first. Writers are not paused meanwhile. */
-  #requestPauseOnceReplicated(): void {
+  /** Asks the source for the next step once our shard has what was received. Writers are not paused for the snapshot. */
+  #requestOnceSafe(): void {
     const { world } = this;
-    const replicas = this.#replicas;
-    if (replicas === null) return;
-    const lag = replicas.lag();
-    if (lag < replicas.lastLag) replicas.progressAt = world.now();
-    replicas.lastLag = lag;
-    if (lag > 0) {
-      if (world.now() - replicas.progressAt < REPLICA_STALL) return;
-      world.log(
-        'warning',
-        `Slot migration ${this.description} continues without a stalled replica, which lacks ${lag} bytes.`,
-      );
+    if (this.#awaited === null) return;
+    const { phase, safety } = this.#awaited;
+    const obstacle = safety.obstacle();
+    if (obstacle !== null) {
+      if (safety.diskFailed) this.fail('Failed to write the imported keys to disk');
+      else if (safety.stalled) this.fail(`Timed out before the handover: ${obstacle}`);
+      else if (phase === 'paused') world.proceedSoon();
+      return;
     }
-    this.#replicas = null;
-    this.#pauseAsked = world.now();
-    this.say('REQUEST-PAUSE');
+    this.#awaited = null;
+    if (phase === 'snapshot') {
+      this.#pauseAsked = world.now();
+      this.say('REQUEST-PAUSE');
+    } else {
+      this.become('failover-requested');
+      this.#failoverAsked = world.now();
+      this.say('REQUEST-FAILOVER');
+    }
   }
 
   /** Everything before this question has been done. */
@@ -110,13 +116,11 @@ export class ImportJob extends Job {
   }
 
   paused(): void {
-    if (this.state !== 'waiting-for-paused') {
+    if (this.state !== 'waiting-for-paused' || this.#awaited !== null) {
       this.unexpected('CLUSTER SYNCSLOTS PAUSED');
       return;
     }
-    this.become('failover-requested');
-    this.#failoverAsked = this.world.now();
-    this.say('REQUEST-FAILOVER');
+    this.#await('paused');
   }
 
   granted(): void {
@@ -128,9 +132,9 @@ export class ImportJob extends Job {
     this.proceed();
   }
 
-  protected proceed(): void {
+  proceed(): void {
     const { world } = this;
-    if (this.state === 'waiting-for-paused') this.#requestPauseOnceReplicated();
+    if (this.state === 'waiting-for-paused') this.#requestOnceSafe();
     if (this.state !== 'failover-granted' || this.preventFailover()) return;
     // A promoted replica does not claim offered slots, so their owner looks unchanged.
     if (world.rivalEpoch(this.source) > this.#rivalEpochAtStart) {
@@ -147,6 +151,8 @@ export class ImportJob extends Job {
     }
     this.#taking = true;
     world.take(this.slots);
+    // It precedes every client's write to the slots, so a replica that confirms one knows that they are ours.
+    world.propagate(['CLUSTER', 'SYNCSLOTS', 'CAPA', TAKEN, this.name, `${world.configEpoch}`]);
     world.log(
       'notice',
       `Slot migration ${this.description} completed successfully. This node is now the owner of the slots`,

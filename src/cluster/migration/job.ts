@@ -52,6 +52,9 @@ export const EPOCH = 'kvasir-epoch';
 /** Likewise, for how many ms the source keeps its writers paused after the grant that follows. */
 export const LEASE = 'kvasir-lease';
 
+/** Likewise, from a target to its replicas, with a job's name and an epoch: it has taken the job's slots with that epoch. */
+export const TAKEN = 'kvasir-taken';
+
 /** Silence for this long is normal, in ms. */
 const ACK_PERIOD = 1000;
 

@@ -6,7 +6,7 @@ import type { SlotImportRecord } from '../../native/rdb.js';
 import type { SlotRange } from '../bus/slot-set.js';
 import { ExportJob } from './export.js';
 import { ImportJob } from './import.js';
-import { EPOCH, type Job, LEASE, PLACE } from './job.js';
+import { EPOCH, type Job, LEASE, PLACE, TAKEN } from './job.js';
 import { anyOverlap, parseRanges } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
@@ -64,6 +64,7 @@ export class Migrations {
   #refusal(): Answer {
     const world = this.#world;
     if (!world.primary) return 'Slot migration can only be used on primary nodes.';
+    if (world.recovering()) return 'This node has restarted and is waiting for its replicas. Try again.';
     if (world.importingByHand) return 'Slots are being manually imported';
     if (world.migratingByHand) return 'Slots are being manually migrated';
     return null;
@@ -229,6 +230,13 @@ export class Migrations {
     return null;
   }
 
+  /** CAPA from our primary, with the arguments that follow it. */
+  primaryCapability([capability, name, epoch]: readonly string[]): void {
+    if (capability !== TAKEN || !/^\d{1,15}$/.test(epoch ?? '')) return;
+    const job = this.#jobs.find((one) => one.name === name && one.state === 'occurring-on-primary');
+    if (job !== undefined) this.#world.primaryTook(job.slots, Number(epoch));
+  }
+
   /** A message between source and target, and what stands behind its word. undefined: it was one. */
   message(word: string, client: number, more: readonly string[] = []): Answer | undefined {
     const job = this.#of(client);
@@ -314,6 +322,11 @@ export class Migrations {
       const waits = job.state === 'waiting-to-pause' || job.state === 'failover-paused';
       if (waits && job instanceof ExportJob) job.proceed();
     }
+  }
+
+  /** See MigrationWorld.proceedSoon. */
+  proceed(): void {
+    for (const job of [...this.#jobs]) if (job instanceof ImportJob) job.proceed();
   }
 
   peerAborted(sender: string, name: string, reason: string): void {

@@ -14,9 +14,24 @@ export interface Peer {
   readonly port: number;
 }
 
+/** An import has received the snapshot, or everything up to the source's write pause. */
+export type ImportPhase = 'snapshot' | 'paused';
+
+export type DiskState = 'waiting' | 'done' | 'failed';
+
+export interface ReplicaLink {
+  /** '': the replica has not given its node ID. */
+  readonly id: string;
+  /** False during a full sync. */
+  readonly online: boolean;
+  readonly ackOffset: number;
+}
+
 /** See bus/handover.ts for the steps of a handover. */
 export interface MigrationBus {
   readonly ownerOf: OwnerOf;
+  /** Our data may be outdated (bus/recovery.ts). */
+  recovering(): boolean;
   sameShard(a: string, b: string): boolean;
   /** Grows when a replica of the node is promoted. */
   rivalEpoch(id: string): number;
@@ -29,6 +44,9 @@ export interface MigrationBus {
   grant(slots: readonly number[], target: string): void;
   /** Ends an offer or a grant. */
   revoke(slots: readonly number[]): void;
+  myReplicas(): readonly { readonly id: string; readonly failed: boolean }[];
+  /** The replication log says that our primary has taken these slots with this epoch. */
+  primaryTook(slots: readonly number[], epoch: number): void;
   /** Best effort: calls `Migrations.peerAborted` on the other node of a job. */
   sendAbort(peer: string, name: string, reason: string): void;
 }
@@ -89,8 +107,13 @@ export interface MigrationWorld extends MigrationBus {
 
   // ---- as the target
   bytesReceived(client: number): number;
-  /** Asks the online replicas to acknowledge all writes so far. The result tells how many bytes of them they still lack. */
-  trackReplicas(): () => number;
+  /** Asks the replicas to acknowledge all writes so far, and returns the offset of those. */
+  requestAcks(): number;
+  replicaLinks(): readonly ReplicaLink[];
+  /** Brings the slots' keys to disk. The result does the work, and is called until it is no longer 'waiting'. */
+  persist(slots: readonly number[], phase: ImportPhase): () => DiskState;
+  /** Calls `Migrations.proceed` well before the next tick. */
+  proceedSoon(): void;
   selectDatabaseZero(client: number): void;
   markImport(client: number): void;
   hide(slots: readonly number[], hidden: boolean): void;

@@ -81,6 +81,7 @@ export class Bench {
   wallOffset = 0;
   offset = 0;
   dataAge = 0;
+  diverged = false;
   keys = new Map<number, number>();
   readonly log: string[] = [];
   /** What the bus has had done, as words; what was sent and logged is apart. */
@@ -92,6 +93,7 @@ export class Bench {
   readonly settings: BusSettings;
   saves: boolean[] = [];
   buffered = 0;
+  leaseUntil = Number.POSITIVE_INFINITY;
   replicates = true;
 
   constructor(cluster: SavedCluster | null, settings: Partial<BusSettings> = {}) {
@@ -112,6 +114,7 @@ export class Bench {
       log: (_level, text) => this.log.push(text),
       allocate: (bytes) => Buffer.allocUnsafe(bytes),
       connect: (link) => this.connecting.push(link),
+      resolve: (node, hostname) => this.done.push(`resolve ${node[0]} ${hostname}`),
       send: (link, bytes) => {
         const decoded = decode(bytes);
         if (!decoded.ok) throw new Error(`what was sent is no message: ${decoded.reason}`);
@@ -121,6 +124,7 @@ export class Bench {
       buffered: () => this.buffered,
       offset: () => this.offset,
       dataAge: () => this.dataAge,
+      diverged: () => this.diverged,
       replicates: () => this.replicates,
       keysInSlot: (slot) => this.keys.get(slot) ?? 0,
       slotsWithKeys: (ranges) => slotsIn(ranges).filter((slot) => (this.keys.get(slot) ?? 0) > 0),
@@ -138,6 +142,9 @@ export class Bench {
       },
       pauseWrites: (until) => this.done.push(`pause ${until - this.now}`),
       resumeWrites: () => this.done.push('resume'),
+      setWriteLease: (until) => {
+        this.leaseUntil = until;
+      },
       publish: (bytes, channelAt, messageAt, end, sharded) =>
         this.done.push(
           `${sharded ? 's' : ''}publish ${bytes.subarray(channelAt, messageAt)} ${bytes.subarray(messageAt, end)}`,
@@ -182,7 +189,7 @@ export class Bench {
     for (const link of this.connecting.splice(0)) {
       this.bus.linkUp(link);
       const name = link.node!.id[0]!;
-      this.links.set(name, { out: link, in: this.bus.accepted(link.node!.ip, '10.0.0.9', null) });
+      this.links.set(name, { out: link, in: this.bus.accepted(link.node!.ip, this.myself.ip, null) });
       this.say(name, MessageType.pong);
       this.sayIn(name, MessageType.ping);
     }

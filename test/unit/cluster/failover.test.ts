@@ -383,6 +383,16 @@ describe('a manual failover', () => {
     );
   });
 
+  test('a diverged replica stands in no election, whatever the validity factor', () => {
+    const bench = Bench.up('r', CLUSTER, { replicaValidityFactor: 0 });
+    bench.diverged = true;
+    bench.sayIn('b', MessageType.fail, { body: Buffer.from(id('a')) });
+    bench.pass(2000, ['a']);
+    expect(bench.logged(/^Currently unable to failover: My data have diverged/)).toBe(true);
+    expect(bench.bus.commands.failover('force', 'me')).toMatch(/has diverged/);
+    expect(bench.sentTo('b')).not.toContain('auth-req');
+  });
+
   test('TAKEOVER asks nobody', () => {
     const bench = Bench.up('r', CLUSTER);
     expect(bench.bus.commands.failover('takeover', 'me')).toBeNull();

@@ -3,7 +3,12 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { syncSlots } from '../../../src/cluster/migration/job.js';
 import { Migrations } from '../../../src/cluster/migration/migrations.js';
 import { parseRanges } from '../../../src/cluster/migration/ranges.js';
-import type { MigrationWorld } from '../../../src/cluster/migration/world.js';
+import type {
+  DiskState,
+  ImportPhase,
+  MigrationWorld,
+  ReplicaLink,
+} from '../../../src/cluster/migration/world.js';
 
 const id = (letter: string) => letter.repeat(40);
 const [A, B, C] = [id('a'), id('b'), id('c')] as const;
@@ -59,7 +64,10 @@ class Node {
   /** Client 1 on either side is the connection. */
   peer: Node | null = null;
   rest = 0;
-  replicaLag = 0;
+  replicas: { id: string; failed: boolean }[] = [];
+  links: ReplicaLink[] = [];
+  offset = 100;
+  onDisk: Record<ImportPhase, DiskState> = { snapshot: 'done', paused: 'done' };
   heard = 0;
   mayTake = true;
   rivalEpoch = -1;
@@ -124,6 +132,7 @@ class Node {
       },
       find: (name) => (town.nodes.has(name) ? { id: name, nodename: '', host: 'h', port: 1 } : undefined),
       ownerOf: (slot) => town.owners.get(slot) ?? null,
+      recovering: () => false,
       sameShard: (a, b) => a === b,
       importingByHand: false,
       migratingByHand: false,
@@ -172,7 +181,12 @@ class Node {
       grant: (slots, target) => done.push(`grant ${slots.join()} ${target[0]}`),
       revoke: () => done.push('revoke'),
       bytesReceived: () => this.heard,
-      trackReplicas: () => () => this.replicaLag,
+      myReplicas: () => this.replicas,
+      replicaLinks: () => this.links,
+      requestAcks: () => this.offset,
+      persist: (_slots, phase) => () => this.onDisk[phase],
+      proceedSoon: () => {},
+      primaryTook: (slots, epoch) => done.push(`primary took ${slots.join()} ${epoch}`),
       markImport: () => {},
       hide: (slots, hidden) => done.push(`${hidden ? 'hide' : 'show'} ${slots.join()}`),
       deleteKeys: (slots) => done.push(`delete ${slots.join()}`),
@@ -227,26 +241,79 @@ describe('atomic slot migration', () => {
     ]);
     expect(target.done.at(-1)).toBe('show 3,4,5');
     expect(target.propagated).toEqual([
+      ['CLUSTER', 'SYNCSLOTS', 'CAPA', 'kvasir-taken', 'f'.repeat(40), '5'],
       ['CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'SUCCESS', 'NAME', 'f'.repeat(40)],
     ]);
   });
 
-  test.each([
-    ['have the snapshot', 0, 100],
-    ['have stalled', 1, 3000],
-  ])("writers are not paused until the target's replicas %s", (_, lastLag, wait) => {
-    begin('3', '3');
-    target.replicaLag = 6;
-    source.snapshotSent();
-    while (target.replicaLag > 1) {
-      target.replicaLag--;
-      town.pass(1000);
-    }
-    expect(source.newest.state).toBe('replicating');
-    target.replicaLag = lastLag;
-    town.pass(wait);
-    source.drained();
-    expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
+  describe("the target's shard", () => {
+    const link = (ackOffset: number, online = true, name = C) => ({ id: name, online, ackOffset });
+
+    test.each([
+      ['a replica that lags', [{ id: C, failed: false }], [link(99)], link(100)],
+      ['a replica in its first sync', [{ id: C, failed: false }], [link(0, false)], link(100)],
+      ['a replica that has not connected yet', [{ id: C, failed: false }], [], link(100)],
+      ['a replica that the bus has not told of', [], [link(0, false)], link(100)],
+      ['a replica that gives no ID', [{ id: C, failed: false }], [link(99, true, '')], link(100, true, '')],
+    ])('delays the pause for %s', (_, replicas, links, caughtUp) => {
+      Object.assign(target, { replicas, links });
+      begin('3', '3');
+      source.snapshotSent();
+      town.pass(10_000);
+      expect(source.newest.state).toBe('replicating');
+      target.links = [caughtUp];
+      town.pass(100);
+      source.drained();
+      expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
+    });
+
+    test('does not wait for a failed replica', () => {
+      Object.assign(target, { replicas: [{ id: C, failed: true }], links: [link(0)] });
+      begin('3', '3');
+      source.snapshotSent();
+      source.drained();
+      expect(source.newest.state).toBe('success');
+    });
+
+    test('fails the job if a live replica makes no progress', () => {
+      target.replicas = [{ id: C, failed: false }];
+      begin('3', '3');
+      source.snapshotSent();
+      town.pass(61_000);
+      expect(target.newest.message).toBe(
+        `Timed out before the handover: replica ${C} does not have the imported keys`,
+      );
+      expect(town.owners.get(3)).toBe(A);
+    });
+
+    test('fails the job if its disk fails', () => {
+      target.onDisk.snapshot = 'failed';
+      begin('3', '3');
+      source.snapshotSent();
+      expect([target.newest.message, town.owners.get(3)]).toEqual([
+        'Failed to write the imported keys to disk',
+        A,
+      ]);
+    });
+
+    test.each(['replica', 'disk'])('asks for the slots only when its %s has the last writes', (slow) => {
+      target.links = [link(100)];
+      target.onDisk.snapshot = 'waiting';
+      begin('3', '3');
+      source.snapshotSent();
+      expect(source.newest.state).toBe('replicating');
+      target.onDisk.snapshot = 'done';
+      town.pass(100);
+      if (slow === 'replica') target.offset = 120;
+      else target.onDisk.paused = 'waiting';
+      source.drained();
+      town.pass(500);
+      expect(source.newest.state).toBe('failover-paused');
+      target.links = [link(120)];
+      target.onDisk.paused = 'done';
+      town.pass(100);
+      expect(source.newest.state).toBe('success');
+    });
   });
 
   test('a password is sent first', () => {

@@ -1,0 +1,19 @@
+// The time for which a cluster primary may accept writes without hearing from the other primaries. The
+// cluster bus renews it (src/cluster/bus/write-lease.ts). The core compares it with the clock, because after
+// a freeze it may serve clients before the bus runs.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+
+namespace kvasir {
+
+// Both times are on the monotonic clock.
+struct WriteLease {
+  static constexpr int64_t kUnlimited = std::numeric_limits<int64_t>::max();
+
+  int64_t writes_until_ms = kUnlimited;   // later writes are paused
+  int64_t replies_until_ms = kUnlimited;  // later, a write that was already executed gets no reply
+};
+
+}  // namespace kvasir

@@ -1,0 +1,111 @@
+/**
+ * A primary that restarts with outdated data, before a failover has replaced it, would overwrite its replicas' newer data
+ * with a full sync. So after an unclean start it serves neither clients nor replicas until it has compared offsets, and hands
+ * the shard to a replica that is ahead.
+ *
+ * The handover is a manual failover in which this node reports the replica's offset as its own (sender.ts). If the request
+ * arrives after the wait has ended, it is an ordinary manual failover and loses nothing.
+ */
+import type { BusContext } from './context.js';
+import type { ClusterNode } from './node.js';
+import type { Sender } from './sender.js';
+import { Flag, KVASIR_MODULE, KvasirEvent } from './wire.js';
+
+/** The least time in ms for the replicas to answer, and for one of them to win an election. */
+const SHORTEST_INQUIRY = 2000;
+const SHORTEST_HANDOVER = 10_000;
+/** The request is repeated after one to two times this, in ms. Shards that restart together split the votes. */
+const ASK_AGAIN = 2000;
+
+export class Recovery {
+  #phase: 'inquiry' | 'handover' = 'inquiry';
+  #phaseBegan = 0;
+  #nextRequest = 0;
+
+  constructor(
+    private readonly context: BusContext,
+    private readonly sender: Sender,
+  ) {}
+
+  /** The loaded data may lack acknowledged writes. */
+  begin(offset: number): void {
+    const { context } = this;
+    if (!context.myself.votes || this.#candidates().length === 0) return;
+    context.notice(
+      'The last shutdown was not clean. Not serving until the replicas have reported their offsets.',
+    );
+    context.loadedOffset = offset;
+    this.#phaseBegan = context.now;
+    context.recovering = true;
+    context.todo.state = true;
+  }
+
+  /** Every 100 ms. */
+  tick(): void {
+    const { context } = this;
+    const { myself, now, settings } = context;
+    if (!context.recovering) return;
+    if (!myself.votes) {
+      this.#end();
+      return;
+    }
+    // A minority can neither elect nor serve, so giving up would only destroy the replicas' data.
+    if (!context.reachesMajority) this.#phaseBegan = now;
+    const candidates = this.#candidates();
+    if (this.#phase === 'inquiry') {
+      const waits = now - this.#phaseBegan < Math.max(settings.nodeTimeout, SHORTEST_INQUIRY);
+      if (waits && !candidates.every(hasReported)) return;
+    }
+    const [best] = candidates
+      .filter((node) => node.offset > context.loadedOffset)
+      .sort((a, b) => Number(hasReported(b)) - Number(hasReported(a)) || b.offset - a.offset);
+    if (best !== undefined) this.#handOver(best);
+    else if (this.#phase === 'inquiry' && candidates.every(hasReported)) this.#serve(null);
+    else this.#serve('A replica that may have newer data does not answer');
+  }
+
+  #candidates(): ClusterNode[] {
+    return this.context.myself.replicas.filter((node) => !node.is(Flag.fail | Flag.nofailover));
+  }
+
+  #handOver(replica: ClusterNode): void {
+    const { context, sender } = this;
+    const { now, settings, myself, world } = context;
+    if (this.#phase === 'inquiry') {
+      this.#phase = 'handover';
+      this.#phaseBegan = now;
+      context.warn(
+        `Replica ${context.name(replica)} has newer data (offset ${replica.offset}, loaded ${context.loadedOffset}). ` +
+          'Handing the shard over to it.',
+      );
+    }
+    if (now - this.#phaseBegan > Math.max(2 * settings.nodeTimeout, SHORTEST_HANDOVER)) {
+      this.#serve('The replica with newer data was not elected in time');
+      return;
+    }
+    if (now < this.#nextRequest || !hasReported(replica)) return;
+    // Valkey and earlier releases ignore the request. They start an election when their primary has failed.
+    if (this.#nextRequest !== 0 && replica.candidacy === 0) sender.fail(myself.id);
+    sender.module(replica, KVASIR_MODULE, KvasirEvent.takeOver, Buffer.alloc(0));
+    this.#nextRequest = now + ASK_AGAIN + world.random(ASK_AGAIN);
+  }
+
+  #serve(warning: string | null): void {
+    const { context } = this;
+    // The replica of a manual failover may still win with the offset that it was told.
+    if (context.manual.pending) return;
+    if (warning === null) context.notice('No replica has newer data.');
+    else context.warn(`${warning}. Serving the loaded data, which will replace the replicas' data.`);
+    this.#end();
+  }
+
+  #end(): void {
+    this.context.recovering = false;
+    this.context.saveAndJudge(true);
+  }
+}
+
+/** A node connects to others only after loading its data. Until then it answers pings with offset 0. */
+function hasReported({ link, inbound }: ClusterNode): boolean {
+  return link !== null && link.pongs > 0 && inbound !== null;
+}

@@ -1,0 +1,121 @@
+/**
+ * A primary that is frozen or cut off for a node timeout may be replaced without knowing it. So it holds a lease on writes,
+ * which the core enforces (native/core/state/write_lease.h) and answers from a majority of primaries renew.
+ *
+ * Once the lease has expired, only answers to new pings count: older ones may have waited in a socket during the freeze. The
+ * other primaries' answers do not tell who owns our slots now, so our replicas are asked too.
+ */
+import type { BusContext } from './context.js';
+import type { ClusterNode } from './node.js';
+import { PingBarrier } from './ping-barrier.js';
+import type { Sender } from './sender.js';
+import { rejoinDelay } from './state.js';
+import { Flag, MessageType } from './wire.js';
+
+/** A shorter lease could not be renewed by ticks, in ms. */
+const SHORTEST_LEASE = 1000;
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+interface Inquiry {
+  readonly began: number;
+  readonly barrier: PingBarrier;
+  /** The current epoch when it began. */
+  readonly epoch: number;
+  /** When a majority had answered; 0: not yet. */
+  majorityAt: number;
+}
+
+export class WriteLease {
+  #until = UNLIMITED;
+  #renewedAt: number;
+  /** The current epoch at the last renewal. */
+  #epoch: number;
+  #inquiry: Inquiry | null = null;
+
+  /** `restarted`: this node may have been replaced while it was down. */
+  constructor(
+    private readonly context: BusContext,
+    private readonly sender: Sender,
+    restarted: boolean,
+  ) {
+    this.#renewedAt = context.now;
+    this.#epoch = context.currentEpoch;
+    if (restarted) this.#inquire(0);
+  }
+
+  get #duration(): number {
+    const { nodeTimeout, pingInterval } = this.context.settings;
+    return Math.max(nodeTimeout, 2 * pingInterval, SHORTEST_LEASE);
+  }
+
+  /** Whether the lease needs attention at that time, apart from the renewal once a second. */
+  isDue(time: number): boolean {
+    return this.#inquiry !== null || time > this.#until - this.#duration / 4;
+  }
+
+  renew(): void {
+    const { context } = this;
+    const { now, myself, world } = context;
+    const wasFrozen = now - this.#renewedAt > this.#duration;
+    this.#renewedAt = now;
+    if (!myself.votes || context.size <= 1) {
+      this.#inquiry = null;
+      this.#until = UNLIMITED;
+    } else if (this.#inquiry === null && now <= this.#until) {
+      this.#extend();
+    } else {
+      if (this.#inquiry === null)
+        context.notice('Pausing writes until a majority of primaries has answered.');
+      if (this.#inquiry === null || wasFrozen) this.#inquire(now);
+      if (this.#isConfirmed(this.#inquiry!)) this.#extend();
+    }
+    // While the cluster is down, writers get an error and do not wait.
+    const until = context.up ? this.#until : UNLIMITED;
+    // Withholding a reply costs the connection. That takes a whole timeout of silence, and a replica that could replace us.
+    const replaceable = until !== UNLIMITED && myself.replicas.length > 0;
+    world.setWriteLease(until, replaceable ? now + this.#duration : UNLIMITED);
+  }
+
+  #inquire(began: number): void {
+    const barrier = new PingBarrier(this.context, this.sender);
+    this.#inquiry = { began, barrier, epoch: this.#epoch, majorityAt: 0 };
+    this.#until = 0;
+  }
+
+  #otherVoters(): ClusterNode[] {
+    const { table, myself } = this.context;
+    return table.nodes.filter((node) => node.votes && node !== myself);
+  }
+
+  /** Gossip spares large clusters most pings, but continues in a one-way partition. So one answer must also be our own. */
+  #extend(): void {
+    const { context, sender } = this;
+    const { now, lastPong, quorum } = context;
+    const voters = this.#otherVoters();
+    const heard = Float64Array.from(voters, (node) => node.pongReceived).sort();
+    const until = Math.min(heard[heard.length - (quorum - 1)] ?? 0, lastPong) + this.#duration;
+    this.#until = this.#until === UNLIMITED ? until : Math.max(this.#until, until);
+    this.#epoch = context.currentEpoch;
+    this.#inquiry = null;
+    if (now - lastPong < this.#duration / 2) return;
+    const link = voters.find((node) => node.link?.up && node.pingSent === 0)?.link;
+    if (link) sender.ping(link, MessageType.ping);
+  }
+
+  #isConfirmed(inquiry: Inquiry): boolean {
+    const { context } = this;
+    const { now, myself, settings } = context;
+    const answered = ({ link }: ClusterNode) =>
+      link !== null && link.createdAt >= inquiry.began ? link.pongs > 0 : inquiry.barrier.answered(link);
+    // An election raises the epoch of a majority. Without one, a replica that was down cannot have been promoted.
+    const mayBeElected = context.currentEpoch > inquiry.epoch;
+    const unsettled = myself.replicas.filter(
+      (node) =>
+        (!answered(node) || node.is(Flag.myPrimaryFail)) &&
+        (mayBeElected || !node.is(Flag.fail | Flag.pfail)),
+    );
+    if (this.#otherVoters().filter(answered).length + 1 < context.quorum) return false;
+    inquiry.majorityAt ||= now;
+    return unsettled.length === 0 || now - inquiry.majorityAt >= rejoinDelay(settings);
+  }
+}

@@ -1,0 +1,49 @@
+/** Brings imported keys to disk, as far as the persistence settings ask for it. */
+import type { Config } from '../config/config.js';
+import type { NativeServer } from '../native/addon.js';
+import type { AppendOnlyFile } from '../persistence/aof.js';
+import type { Rdb } from '../persistence/rdb.js';
+import type { DiskState, ImportPhase } from './migration/world.js';
+
+export interface PersistenceDependencies {
+  config: Config;
+  native: NativeServer;
+  aof: AppendOnlyFile;
+  rdb: Rdb;
+}
+
+/** See MigrationWorld.persist. */
+export function persistImport(
+  deps: PersistenceDependencies,
+  slots: readonly number[],
+  phase: ImportPhase,
+): () => DiskState {
+  const { config, native } = deps;
+  if (config.bool('appendonly')) return () => syncAof(deps);
+  // Save points do not cover the latest writes, so paused writers do not wait for a second save.
+  const saves = phase === 'snapshot' && config.value('save').length > 0;
+  return saves && slots.some((slot) => native.cluster.countKeys(slot) > 0) ? saveRdb(deps.rdb) : () => 'done';
+}
+
+/** The fsync blocks, but covers only the writes since the last periodic one. */
+function syncAof({ config, native, aof }: PersistenceDependencies): DiskState {
+  if (aof.awaitingFirstBase) return 'waiting';
+  if (!config.bool('appendonly') || config.choice('appendfsync') === 'no') return 'done';
+  return native.aof.sync() ? 'done' : 'failed';
+}
+
+/** Waits for a save that begins after this call. A cancelled one is started again. */
+function saveRdb(rdb: Rdb): () => DiskState {
+  let state: DiskState = 'waiting';
+  return () => {
+    if (state !== 'waiting' || rdb.saving) return state;
+    const started = rdb.startIfIdle();
+    if (started === 'failed') state = 'failed';
+    else if (started !== 'busy') {
+      started.onEnd(({ kind }) => {
+        if (kind !== 'cancelled') state = kind;
+      });
+    }
+    return state;
+  };
+}
