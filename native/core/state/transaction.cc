@@ -22,14 +22,17 @@ bool WatchedKeys::due(const Watching::Key& k) const {
 void WatchedKeys::watch(Client* c, int db, Slice key) {
   if (c->watching == nullptr) c->watching = std::make_unique<Watching>();
   Watching& w = *c->watching;
-  for (const Watching::Key& k : w.keys) {
-    if (k.db == db && Slice(k.name) == key) return;
-  }
+  std::vector<Client*>& watchers = index_[{db, key.str()}];
+  // Searches the shorter list: a client may watch very many keys, and a key may have very many watchers.
+  const auto is_key = [&](const Watching::Key& k) { return k.db == db && Slice(k.name) == key; };
+  if (watchers.size() < w.keys.size() ? std::ranges::find(watchers, c) != watchers.end()
+                                      : std::ranges::any_of(w.keys, is_key))
+    return;
   if (w.keys.empty()) clients_++;
   w.keys.push_back({db, key.str(), false});
   w.bytes += sizeof(Watching::Key) + w.keys.back().name.capacity();
   w.keys.back().was_due = due(w.keys.back());
-  index_[{db, key.str()}].push_back(c);
+  watchers.push_back(c);
   set_observing(true);
 }
 
