@@ -33,11 +33,12 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   Call* const outer = std::exchange(execution.call, &call);
   const std::span<const Slice> outer_argv = std::exchange(c.argv, call.argv);
   const uint64_t written = c.reply.written();
-  const uint64_t dirty = ks.dirty();
+  ks.changed = false;
   const uint64_t start = core_.last_ticks;
   cmd.handler(call);
   core_.last_ticks = ticks();
-  const bool changed = ks.dirty() > dirty;
+  // Cleared, so that a command is not credited with the changes of those that ran inside it.
+  const bool changed = std::exchange(ks.changed, false);
   c.argv = outer_argv;
   execution.call = outer;
   if (execution.origin == Origin::kFile) [[unlikely]]

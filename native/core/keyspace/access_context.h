@@ -10,6 +10,7 @@ struct AccessContext {
   int64_t now_ms = 0;          // the wall clock by which keys and fields expire
   bool no_touch = false;       // CLIENT NO-TOUCH: leave LRU and LFU data alone
   bool ignore_expiry = false;  // the command comes from the primary or an import source: nothing is expired
+  bool changed = false;        // the running command has changed the data set
 };
 
 }  // namespace kvasir

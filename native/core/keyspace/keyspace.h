@@ -238,7 +238,10 @@ class Keyspace : public AccessContext {
   friend class ReplicaKeyExpiry;
 
   // Every change is counted here. `count` is not 0.
-  void count_changes(uint64_t count) { dirty_ += count; }
+  void count_changes(uint64_t count) {
+    dirty_ += count;
+    changed = true;
+  }
 
   // Finds a key for writing. If it is missing, *room is its place until the table changes.
   EntrySlot find_or_prepare(Database& db, const KeyRef& k, EntryRoom* room) {
