@@ -138,6 +138,13 @@ test('a replica gives back the memory of a large transaction', async () => {
   await expect.poll(resident, { interval: 200 }).toBeLessThan(idle + 60);
 });
 
+test('a replica reads HSETEX on a key named FIELDS as its primary did', async () => {
+  const { primary, replica } = await startPair();
+  expect(await primary.send('HSETEX', 'FIELDS', 2, 'fields', 1, 'other', 2)).toBe(1);
+  await same(primary, replica);
+  expect(await replica.send('HGET', 'FIELDS', 'fields')).toBe('1');
+});
+
 test('acl_check_cmd answers for every command without arguments', async () => {
   const { client } = await start();
   const names = (await client.send('COMMAND', 'LIST')).map((name) => name.split('|'));

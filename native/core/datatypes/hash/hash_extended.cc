@@ -37,7 +37,10 @@ class SetWithDeadline {
  private:
   bool parse() {
     // Valkey takes a key named "fields" for the keyword, yet such commands occur in AOFs and replication.
-    const bool after_key = call_.must_obey() && find_field_list(call_, 2, &list_);
+    // A number right after the key shows that the origin did so too.
+    int64_t count;
+    const bool after_key =
+        call_.must_obey() && !parse_i64(call_.arg(2), &count) && find_field_list(call_, 2, &list_);
     if (!after_key && !find_field_list(call_, 0, &list_)) {
       call_.reply().error(kFieldCountMismatch);
       return false;
