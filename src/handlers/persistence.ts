@@ -33,14 +33,20 @@ function replied({ text, error }: ReplyEffect): Reply {
   return text === '' ? FAILED : new ErrorReply(`ERR ${text}`);
 }
 
+/** A replica blocks while it reloads, because its primary's writes would get LOADING errors. */
+const reloadsInSlices = ({ server, client }: CommandCall): boolean =>
+  client.mayBlock && !server.replication.following;
+
 /** DEBUG LOADAOF */
-export function debugLoadAof({ server, client }: CommandCall): Reply | Promise<Reply> {
+export function debugLoadAof(call: CommandCall): Reply | Promise<Reply> {
+  const { server } = call;
   const finish = (ok: boolean): Reply => (ok ? OK : AOF_NOT_LOADED);
-  return client.mayBlock ? server.aof.reload().then(finish) : finish(server.aof.reloadNow());
+  return reloadsInSlices(call) ? server.aof.reload().then(finish) : finish(server.aof.reloadNow());
 }
 
 /** DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE] */
-export function debugReload({ server, client }: CommandCall, args: string[]): Reply | Promise<Reply> {
+export function debugReload(call: CommandCall, args: string[]): Reply | Promise<Reply> {
+  const { server } = call;
   const words = new Set(args.slice(2).map((word) => word.toLowerCase()));
   const merge = words.delete('merge');
   const flush = !words.delete('noflush');
@@ -55,7 +61,7 @@ export function debugReload({ server, client }: CommandCall, args: string[]): Re
     return OK;
   };
   const options = { empty: flush, merge };
-  return client.mayBlock
+  return reloadsInSlices(call)
     ? server.rdb.loader.load(options).then(finish)
     : finish(server.rdb.loader.loadNow(options));
 }

@@ -12,6 +12,7 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
   const { replicaSide } = replication;
   const [, host, portText] = args as [string, string, string];
   if (config.bool('cluster-enabled')) return new ErrorReply('ERR REPLICAOF not allowed in cluster mode.');
+  if (replication.failingOver) return new ErrorReply('ERR REPLICAOF not allowed while failing over.');
   const byWhom = () => `(user request from '${native.reactor.describeClient(client.id)}')`;
   if (asciiLower(host) === 'no' && asciiLower(portText) === 'one') {
     if (replication.following) {

@@ -102,6 +102,6 @@ export class History {
   }
 }
 
-function newId(): string {
+export function newId(): string {
   return randomBytes(20).toString('hex');
 }

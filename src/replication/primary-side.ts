@@ -11,7 +11,7 @@ import type { Rdb } from '../persistence/rdb.js';
 import type { SnapshotJob } from '../persistence/snapshot-jobs.js';
 import { AckWaits } from './ack-waits.js';
 import type { DebugPause } from './debug-pause.js';
-import type { History } from './history.js';
+import { type History, newId } from './history.js';
 import { type PsyncRequest, seekBacklog } from './partial-sync.js';
 import {
   NO_REPLICAS,
@@ -42,8 +42,6 @@ export interface PrimaryDependencies {
   rewriting: () => boolean;
   /** This server is itself a replica. */
   following: () => boolean;
-  /** A FAILOVER is waiting for a replica to catch up, so nothing may be added to the log. */
-  pausing: () => boolean;
 }
 
 /** Counters of INFO stats. */
@@ -115,7 +113,8 @@ export class PrimarySide {
         return;
       }
       if (wanted.id[0] !== '?') this.figures.partialFailed++;
-      if (link.dualChannel) {
+      // The main channel could not continue from the ID of #snapshotId().
+      if (link.dualChannel && !native.replication.state().diverged) {
         log.notice(
           `Dual channel replication: Replica ${name} is capable of dual channel synchronization, and partial sync isn't possible. ` +
             'Full sync will continue with dedicated RDB channel.',
@@ -232,7 +231,7 @@ export class PrimarySide {
 
   #ping(): void {
     // A replica only forwards its primary's PINGs, so that offsets agree.
-    if (this.#deps.following() || this.#deps.pausing()) return;
+    if (this.#deps.following()) return;
     this.#deps.native.replication.ping();
   }
 
@@ -255,7 +254,9 @@ export class PrimarySide {
   #freeIdleBacklog(now: number, replicas: number): void {
     const { native, config, log, history, following } = this.#deps;
     const ttl = config.int('repl-backlog-ttl');
-    if (replicas > 0 || ttl === 0 || following() || !native.replication.state().recording) return;
+    // The time counts from a promotion, so that the other replicas can still continue.
+    if (following()) this.#idleSince = now;
+    if (replicas > 0 || ttl === 0 || !native.replication.state().recording) return;
     if (now - this.#idleSince <= ttl * 1000) return;
     // Later writes no longer advance the offset, so the old ID must not be accepted again.
     history.renew();
@@ -288,7 +289,8 @@ export class PrimarySide {
   // ------------------------------------------------------------------ effects
 
   get #busy(): boolean {
-    return this.#deps.rdb.saving || this.#deps.rewriting();
+    const { native, rdb, rewriting } = this.#deps;
+    return rdb.saving || rewriting() || native.rdb.loading().active;
   }
 
   #step(event: PrimaryEvent): void {
@@ -389,20 +391,27 @@ export class PrimarySide {
     );
   }
 
+  /** Diverged data gets an ID that no primary knows, so that its copies cannot continue from one. */
+  #snapshotId(): string {
+    const { native, history } = this.#deps;
+    return native.replication.state().diverged ? newId() : history.id;
+  }
+
   /** Sends the offset of the snapshot, and the header of a diskless payload. */
   #sendSyncHeader(client: number): void {
-    const { native, history } = this.#deps;
+    const { native } = this.#deps;
     const link = native.replication.describe(client);
     if (link === undefined) return;
+    const id = this.#snapshotId();
     const offset = link.initialOffset;
     if (link.rdbChannel) {
       const db = Math.max(0, native.replication.state().streamDb);
-      native.replication.send(client, `$ENDOFF:${offset} ${history.id} ${db} ${client}\r\n`);
+      native.replication.send(client, `$ENDOFF:${offset} ${id} ${db} ${client}\r\n`);
       this.#deps.log.notice(
         `Dual channel replication: Sending to replica ${replicaName(link)} RDB end offset ${offset} and client-id ${client}`,
       );
     } else if (!link.oldProtocol) {
-      native.replication.send(client, `+FULLRESYNC ${history.id} ${offset}\r\n`);
+      native.replication.send(client, `+FULLRESYNC ${id} ${offset}\r\n`);
     }
     const mark = this.#snapshot?.mark;
     if (mark !== undefined) native.replication.send(client, `$EOF:${mark}\r\n`);

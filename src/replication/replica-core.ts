@@ -370,7 +370,7 @@ class Step extends FullSyncStep {
   #onLinkFailed(error: string): void {
     if (this.state.data !== null) {
       this.warn('Dual channel replication: Provisional primary closed connection');
-      this.abortSync();
+      this.onMainChannelLost();
       return;
     }
     switch (this.state.phase) {
@@ -415,7 +415,7 @@ class Step extends FullSyncStep {
     const { phase, stage } = this.state;
     if ((phase === 'connecting' || phase === 'handshake') && timedOut(this.state.lastInputAt)) {
       this.warn('Timeout connecting to the PRIMARY...');
-      this.abortSync();
+      this.onMainChannelLost();
     } else if (phase === 'transfer' && (stage === 'installing' || stage === 'loading')) {
       // A keepalive, because no ACK is sent before the load ends.
       this.send('\n');

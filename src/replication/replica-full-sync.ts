@@ -224,7 +224,7 @@ export class FullSyncStep extends LinkStep {
   protected onRdbClientIdReply(text: string): void {
     if (text.startsWith('-')) {
       this.log(`Dual channel replication: Primary does not understand REPLCONF identify: ${text}`);
-      this.abortSync();
+      this.onMainChannelLost();
       return;
     }
     const { id, offset } = this.state.start!;
@@ -240,7 +240,7 @@ export class FullSyncStep extends LinkStep {
     const data = this.state.data!;
     if (!text.startsWith('+CONTINUE')) {
       this.warn(`Dual channel replication: Aborting dual channel sync. Main channel psync result ${text}`);
-      this.abortSync();
+      this.onMainChannelLost();
       return;
     }
     this.log(
@@ -259,6 +259,22 @@ export class FullSyncStep extends LinkStep {
       text: 'Dual channel replication: Psync established after rdb load',
     });
     this.finishDualChannel();
+  }
+
+  /**
+   * A complete RDB is still loaded, because the old data is gone and the primary may be too. The sync then ends with
+   * a lost link, from which a partial sync is tried.
+   */
+  protected onMainChannelLost(): void {
+    const { data, stage } = this.state;
+    if (data === null || (stage !== 'installing' && stage !== 'loading')) {
+      this.abortSync();
+      return;
+    }
+    this.emit({ type: 'close-main' });
+    this.state.phase = 'transfer';
+    this.state.data = { ...data, streaming: true };
+    if (data.loaded) this.finishDualChannel();
   }
 
   /** Called when the RDB is loaded and the main channel has received +CONTINUE. */

@@ -271,6 +271,9 @@ export class ReplicaSide implements ReplicaEnvironment {
       case 'buffer':
         this.#links.bufferLog();
         break;
+      case 'close-main':
+        this.#links.close('main');
+        break;
       case 'close-data':
         this.#links.close('data');
         break;
@@ -315,7 +318,9 @@ export class ReplicaSide implements ReplicaEnvironment {
         history.rename(effect.id);
         break;
       case 'branch-history':
-        history.branch();
+        // Diverged data does not continue the history that the other replicas have.
+        if (this.diverged) history.renew();
+        else history.branch();
         native.replication.forceSelect();
         break;
       case 'create-backlog':

@@ -146,7 +146,7 @@ export type ReplicaEffect =
   | { readonly type: 'buffer' }
   /** Closes both channels, and cancels the transfer and the load. */
   | { readonly type: 'disconnect' }
-  | { readonly type: 'close-data' }
+  | { readonly type: 'close-main' | 'close-data' }
   /** Receives `length` bytes, or up to `mark` if there is one. `serving`: clients may read the old data meanwhile. */
   | {
       readonly type: 'receive';
@@ -207,7 +207,7 @@ export interface Snapshot {
 export interface RdbChannel {
   readonly pendingReplies: readonly RdbChannelReply[];
   readonly snapshot: Snapshot | null;
-  /** The main channel has received +CONTINUE. */
+  /** The main channel has received +CONTINUE, or was lost after the RDB had arrived. */
   readonly streaming: boolean;
   readonly loaded: boolean;
 }

@@ -83,7 +83,6 @@ export class Replication {
       rdb: deps.rdb,
       rewriting,
       following: () => this.following,
-      pausing: () => this.#failover.phase !== 'none',
     });
     this.replicaSide = new ReplicaSide({
       boundary: deps.boundary,
@@ -182,6 +181,10 @@ export class Replication {
     return this.#stepFailover({ type: 'request', now: monotonicMs(), following, replicas, ...target });
   }
 
+  get failingOver(): boolean {
+    return this.#failover.phase !== 'none';
+  }
+
   abortFailover(): Reply {
     return this.#stepFailover({ type: 'abort' });
   }
@@ -268,7 +271,7 @@ export class Replication {
       const refusal = this.#promoteForFailover(client, wanted.id);
       if (refusal !== undefined) return refusal;
     }
-    if (this.#failover.phase !== 'none') return new ErrorReply("NOMASTERLINK Can't SYNC while failing over");
+    if (this.failingOver) return new ErrorReply("NOMASTERLINK Can't SYNC while failing over");
     if (this.following && this.replicaSide.phase !== 'connected')
       return new ErrorReply("NOMASTERLINK Can't SYNC while not connected with my master");
     if (link.pendingOutput) return new ErrorReply('ERR SYNC and PSYNC are invalid with pending output');

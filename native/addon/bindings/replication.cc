@@ -23,7 +23,7 @@ ReplicaFigures describe_replica(const Client& c) {
           .node_id = link.node_id,
           .version = link.version,
           .rdb_client_id = link.rdb_client_id,
-          .ack_offset = link.ack_offset,
+          .ack_offset = std::max<int64_t>(link.ack_offset, 0),
           .ack_age = seconds_since(link.ack_s),
           .silent_for = seconds_since(std::max(link.ack_s, link.input_s)),
           .stuck_for = c.wants_write() ? seconds_since(c.last_interaction_s) : 0,
@@ -91,6 +91,8 @@ void ReplicationBinding::attach(uint64_t client, bool old_protocol) {
   c->replica->old_protocol = old_protocol;
   c->replica->stage = ReplicaStage::kWaitSave;
   c->replica->ack_s = core.mono_s;
+  // WAIT must not count it before its first ACK, not even for offset 0: it may still be loading.
+  c->replica->ack_offset = -1;
   if (core.settings.repl_disable_tcp_nodelay) set_nodelay(c->socket.fd(), false);
   core.replication.add(c);
 }
@@ -188,13 +190,8 @@ void ReplicationBinding::force_select() { engine.stream.forget_db(); }
 
 void ReplicationBinding::set_role(bool replica, const std::string& primary_address) {
   core.local_edits.undo();
-  core.replica = core.keyspace.is_replica = replica;
   core.primary_address = primary_address;
-  if (core.replica) {
-    engine.sweeper.forget();
-  } else {
-    core.primary_alive = false;
-  }
+  engine.propagator.set_role(replica);
 }
 
 void ReplicationBinding::pause(const PauseReason& reason) {

@@ -89,6 +89,25 @@ void Propagator::commit(Execution& execution) {
     if (wrapped) append(-1, kExecCommand, kToAll);
   });
   spare_group_ = std::move(group);
+  if (demoted_by_ == &execution) [[unlikely]]
+    apply_role(true);
+}
+
+void Propagator::set_role(bool replica) {
+  if (!replica || core_.replica || !engine_.dispatcher.nested()) return apply_role(replica);
+  demoted_by_ = core_.execution;
+  // Only an execution with a group is committed.
+  group_of(*core_.execution);
+}
+
+void Propagator::apply_role(bool replica) {
+  demoted_by_ = nullptr;
+  core_.replica = core_.keyspace.is_replica = replica;
+  if (replica) {
+    engine_.sweeper.forget();
+  } else {
+    core_.primary_alive = false;
+  }
 }
 
 void Propagator::record(int db, std::span<const Slice> argv) {
@@ -154,14 +173,19 @@ void Propagator::append(int db, std::span<const Slice> argv, uint8_t targets) {
   if (aof.active() && targets != kToReplicas) aof.append(begin, db);
 }
 
+bool Propagator::failing_over() const {
+  return core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
+}
+
 void Propagator::ping_replicas() {
+  if (failing_over()) return;
   static const Slice kPing[] = {{"PING", 4}};
   tell_replicas(kPing);
 }
 
 void Propagator::ask_for_acks() {
   core_.replication.wants_acks = false;
-  if (core_.replication.replicas().empty()) return;
+  if (core_.replication.replicas().empty() || failing_over()) return;
   static const Slice kGetAck[] = {{"REPLCONF", 8}, {"GETACK", 6}, {"*", 1}};
   tell_replicas(kGetAck);
 }

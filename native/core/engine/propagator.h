@@ -35,7 +35,12 @@ class Propagator {
   // one.
   void record_control(std::span<const Slice> argv);
 
-  // Commands for replicas alone.
+  // A demotion inside a transaction takes effect when that commits. Otherwise its writes would stay in the
+  // data set without reaching the log, and a partial resynchronization would keep them.
+  void set_role(bool replica);
+
+  // Commands for replicas alone. PING and GETACK are omitted while a failover has paused writes, because the
+  // replica waits for exactly the offset of the pause.
   void tell_replicas(std::span<const Slice> argv) { append(-1, argv, kToReplicas); }
   void ping_replicas();
   void ask_for_acks();
@@ -49,6 +54,8 @@ class Propagator {
 
  private:
   EffectGroup& group_of(Execution& execution);
+  void apply_role(bool replica);
+  [[nodiscard]] bool failing_over() const;
   // targets: ReplicateTo.
   void append(int db, std::span<const Slice> argv, uint8_t targets);
   // Calls append_effects(), and attributes what it appends to the execution's client and slot.
@@ -58,6 +65,7 @@ class Propagator {
   Engine& engine_;
   Core& core_;
   std::unique_ptr<EffectGroup> spare_group_;  // saves the next transaction its allocations
+  const Execution* demoted_by_ = nullptr;     // the transaction whose commit makes this server a replica
 };
 
 }  // namespace kvasir
