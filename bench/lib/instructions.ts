@@ -74,7 +74,8 @@ async function measure(server: string): Promise<Record<string, number>> {
     ],
     { stdio: 'ignore' },
   );
-  const control = (option: string) => promisify(execFile)('callgrind_control', [option, `${child.pid}`]);
+  const control = (command: string) =>
+    promisify(execFile)('vgdb', [`--pid=${child.pid}`, ...command.split(' ')]);
   const counts: Record<string, number> = {};
   try {
     await once(child, 'spawn');
@@ -83,12 +84,12 @@ async function measure(server: string): Promise<Record<string, number>> {
       waitFor(name, async () => infoField(await client.command('INFO'), name)?.includes(value) === true);
     const count = async (setup: string): Promise<void> => {
       for (const command of ['GET', 'SET'] as const) {
-        await control('--instr=on');
+        await control('instrumentation on');
         await send(client, command, 100 * DEPTH);
-        await control('--zero');
+        await control('zero');
         await send(client, command, REQUESTS);
-        await control('--dump');
-        await control('--instr=off');
+        await control('dump');
+        await control('instrumentation off');
         const profile = readFileSync(join(folder, `profile.${Object.keys(counts).length + 1}`), 'latin1');
         counts[`${command}${setup}`] = Math.round(countInstructions(profile) / REQUESTS);
       }
