@@ -9,7 +9,7 @@
 
 namespace kvasir {
 
-inline bool same_bytes(const char* a, const char* b, size_t n) {
+[[gnu::always_inline]] inline bool same_bytes(const char* a, const char* b, size_t n) {
   const auto word = [](const char* p) {
     uint64_t w;
     memcpy(&w, p, sizeof w);
@@ -33,7 +33,7 @@ inline bool same_bytes(const char* a, const char* b, size_t n) {
   return n == 0 || (a[0] == b[0] && a[n / 2] == b[n / 2] && a[n - 1] == b[n - 1]);
 }
 
-inline bool same_bytes(const Slice& a, const Slice& b) {
+[[gnu::always_inline]] inline bool same_bytes(const Slice& a, const Slice& b) {
   return a.size == b.size && same_bytes(a.data, b.data, a.size);
 }
 

@@ -11,43 +11,6 @@ namespace kvasir {
 
 CommandStats::CommandStats(Engine* engine) : engine_(*engine), core_(engine->core) {}
 
-void CommandStats::count_call(const Call& call, CommandCost cost) {
-  Client& c = call.client;
-  Command& cmd = call.command;
-  const Settings& s = core_.settings;
-  if (c.resumed != nullptr) [[unlikely]]
-    cost.ns += c.resumed->run_ns;
-  if (c.blocked != Blocked::kNo) [[unlikely]] {
-    if (c.blocked == Blocked::kKeys) c.waits->run_ns = cost.ns;
-    if (c.blocked == Blocked::kReplicas) c.waits_for_replicas->run_ns = cost.ns;
-    if (c.blocked == Blocked::kTask) c.task->run_ns = cost.ns;
-    return;
-  }
-  const uint64_t us = cost.ns / 1000;
-  cmd.calls++;
-  cmd.nsec += cost.ns;
-  if (core_.slot_stats.on() && call.execution.depth == 0) [[unlikely]] {
-    core_.slot_stats.add(core_.slot_stats.slot, {.cpu_us = us, .bytes_out = cost.reply_bytes});
-  }
-  if (s.latency_tracking) cmd.histogram.record(static_cast<int64_t>(cost.ns));
-  if (c.reply.errors() != 0) [[unlikely]]
-    count_errors(c, &cmd);
-  c.commands++;
-  core_.counters.commands_processed++;
-  engine_.load.after_command(core_.counters.commands_processed, cost.ns);
-  // As unsigned numbers, limits of -1 are above everything.
-  if (us >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
-      cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||
-      cost.reply_bytes >= static_cast<uint64_t>(s.commandlog_reply_larger_than)) [[unlikely]] {
-    // A script's commands are logged under the client that called it.
-    log_command(call.execution.client, cmd, call.argv, call.redacted_args, cost);
-  }
-  if (s.latency_monitor_threshold_ms > 0) {
-    engine_.latency_sample((cmd.flags & kCmdFast) != 0 ? "fast-command" : "command",
-                           static_cast<int64_t>(us));
-  }
-}
-
 void CommandStats::count_ended_wait(Client& c, uint64_t run_ns) {
   if (auto* cmd = const_cast<Command*>(c.last_command)) {
     cmd->calls++;

@@ -22,7 +22,8 @@ class CommandStats {
   explicit CommandStats(Engine* engine);
 
   // After a handler has returned. A command that has blocked counts when its wait ends.
-  void count_call(const Call& call, CommandCost cost);
+  // Defined in command_stats_inl.h.
+  [[gnu::always_inline]] inline void count_call(const Call& call, CommandCost cost);
   // A blocked command has been answered without running again.
   void count_ended_wait(Client& c, uint64_t run_ns);
   // Counts the errors replied since the last call, as failures of the command if one is given.

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "engine/command_stats_inl.h"
 #include "engine/engine.h"
 #include "engine/redirect.h"
 #include "state/events.h"

@@ -59,7 +59,7 @@ class Entry {
   [[nodiscard]] Encoding encoding() const { return static_cast<Encoding>(encoding_); }
   void set_encoding(Encoding e) { encoding_ = static_cast<uint8_t>(e); }
 
-  [[nodiscard]] Slice key() const {
+  [[nodiscard, gnu::always_inline]] Slice key() const {
     const char* p = body() + ((flags_ & kExpires) ? 8 : 0) + ((flags_ & kEmbedded) ? 0 : 8);
     if (flags_ & kLongKey) {
       uint32_t n;

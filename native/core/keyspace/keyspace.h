@@ -98,7 +98,7 @@ class Keyspace : public AccessContext {
   // kNoExpire: a key past its deadline is treated as absent, but stays.
   enum LookupFlags : uint32_t { kNoTouch = 1, kNoStats = 2, kNoNotify = 4, kNoExpire = 8 };
   // nullptr if absent or past its deadline. The entry belongs to the dict and is valid until the next change.
-  const Entry* lookup_read(Database& db, const KeyRef& k, uint32_t flags = 0) {
+  [[gnu::always_inline]] const Entry* lookup_read(Database& db, const KeyRef& k, uint32_t flags = 0) {
     const EntrySlot slot = db.find_slot(k);
     if (slot && !expired(*slot.get())) {
       if (!(flags & kNoStats)) stats.hits++;

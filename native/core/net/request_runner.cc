@@ -210,7 +210,7 @@ bool RequestRunner::refuse_if_departed(Connection& c, Pending& p) {
   return true;
 }
 
-void RequestRunner::finish_request(Connection& c, Pending& p) {
+[[gnu::always_inline]] inline void RequestRunner::finish_request(Connection& c, Pending& p) {
   p.request.release_buffers();
   if (c.flags.reply_skip || c.flags.reply_skip_next) [[unlikely]] {
     c.flags.reply_skip = c.flags.reply_skip_next;

@@ -94,7 +94,7 @@ struct Call {
   // The hash of the element that argument i names, 0 if it is not known.
   [[nodiscard]] uint64_t known_hash(int i) const { return i == command.element ? element_hash : 0; }
   // The key at argument i with its hash and slot.
-  [[nodiscard]] inline KeyRef key(int i) const;
+  [[nodiscard, gnu::always_inline]] inline KeyRef key(int i) const;
   // The argument's own buffer, if it came in one, with a reference for the caller. The request keeps its own
   // reference, so the arguments stay readable for propagation and logs whatever happens to the key.
   [[nodiscard]] StrBuf* take_buffer(int i) const {
