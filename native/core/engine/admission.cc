@@ -207,7 +207,8 @@ bool Admission::refuse_by_disk(Client& c, const Pending& p, uint64_t flags) {
   if ((flags & kCmdWrite) == 0 && !ping) return false;
   // A replica still serves reads, so its clients' PING succeeds.
   if (!c.flags.primary) return !(core_.replica && ping) && reject(c, p, disk_error());
-  if (!core_.settings.replica_ignore_disk_write_errors) {
+  // The primary's PING has nothing to persist, so the disk may still recover before the next write.
+  if (!ping && !core_.settings.replica_ignore_disk_write_errors) {
     core_.log(LogLevel::kWarning, "Replica was unable to write command to disk.");
     core_.hooks->emit(PanicEvent{});
   }
