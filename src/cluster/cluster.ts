@@ -227,6 +227,17 @@ export class Cluster {
     this.bus.commands.saveConfig();
   }
 
+  /** Before an RDB file is loaded. A replica must keep its expired keys: the primary may have extended their lives. */
+  configureReplica(): void {
+    const { config, replication } = this.#around;
+    const { isReplica, primary } = this.bus.myself;
+    if (!isReplica || primary === null || primary.ip === '' || replication.following) return;
+    const port = config.bool('tls-replication') ? primary.tlsPort : primary.tcpPort;
+    config.assign('replicaof', primary.ip, String(port));
+    replication.replicaSide.configure();
+    this.#mapChanged = true;
+  }
+
   #idleTicks(): number {
     return this.migrations.isIdle ? this.bus.idleTicks : 0;
   }

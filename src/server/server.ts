@@ -193,7 +193,12 @@ export class Server implements ServerContext {
     if (this.ended) return;
     this.#loop.start();
     const kinds = openListeners(this, ephemeralPort);
-    if (this.cluster !== null) await openClusterBus(this, this.cluster, ephemeralPort);
+    if (this.cluster !== null) {
+      // Resolving a host name in `bind` takes turns of the loop, in which no client may see or save the empty keyspace.
+      this.native.aof.setLoading(true, 0);
+      await openClusterBus(this, this.cluster, ephemeralPort);
+      if (!this.ended) this.native.aof.setLoading(false, 0);
+    }
     if (this.ended) return;
     config.logNotApplicable();
     log.notice('Server initialized');
@@ -215,6 +220,7 @@ export class Server implements ServerContext {
 
   async #load(): Promise<void> {
     if (!this.config.bool('appendonly')) {
+      this.cluster?.configureReplica();
       this.replication.restoring();
       await this.rdb.loader.restore();
       this.replication.restored();
