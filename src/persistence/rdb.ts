@@ -23,6 +23,8 @@ import { type CancelReason, type SnapshotJob, type SnapshotJobs, unknownOutcome 
 export interface SaveOptions {
   /** The file will be read again soon: it may stay in the page cache. */
   keepCache?: boolean;
+  /** The data have a change that the replication log still lacks, so the file must not claim the log's position. */
+  unlogged?: boolean;
   /** A SIGINT during the save logs this line, removes the temporary file and ends the process. */
   interrupt?: SignalLine | undefined;
 }
@@ -95,8 +97,12 @@ export class Rdb {
     // Both use the same temporary file, and the older snapshot must not replace the newer one.
     this.#cancelFileSave('replaced', 'Background saving cancelled: a foreground save replaces it');
     const files = this.#saveFiles();
-    const { keepCache = false, interrupt } = options;
-    const fileOptions = { ...this.#fileOptions(keepCache, false), installAs: files.path, interrupt };
+    const { keepCache = false, unlogged = false, interrupt } = options;
+    const fileOptions = {
+      ...this.#fileOptions(keepCache, false, unlogged),
+      installAs: files.path,
+      interrupt,
+    };
     const failure = native.rdb.saveNow(files.temporaryPath, fileOptions);
     if (failure !== undefined) {
       this.#discardFailed(failure, files);
@@ -140,7 +146,11 @@ export class Rdb {
   /** Called after FLUSHALL: cancels a save of the old data, and with save points writes the empty file at once. */
   flushed(): void {
     this.#cancelFileSave('replaced', 'Background saving cancelled: all databases were flushed');
-    if (this.#deps.config.value('save').length > 0) this.save();
+    const { config, native } = this.#deps;
+    if (config.value('save').length === 0) return;
+    // No file may hold half a transaction or script.
+    if (native.aof.state().nested) this.#state = { ...this.#state, scheduled: true };
+    else this.save({ unlogged: true });
   }
 
   /** Called from the cron. `changes`: since the last save; null during a load. */
@@ -321,12 +331,12 @@ export class Rdb {
     return { ...this.#file, directory, temporaryName, temporaryPath: this.#path(temporaryName) };
   }
 
-  #fileOptions(keepCache: boolean, forReplicas: boolean): SaveFileOptions {
+  #fileOptions(keepCache: boolean, forReplicas: boolean, unlogged = false): SaveFileOptions {
     const { config, history, slots } = this.#deps;
     const incrementalFsync = config.bool('rdb-save-incremental-fsync');
     const cpus = parseCpuList(config.str('bgsave-cpulist') ?? '') ?? undefined;
     const fileOptions = { aofBase: false, keepCache, incrementalFsync, cpus, commands: false };
-    return { ...fileOptions, ...history(), ...slots.fields(forReplicas) };
+    return { ...fileOptions, ...(unlogged ? null : history()), ...slots.fields(forReplicas) };
   }
 
   /** Logs the failure of a save and removes its temporary file. */
