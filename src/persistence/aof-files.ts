@@ -9,6 +9,7 @@ import {
   fdatasyncSync,
   mkdirSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmdirSync,
@@ -77,6 +78,16 @@ export class AofFiles {
 
   get directoryExists(): boolean {
     return this.#stat(this.#place.appenddirname)?.isDirectory() ?? false;
+  }
+
+  /** The bases and increments of this AOF that the directory holds. */
+  parts(): string[] {
+    const { appenddirname, appendfilename } = this.#place;
+    return readdirSync(this.absolute(appenddirname), 'latin1').filter(
+      (name) =>
+        name.startsWith(appendfilename) &&
+        /^\.\d+\.(base\.rdb|base\.aof|incr\.aof)$/.test(name.slice(appendfilename.length)),
+    );
   }
 
   /** Creates the directory if it is missing, and syncs its entry in `dir`. */

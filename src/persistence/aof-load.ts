@@ -71,6 +71,10 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   for (const file of list) {
     const bytes = files.size(file.name);
     if (bytes === null) return nothing('failed');
+    if (bytes === 0 && file.type === 'b' && file.name.endsWith('.base.rdb')) {
+      log.warning(`The RDB base file ${file.name} is empty, AOF loading aborted`);
+      return nothing('failed');
+    }
     sizes.push(bytes);
   }
   const size = sizes.reduce((sum, bytes) => sum + bytes);
@@ -82,7 +86,8 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   try {
     for (const [i, file] of list.entries()) {
       // A rewrite lists its increment before the previous one is complete on disk, and leaves it empty until then.
-      const last = i >= lastWithContents;
+      // A base is complete before any increment is listed after it.
+      const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
       const began = performance.now();
       outcome = yield* loadFile(file, deps, now, last);
       if (outcome === 'ok' || outcome === 'truncated') {

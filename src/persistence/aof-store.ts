@@ -18,6 +18,9 @@ export type BaseFormat = 'rdb' | 'aof';
 /** `new`: this server did not have the directory until now. `busy`: another server has it. */
 export type Claim = 'held' | 'new' | 'busy' | 'failed';
 
+/** Bytes. An RDB file without keys is no larger. */
+const EMPTY_RDB_MAX = 96;
+
 export class AofStore {
   readonly files: AofFiles;
   /** The size of all files after the last rewrite. */
@@ -125,6 +128,24 @@ export class AofStore {
     this.#log.notice(
       `Successfully migrated an old-style AOF file (${name}) into the AOF directory (${directory}).`,
     );
+  }
+
+  /**
+   * Without a manifest the server would start empty and overwrite the files that it listed. What an interrupted first start
+   * leaves holds no data.
+   * @throws AofFatal
+   */
+  refuseUnlistedData(): void {
+    const { files } = this;
+    if (!this.#manifest.isEmpty) return;
+    const holdsData = (name: string) => (files.size(name) ?? 0) > (name.endsWith('.rdb') ? EMPTY_RDB_MAX : 0);
+    const found = files.parts().find(holdsData);
+    if (found === undefined) return;
+    this.#log.warning(
+      `The AOF file ${files.inside(found)} holds data, but no manifest lists it. Restore ${this.#name}.manifest, or move ` +
+        'the files away to start empty.',
+    );
+    throw new AofFatal();
   }
 
   /**

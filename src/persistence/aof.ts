@@ -154,6 +154,7 @@ export class AppendOnlyFile {
     if (!enabled) return;
     const began = performance.now();
     store.upgrade();
+    store.refuseUnlistedData();
     const loaded = await loadAof(store.manifest, this.#loadDependencies(true));
     // The lock has been released, so another server may have the files by now.
     if (this.#closed) return;
@@ -387,7 +388,7 @@ export class AppendOnlyFile {
   }
 
   #startRewrite(): boolean {
-    const { native, log, rewrite } = this.#deps;
+    const { log, rewrite } = this.#deps;
     if (!this.#prepareRewrite()) return false;
     const job = rewrite(this.#temporaryBase, this.#format);
     if (job === null) {
@@ -396,11 +397,9 @@ export class AppendOnlyFile {
       return false;
     }
     log.notice('Background append only file rewriting started');
-    native.aof.setSaving(true);
     this.#running = job;
     job.onEnd((outcome) => {
       this.#running = null;
-      native.aof.setSaving(false);
       switch (outcome.kind) {
         case 'done':
           log.notice('Background AOF rewrite terminated with success');
@@ -459,9 +458,10 @@ export class AppendOnlyFile {
       log.warning('Cancelling the running AOF rewrite to shut down');
       this.#running.cancel('shutdown');
     }
-    const { mode } = this.#state;
-    if (mode === 'off' || firstRewriteRuns) return null;
-    if (mode === 'on') {
+    if (this.#state.mode === 'off' || firstRewriteRuns) return null;
+    // If `dir` has changed or the directory was deleted, the next start would not find the open files.
+    if (!flags.has('nosave')) this.#claim();
+    if (this.#state.mode === 'on') {
       log.notice('Calling fsync() on the AOF file.');
       if (native.aof.sync()) return null;
     }

@@ -127,6 +127,7 @@ export class SnapshotJobs {
     const job = new Job(diskless ? 2 : 1);
     this.#running.set(id, job);
     if (diskless) this.#diskless = job;
+    this.#tellAof();
     job.onEnd(() => {
       this.#running.delete(id);
       if (diskless) {
@@ -135,7 +136,13 @@ export class SnapshotJobs {
         this.#native.replication.closeDatasetPipe();
       }
       this.#native.rdb.cancelSave(id);
+      this.#tellAof();
     });
     return job;
+  }
+
+  /** For no-appendfsync-on-rewrite. A diskless sync does not compete for the disk. */
+  #tellAof(): void {
+    this.#native.aof.setSaving([...this.#running.values()].some((job) => job !== this.#diskless));
   }
 }

@@ -1,11 +1,40 @@
 #include "engine/aof_loader.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
 #include "base/clock.h"
+#include "base/numbers.h"
 
 namespace kvasir {
+
+namespace {
+
+// The highest database that a command names, or -1.
+int64_t highest_database_named(const Pending& p) {
+  const std::span<const Slice> argv = p.args();
+  const auto number = [&](size_t i) {
+    int64_t db = 0;
+    return parse_i64(argv[i], &db) ? db : -1;
+  };
+  int64_t highest = -1;
+  switch (p.command->db_args) {
+    case DbArgs::kNone:
+      break;
+    case DbArgs::kSelect:
+      return number(1);
+    case DbArgs::kSwapdb:
+      return std::max(number(1), number(2));
+    case DbArgs::kMove:
+      return number(2);
+    case DbArgs::kCopy:
+      for (size_t i = 3; i < argv.size(); i++) highest = std::max(highest, number(i));
+  }
+  return highest;
+}
+
+}  // namespace
 
 AofLoader::AofLoader(Engine* engine, int fd, uint64_t offset)
     : engine_(engine),
@@ -55,7 +84,12 @@ AofLoader::Status AofLoader::read_batch() {
 
 bool AofLoader::check(const Item& item) {
   error_ = malformed_request_error(item.pending.request, item.pending.command);
-  return error_.empty();
+  if (!error_.empty()) return false;
+  // The command would fail, and those after it would change the wrong database.
+  const int64_t db = highest_database_named(item.pending);
+  if (db < engine_->core.keyspace.databases()) return true;
+  error_ = "it uses database " + std::to_string(db) + ". Restart with more databases.";
+  return false;
 }
 
 AofLoader::Status AofLoader::run(uint64_t us) {
