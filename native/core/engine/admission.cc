@@ -21,6 +21,16 @@ bool is_permitted(const Client& c, const Command& command, uint64_t flags, uint6
   return (flags & flag) != 0 && (!is_exec(c, command) || (c.transaction->common_flags & flag) != 0);
 }
 
+// A function may have been replaced by one with other flags since its call was queued.
+uint64_t transaction_flags(const Scripts& scripts, const Transaction& transaction) {
+  uint64_t flags = transaction.command_flags;
+  for (const Transaction::Queued& queued : transaction.queue) {
+    if (queued.command->program == Program::kFunction)
+      flags |= scripts.command_flags(*queued.command, queued.request.args());
+  }
+  return flags;
+}
+
 constexpr const char* kNoAuth = "NOAUTH Authentication required.";
 constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
 
@@ -115,13 +125,13 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   uint64_t flags = cmd.flags;
   if (cmd.program != Program::kNone) [[unlikely]]
     flags = engine_.scripts.command_flags(cmd, p.args());
-  if (is_exec(c, cmd)) flags |= c.transaction->command_flags;
+  if (is_exec(c, cmd)) flags |= transaction_flags(engine_.scripts, *c.transaction);
   const bool writes = (flags & kCmdWrite) != 0;
 
   if (core_.replica && c.flags.capa_redirect && from_client && !core_.keyspace.clustered()) [[unlikely]] {
     if (writes || ((flags & kCmdReadonly) != 0 && !c.flags.readonly)) {
       // During FAILOVER it is not yet known which of the two servers will be the primary.
-      if (core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone) return Verdict::kPostponed;
+      if (core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone) return postpone_for_pause();
       redirect(c, p, "REDIRECT " + core_.primary_address);
       return Verdict::kRefused;
     }
@@ -148,7 +158,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     return Verdict::kRefused;
   if (refuse_by_state(c, p, flags)) return Verdict::kRefused;
   if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]]
-    return Verdict::kPostponed;
+    return postpone_for_pause();
   if (engine_.exports.any() && from_client && waits_for_export(c, p, flags)) [[unlikely]]
     return Verdict::kPostponed;
   return out_of_memory ? Verdict::kAdmittedOutOfMemory : Verdict::kAdmitted;
@@ -287,6 +297,12 @@ std::string Admission::disk_error() const {
          "Commands that may modify the data set are disabled, because this instance is configured to report "
          "errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check "
          "the Valkey logs for details about the RDB error.";
+}
+
+Verdict Admission::postpone_for_pause() {
+  // The pause may begin and end between two calls of pause_loosened().
+  pause_scope_ = std::max(pause_scope_, core_.pauses.scope());
+  return Verdict::kPostponed;
 }
 
 bool Admission::pause_loosened() {

@@ -45,6 +45,7 @@ class Admission {
   bool refuse_on_replica(Client& c, const Pending& p, uint64_t flags);
   bool refuse_by_state(Client& c, const Pending& p, uint64_t flags);
   void refuse_unknown(Client& c, const Pending& p);
+  Verdict postpone_for_pause();
   [[nodiscard]] bool is_paused(const Client& c, uint64_t flags) const;
   [[nodiscard]] bool waits_for_export(const Client& c, const Pending& p, uint64_t flags) const;
 
@@ -55,7 +56,7 @@ class Admission {
 
   Engine& engine_;
   Core& core_;
-  PauseScope pause_scope_ = PauseScope::kNone;  // as pause_loosened() saw it last
+  PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last pause_loosened()
 };
 
 }  // namespace kvasir

@@ -18,6 +18,14 @@ namespace kvasir {
 namespace {
 // After an execution that took longer than this, the clock is read again.
 constexpr uint64_t kLongExecutionNs = 500'000;
+
+// CLIENT CACHING and ASKING apply to one command or transaction.
+[[gnu::always_inline]] inline void end_one_shot_modes(Client& c, const Command* command) {
+  if (c.tracking != nullptr) [[unlikely]]
+    Tracking::command_done(c, command);
+  if (c.flags.asking && c.transaction == nullptr) [[unlikely]]
+    c.flags.asking = command != nullptr && command->fullname == "asking";
+}
 }  // namespace
 
 Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {}
@@ -110,18 +118,18 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   return {Executed::kDone, changed};
 }
 
+void Dispatcher::wait_ended(Client& c) { end_one_shot_modes(c, c.last_command); }
+
 Executed Dispatcher::execute(Client& c, Pending& p) {
   DCHECK(core_.execution == nullptr);
-  if (core_.tracking.clients() > 0) [[unlikely]]
+  // The client of a busy script cannot be sent an invalidation in the middle of its reply.
+  if (core_.tracking.clients() > 0 && core_.busy == nullptr) [[unlikely]]
     core_.tracking.limit_keys();
   const Executed how = c.flags.primary || c.flags.slot_import ? execute_replicated(c, p)
                                                               : admit_and_dispatch(c, p, Origin::kClient).how;
   // A client that has just blocked cannot be served before its request has been saved.
   if (how != Executed::kDone) return how;
-  if (c.tracking != nullptr) [[unlikely]]
-    Tracking::command_done(c, p.command);
-  if (c.flags.asking && c.transaction == nullptr) [[unlikely]]
-    c.flags.asking = p.command != nullptr && p.command->fullname == "asking";
+  end_one_shot_modes(c, p.command);
   if (core_.waiting.any_ready()) [[unlikely]]
     engine_.waits.serve_ready();
   return how;
@@ -197,7 +205,8 @@ void Dispatcher::queue(Client& c, Pending& p) {
 }
 
 void Dispatcher::finish_pushes() {
-  core_.tracking.send_pending();
+  // During a busy script, the pending invalidations are those of its client.
+  if (core_.busy == nullptr) core_.tracking.send_pending();
   std::vector<Client*> lagging;
   core_.pushes.end(&lagging);
   for (Client* c : lagging) engine_.client_limits.enforce_output_limit(*c);

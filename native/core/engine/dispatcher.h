@@ -26,6 +26,8 @@ class Dispatcher {
     p->hash_first_key(core_.keyspace.clustered());
   }
   Executed execute(Client& c, Pending& p);
+  // The client's blocked request has been answered without running again.
+  static void wait_ended(Client& c);
   // Runs a well-formed command from a file, without checks, statistics or propagation.
   void replay(Client& c, Pending& p);
   // Runs a well-formed command as part of the running execution, without admission.

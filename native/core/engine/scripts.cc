@@ -31,17 +31,20 @@ const FlagName kNames[kFlagNames] = {{Slice("no-writes"), kProgramNoWrites},
 uint32_t declared_in(Slice source) {
   const char* end = static_cast<const char*>(memchr(source.data, '\n', source.size));
   const Slice line(source.data, end == nullptr ? source.size : static_cast<size_t>(end - source.data));
+  std::string storage(line.size, '\0');
+  std::vector<Slice> words;
+  if (!split_args(line, storage.data(), &words)) return 0;
+  constexpr std::string_view kKey = "flags=";
   uint32_t flags = 0;
-  static constexpr char kKey[] = " flags=";
-  const auto* at = std::search(line.begin(), line.end(), kKey, kKey + sizeof kKey - 1);
-  if (at == line.end()) return flags;
-  at += sizeof kKey - 1;
-  while (at < line.end() && *at != ' ') {
-    const char* stop = std::find_if(at, line.end(), [](char c) { return c == ',' || c == ' '; });
-    for (const FlagName& f : kNames) {
-      if (f.name == Slice(at, static_cast<size_t>(stop - at))) flags |= f.flag;
+  for (const Slice& word : words) {
+    if (!word.view().starts_with(kKey)) continue;
+    for (const char* at = word.begin() + kKey.size(); at < word.end();) {
+      const char* stop = std::find(at, word.end(), ',');
+      for (const FlagName& f : kNames) {
+        if (f.name == Slice(at, static_cast<size_t>(stop - at))) flags |= f.flag;
+      }
+      at = stop < word.end() ? stop + 1 : stop;
     }
-    at = stop < line.end() && *stop == ',' ? stop + 1 : stop;
   }
   return flags;
 }

@@ -107,12 +107,13 @@ void Waits::reject(Client& c, const std::string& error) {
 void Waits::reject_for_demotion() {
   std::vector<Client*> blocked;
   for (const auto& [id, c] : core_.clients) {
-    // A READONLY client may go on waiting on a replica.
+    // A READONLY client may go on waiting for keys on a replica. WAIT may not: a resynchronization can drop
+    // its write, and the new history would still reach its offset.
     const bool stays =
         c->flags.readonly && c->last_command != nullptr && (c->last_command->flags & kCmdWrite) == 0;
     // In a cluster, apply_cluster_state() redirects the clients that wait for keys.
     const bool keys = c->blocked == Blocked::kKeys && !core_.keyspace.clustered();
-    if ((keys || c->blocked == Blocked::kReplicas) && !stays) blocked.push_back(c);
+    if ((keys && !stays) || c->blocked == Blocked::kReplicas) blocked.push_back(c);
   }
   for (Client* c : blocked) {
     if (c->blocked == Blocked::kKeys && c->flags.capa_redirect) {

@@ -251,6 +251,12 @@ void Reactor::wake_for_deadlines() {
 
 void Reactor::cron(int64_t hz) {
   cron_hz_ = hz;
+  // The cron moves input buffers and expires keys, so it must wait for the requests that have been read.
+  if (turn_.running || reader_.has_requests()) {
+    next_cron_us_ = engine_->core.mono_us;
+    poller_->wake();
+    return;
+  }
   next_cron_us_ = mono_us();
   run_cron();
   wake_for_deadlines();

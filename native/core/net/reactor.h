@@ -37,7 +37,7 @@ class Reactor final : private ConnectionHandler {
   void turn();
   // Called from a long command: reads and answers the other clients, usually with Core::busy.
   void serve_while_busy();
-  // Runs the periodic work now, and from then on `hz` times a second after a turn.
+  // Runs the periodic work as soon as no request is in progress, and then `hz` times a second after a turn.
   void cron(int64_t hz);
 
   // Stops accepting, reading and executing after the running request, because the server is about to end and

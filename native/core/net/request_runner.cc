@@ -34,6 +34,14 @@ std::string query_sample(Slice rest) {
   return text;
 }
 
+// CLIENT REPLY SKIP mutes one request.
+void advance_reply_skip(Connection& c) {
+  if (c.flags.reply_skip || c.flags.reply_skip_next) [[unlikely]] {
+    c.flags.reply_skip = c.flags.reply_skip_next;
+    c.flags.reply_skip_next = false;
+  }
+}
+
 // Inside MULTI a command is only queued, so EXEC stands for all of them.
 bool request_takes_data(const Connection& c, const Pending& p) {
   if (p.command == nullptr) return false;
@@ -212,10 +220,7 @@ bool RequestRunner::refuse_if_departed(Connection& c, Pending& p) {
 
 [[gnu::always_inline]] inline void RequestRunner::finish_request(Connection& c, Pending& p) {
   p.request.release_buffers();
-  if (c.flags.reply_skip || c.flags.reply_skip_next) [[unlikely]] {
-    c.flags.reply_skip = c.flags.reply_skip_next;
-    c.flags.reply_skip_next = false;
-  }
+  advance_reply_skip(c);
   if (c.flags.replica && !c.flags.monitor && !c.out.empty()) [[unlikely]]
     replica_feed_.close_if_replied(c);
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
@@ -317,6 +322,8 @@ void RequestRunner::unblocked(Connection& c) {
   if (c.closing) return;
   CHECK(c.suspended && !c.saved.empty());
   c.saved.pop_front();
+  Dispatcher::wait_ended(c);
+  advance_reply_skip(c);
   writer_.queue_flush(c);
   resume(c);
 }

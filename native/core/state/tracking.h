@@ -115,6 +115,7 @@ class Tracking final : private KeyObserver {
     key_modified(key, by_client ? executing_() : nullptr);
   }
   void before_flush(int /*db*/) override { flushed(); }
+  void before_swap(int /*a*/, int /*b*/) override { flushed(); }
 
   struct Key {
     std::string name;

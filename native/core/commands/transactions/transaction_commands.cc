@@ -80,6 +80,11 @@ void exec_command(Call& call) {
   for (size_t i = 0; i < queue.size(); i++) {
     if (i % kPrefetched == 0) prefetch_keys(call, queue, i);
     Transaction::Queued& queued = queue[i];
+    // An earlier command has deleted the client's user, which does not grant the default user's rights.
+    if (c.flags.close_after_reply && !c.flags.authenticated && call.core.settings.auth_required) {
+      call.reply().error("NOAUTH Authentication required.");
+      continue;
+    }
     if (c.user != nullptr && c.user->restricted && refused_now(call, queued)) continue;
     call.core.executor->run_nested(c, {queued.request.view(), queued.command, queued.hash, queued.slot});
     queued.request.clear();
