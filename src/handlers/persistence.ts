@@ -62,6 +62,6 @@ export function debugReload(call: CommandCall, args: string[]): Reply | Promise<
   };
   const options = { empty: flush, merge };
   return reloadsInSlices(call)
-    ? server.rdb.loader.load(options).then(finish)
+    ? Promise.resolve(server.rdb.loader.load(options)).then(finish)
     : finish(server.rdb.loader.loadNow(options));
 }

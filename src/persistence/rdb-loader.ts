@@ -44,9 +44,9 @@ export class RdbLoader {
     this.#file = file;
   }
 
-  /** Loads `dbfilename` in slices. Clients get LOADING errors meanwhile. */
-  load(options: Partial<LoadOptions> = {}): Promise<RdbLoaded> {
-    return this.#checkIdle() ? this.#load(this.#file(), options) : Promise.resolve('failed');
+  /** Loads `dbfilename` in slices. Clients get LOADING errors meanwhile. A small file gives its result at once. */
+  load(options: Partial<LoadOptions> = {}): RdbLoaded | Promise<RdbLoaded> {
+    return this.#checkIdle() ? this.#load(this.#file(), options) : 'failed';
   }
 
   /** Loads `dbfilename`, blocking the server. */
@@ -59,7 +59,7 @@ export class RdbLoader {
     const file = { name: path.toString('latin1'), path: path.toString('latin1') };
     const end = (result: RdbLoaded) => (result === 'ok' ? this.#deps.native.rdb.loading().loadedBytes : null);
     if (now) return end(this.#loadNow(file, { aofBase: true }));
-    return this.#load(file, { aofBase: true }).then(end);
+    return Promise.resolve(this.#load(file, { aofBase: true })).then(end);
   }
 
   /** Waits for the end of a diskless load that has been started. With `aside`, swappedIn() completes it. */
@@ -129,9 +129,9 @@ export class RdbLoader {
     return false;
   }
 
-  #load(file: RdbFile, options: Partial<LoadOptions>): Promise<RdbLoaded> {
+  #load(file: RdbFile, options: Partial<LoadOptions>): RdbLoaded | Promise<RdbLoaded> {
     const result = this.#begin(file, { ...options, now: false });
-    if (result !== '') return Promise.resolve(result === 'missing' ? result : this.#finishLoad(result));
+    if (result !== '') return result === 'missing' ? result : this.#finishLoad(result);
     return new Promise((resolve) => {
       this.#resolveLoad = resolve;
     });

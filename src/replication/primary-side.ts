@@ -42,6 +42,8 @@ export interface PrimaryDependencies {
   rewriting: () => boolean;
   /** This server is itself a replica. */
   following: () => boolean;
+  /** The database that is selected at the end of the replication log. */
+  streamDb: () => number;
 }
 
 /** Counters of INFO stats. */
@@ -405,7 +407,7 @@ export class PrimarySide {
     const id = this.#snapshotId();
     const offset = link.initialOffset;
     if (link.rdbChannel) {
-      const db = Math.max(0, native.replication.state().streamDb);
+      const db = this.#deps.streamDb();
       native.replication.send(client, `$ENDOFF:${offset} ${id} ${db} ${client}\r\n`);
       this.#deps.log.notice(
         `Dual channel replication: Sending to replica ${replicaName(link)} RDB end offset ${offset} and client-id ${client}`,

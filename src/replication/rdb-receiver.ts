@@ -166,10 +166,11 @@ export class RdbReceiver {
     rdb.removeFile();
   }
 
-  async #awaitLoad(loading: Promise<RdbLoaded>, fromFile: boolean): Promise<void> {
+  async #awaitLoad(loading: RdbLoaded | Promise<RdbLoaded>, fromFile: boolean): Promise<void> {
     const attempt = this.#attempt;
     this.#loading = true;
-    const result = await loading;
+    // Commands run again as soon as the load has ended, and a role change would discard it as incomplete.
+    const result = typeof loading === 'string' ? loading : await loading;
     if (attempt !== this.#attempt) return;
     this.#loading = false;
     if (result !== 'ok' && result !== 'failed' && result !== 'missing') {

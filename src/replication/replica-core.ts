@@ -330,7 +330,7 @@ class Step extends FullSyncStep {
       this.openRdbChannel();
       return;
     }
-    if (text.startsWith('-NOMASTERLINK') || text.startsWith('-LOADING')) {
+    if (/^-(NOMASTERLINK|LOADING|BUSY)/.test(text)) {
       this.log(`Primary is currently unable to PSYNC but should be in the future: ${text}`);
       this.retryLater();
       return;

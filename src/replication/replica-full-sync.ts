@@ -152,7 +152,8 @@ export class FullSyncStep extends LinkStep {
     const { mode, start } = this.state;
     this.emit({ type: 'adopt', position: start });
     this.goOnline(db);
-    if (start !== null) this.emit({ type: 'acknowledge' });
+    // Also after SYNC, because a diskless primary holds the log back until the first ACK.
+    this.emit({ type: 'acknowledge' });
     this.log('PRIMARY <-> REPLICA sync: Finished with success');
     this.restartAof(mode === 'file');
   }
@@ -247,6 +248,9 @@ export class FullSyncStep extends LinkStep {
       'Dual channel replication: PRIMARY <-> REPLICA sync: Primary accepted a Partial Resynchronization' +
         (data.loaded ? '.' : ', RDB load in background.'),
     );
+    // The primary has a new ID if it was promoted after the snapshot.
+    const id = text.slice('+CONTINUE '.length).trimEnd();
+    if (REPLICATION_ID.test(id)) this.state.start = { id, offset: this.state.start!.offset };
     this.state.phase = 'transfer';
     this.state.data = { ...data, streaming: true };
     if (!data.loaded) {

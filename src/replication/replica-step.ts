@@ -26,11 +26,11 @@ export class LinkStep {
   }
 
   protected disconnect(): void {
-    const { phase, stage, mode } = this.state;
+    const { phase, stage, mode, data } = this.state;
     if (phase === 'none' || phase === 'connect') return;
     const partlyLoaded =
-      this.receiving && (stage === 'loading' || (stage === 'receiving' && mode !== 'file'));
-    if (this.state.data !== null) this.log('Dual channel replication: Aborting dual channel sync');
+      this.receiving && !data?.loaded && (stage === 'loading' || (stage === 'receiving' && mode !== 'file'));
+    if (data !== null) this.log('Dual channel replication: Aborting dual channel sync');
     this.state.data = null;
     this.emit({ type: 'disconnect' });
     if (!partlyLoaded) return;

@@ -83,6 +83,7 @@ export class Replication {
       rdb: deps.rdb,
       rewriting,
       following: () => this.following,
+      streamDb: () => this.#streamDb,
     });
     this.replicaSide = new ReplicaSide({
       boundary: deps.boundary,
@@ -143,13 +144,17 @@ export class Replication {
 
   /** The replication position to store in an RDB file; null if there is no backlog. */
   fields(): ReplicationFields | null {
-    const { recording, offset, streamDb, failedCommands } = this.#deps.native.replication.state();
+    const { recording, offset, failedCommands } = this.#deps.native.replication.state();
     if (!recording) return null;
-    const disconnected = this.following && this.#deps.native.links.primary() === undefined;
-    const db = disconnected ? this.replicaSide.streamDb : streamDb;
     // Data with a gap gets an ID that no primary knows, so that a restart leads to a full sync.
     const replicationId = failedCommands > 0 ? randomBytes(20).toString('hex') : this.history.id;
-    return { replicationId, replicationOffset: offset, streamDb: Math.max(0, db) };
+    return { replicationId, replicationOffset: offset, streamDb: this.#streamDb };
+  }
+
+  get #streamDb(): number {
+    const { links, replication } = this.#deps.native;
+    const disconnected = this.following && links.primary() === undefined;
+    return Math.max(0, disconnected ? this.replicaSide.streamDb : replication.state().streamDb);
   }
 
   /** Called at least once a second. Returns true to be called at the next cron round. */

@@ -82,6 +82,7 @@ void Loading::note(uint64_t bytes) {
 
 void Loading::end() {
   announced_ = false;
+  if (aside_ == nullptr) engine_.core.watched.loaded();
   engine_.core.loading = engine_.core.keyspace.loading = engine_.core.loading_aside = false;
 }
 
@@ -160,6 +161,7 @@ void Loading::cancel() {
 void Loading::take_aside() {
   Core& core = engine_.core;
   KeyspaceLoader(core.keyspace).exchange(*aside_);
+  core.watched.loaded();
   core.libraries.swap(libraries_aside_);
   drop_aside();
 }

@@ -59,6 +59,8 @@ class WatchedKeys final : private KeyObserver {
   void unwatch(Client* c);
   // Whether EXEC must not run: a key changed, or is past its deadline only now.
   [[nodiscard]] bool broken(const Client& c) const;
+  // A load has added keys without reporting each. Every watched key that exists counts as changed.
+  void loaded() { flushed(-1); }
 
  private:
   void on_changed(const Database& db, Slice key, bool by_client) override;

@@ -233,7 +233,7 @@ describe('the handshake', () => {
     expect(bench.state.phase).toBe('handshake');
   });
 
-  test.each(['-NOMASTERLINK not now', '-LOADING not yet'])('%s: later', (answer) => {
+  test.each(['-NOMASTERLINK not now', '-LOADING not yet', '-BUSY in a script'])('%s: later', (answer) => {
     const bench = new Bench();
     bench.handshake();
     expect(bench.line(answer)).toEqual(['disconnect']);
@@ -385,7 +385,7 @@ describe('a whole data set', () => {
     expect(bench.second()).toEqual(['disconnect', 'connect there:6379']);
   });
 
-  test('SYNC, where PSYNC is not known: no acknowledgements, and nothing to go on from', () => {
+  test('SYNC, where PSYNC is not known: one acknowledgement, and nothing to go on from', () => {
     const bench = new Bench();
     bench.handshake();
     expect(bench.line("-ERR unknown command 'PSYNC'")).toEqual(['send SYNC', 'read-line']);
@@ -395,6 +395,7 @@ describe('a whole data set', () => {
     expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt nothing',
       'start-streaming fresh',
+      'acknowledge',
       'restart-aof with the file',
     ]);
     bench.env.linkInputAt = bench.now;
