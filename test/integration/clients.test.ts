@@ -149,12 +149,14 @@ describe('CLIENT PAUSE', () => {
     expect(await list(a, 'FLAGS', 'b')).toEqual([]);
   });
 
-  test('a paused client that leaves is noticed', async () => {
-    const [a, b] = [await client(), await client()];
+  // After a FIN, which may be a half-close, the write runs: connection-endings.test.ts.
+  test('a paused client that resets its connection is noticed', async () => {
+    const a = await client();
+    const b = connect(server.port, '127.0.0.1');
     await a.send('CLIENT', 'PAUSE', 60_000, 'WRITE');
     b.write('SET paused 6\r\n');
     await until(async () => (await list(a, 'FLAGS', 'b')).length === 1);
-    b.close();
+    b.resetAndDestroy();
     await until(async () => (await list(a, 'FLAGS', 'b')).length === 0);
     await a.send('CLIENT', 'UNPAUSE');
     expect(await a.send('GET', 'paused')).not.toBe('6');

@@ -85,6 +85,7 @@ export async function startBusNode(
     buffered: (link) => (link.handle as Socket).writableLength,
     offset: () => node.offset,
     dataAge: () => 0,
+    diverged: () => false,
     replicates: () => true,
     keysInSlot: () => 0,
     slotsWithKeys: () => [],
@@ -98,6 +99,8 @@ export async function startBusNode(
     deleteKeys: () => {},
     pauseWrites: () => done.push('pause'),
     resumeWrites: () => done.push('resume'),
+    setWriteLease: () => {},
+    resolve: () => {},
     publish: (bytes, channelAt, messageAt, end) =>
       published.push(`${bytes.subarray(channelAt, messageAt)} ${bytes.subarray(messageAt, end)}`),
     moduleMessage: () => {},
