@@ -69,9 +69,11 @@ test('the thresholds for zero-copy replies follow io-threads', async () => {
   await client.send('SET', 'key', Buffer.alloc(40_000));
   const copies = async (...settings: RespArgument[]) => {
     expect(await client.send('CONFIG', 'SET', ...settings)).toBe('OK');
-    const replies = await client.pipeline([['MULTI'], ['GET', 'key'], ['CLIENT', 'INFO'], ['EXEC']]);
-    const row = numbersOf((replies[3] as unknown[])[1]);
-    return row['tot-mem']! - row['qbuf-free']! > 40_000;
+    const gets = Array(500).fill(['GET', 'key']);
+    const memory = ['INFO', 'memory'];
+    const replies = (await client.pipeline([['MULTI'], memory, ...gets, memory, ['EXEC']])).at(-1);
+    const [before, after] = [replies[0], replies.at(-1)].map((text) => /used_memory:(\d+)/.exec(text)[1]);
+    return after - before > 10_000_000;
   };
   expect(await copies('io-threads', 2)).toBe(true);
   expect(await copies('min-string-size-avoid-copy-reply-threaded', 30_000)).toBe(false);

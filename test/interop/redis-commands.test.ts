@@ -72,11 +72,11 @@ describe.skipIf(findRedisServer() === undefined)('beside Redis', () => {
       'XADD s IDMP producer one * f 1',
       'XADD s IDMP producer one * f 1',
       'XADD s IDMPAUTO producer * f 2',
-      'WAIT 1 0',
     );
-    expect(await figure(ours.client, 'unexpected_error_replies')).toBe('2');
-    await run(theirs.client, 'XCFGSET s IDMP-MAXSIZE 5', 'WAIT 1 0');
-    expect(await figure(ours.client, 'unexpected_error_replies')).toBe('3');
+    await expect.poll(() => figure(ours.client, 'unexpected_error_replies')).toBe('2');
+    await run(theirs.client, 'XCFGSET s IDMP-MAXSIZE 5');
+    await expect.poll(() => figure(ours.client, 'unexpected_error_replies')).toBe('3');
+    expect(await theirs.client.send('WAIT', 1, 100)).toBe(0);
 
     const reads = [
       'HMGET fields a b fields',
