@@ -29,7 +29,7 @@ import { Manifest, ManifestError } from './aof-manifest.js';
 import { removeFile } from './replace-file.js';
 
 export interface AofPlace {
-  /** The directory that `dir` names, absolute. */
+  /** The parent of the AOF directory, absolute. */
   readonly root: () => string;
   readonly appenddirname: string;
   readonly appendfilename: string;

@@ -29,7 +29,11 @@ export class AofStore {
   readonly #log: Log;
   readonly #native: NativeServer;
   readonly #name: string;
+  /** What `dir` was at the last claim. The files stay there until the next one, since only they are locked. */
+  #root: string | null = null;
   #manifest = Manifest.empty;
+  /** What `dir` was when the manifest was read. */
+  #manifestRoot: string | null = null;
   /** If false, a power loss may bring an earlier manifest back, so the files of that one must stay. */
   #manifestSynced = false;
   /** The size of all files except the current increment. */
@@ -42,7 +46,7 @@ export class AofStore {
     this.#name = config.str('appendfilename');
     const appenddirname = config.str('appenddirname');
     this.files = new AofFiles(
-      { root: () => config.directory.path, appenddirname, appendfilename: this.#name },
+      { root: () => this.#root ?? config.directory.path, appenddirname, appendfilename: this.#name },
       log,
     );
   }
@@ -56,8 +60,21 @@ export class AofStore {
     return this.#closedSize + this.#native.aof.state().size;
   }
 
-  /** Creates the directory and locks this AOF against other servers. Must precede every change to the files. */
+  /** `dir` has changed since the last claim. */
+  get displaced(): boolean {
+    return this.#root !== null && this.#root !== this.#config.directory.path;
+  }
+
+  /** Creates the directory in `dir` and locks this AOF against other servers. Must precede every change to the files. */
   claim(): Claim {
+    const previous = this.#root;
+    this.#root = this.#config.directory.path;
+    const claim = this.#lock();
+    if (claim === 'busy' || claim === 'failed') this.#root = previous;
+    return claim;
+  }
+
+  #lock(): Claim {
     const { files } = this;
     if (!files.makeDirectory()) return 'failed';
     const directory = this.#config.str('appenddirname');
@@ -90,16 +107,21 @@ export class AofStore {
 
   release(): void {
     this.#native.aof.unlock();
+    this.#root = null;
   }
 
   /** @throws AofFatal */
   readManifest(): void {
     this.#manifest = this.files.readManifest();
+    this.#manifestRoot = this.#root ?? this.#config.directory.path;
     this.#manifestSynced = false;
   }
 
   /** Adopts the manifest on disk if another server has changed it. One that is damaged is left to be overwritten. */
   refreshManifest(): void {
+    // An AOF in another directory starts with the first base, as recoverManifest() expects.
+    if (this.#manifestRoot !== this.#root) this.#manifest = Manifest.empty;
+    this.#manifestRoot = this.#root;
     try {
       const found = this.files.readManifest();
       if (found.isEmpty || found.format() === this.#manifest.format()) return;
@@ -131,16 +153,26 @@ export class AofStore {
   }
 
   /**
-   * Without a manifest the server would start empty and overwrite the files that it listed. What an interrupted first start
-   * leaves holds no data.
+   * Without a manifest the server would start empty and overwrite the files. A crash before the first manifest leaves the
+   * first base, which is complete, and perhaps its increment: those are listed. Other files with data are refused.
    * @throws AofFatal
    */
-  refuseUnlistedData(): void {
+  recoverManifest(): void {
     const { files } = this;
     if (!this.#manifest.isEmpty) return;
     const holdsData = (name: string) => (files.size(name) ?? 0) > (name.endsWith('.rdb') ? EMPTY_RDB_MAX : 0);
-    const found = files.parts().find(holdsData);
+    const parts = files.parts();
+    const found = parts.find(holdsData);
     if (found === undefined) return;
+    for (const format of ['rdb', 'aof'] as const) {
+      const base = Manifest.empty.withBase(this.#name, format);
+      const first = parts.length > 1 ? base.withIncrement(this.#name) : base;
+      const names = first.files.map(({ name }) => name);
+      if (names.length !== parts.length || !names.every((name) => parts.includes(name))) continue;
+      this.#log.warning(`The AOF has no manifest. Creating one for ${names.join(' and ')}.`);
+      if (names.every((name) => files.sync(name)) && this.#commit(first)) return;
+      throw new AofFatal();
+    }
     this.#log.warning(
       `The AOF file ${files.inside(found)} holds data, but no manifest lists it. Restore ${this.#name}.manifest, or move ` +
         'the files away to start empty.',
@@ -237,10 +269,9 @@ export class AofStore {
     return true;
   }
 
-  /** Makes the synced file `dbfilename` the base, and starts an increment after it. */
-  adoptRdb(): boolean {
+  /** Makes the synced file `rdb` in `dir` the base, and starts an increment after it. */
+  adoptRdb(rdb: string): boolean {
     const { files } = this;
-    const rdb = this.#config.str('dbfilename');
     const manifest = this.#manifest
       .withBase(this.#name, 'rdb')
       .withRewritten(false)

@@ -154,7 +154,7 @@ export class AppendOnlyFile {
     if (!enabled) return;
     const began = performance.now();
     store.upgrade();
-    store.refuseUnlistedData();
+    store.recoverManifest();
     const loaded = await loadAof(store.manifest, this.#loadDependencies(true));
     // The lock has been released, so another server may have the files by now.
     if (this.#closed) return;
@@ -261,6 +261,8 @@ export class AppendOnlyFile {
 
   /** Locks the AOF in the present `dir`. */
   #claim(): boolean {
+    // Its temporary files are in the previous directory.
+    if (this.#store.displaced) this.#running?.cancel('command');
     const claim = this.#store.claim();
     if (claim !== 'new') return claim === 'held';
     this.#store.refreshManifest();
@@ -283,14 +285,14 @@ export class AppendOnlyFile {
     this.#releaseIfUnused();
   }
 
-  /** The full sync has ended. reuse: `dbfilename` holds exactly the present data. */
-  async restartAfterSync(reuse: boolean): Promise<void> {
+  /** The full sync has ended. rdb: the name of a file in `dir` that holds exactly the present data. */
+  async restartAfterSync(rdb: string | null): Promise<void> {
     const { config, log, fatal } = this.#deps;
     this.#suspended = false;
     const stopped = () => !this.#closed && config.bool('appendonly') && this.#state.mode === 'off';
     // A rewrite that BGREWRITEAOF started meanwhile may have the old data. Enabling cancels it.
-    const adoptable = reuse && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting;
-    if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb()) {
+    const adoptable = rdb !== null && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting;
+    if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb(rdb)) {
       this.#state = { ...this.#state, mode: 'on', lastOk: true, failures: 0 };
       this.#store.deleteHistory();
     }
@@ -460,7 +462,8 @@ export class AppendOnlyFile {
     }
     if (this.#state.mode === 'off' || firstRewriteRuns) return null;
     // If `dir` has changed or the directory was deleted, the next start would not find the open files.
-    if (!flags.has('nosave')) this.#claim();
+    if (!flags.has('nosave') && !this.#claim() && this.#store.displaced)
+      return 'Error trying to write the AOF';
     if (this.#state.mode === 'on') {
       log.notice('Calling fsync() on the AOF file.');
       if (native.aof.sync()) return null;

@@ -71,6 +71,7 @@ export class Rdb {
   readonly loader: RdbLoader;
   #lastSave = saveTime();
   #saves = 0;
+  #received: { name: string; path: string } | null = null;
   #state = NO_SAVE;
   #running: { job: SnapshotJob; target: SaveTarget } | null = null;
   readonly #deps: RdbDependencies;
@@ -249,6 +250,7 @@ export class Rdb {
     let step = `rename the temp DB into ${name}`;
     try {
       replaceFile(temporaryPath, toPath(this.#path(name)));
+      this.#received = this.#file;
       step = `sync DB directory ${name}`;
       syncDirectory(this.#directory);
       return null;
@@ -257,8 +259,17 @@ export class Rdb {
     }
   }
 
-  /** Removes the RDB file, if it exists. The path is latin1. */
-  removeFile(path = this.#file.path): void {
+  /** The name that the last received file was given. `dbfilename` can change while it is loaded. */
+  get receivedName(): string | null {
+    return this.#received?.name ?? null;
+  }
+
+  removeReceived(): void {
+    if (this.#received !== null) this.removeFile(this.#received.path);
+  }
+
+  /** Removes a file, if it exists. The path is latin1. */
+  removeFile(path: string): void {
     try {
       removeFile(toPath(path));
     } catch {

@@ -163,7 +163,7 @@ export class RdbReceiver {
     const persistent = aof.figures.enabled || config.bool('appendonly') || config.value('save').length > 0;
     if (attempt !== this.#attempt || persistent || !config.bool('rdb-del-sync-files')) return;
     log.notice('Removing the RDB file obtained from the primary. This replica has persistence disabled');
-    rdb.removeFile();
+    rdb.removeReceived();
   }
 
   async #awaitLoad(loading: RdbLoaded | Promise<RdbLoaded>, fromFile: boolean): Promise<void> {
@@ -176,7 +176,7 @@ export class RdbReceiver {
     if (result !== 'ok' && result !== 'failed' && result !== 'missing') {
       const { native, rdb } = this.#deps;
       // The next start would fail on the received file.
-      if (fromFile) rdb.removeFile();
+      if (fromFile) rdb.removeReceived();
       this.#refuseSync(native.rdb.loading().refusal || 'The RDB cannot be read. The log has the reason.');
     }
     const outcome: LoadOutcome =

@@ -350,7 +350,11 @@ export class ReplicaSide implements ReplicaEnvironment {
         this.#changeRole(effect.primary);
         break;
       case 'restart-aof':
-        this.#deps.boundary.watch('the AOF restart', 'stop', aof.restartAfterSync(effect.reuse));
+        this.#deps.boundary.watch(
+          'the AOF restart',
+          'stop',
+          aof.restartAfterSync(effect.reuse ? this.#deps.rdb.receivedName : null),
+        );
         break;
     }
   }

@@ -39,16 +39,17 @@ describe('the server refuses an AOF, and leaves it unchanged,', () => {
     expect(statSync(base).size).toBe(size);
   });
 
-  test('whose manifest is missing, unless the files hold no data', async () => {
+  test('whose manifest is missing after a rewrite', async () => {
     const server = await DiskServer.start(...AOF);
     await server.process.kill();
     rmSync(aofFile(server, 'manifest'));
     await server.launch();
+    await server.rewrite();
     await server.client.send('SET', 'key', 'value');
     await server.process.kill('SIGTERM');
     rmSync(aofFile(server, 'manifest'));
     expect(await refusal(server)).toMatch(/no manifest lists it/);
-    expect(readFileSync(aofFile(server, '1.incr.aof'), 'latin1')).toContain('value');
+    expect(readFileSync(aofFile(server, '2.incr.aof'), 'latin1')).toContain('value');
   });
 
   test.each([
