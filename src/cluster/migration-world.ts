@@ -36,10 +36,10 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
   });
   const known = (id: string): ClusterNode | undefined => bus.commands.find(id);
   let isProceedDue = false;
-  const proceed = around.boundary.wrap('a slot migration', 'stop', () => {
+  const proceed = (): void => {
     isProceedDue = false;
     around.proceed();
-  });
+  };
   return {
     ...migrationBus(bus, around.settleSoon),
     now: monotonicMs,
@@ -128,7 +128,8 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
         .map(({ nodeId, stage, ackOffset }) => ({ id: nodeId, online: stage === 'online', ackOffset })),
     persist: (slots, phase) => persistImport(around, slots, phase),
     proceedSoon: () => {
-      if (!isProceedDue) setTimeout(proceed, PROCEED_SOON).unref();
+      if (!isProceedDue)
+        setTimeout(around.boundary.wrap('a slot migration', 'stop', proceed), PROCEED_SOON).unref();
       isProceedDue = true;
     },
     selectDatabaseZero: (client) => native.migration.selectFirstDatabase(client),

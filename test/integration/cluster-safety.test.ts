@@ -54,7 +54,11 @@ describe('a cluster', { timeout: 120_000 }, () => {
     ]);
     process.kill(replica!.server.pid, 'SIGSTOP');
     await primary!.client.send('CLIENT', 'KILL', 'TYPE', 'replica');
-    await primary!.client.send('SET', KEY, 'new');
+    // With everysec, a write can wait in memory for a running fsync.
+    await primary!.client.pipeline([
+      ['SET', KEY, 'new'],
+      ['WAITAOF', 1, 0, 0],
+    ]);
     await crash(primary!);
     process.kill(replica!.server.pid, 'SIGCONT');
     await up(members);

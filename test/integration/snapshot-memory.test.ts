@@ -153,7 +153,8 @@ describe('maxmemory', () => {
     await client.send('CONFIG', 'SET', 'rdb-key-save-delay', 1_000_000, 'aof-use-rdb-preamble', 'no');
     await client.send(command);
     await times(100, string('new'));
-    expect(await info('mem_snapshots')).toBeGreaterThan(0);
+    expect((await info('rdb_bgsave_in_progress')) + (await info('aof_rewrite_in_progress'))).toBe(1);
+    expect(await info('current_cow_peak')).toBeGreaterThan(0);
     expect(await info('evicted_keys')).toBeLessThan(120);
   });
 

@@ -20,8 +20,12 @@ const ALLOWED: Record<string, string> = {
   'monitors.cc': 'MONITOR timestamp',
   'server.cc': 'TIME',
   'background_save.cc': 'AOF timestamp',
-  'engine.cc': 'key expiry, command log timestamp',
-  'engine.h': 'AOF and latency timestamps',
+  'core.cc': 'key expiry',
+  'execution.h': 'TIME in a script',
+  'command_stats.cc': 'command log timestamp',
+  'propagator.cc': 'AOF timestamp',
+  'emergency_log.cc': 'log timestamp',
+  'engine.h': 'latency timestamps',
   'loading.cc': 'loading_start_time',
   'rdb_check.cc': 'key expiry',
   'rdb_load.cc': 'key expiry',
@@ -35,7 +39,7 @@ const ALLOWED: Record<string, string> = {
   'key-state.ts': 'key expiry',
   'effects.ts': 'definition',
   'rdb.ts': 'LASTSAVE',
-  'replica-side.ts': 'temporary file name',
+  'rdb-receiver.ts': 'temporary file name',
 };
 
 test('only the listed files read the wall clock', () => {
