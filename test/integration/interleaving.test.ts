@@ -142,3 +142,30 @@ test('EVAL obeys the flags of a first line however they are separated', async ()
     );
   }
 });
+
+test('a monitor gets intact lines during its own busy script', async () => {
+  const { client, other } = await start('--busy-reply-threshold', '10');
+  await client.send('MONITOR');
+  client.write('EVAL "#!lua flags=no-writes\\nwhile true do end" 0\r\n');
+  await untilBusy(other);
+  await other.send('WATCH', 'first');
+  await other.send('WATCH', 'second'.repeat(10));
+  await other.send('SCRIPT', 'KILL');
+  const lines = [];
+  for (let line = await client.readReply(); typeof line === 'string'; line = await client.readReply()) {
+    if (line.includes('WATCH')) lines.push(line.split('] ')[1]);
+  }
+  expect(lines).toEqual(['"WATCH" "first"', `"WATCH" "${'second'.repeat(10)}"`]);
+});
+
+test('a blocked command keeps its deadline when a pause postpones it', async () => {
+  const { client, other } = await start();
+  const popped = client.send('BLPOP', 'list', 3);
+  await expect.poll(() => figure(other, 'blocked_clients')).toBe('1');
+  await run(other, 'MULTI', 'RPUSH list x', 'CLIENT PAUSE 1000000 WRITE', 'EXEC');
+  await sleep(3000);
+  await run(other, 'CLIENT UNPAUSE', 'DEL list');
+  await sleep(200);
+  await run(other, 'RPUSH list late');
+  expect(await popped).toBeNull();
+});

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -105,6 +106,8 @@ class Connection final : public Client, public Pollable {
   RequestParser parser;
   const Command* last_parsed = nullptr;  // lookup hint for the next request
   std::deque<SavedRequest> saved;        // requests of a blocked or postponed client
+  // Set if the first saved request had been blocked before it was postponed.
+  std::optional<ResumedWait> postponed_wait;
   // Input received by ReadAhead or an outbound link, to be parsed before the socket is read again. The first
   // buffered_at bytes of the first piece are consumed.
   std::deque<std::string> buffered;

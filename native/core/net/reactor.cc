@@ -212,6 +212,8 @@ void Reactor::serve_while_busy() {
   // Writes from earlier in the turn must be durable before their replies are sent.
   if (!engine_->aof.active() || persist()) {
     writer_.send_queued(busy);
+    // Only a monitor gets output while its own script runs.
+    if (busy != nullptr && busy->flags.monitor) busy->out.settle();
     replies_.rewind(replies);
     replies_.shared().rewind(shared);
   }

@@ -77,10 +77,10 @@ bool ReplyWriter::flush(Connection& c) {
     iovec iov[kReplyIovecs];
     if (!handle_write_result(c, c.socket.send(iov, c.out.peek(iov, kReplyIovecs)))) break;
   }
-  if (c.closing) return false;
   bool more = !c.out.empty();
-  if (!more && c.socket.unsent()) [[unlikely]]
-    more = c.socket.send(nullptr, 0) < 0;
+  if (!more && c.socket.unsent() && !c.closing) [[unlikely]]
+    more = !handle_write_result(c, c.socket.send(nullptr, 0));
+  if (c.closing) return false;
   if (c.replica != nullptr) [[unlikely]] {
     if (DatasetPipe* pipe = replica_feed_.dataset_pipe()) pipe->resume_if_drained();
     if (!more && !replica_feed_.send(c, &more)) return false;

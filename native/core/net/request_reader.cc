@@ -282,6 +282,8 @@ void RequestReader::read_big(Connection& c) {
     if (n == 0 || (errno != EAGAIN && errno != EWOULDBLOCK)) events_.mark_unread(c);
     return;
   }
+  // TLS may hold input that it has taken from the socket.
+  if (static_cast<size_t>(n) == room || c.socket.ended()) events_.mark_unread(c);
   stats_.count_input(c, static_cast<size_t>(n));
   c.parser.did_read(static_cast<size_t>(n));
   if (!enforce_input_limit(c)) parse_rest(c);

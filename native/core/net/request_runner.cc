@@ -138,6 +138,9 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
     }
     others.push_back(item);
     item.state = QueuedRequest::State::kDone;
+    // Its arguments are freed before the interrupted batch would prefetch them.
+    item.pending = {};
+    item.from_io_thread = false;
   }
   for (QueuedRequest& item : others) run(item);
 }
@@ -278,6 +281,7 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
       std::erase_if(postponed_, [](const ConnectionHandle handle) { return !handle.alive(); });
     }
     postponed_.push_back(c.handle);
+    if (c.resumed != nullptr) c.postponed_wait = *c.resumed;
   } else if (c.waits != nullptr) {
     for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
   }
@@ -307,7 +311,10 @@ void RequestRunner::run_saved(Connection& c) {
 
 void RequestRunner::run_resumed(Connection& c) {
   if (!c.saved.empty()) {
+    const std::optional<ResumedWait> wait = std::exchange(c.postponed_wait, std::nullopt);
+    c.resumed = wait ? &*wait : nullptr;
     run_saved(c);
+    c.resumed = nullptr;
     return;
   }
   end_suspension(c);

@@ -10,6 +10,10 @@ namespace {
 constexpr size_t kArenaChunk = 256 * 1024;
 constexpr size_t kKeptChunks = 4;
 constexpr size_t kMinBlock = 16 * 1024;  // as Valkey's reply block, so that limits and sizes compare
+// Usually only the framing of the next referenced string follows one, which would not fill a normal block.
+constexpr size_t kMinBlockAfterRef = 512;
+// A shorter string is copied when it has to wait, because the block after a reference would outweigh it.
+constexpr size_t kMinSettledRef = 4096;
 }  // namespace
 
 ReplyArena::ReplyArena() {
@@ -92,8 +96,8 @@ void Output::append_owned(const char* p, size_t n) {
   }
   while (n > 0) {
     constexpr size_t kMaxBlock = size_t{64} << 20;
-    size_t cap = n < kMinBlock ? kMinBlock : n;
-    if (cap > kMaxBlock) cap = kMaxBlock;
+    const bool after_ref = !ranges_.empty() && ranges_.back().kind == Kind::kRef;
+    const size_t cap = std::clamp(n, after_ref ? kMinBlockAfterRef : kMinBlock, kMaxBlock);
     const size_t take = n < cap ? n : cap;
     auto* block = static_cast<Block*>(mem_alloc(sizeof(Block) + cap));
     block->cap = static_cast<uint32_t>(cap);
@@ -161,8 +165,9 @@ void Output::settle() {
   ranges_.clear();
   head_ = 0;
   for (Range& r : old) {
-    if (r.kind == Kind::kTurn) {
+    if (r.kind == Kind::kTurn || (r.kind == Kind::kRef && r.size < kMinSettledRef)) {
       append_owned(r.data, r.size);
+      release(r);
     } else {
       ranges_.push_back(r);
     }
