@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/check.h"
 #include "base/memory_account.h"
 
 namespace kvasir {
@@ -72,7 +73,9 @@ Worker& worker() {
 }  // namespace
 
 void run_in_background(std::function<void()> job) {
-  worker().push([job = std::move(job), account = MemoryAccount::current().shared_from_this()]() mutable {
+  auto owner = MemoryAccount::current().weak_from_this().lock();
+  CHECK(owner != nullptr);
+  worker().push([job = std::move(job), account = std::move(owner)]() mutable {
     const AccountScope scope(*account, AccountScope::Thread::kOther);
     // Destroys the job within the scope, since its captures may free memory.
     std::exchange(job, nullptr)();
