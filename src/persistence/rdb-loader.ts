@@ -81,6 +81,11 @@ export class RdbLoader {
     slots.loadEnded();
   }
 
+  /** Called when a partly loaded data set has been deleted, with the sources of the libraries. */
+  cleared(): void {
+    this.#compileLibraries();
+  }
+
   /** Returns false if a library does not compile. */
   #compileLibraries(): boolean {
     const problem = this.#deps.librariesLoaded();

@@ -96,6 +96,11 @@ export class ReplicaSide implements ReplicaEnvironment {
     return present || this.#state.cached ? this.position.offset : 0;
   }
 
+  /** The link is down, and a partial sync from the current position is possible. */
+  get cached(): boolean {
+    return this.#state.cached;
+  }
+
   /** A write of the primary could not be applied since the last full sync. The replica must not be promoted. */
   get diverged(): boolean {
     return this.#deps.native.replication.state().diverged;
@@ -303,6 +308,7 @@ export class ReplicaSide implements ReplicaEnvironment {
         break;
       case 'clear-dataset':
         native.links.clearDataset(config.bool('replica-lazy-flush'));
+        this.#deps.rdb.loader.cleared();
         break;
       case 'forget-history':
         this.#deps.forgetHistory();

@@ -142,10 +142,11 @@ export class Replication {
     }
   }
 
-  /** The replication position to store in an RDB file; null if there is no backlog. */
+  /** The replication position to store in an RDB file; null if there is none. */
   fields(): ReplicationFields | null {
     const { recording, offset, failedCommands } = this.#deps.native.replication.state();
-    if (!recording) return null;
+    // A restarted replica has a position, but no backlog until it reconnects.
+    if (!recording && !this.replicaSide.cached) return null;
     // Data with a gap gets an ID that no primary knows, so that a restart leads to a full sync.
     const replicationId = failedCommands > 0 ? randomBytes(20).toString('hex') : this.history.id;
     return { replicationId, replicationOffset: offset, streamDb: this.#streamDb };
