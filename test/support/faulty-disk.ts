@@ -31,6 +31,9 @@ export type DiskOperation =
   | 'rename'
   | 'unlink';
 
+/** By path, the offset of the first zeros that a failed sync has left in a file. */
+export type Gaps = Map<string, number>;
+
 export interface FaultScope {
   /**
    * A glob for the path relative to `directory`, in which `*` also matches `/`. The directory itself is `.`, and a file
@@ -217,8 +220,9 @@ export class FaultyDisk {
   }
 
   /** Writes to `target` what a power loss would leave now. With `entries`, no process may be running. */
-  copyAfterPowerLoss(target: string, { tail = 0, entries = false }: PowerLoss = {}): void {
+  copyAfterPowerLoss(target: string, { tail = 0, entries = false }: PowerLoss = {}): Gaps {
     this.#readJournal();
+    const gaps: Gaps = new Map();
     const copy = (directory: string) => {
       fs.mkdirSync(join(target, directory), { recursive: true });
       const listing = entries ? this.#currentListing(directory) : this.#listings.get(directory);
@@ -233,21 +237,25 @@ export class FaultyDisk {
         const unsynced = fs.statSync(path).size - size;
         if (unsynced > 0) fs.truncateSync(path, size + Math.floor(unsynced * tail));
         zeroRanges(path, lost);
+        const gap = Math.min(...lost.map(([from]) => from));
+        if (gap < fs.statSync(path).size) gaps.set(join(directory, name), gap);
       }
     };
     copy('.');
+    return gaps;
   }
 
   /** Reduces the directory to what a power loss leaves. Every process that uses it must have ended. */
-  losePower(survivors: PowerLoss = {}): void {
+  losePower(survivors: PowerLoss = {}): Gaps {
     const image = join(this.#home, 'image');
-    this.copyAfterPowerLoss(image, survivors);
+    const gaps = this.copyAfterPowerLoss(image, survivors);
     for (const path of [this.directory, join(this.#home, 'inodes')]) fs.rmSync(path, { recursive: true });
     fs.renameSync(image, this.directory);
     fs.mkdirSync(join(this.#home, 'inodes'));
     this.#files.clear();
     this.#listings.clear();
     this.syncAll();
+    return gaps;
   }
 
   remove(): void {

@@ -1,4 +1,5 @@
 /** Bounds the subject's memory by that of the shadow, which holds the same data without snapshots. */
+import { SANITIZED } from '../support/sanitized.js';
 import { type Info, MB, type Server, waitFor } from './server.js';
 
 export const megabytes = (bytes: number): string => `${(bytes / MB).toFixed(1)} MB`;
@@ -38,7 +39,7 @@ export class MemoryBound {
     for (const [i, info] of infos.entries()) {
       const { name } = subjects[i]!;
       const [resident, peak] = [Number(info.used_memory_rss), Number(info.used_memory_peak)];
-      if (resident > 2 * peak + RUNTIME) {
+      if (!SANITIZED && resident > 2 * peak + RUNTIME) {
         throw new Error(
           `${name} has ${megabytes(resident)} resident but reports a peak of ${megabytes(peak)}`,
         );

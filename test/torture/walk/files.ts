@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { State } from '../state.js';
+import { cutAofAtFirstGap } from './gaps.js';
 import { type Entry, includes, readWriterState } from './history.js';
 import type { Node } from './node.js';
 import { Finding } from './process.js';
@@ -20,7 +21,8 @@ export interface Image {
 /** The node goes on running. */
 export function imageAfterPowerLoss(walk: Walk, node: Node): Image {
   const directory = walk.newPath(`image-of-${node.name}`);
-  node.disk.copyAfterPowerLoss(directory);
+  const cut = cutAofAtFirstGap(directory, node.disk.copyAfterPowerLoss(directory));
+  if (cut !== undefined) walk.trace(`the image of ${node.name} is cut at a gap in ${cut}`);
   const promised = { RDB: node.promises.rdb, AOF: node.promises.aofAfterPowerLoss };
   return { name: `${node.name} if power failed now`, directory, promised };
 }

@@ -13,6 +13,7 @@ import type { Settings } from '../round.js';
 import { MB } from '../server.js';
 import type { State } from '../state.js';
 import { checkImage, imageAfterExit } from './files.js';
+import { cutAofAtFirstGap } from './gaps.js';
 import { type Entry, History, includes, readWriterState } from './history.js';
 import { Node } from './node.js';
 import { drawPlan, type Plan, TAG } from './plan.js';
@@ -307,7 +308,12 @@ export class Walk {
         entries: random.chance(0.3),
         tail: failedSync ? 0 : random.pick([0, 0, random.unit()]),
       };
-      node.disk.losePower(survivors);
+      const cut = cutAofAtFirstGap(node.disk.directory, node.disk.losePower(survivors));
+      if (cut !== undefined) {
+        this.trace(`the AOF of ${node.name} is cut at a gap in ${cut}`);
+        // The manifest was rewritten in place, so the disk must learn its new size.
+        node.disk.syncAll();
+      }
       node.promises.aofAfterCrash = node.promises.aofAfterPowerLoss;
       this.trace(`${node.name} lost power, keeping ${JSON.stringify(survivors)}`);
     }
