@@ -108,7 +108,7 @@ export function rewriteStep(state: RewriteState, event: RewriteEvent): Transitio
     case 'disable':
       return disable(state);
     case 'directory-changed':
-      return { state: { ...state, mode: 'waiting', scheduled: true }, effects: [{ type: 'stop-writing' }] };
+      return directoryChanged(state);
     case 'request':
       return request(state, event);
     case 'tick':
@@ -136,40 +136,41 @@ export function rewriteStep(state: RewriteState, event: RewriteEvent): Transitio
 }
 
 function enable(state: RewriteState, { saving, inTransaction }: Obstacles): Transition {
-  const waiting: RewriteState = { ...state, mode: 'waiting' };
-  if (saving) {
+  const { state: waiting, effects } = awaitBase(state);
+  if (saving || inTransaction) {
+    const why = saving ? 'but there is already another background operation' : 'during a transaction';
     return {
       state: { ...waiting, scheduled: true },
       effects: [
-        notice(
-          'AOF was enabled but there is already another background operation. An AOF background was scheduled to ' +
-            'start when possible.',
-        ),
-      ],
-    };
-  }
-  if (inTransaction) {
-    return {
-      state: { ...waiting, scheduled: true },
-      effects: [
-        notice(
-          'AOF was enabled during a transaction. An AOF background was scheduled to start when possible.',
-        ),
+        notice(`AOF was enabled ${why}. An AOF background was scheduled to start when possible.`),
+        ...effects,
       ],
     };
   }
   if (!state.rewriting) return { state: waiting, effects: [START] };
-  // The one that is running has no increment beside it.
   return {
-    state: { ...waiting, rewriting: false },
+    state: waiting,
     effects: [
       notice(
         'AOF was enabled but there is already an AOF rewriting in background. Stopping background AOF and starting ' +
           'a rewrite now.',
       ),
-      { type: 'cancel' },
+      ...effects,
       START,
     ],
+  };
+}
+
+function directoryChanged(state: RewriteState): Transition {
+  const { state: waiting, effects } = awaitBase(state);
+  return { state: { ...waiting, scheduled: true }, effects: [{ type: 'stop-writing' }, ...effects] };
+}
+
+/** Enters `waiting`. A running rewrite has no temporary increment, so its base would lack the writes since it began. */
+function awaitBase(state: RewriteState): Transition {
+  return {
+    state: { ...state, mode: 'waiting', rewriting: false },
+    effects: state.rewriting ? [{ type: 'cancel' }] : [],
   };
 }
 
@@ -178,6 +179,7 @@ function disable(state: RewriteState): Transition {
   if (state.scheduled)
     effects.push(notice('AOF was disabled but there is a scheduled AOF background, cancel it.'));
   if (state.rewriting) effects.push({ type: 'cancel' });
+  if (state.rewriting && state.mode === 'waiting') effects.push({ type: 'drop-increment' });
   return { state: { ...state, mode: 'off', scheduled: false, rewriting: false }, effects };
 }
 

@@ -101,3 +101,24 @@ test('the received RDB becomes the base although dbfilename changes during its l
   expect(await replica.client.send('DBSIZE')).toBe(100);
   expect(existsSync(join(replica.disk.directory, 'old.rdb'))).toBe(true);
 });
+
+test('enabling the AOF in a transaction replaces a running rewrite, also after an abandoned attempt', async () => {
+  const server = await DiskServer.start();
+  await server.client.pipeline([
+    ['CONFIG', 'SET', 'appendonly', 'yes'],
+    ['INCR', 'counter'],
+    ['CONFIG', 'SET', 'appendonly', 'no'],
+  ]);
+  expect(temporaryFiles(server)).toEqual([]);
+  await server.client.pipeline([
+    ['BGREWRITEAOF'],
+    ['MULTI'],
+    ['CONFIG', 'SET', 'appendonly', 'yes'],
+    ['EXEC'],
+    ['INCR', 'counter'],
+  ]);
+  expect(await server.client.send('WAITAOF', '1', '0', '0')).toEqual([1, 0]);
+  await server.process.kill();
+  await server.launch(...AOF);
+  expect(await server.client.send('GET', 'counter')).toBe('2');
+});

@@ -74,6 +74,18 @@ describe('turning it on', () => {
     }
   });
 
+  test('a rewrite without increment is cancelled when its successor has to wait', () => {
+    for (const [mode, event] of [
+      ['off', { type: 'enable', saving: true, inTransaction: false }],
+      ['off', { type: 'enable', saving: false, inTransaction: true }],
+      ['on', { type: 'directory-changed' }],
+    ] as const) {
+      const b = new Bench({ mode, rewriting: true });
+      expect(b.send(event)).toContain('cancel');
+      expect(b.state).toMatchObject({ mode: 'waiting', scheduled: true, rewriting: false });
+    }
+  });
+
   test('a rewrite without increment is started over', () => {
     const b = new Bench({ rewriting: true });
     expect(b.send({ type: 'enable', ...free }).slice(1)).toEqual(['cancel', 'start']);
@@ -105,7 +117,7 @@ describe('turning it on', () => {
   test('turning it off ends what is going on', () => {
     const b = new Bench();
     b.send({ type: 'enable', ...free });
-    expect(b.send({ type: 'disable' })).toEqual(['stop-writing', 'cancel']);
+    expect(b.send({ type: 'disable' })).toEqual(['stop-writing', 'cancel', 'drop-increment']);
     expect(b.state).toMatchObject({ mode: 'off', rewriting: false });
     b.send({ type: 'enable', saving: true, inTransaction: false });
     expect(b.send({ type: 'disable' })[1]).toMatch(/there is a scheduled AOF background, cancel it/);
