@@ -2,7 +2,16 @@
  * `kvasir check-aof`: whether an append-only file, or the files of a manifest, are whole, and cutting off what is not.
  * Output, line by line, is that of valkey-check-aof, since scripts read it.
  */
-import { closeSync, fstatSync, fsyncSync, ftruncateSync, openSync, readFileSync, readSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  readSync,
+  statSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 import { fromUtf8, toPath, toUtf8 } from '../base/bytes.js';
 import { strerror } from '../base/errno.js';
@@ -102,6 +111,15 @@ class Reader {
   }
 }
 
+function isEmptyFile(path: string): boolean {
+  try {
+    return statSync(path).size === 0;
+  } catch {
+    // The check of that file reports the error.
+    return false;
+  }
+}
+
 export class AofCheck {
   readonly #io: CheckAofIo;
   readonly #options: CheckAofOptions;
@@ -146,8 +164,10 @@ export class AofCheck {
     }
     if (increments.length > 0) {
       out('Start to check INCR files.\n');
+      // As in aof-load.ts: a rewrite lists an empty increment before the previous one is complete on disk.
+      const lastWithContents = increments.findLastIndex(({ name }) => !isEmptyFile(inside(name)));
       for (const [i, { name }] of increments.entries()) {
-        const verdict = this.#check(name, inside(name), i === increments.length - 1, false);
+        const verdict = this.#check(name, inside(name), i >= lastWithContents, false);
         this.#report(verdict, name, 'INCR AOF');
       }
     }

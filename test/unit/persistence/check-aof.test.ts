@@ -1,0 +1,23 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { AofCheck } from '../../../src/persistence/check-aof.js';
+
+const WHOLE = '*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n';
+const TORN = `${WHOLE}*2\r\n$4\r\nIN`;
+
+test.each([
+  { later: '', status: 0, left: WHOLE },
+  { later: WHOLE, status: 1, left: TORN },
+])('--fix cuts a torn increment only if the later ones are empty (exit status $status)', (example) => {
+  const directory = mkdtempSync(join(tmpdir(), 'kvasir-check-aof-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = (name: string) => join(directory, name);
+  writeFileSync(path('first'), TORN);
+  writeFileSync(path('second'), example.later);
+  writeFileSync(path('manifest'), 'file first seq 1 type i\nfile second seq 2 type i\n');
+  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path('manifest'))).toBe(example.status);
+  expect(readFileSync(path('first'), 'latin1')).toBe(example.left);
+});
