@@ -1,6 +1,7 @@
 /** What the simulator cannot show: files at a restart, the write lease in the core, and real name lookups. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster, up } from '../support/cluster.js';
 import { figure, linked, until } from '../support/replication.js';
@@ -94,6 +95,27 @@ describe('a cluster', { timeout: 120_000 }, () => {
     ).rejects.toThrow();
     // Two shards elect nobody without the primary's vote, so the next write only has to wait.
     await expect.poll(() => primary!.client.send('SET', KEY, 'later')).toBe('OK');
+  });
+
+  test('replicates a write that precedes a busy script, and does not acknowledge it late', async () => {
+    const [primary, , ...replicas] = await start(2, 1, '--busy-reply-threshold', '50');
+    const writer = await primary!.server.connect();
+    await writer.pipeline([
+      ['SET', KEY, 'old'],
+      ['WAIT', 1, 0],
+    ]);
+    const outcome = writer
+      .pipeline([
+        ['SET', KEY, 'new'],
+        ['EVAL', 'while true do end', 0],
+      ])
+      .catch(() => 'closed');
+    const copies = () =>
+      Promise.all(replicas.map(({ client }) => client.pipeline([['READONLY'], ['GET', KEY]])));
+    await expect.poll(async () => (await copies()).flat()).toContain('new');
+    await sleep(3200);
+    await primary!.client.send('SCRIPT', 'KILL');
+    expect(await outcome).toBe('closed');
   });
 
   test('finds its nodes by hostname when all saved addresses are wrong', async () => {

@@ -209,8 +209,9 @@ void Reactor::serve_while_busy() {
   reader_.receive();
   runner_.run_queued_while_busy();
   reader_.swap_queue(&queued_earlier);
-  // Writes from earlier in the turn must be durable before their replies are sent.
+  // Writes from earlier in the turn go to the AOF and the replicas along with their replies.
   if (!engine_->aof.active() || persist()) {
+    replica_feed_.queue_flushes();
     writer_.send_queued(busy);
     // Only a monitor gets output while its own script runs.
     if (busy != nullptr && busy->flags.monitor) busy->out.settle();

@@ -13,6 +13,8 @@ namespace kvasir {
 void ReplyWriter::close_writers_if_lease_expired(const Connection* busy) {
   const uint64_t offset = engine_->stream.offset();
   const uint64_t replied = std::exchange(replied_offset_, offset);
+  // The replies of the client that runs a long command are held back, so its writes are checked later.
+  if (busy != nullptr && busy->write_offset > replied) replied_offset_ = busy->write_offset - 1;
   const int64_t until_ms = engine_->core.write_lease.replies_until_ms;
   if (offset == replied || until_ms == WriteLease::kUnlimited || mono_ms() <= until_ms) return;
   connections_.for_each([&](Connection& c) {
