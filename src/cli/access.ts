@@ -35,20 +35,35 @@ export function addAccessOptions(command: Command): Command {
   return addAlias(addTlsOptions(command), 'password', 'pass');
 }
 
-export function addTlsOptions(command: Command): Command {
-  return command
-    .option('--tls', 'connect with TLS')
-    .option('--cacert <file>', 'with --tls: CA certificate to verify servers with')
-    .option('--cert <file>', 'with --tls: client certificate')
-    .option('--key <file>', 'with --tls: private key of the client certificate')
-    .option('--sni <host>', 'with --tls: server name to send')
-    .option('--insecure', 'with --tls: do not verify certificates');
+/** The options that configure TLS and mean nothing without it. */
+const TLS_SETTINGS = [
+  ['cacert', ' <file>', 'CA certificate to verify servers with'],
+  ['cert', ' <file>', 'client certificate'],
+  ['key', ' <file>', 'private key of the client certificate'],
+  ['sni', ' <host>', 'server name to send'],
+  ['insecure', '', 'do not verify certificates'],
+] as const;
+
+/** @param prefix for a command with several servers, such as `source-` */
+export function addTlsOptions(command: Command, prefix = ''): Command {
+  command.option(`--${prefix}tls`, 'connect with TLS');
+  for (const [name, value, description] of TLS_SETTINGS)
+    command.option(`--${prefix}${name}${value}`, `with TLS: ${description}`);
+  return command;
 }
 
-/** Refuses to connect in plain text when other options show that TLS was meant. @throws ToolError */
-export function checkTlsOptions({ tls, cacert, cert, key, sni, insecure }: Partial<AccessOptions>): void {
-  if (!tls && [cacert, cert, key, sni, insecure].some((value) => value !== undefined))
-    throw new ToolError('--cacert, --cert, --key, --sni and --insecure need --tls.');
+/** Whether any option is given that only makes sense with TLS. An empty value counts. */
+export function hasTlsSettings(options: Partial<AccessOptions>): boolean {
+  return TLS_SETTINGS.some(([name]) => options[name] !== undefined);
+}
+
+/** The options as arguments for another `kvasir` command, without the timeout. */
+export function accessArguments(options: AccessOptions): string[] {
+  const names = ['user', 'password', 'askpass', 'tls'] as const;
+  return [
+    ...names.filter((name) => options[name]),
+    ...TLS_SETTINGS.map(([name]) => name).filter((name) => options[name] !== undefined),
+  ].map((name) => (options[name] === true ? `--${name}` : `--${name}=${options[name]}`));
 }
 
 /** Applies --askpass. @throws ToolError */
@@ -56,8 +71,10 @@ export async function withAskedPassword<T extends AccessOptions>(options: T): Pr
   return options.askpass ? { ...options, password: await askPassword() } : options;
 }
 
-/** @throws ToolError */
+/** Every command gets its Access here, so none connects in plain text when TLS was meant. @throws ToolError */
 export function accessOf(options: AccessOptions): Access {
+  if (!options.tls && hasTlsSettings(options))
+    throw new ToolError('--cacert, --cert, --key, --sni and --insecure need --tls.');
   const { user = null, timeout } = options;
   const password = options.password ?? fromEnvironment();
   if (user !== null && password === null) throw new ToolError('--user needs --password');

@@ -5,7 +5,7 @@ import { strerror } from '../base/errno.js';
 import { formatAddress, parseAddress } from '../client/address.js';
 import { dial } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
-import { type AccessOptions, accessOf, addTlsOptions, checkTlsOptions } from './access.js';
+import { type AccessOptions, accessOf, addTlsOptions } from './access.js';
 import { runTool } from './exit-code.js';
 import type { Terminal } from './server.js';
 
@@ -31,7 +31,6 @@ async function serveConsole(target: string, options: ConsoleOptions, terminal: T
   const port = Number(options.httpPort);
   if (!/^\d+$/.test(options.httpPort) || port > 65_535)
     throw new ToolError('--http-port must be a number from 0 to 65535');
-  checkTlsOptions(options);
   const access = accessOf({ ...options, timeout: CONNECT_TIMEOUT_MS });
   // Reports a wrong address here and not in the browser.
   (await dial(address, access)).destroy();

@@ -3,13 +3,7 @@ import type { Command } from 'commander';
 import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { ClusterView } from '../../client/view.js';
-import {
-  type AccessOptions,
-  accessOf,
-  addAccessOptions,
-  checkTlsOptions,
-  withAskedPassword,
-} from '../access.js';
+import { type AccessOptions, accessOf, addAccessOptions, withAskedPassword } from '../access.js';
 import { port, positive } from '../arguments.js';
 import { processScreen, type Screen } from '../cluster/screen.js';
 import { runTool } from '../exit-code.js';
@@ -91,7 +85,6 @@ async function eachPrimary(
   work: (server: Connection) => Promise<void>,
 ): Promise<void> {
   const { host, port } = options;
-  checkTlsOptions(options);
   const access = accessOf(await withAskedPassword(options));
   const server = await Connection.open({ host, port }, access);
   try {

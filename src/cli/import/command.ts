@@ -2,6 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { ToolError } from '../../client/errors.js';
+import { addTlsOptions } from '../access.js';
 import { positive } from '../arguments.js';
 import { processScreen, Report } from '../cluster/screen.js';
 import { checkConfigFile } from './config-check.js';
@@ -46,12 +47,8 @@ export function addImportCommand(program: Command): void {
     .option('--scan', 'copy by SCAN, which needs no snapshot but cannot follow changes')
     .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 60_000)
     .addHelpText('after', HELP);
-  for (const side of ['source', 'target']) {
-    command
-      .option(`--${side}-cacert <file>`, `CA certificate to verify the ${side} with`)
-      .option(`--${side}-cert <file>`, `client certificate for the ${side}`)
-      .option(`--${side}-key <file>`, 'its private key');
-  }
+  for (const side of ['source', 'target'])
+    addTlsOptions(command.optionsGroup(`Connection to the ${side}:`), `${side}-`);
   command.action(async (source: string, target: string | undefined, options: ImportOptions) => {
     // A closed terminal or pipe must not end the process while the target is in import-mode.
     process.stdout.on('error', () => {});

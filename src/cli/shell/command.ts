@@ -1,7 +1,7 @@
 /** The options of `kvasir cli`. The short ones are valkey-cli's. */
 import { type Command, Option } from 'commander';
 import { ToolError } from '../../client/errors.js';
-import { addAccessOptions } from '../access.js';
+import { accessArguments, addAccessOptions } from '../access.js';
 import { count, integer, port, positive, seconds } from '../arguments.js';
 import { runTool } from '../exit-code.js';
 import { expandUrl, type ShellOptions } from './options.js';
@@ -105,9 +105,6 @@ function clusterArguments(options: ShellOptions, words: readonly string[]): stri
 
 /** The connection options that came before --cluster, as `kvasir cluster` takes them. */
 function accessFlags(options: ShellOptions): string[] {
-  const { user, password, askpass, tls, cacert, cert, key, sni, insecure } = options;
   const timeout = Math.ceil(options.timeout * 1000);
-  return Object.entries({ user, password, askpass, tls, cacert, cert, key, sni, insecure, timeout })
-    .filter(([, value]) => value)
-    .map(([name, value]) => (value === true ? `--${name}` : `--${name}=${value}`));
+  return [...accessArguments(options), ...(timeout > 0 ? [`--timeout=${timeout}`] : [])];
 }

@@ -72,7 +72,7 @@ export function expandUrl(options: ShellOptions): ShellOptions {
 export function sessionSettings(options: ShellOptions): SessionSettings {
   const { host = '127.0.0.1', port = 6379, socket, showPushes } = options;
   const access = accessOf({
-    ...(isIP(host) === 0 && { sni: host }),
+    ...(options.tls && isIP(host) === 0 && { sni: host }),
     ...options,
     timeout: options.timeout * 1000,
   });

@@ -7,7 +7,7 @@ import { fromUtf8 } from '../../base/bytes.js';
 import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { splitWords } from '../../config/quoting.js';
-import { checkTlsOptions, withAskedPassword } from '../access.js';
+import { withAskedPassword } from '../access.js';
 import { originalCommandLine } from '../process/title.js';
 import { downloadRdb } from '../rdb-download.js';
 import { writeFiles } from '../write-files.js';
@@ -70,7 +70,6 @@ function checkOptions(options: ShellOptions, hasCommand: boolean): void {
     [given('pipeTimeout') && !options.pipe, '--pipe-timeout needs --pipe.'],
   ];
   for (const [violated, message] of rules) if (violated) throw new ToolError(message);
-  checkTlsOptions(options);
 }
 
 async function buildCommand(words: readonly string[], options: ShellOptions): Promise<Argument[]> {
