@@ -1,10 +1,11 @@
 /** `kvasir cluster start`. */
 import { once } from 'node:events';
-import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { resolveManifest } from '../../src/cli/cluster/local/layout.js';
+import { prepareConfig } from '../../src/cli/cluster/local/node-config.js';
 import { freePort } from '../support/kvasir.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 
@@ -54,6 +55,42 @@ test('a cluster keeps its data and settings through a crash, a stop and a move',
   expect(await send('get a\nget b\nconfig get hz\n')).toBe('1\n2\nhz\n20\n');
   await second.kill('SIGKILL');
   await expect.poll(() => pidsOf(second).filter(isRunning)).toEqual([]);
+});
+
+test('the options win over a rewritten configuration, after a stop and after a crash', async () => {
+  const dir = temporaryDirectory();
+  const port = await freePorts(2);
+  const send = async (lines: string) =>
+    (await new ToolProcess([...KVASIR, 'cli', '-p', port]).finish(lines)).stdout;
+  const parameters = ['--cluster-port', port + 1, '--save', '900 1', '--user', 'app', 'on', '>a', '+ping'];
+  const first = start(dir, '--shards', 1, '--port', port, '--', ...parameters);
+  await first.printed('Cluster ready');
+  expect(await send('acl setuser default -keys\nconfig rewrite\n')).toBe('OK\nOK\n');
+  await first.kill('SIGINT');
+
+  const second = start(dir, '--password', 'new', '--', '--save', '800 2');
+  await second.printed('Cluster ready');
+  expect(await send('ping\nauth new\nconfig get save\nkeys *\n')).toMatch(
+    /^NOAUTH.*OK\nsave\n800 2\nNOPERM/s,
+  );
+  expect(await send('auth new\nconfig set requirepass other\nconfig rewrite\n')).toBe('OK\nOK\nOK\n');
+  process.kill(pidsOf(second)[0]!, 'SIGKILL');
+  await second.printed(`${port} restarted`);
+  expect(await send('auth other\nauth new\nauth app a\n')).toMatch(/^WRONGPASS.*OK\nOK\n$/s);
+  await second.kill('SIGINT');
+});
+
+test('the password is applied to an ACL file, and a replication user keeps its own', () => {
+  const dir = temporaryDirectory();
+  const [config, acl] = [join(dir, 'kvasir.conf'), join(dir, 'users.acl')];
+  writeFileSync(config, 'user default on nopass\nprimaryuser sync\nprimaryauth s\n');
+  writeFileSync(acl, 'user default on nopass +get\nuser sync on >s\n');
+  expect(prepareConfig(config, ['aclfile users.acl', 'requirepass p'])).not.toContain('primaryauth');
+  expect(readFileSync(config, 'utf8')).toMatch(/^# user default/);
+  expect(readFileSync(acl, 'utf8')).toMatch(/\+get on resetpass #\w{64}\nuser sync on >s\n$/);
+  prepareConfig(config, ['aclfile users.acl', 'requirepass ""']);
+  expect(readFileSync(acl, 'utf8')).toContain('+get on resetpass nopass\n');
+  expect(() => resolveManifest({ dir, password: 'p' }, ['--user', 'default', 'nopass'])).toThrow('conflicts');
 });
 
 test('a taken port stops the other nodes, and its owner is not contacted', async () => {

@@ -1,13 +1,14 @@
 /** The directory of a local cluster: cluster.json, and a subdirectory for each node, named after its port. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { fromUtf8 } from '../../../base/bytes.js';
 import type { Address } from '../../../client/address.js';
 import { ToolError } from '../../../client/errors.js';
 import { parseArguments } from '../../../config/file.js';
-import { quote, splitWords } from '../../../config/quoting.js';
+import { quote } from '../../../config/quoting.js';
 import { writeFiles } from '../../write-files.js';
+import { lastValue, nameOf, withPassword } from './node-config.js';
 
 /** Fixed when the cluster is created. */
 interface Shape {
@@ -35,8 +36,8 @@ export interface NodeLayout {
   readonly address: Address;
   readonly directory: string;
   readonly configFile: string;
-  /** Configuration text that takes precedence over the file. */
-  readonly overrides: string;
+  /** Configuration lines that take precedence over the file. */
+  readonly overrides: readonly string[];
 }
 
 const DEFAULT_SHAPE: Shape = { shards: 3, replicas: 0, host: '127.0.0.1', port: 7000 };
@@ -50,13 +51,7 @@ const RESERVED_PARAMETERS =
     ' ',
   );
 
-const NODE_CONFIG = `# This node's own settings. The parameters in ../cluster.json take precedence.
-appendonly yes
-repl-diskless-sync-delay 0
-`;
-
 const manifestFile = (directory: string): string => join(directory, 'cluster.json');
-const nameOf = (line: string): string => line.split(' ', 1)[0]!.toLowerCase();
 
 /** Combines the command line with the saved manifest, if there is one. Writes nothing. @throws ToolError */
 export function resolveManifest(options: StartOptions, serverArguments: readonly string[]): Manifest {
@@ -70,12 +65,16 @@ export function resolveManifest(options: StartOptions, serverArguments: readonly
   };
   const given = parseParameters(serverArguments, options.password);
   const kept = saved?.parameters.filter((line) => !given.map(nameOf).includes(nameOf(line))) ?? [];
+  const password = lastValue(given, 'requirepass');
   const manifest: Manifest = {
     shards: pick('shards'),
     replicas: pick('replicas'),
     host: pick('host'),
     port: pick('port'),
-    parameters: [...kept, ...given],
+    parameters: [
+      ...kept.map((line) => (password === undefined ? line : withPassword(line, password))),
+      ...given,
+    ],
     created: saved?.created ?? false,
   };
   checkShape(manifest);
@@ -87,25 +86,22 @@ export function saveManifest(directory: string, manifest: Manifest): Promise<voi
 }
 
 export function parameterValue({ parameters }: Manifest, name: string): string | null {
-  return splitWords(parameters.findLast((line) => nameOf(line) === name) ?? '')?.[1] || null;
+  return lastValue(parameters, name) || null;
 }
 
-/** Creates the missing directories and configuration files. */
+/** Creates the missing directories. */
 export function prepareNodes(root: string, manifest: Manifest): NodeLayout[] {
   const { host, parameters } = manifest;
-  const password = parameterValue(manifest, 'requirepass');
   return Array.from({ length: nodeCount(manifest) }, (_, i) => {
     const port = manifest.port + i;
     const directory = resolve(root, `${port}`);
     const configFile = join(directory, 'kvasir.conf');
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    writeNodeConfig(configFile);
     const ports = PORT_PARAMETERS.flatMap((name) => {
       const first = Number(parameterValue(manifest, name));
       return first > 0 ? [`${name} ${first + i}`] : [];
     });
     const overrides = [
-      ...(password === null ? [] : [`primaryauth ${quote(password)}`]),
       `cluster-announce-ip ${host}`,
       ...parameters,
       ...ports,
@@ -114,15 +110,8 @@ export function prepareNodes(root: string, manifest: Manifest): NodeLayout[] {
       'cluster-enabled yes',
       'daemonize no',
     ];
-    return { address: { host, port }, directory, configFile, overrides: `${overrides.join('\n')}\n` };
+    return { address: { host, port }, directory, configFile, overrides };
   });
-}
-
-/** CONFIG REWRITE adds an absolute `dir`. It is removed, so that a moved or copied cluster uses its own files. */
-function writeNodeConfig(file: string): void {
-  const before = existsSync(file) ? readFileSync(file, 'latin1') : null;
-  const after = before?.replace(/^dir .*\n?/gm, '') ?? NODE_CONFIG;
-  if (after !== before) writeFileSync(file, after, { encoding: 'latin1', flush: true });
 }
 
 function nodeCount({ shards, replicas }: Shape): number {
@@ -151,6 +140,8 @@ function parseParameters(serverArguments: readonly string[], password: string | 
     .map((line) => line.trim());
   const reserved = lines.map(nameOf).find((name) => RESERVED_PARAMETERS.includes(name));
   if (reserved !== undefined) throw new ToolError(`The parameter ${reserved} cannot be set for all nodes.`);
+  if (password && lines.some((line) => withPassword(line, fromUtf8(password)) !== line))
+    throw new ToolError('--password conflicts with the parameter "user default". Give only one of them.');
   return password ? [`requirepass ${quote(fromUtf8(password))}`, ...lines] : lines;
 }
 

@@ -9,6 +9,7 @@ import { formatAddress } from '../../../client/address.js';
 import { ToolError } from '../../../client/errors.js';
 import type { Report } from '../screen.js';
 import type { NodeLayout } from './layout.js';
+import { prepareConfig } from './node-config.js';
 
 /** A server refuses to shut down while it cannot save or is writing its first AOF, so SIGTERM is repeated. */
 export const STOP_RETRY_MS = 2000;
@@ -86,6 +87,7 @@ export class NodeProcess {
   #run(): Promise<string | null> {
     return new Promise((resolve, reject) => {
       const { directory, configFile, overrides } = this.layout;
+      const configText = prepareConfig(configFile, overrides);
       const log = openSync(this.logFile, 'a');
       this.#logStart = fstatSync(log).size;
       // Detached, so that Ctrl+C reaches only the supervisor. Standard input keeps passwords out of the process list.
@@ -103,7 +105,7 @@ export class NodeProcess {
         this.#hasServed = true;
         this.#resolveReady();
       });
-      child.stdin?.on('error', () => {}).end(overrides, 'latin1');
+      child.stdin?.on('error', () => {}).end(configText, 'latin1');
     });
   }
 
