@@ -365,7 +365,8 @@ export class AppendOnlyFile {
         this.#running?.cancel('command');
         break;
       case 'stop-writing':
-        this.#store.stopWriting();
+        // After an error under `appendfsync always` the writer stays open, so that the server exits before it replies.
+        if (this.#deps.native.aof.flush()) this.#store.stopWriting();
         break;
       case 'drop-increment':
         this.#store.dropTemporaryIncrement();

@@ -381,3 +381,17 @@ test('a write-back error in a spill file fails the save', async () => {
   expect(fault.armed).toBe(false);
   expect(await server.info('rdb_last_bgsave_status')).toBe('err');
 });
+
+test.each(['write', 'sync'] as const)(
+  'turning the AOF off does not acknowledge a failed %s under appendfsync always',
+  async (operation) => {
+    const { client, disk, process } = await DiskServer.start(...ALWAYS);
+    disk.fail(operation, INCREMENT);
+    const replies = client.pipeline([
+      ['INCR', 'counter'],
+      ['CONFIG', 'SET', 'appendonly', 'no'],
+    ]);
+    await expect(replies).rejects.toThrow();
+    expect(await process.exited).toBe(1);
+  },
+);
