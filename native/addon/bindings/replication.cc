@@ -69,9 +69,17 @@ std::optional<ReplicaFigures> ReplicationBinding::describe(uint64_t client) {
   return describe_replica(*c);
 }
 
-void ReplicationBinding::record_from(int64_t offset) { core.replication.record_from(offset); }
+void ReplicationBinding::record_from(int64_t offset) {
+  // A primary without a backlog has not noted the offsets of its clients' latest writes.
+  if (!core.replica) core.replication.replaced_at = 0;
+  core.replication.record_from(offset);
+}
 
-void ReplicationBinding::stop_recording() { core.replication.stop_recording(); }
+void ReplicationBinding::stop_recording() {
+  // A replica drops its backlog only for a full sync.
+  if (core.replica) core.replication.replaced_at = engine.stream.offset();
+  core.replication.stop_recording();
+}
 
 void ReplicationBinding::set_offset(int64_t offset) { core.replication.set_offset(offset); }
 

@@ -111,6 +111,13 @@ class Replication {
   }
 
   // --- clients that wait ---
+  // The log's offset when a full sync last replaced this server's data.
+  uint64_t replaced_at = 0;
+  // The write that ends at `stream_offset` may be gone, although replicas reach its offset. Without a backlog
+  // the answer is false, because later writes do not move a client's offset.
+  [[nodiscard]] bool precedes_full_sync(uint64_t stream_offset) const {
+    return recording() && stream_offset != 0 && stream_offset <= replaced_at;
+  }
   [[nodiscard]] int64_t count_reached(uint64_t stream_offset, bool aof) const;
   void wait(Client* c, std::unique_ptr<WaitsForReplicas> what);
   std::unique_ptr<WaitsForReplicas> stop_waiting(Client* c);

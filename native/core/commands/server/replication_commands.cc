@@ -169,6 +169,22 @@ void wait_for_replicas(const Call& call, std::unique_ptr<WaitsForReplicas> what)
   call.core.replication.wait(&call.client, std::move(what));
 }
 
+// Replies and returns true if the client's last write cannot be confirmed any more. A script or transaction
+// gets counts of zero, because an error would end a script halfway.
+bool refuse_replaced_write(const Call& call, bool aof) {
+  if (!call.core.replication.precedes_full_sync(call.client.write_offset)) return false;
+  if (call.may_block()) {
+    call.reply().error("ERR This connection's last write may be lost: a full sync has replaced the data.");
+    return true;
+  }
+  if (aof) {
+    call.reply().array(2);
+    call.reply().integer(0);
+  }
+  call.reply().integer(0);
+  return true;
+}
+
 // WAIT numreplicas timeout
 void wait_command(Call& call) {
   if (call.core.replica) {
@@ -180,6 +196,7 @@ void wait_command(Call& call) {
   auto what = std::make_unique<WaitsForReplicas>();
   if (!parse_i64(call.arg(1), &what->replicas)) return call.not_an_integer();
   if (!parse_block_ms(call, 2, &what->deadline_ms)) return;
+  if (refuse_replaced_write(call, what->aof)) return;
   what->offset = call.client.write_offset;
   const int64_t reached = call.core.replication.count_reached(what->offset, false);
   if (reached >= what->replicas || !call.may_block()) return call.reply().integer(reached);
@@ -207,6 +224,7 @@ void waitaof_command(Call& call) {
     call.reply().error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
     return;
   }
+  if (refuse_replaced_write(call, what->aof)) return;
   what->offset = call.client.write_offset;
   const int64_t reached = call.core.replication.count_reached(what->offset, true);
   what->aof_inserts = call.core.executor->aof_inserts();
