@@ -54,6 +54,8 @@ export interface LinksBinding {
   cancelLoad(): void;
   /** Replaces the keyspace with the one that was loaded aside. */
   swapInLoaded(): void;
+  /** The sources of the function libraries that were loaded aside. */
+  loadedLibraries(): string[];
   discardLoaded(): void;
   /** Deletes all keys and function libraries. */
   clearDataset(lazily: boolean): void;

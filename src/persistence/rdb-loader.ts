@@ -16,6 +16,8 @@ export interface RdbLoaderDependencies {
   slots: SlotsInFiles;
   /** Compiles the loaded function libraries. Returns an error message, or null. */
   librariesLoaded: () => string | null;
+  /** The same for libraries that are not in use yet. Changes nothing. */
+  checkLibraries: (sources: readonly string[]) => string | null;
   /** Ends the server because the file is damaged. Does not return in a standalone server. */
   fatal: () => void;
   /** As fatal(), for a valid file with data that this server cannot hold. */
@@ -86,9 +88,17 @@ export class RdbLoader {
     this.#compileLibraries();
   }
 
+  /** Returns why a library does not compile, or null. */
+  checkLibrary(source: string): string | null {
+    return this.#deps.checkLibraries([source]);
+  }
+
   /** Returns false if a library does not compile. */
   #compileLibraries(): boolean {
-    const problem = this.#deps.librariesLoaded();
+    return this.#acceptLibraries(this.#deps.librariesLoaded());
+  }
+
+  #acceptLibraries(problem: string | null): boolean {
     if (problem !== null) this.#deps.log.warning(`Failed creating the library: ${problem}`);
     return problem === null;
   }
@@ -102,8 +112,11 @@ export class RdbLoader {
 
   /** Runs in the turn in which the load ends, so that no client sees the keys of an unfinished slot import. */
   #finishLoad(result: LoadResult): RdbLoaded {
-    const { slots } = this.#deps;
-    if (result === 'ok' && this.#kind !== 'aside') {
+    const { slots, native, checkLibraries } = this.#deps;
+    if (result === 'ok' && this.#kind === 'aside') {
+      // The swap cannot be undone.
+      if (!this.#acceptLibraries(checkLibraries(native.links.loadedLibraries()))) return 'unreadable';
+    } else if (result === 'ok') {
       if (!this.#compileLibraries()) return this.#stopIfFatal('unreadable');
       slots.rdbLoaded();
       if (this.#kind === 'all') slots.loadEnded();

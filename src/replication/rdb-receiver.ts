@@ -128,7 +128,8 @@ export class RdbReceiver {
     const attempt = this.#attempt;
     const cancelled = (): boolean => attempt !== this.#attempt;
     const databases = config.int(config.bool('cluster-enabled') ? 'cluster-databases' : 'databases');
-    const checked = findRefusal(path, databases, cancelled).then((refusal) => {
+    const checkLibrary = (source: string) => this.#deps.rdb.loader.checkLibrary(source);
+    const checked = findRefusal(path, databases, checkLibrary, cancelled).then((refusal) => {
       if (cancelled()) return;
       if (refusal === null) return this.#install();
       log.warning(config.bool('hide-user-data-from-log') ? withoutKeyName(refusal) : refusal);

@@ -21,6 +21,7 @@ export function hasRedisMagic(path: Buffer): boolean {
 export async function findRefusal(
   path: Buffer,
   databases: number,
+  checkLibrary: (source: string) => string | null,
   cancelled: () => boolean,
 ): Promise<string | null> {
   try {
@@ -28,6 +29,8 @@ export async function findRefusal(
       if (cancelled()) break;
       for (const { kind, db, data } of records) {
         if (kind === 'unsupported-key' || kind === 'unsupported-data') return data.toString('latin1');
+        const problem = kind === 'library' ? checkLibrary(data.toString('latin1')) : null;
+        if (problem !== null) return `Failed creating the library: ${problem}`;
         if (db >= databases) return `The primary uses database ${db}. Restart with more databases.`;
       }
     }

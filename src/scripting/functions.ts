@@ -81,6 +81,17 @@ export class Functions {
     this.#exchange(policy === 'flush' ? this.libraries : present, added);
   }
 
+  /** Returns why libraries from a file do not compile, or null. Changes nothing. */
+  check(sources: readonly string[]): string | null {
+    try {
+      for (const source of sources) this.#compile(source, true);
+      return null;
+    } catch (error) {
+      if (!(error instanceof LibraryError)) throw error;
+      return error.message;
+    }
+  }
+
   /** Takes over what a file has brought into the core. Returns why that cannot be, or null. */
   adopt(): string | null {
     const sources = this.native.scripts.libraries();

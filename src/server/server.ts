@@ -393,6 +393,7 @@ export class Server implements ServerContext {
       history: () => this.replication.fields(),
       slots,
       librariesLoaded: () => this.programs.functions.adopt(),
+      checkLibraries: (sources) => this.programs.functions.check(sources),
       fatal: () => this.#fail('ERR_KVASIR_LOAD', 'The RDB file cannot be loaded.'),
       unsupported: (refusal) => {
         this.#host.onUnsupportedData?.(refusal);

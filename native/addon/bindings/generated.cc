@@ -1428,6 +1428,7 @@ constexpr Method<BindingContext> kLinksBinding[] = {
   {"receiveAndLoad", invoke_method<&LinksBinding::receive_and_load>},
   {"cancelLoad", invoke_method<&LinksBinding::cancel_load>},
   {"swapInLoaded", invoke_method<&LinksBinding::swap_in_loaded>},
+  {"loadedLibraries", invoke_method<&LinksBinding::loaded_libraries>},
   {"discardLoaded", invoke_method<&LinksBinding::discard_loaded>},
   {"clearDataset", invoke_method<&LinksBinding::clear_dataset>},
   {"progress", invoke_method<&LinksBinding::progress>},

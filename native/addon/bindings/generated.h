@@ -236,6 +236,7 @@ struct LinksBinding : BindingContext {
   bool receive_and_load(int id, const PushedLoadOptions& options, uint64_t length, const std::string& mark);
   void cancel_load();
   void swap_in_loaded();
+  std::vector<std::string> loaded_libraries();
   void discard_loaded();
   void clear_dataset(bool lazily);
   std::optional<LinkProgress> progress(int id);

@@ -60,6 +60,8 @@ bool LinksBinding::receive_and_load(int id, const PushedLoadOptions& options, ui
 
 void LinksBinding::cancel_load() { engine.loading.cancel(); }
 
+std::vector<std::string> LinksBinding::loaded_libraries() { return engine.loading.libraries_aside(); }
+
 void LinksBinding::swap_in_loaded() { engine.loading.take_aside(); }
 
 void LinksBinding::discard_loaded() { engine.loading.drop_aside(); }

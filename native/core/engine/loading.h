@@ -51,6 +51,7 @@ class Loading {
   void cancel();
   // What was loaded aside takes the place of the data, which are freed in the background; or is freed itself.
   void take_aside();
+  [[nodiscard]] const std::vector<std::string>& libraries_aside() const { return libraries_aside_; }
   void drop_aside();
 
   // The slice that belongs to a turn. True: the loop should turn again soon. At the end the control plane
