@@ -34,7 +34,7 @@ class LogHistogram {
   LogHistogram& operator=(const LogHistogram&) = delete;
 
   // What lies outside kLeast to kMost counts as the nearer end.
-  void record(int64_t v) {
+  [[gnu::always_inline]] void record(int64_t v) {
     const size_t i = index_of(std::clamp(v, kLeast, kMost));
     uint64_t*& segment = segments_[i / kHalf];
     if (segment == nullptr) [[unlikely]]

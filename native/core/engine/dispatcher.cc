@@ -54,7 +54,8 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
     return 0;
 
   execution.changed |= changed || (call.effects.forced() && !call.effects.replicas_only());
-  if (has_readers) engine_.propagator.propagate(call, changed && !c.waiting());
+  if (has_readers && (changed || call.effects.forced() || !call.effects.empty()))
+    engine_.propagator.propagate(call, changed && !c.waiting());
   const uint64_t ns = ticks_to_ns(core_.last_ticks - start);
   if (core_.monitors.any() && c.resumed == nullptr && !core_.loading &&
       (cmd.flags & (kCmdSkipMonitor | kCmdAdmin)) == 0) [[unlikely]] {

@@ -21,7 +21,7 @@ class Dispatcher {
   explicit Dispatcher(Engine* engine);
 
   // Looks the command up and hashes its first key.
-  void prepare(Pending* p, const Command* hint) const {
+  [[gnu::always_inline]] void prepare(Pending* p, const Command* hint) const {
     p->look_up(core_.table, hint);
     p->hash_first_key(core_.keyspace.clustered());
   }

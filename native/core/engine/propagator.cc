@@ -48,7 +48,6 @@ void Propagator::append_for(Execution& execution, const Append& append_effects) 
 
 void Propagator::propagate(const Call& call, bool changed) {
   const Propagation& p = call.effects;
-  if (!changed && !p.forced() && p.empty()) return;
   Execution& execution = call.execution;
   const ReplicationLog& stream = engine_.stream;
   const bool unread = p.replicas_only() && stream.readers() == (engine_.aof.active() ? 1U : 0U);

@@ -220,7 +220,7 @@ class Database {
     if (!p) p = std::make_unique<SlotDicts>(usage_.get());
     return *p;
   }
-  [[nodiscard]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
+  [[nodiscard, gnu::always_inline]] EntrySlot find_slot(const KeyRef& k, KeyIndex i = KeyIndex::kAll) {
     SlotDicts* d = mutable_slot(k.slot);
     return d == nullptr ? EntrySlot() : d->dict(i).find_slot(k.key, k.hash);
   }

@@ -300,7 +300,8 @@ class Keyspace : public AccessContext {
   static bool may_be_filed(const Entry& e) {
     return e.type() == Type::kHash && e.encoding() == Encoding::kHashtable;
   }
-  const Entry* lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot, uint32_t flags);
+  [[gnu::noinline]] const Entry* lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot,
+                                                  uint32_t flags);
   // Deletes an expired key, except on a read-only replica.
   void expire_for_write(Database& db, const KeyRef& k);
   void remember_replica_key(const Database& db, const Entry& e);

@@ -40,7 +40,7 @@ class Reply {
   void status(Slice s) { line('+', s); }
   // text as in Valkey's shared errors: "WRONGTYPE Operation …", "ERR syntax error"; without '-'. CR and LF
   // become spaces.
-  void error(Slice text);
+  [[gnu::noinline]] void error(Slice text);
   void errorf(const char* format, ...) __attribute__((format(printf, 2, 3)));
 
   void integer(int64_t v) {

@@ -24,20 +24,25 @@ Propagation::Item make_item(std::span<const Slice> argv, int db = -1) {
 
 }  // namespace
 
+void Propagation::DeleteItems::operator()(std::vector<Item>* items) const { delete items; }
+
+void Propagation::insert(size_t at, Item item) {
+  if (empty()) items_.reset(new std::vector<Item>());
+  items_->insert(items_->begin() + static_cast<ptrdiff_t>(at), std::move(item));
+}
+
 void Propagation::rewrite(std::span<const Slice> argv) {
   if (rewritten_) {
-    items_[before_] = make_item(argv);
+    (*items_)[before_] = make_item(argv);
   } else {
-    items_.insert(items_.begin() + before_, make_item(argv));
+    insert(before_, make_item(argv));
     rewritten_ = true;
   }
 }
 
-void Propagation::also(std::span<const Slice> argv) { items_.push_back(make_item(argv)); }
+void Propagation::also(std::span<const Slice> argv) { insert(all().size(), make_item(argv)); }
 
-void Propagation::before(int db, std::span<const Slice> argv) {
-  items_.insert(items_.begin() + before_++, make_item(argv, db));
-}
+void Propagation::before(int db, std::span<const Slice> argv) { insert(before_++, make_item(argv, db)); }
 
 void EffectGroup::add(int db, std::span<const Slice> argv, uint8_t targets) {
   size_t bytes = sizeof(Header) + argv.size() * sizeof(size_t);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstring>
 #include <initializer_list>
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
@@ -44,13 +45,22 @@ class Propagation {
   [[nodiscard]] bool forced() const { return forced_; }
   [[nodiscard]] bool replicas_only() const { return replicas_only_; }
   [[nodiscard]] bool rewritten() const { return rewritten_; }
-  [[nodiscard]] std::span<const Item> items_before() const { return std::span(items_).first(before_); }
+  [[nodiscard]] std::span<const Item> items_before() const { return all().first(before_); }
   // The rewritten command, if any, and those after it.
-  [[nodiscard]] std::span<const Item> items() const { return std::span(items_).subspan(before_); }
-  [[nodiscard]] bool empty() const { return items_.empty(); }
+  [[nodiscard]] std::span<const Item> items() const { return all().subspan(before_); }
+  [[nodiscard]] bool empty() const { return items_ == nullptr; }
 
  private:
-  std::vector<Item> items_;
+  // Not inline, so that a command without items pays only for a null check.
+  struct DeleteItems {
+    void operator()(std::vector<Item>* items) const;
+  };
+  [[nodiscard]] std::span<const Item> all() const {
+    return empty() ? std::span<const Item>() : std::span<const Item>(*items_);
+  }
+  void insert(size_t at, Item item);
+
+  std::unique_ptr<std::vector<Item>, DeleteItems> items_;
   uint32_t before_ = 0;  // how many of them precede the command
   bool suppressed_ = false, forced_ = false, replicas_only_ = false, rewritten_ = false;
 };

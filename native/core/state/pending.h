@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <span>
 
+#include "base/crc16.h"
+#include "base/hash.h"
 #include "resp/parser.h"
 #include "state/command.h"
 
@@ -18,8 +20,32 @@ struct Pending {
 
   [[nodiscard]] std::span<const Slice> args() const { return {request.argv, request.argc}; }
   // Both may run on any thread. `hint` is the client's last command: most clients repeat themselves.
-  void look_up(const CommandTable& table, const Command* hint);
-  void hash_first_key(bool clustered);
+  [[gnu::always_inline]] inline void look_up(const CommandTable& table, const Command* hint);
+  [[gnu::always_inline]] inline void hash_first_key(bool clustered);
 };
+
+inline void Pending::look_up(const CommandTable& table, const Command* hint) {
+  const Slice& name = request.argv[0];
+  const bool repeated = hint != nullptr && hint->parent == nullptr &&
+                        (request.alike || equals_nocase({hint->name.data(), hint->name.size()}, name));
+  command = repeated ? const_cast<Command*>(hint) : table.find(name);
+  if (command == nullptr || !command->is_container || request.argc < 2) return;
+  // The container stays, to tell an unknown subcommand from an unknown command.
+  if (Command* sub = CommandTable::find_sub(command, request.argv[1])) command = sub;
+}
+
+inline void Pending::hash_first_key(bool clustered) {
+  hash = 0;
+  if (command == nullptr) return;
+  int first = command->first_key;
+  // A script's first key, if it has any: EVALSHA digest numkeys key ...
+  if (command->program != Program::kNone && request.argc > 3 && !(request.argv[2] == Slice("0", 1)))
+      [[unlikely]]
+    first = 3;
+  if (first <= 0 || static_cast<uint32_t>(first) >= request.argc) return;
+  const Slice& key = request.argv[first];
+  hash = hash_bytes(key);
+  if (clustered) slot = static_cast<int>(key_slot(key));
+}
 
 }  // namespace kvasir

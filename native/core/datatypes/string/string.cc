@@ -25,7 +25,7 @@ struct Digits {
 
 // ------------------------------------------------------------------ reading
 
-void get_command(Call& call) { reply_value_of(call, call.key(1)); }
+[[gnu::flatten]] void get_command(Call& call) { reply_value_of(call, call.key(1)); }
 
 void mget_command(Call& call) {
   Keyspace& ks = call.ks();

@@ -17,7 +17,7 @@
 namespace kvasir {
 
 // Replies with the bytes of e, a string.
-inline void reply_string(const Call& call, const Entry* e) {
+[[gnu::always_inline]] inline void reply_string(const Call& call, const Entry* e) {
   if (e->embedded()) {
     call.reply().bulk(e->embedded_value());
   } else if (e->is_int()) {
