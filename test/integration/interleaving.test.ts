@@ -169,3 +169,16 @@ test('a blocked command keeps its deadline when a pause postpones it', async () 
   await run(other, 'RPUSH list late');
   expect(await popped).toBeNull();
 });
+
+test('a protocol error is reported after a skipped reply', async () => {
+  const { client } = await start();
+  client.write('CLIENT REPLY SKIP\r\nPING\r\n*x\r\n');
+  expect(await client.readReply()).toEqual(error('Protocol error'));
+});
+
+test('RESET replies when it ends CLIENT REPLY OFF', async () => {
+  const { client } = await start();
+  client.write('CLIENT REPLY OFF\r\nRESET\r\nPING\r\n');
+  expect(await client.readReply()).toBe('RESET');
+  expect(await client.readReply()).toBe('PONG');
+});

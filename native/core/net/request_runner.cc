@@ -236,6 +236,7 @@ bool RequestRunner::refuse_if_departed(Connection& c, Pending& p) {
 
 void RequestRunner::report_protocol_error(Connection& c) {
   Core& core = engine_->core;
+  c.reply.muted = c.flags.reply_off || c.flags.reply_skip || c.is_replication_source();
   c.reply.error(parse_error_reply(c.parser.error(), c.parser.got()));
   engine_->stats.count_errors(c, nullptr);
   const LogLevel level = c.flags.primary ? LogLevel::kWarning : LogLevel::kVerbose;

@@ -188,6 +188,7 @@ void reset_command(Call& call) {
   c.name.clear();
   c.flags.readonly = false;
   c.flags.asking = false;
+  if (c.flags.reply_off) c.reply.muted = false;
   c.flags.reply_off = false;
   c.flags.reply_skip_next = false;
   c.flags.no_touch = false;
