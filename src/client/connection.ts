@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
 import { type ReplyDecoder, ReplyError, ReplyReader } from '../base/reply-reader.js';
 import { type Address, formatAddress } from './address.js';
-import { NodeError } from './errors.js';
+import { ConnectionLostError, NodeError } from './errors.js';
 
 /** Credentials and transport settings. */
 export interface Access {
@@ -34,6 +34,12 @@ interface PendingRequest<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (error: NodeError) => void;
 }
+
+/** What Connection and ReconnectingConnection have in common. */
+export type Requester = Pick<
+  Connection,
+  'name' | 'ip' | 'address' | 'access' | 'request' | 'ask' | 'askAll' | 'close'
+>;
 
 /** `T` is the type of a decoded reply. */
 export class Connection<T = Value> {
@@ -66,9 +72,9 @@ export class Connection<T = Value> {
         this.#fail((error as Error).message);
       }
     });
-    socket.on('error', (error) => this.#fail(error.message));
+    socket.on('error', (error) => this.#fail(error.message, ConnectionLostError));
     for (const event of ['end', 'close'])
-      socket.on(event, () => this.#fail('the node closed the connection'));
+      socket.on(event, () => this.#fail('the node closed the connection', ConnectionLostError));
   }
 
   /** Connects and authenticates. @throws NodeError */
@@ -92,6 +98,11 @@ export class Connection<T = Value> {
       throw error;
     }
     return connection;
+  }
+
+  /** Why the connection has ended, or null. */
+  get failure(): NodeError | null {
+    return this.#failure;
   }
 
   get closed(): boolean {
@@ -143,9 +154,9 @@ export class Connection<T = Value> {
     request.resolve(reply);
   }
 
-  #fail(reason: string): void {
+  #fail(reason: string, Failure = NodeError): void {
     if (this.#failure !== null) return;
-    this.#failure = new NodeError(this.name, reason);
+    this.#failure = new Failure(this.name, reason);
     for (const { reject } of this.#pending.values()) reject(this.#failure);
     this.#pending.clear();
     this.socket.destroy();
@@ -186,6 +197,6 @@ export function encodeRequest(args: readonly Argument[]): Buffer {
 }
 
 /** Without arguments, which may be secrets. */
-function nameOf([command, subcommand]: readonly Argument[]): string {
+export function nameOf([command, subcommand]: readonly Argument[]): string {
   return command === 'CLUSTER' ? `${command} ${subcommand}` : `${command}`;
 }

@@ -11,3 +11,6 @@ export class NodeError extends ToolError {
     super(`${node}: ${said}`);
   }
 }
+
+/** The connection was closed or reset, as opposed to a timeout or an invalid reply. */
+export class ConnectionLostError extends NodeError {}

@@ -1,8 +1,8 @@
 /** Keys of slots on one node, in all of its databases. */
-import type { Connection } from './connection.js';
+import type { Requester } from './connection.js';
 
 /** The number of databases in cluster mode. Without access to CONFIG, it counts up to the last one that has keys. */
-export async function databases(connection: Connection): Promise<number> {
+export async function databases(connection: Requester): Promise<number> {
   const reply = await connection.request(['CONFIG', 'GET', 'cluster-databases']);
   if (Array.isArray(reply)) return Math.max(1, Number(reply[1] ?? 1));
   return 1 + Math.max(0, ...(await keysByDatabase(connection)).keys());
@@ -10,7 +10,7 @@ export async function databases(connection: Connection): Promise<number> {
 
 /** Runs something with each database selected. */
 export async function inEachDatabase(
-  connection: Connection,
+  connection: Requester,
   run: (db: number) => Promise<void>,
 ): Promise<void> {
   const count = await databases(connection);
@@ -22,7 +22,7 @@ export async function inEachDatabase(
 }
 
 /** Of each slot, in their order. */
-export async function countKeys(connection: Connection, slots: readonly number[]): Promise<number[]> {
+export async function countKeys(connection: Requester, slots: readonly number[]): Promise<number[]> {
   const counts = slots.map(() => 0);
   await inEachDatabase(connection, async () => {
     const replies = await connection.askAll(slots.map((slot) => ['CLUSTER', 'COUNTKEYSINSLOT', slot]));
@@ -34,13 +34,13 @@ export async function countKeys(connection: Connection, slots: readonly number[]
 }
 
 /** The number of keys in each database that has any. */
-export async function keysByDatabase(connection: Connection): Promise<Map<number, number>> {
+export async function keysByDatabase(connection: Requester): Promise<Map<number, number>> {
   const info = String(await connection.ask(['INFO', 'keyspace']));
   return new Map(
     [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, db, keys]) => [Number(db), Number(keys)]),
   );
 }
 
-export async function totalKeys(connection: Connection): Promise<number> {
+export async function totalKeys(connection: Requester): Promise<number> {
   return [...(await keysByDatabase(connection)).values()].reduce((sum, keys) => sum + keys, 0);
 }

@@ -1,15 +1,16 @@
 /** The cluster as its nodes see it: each one that can be reached is asked itself. */
 import { type Address, formatAddress } from './address.js';
-import { type Access, Connection } from './connection.js';
+import type { Access, Requester } from './connection.js';
 import { NodeError, ToolError } from './errors.js';
 import { type NodeState, shortId, stateOf } from './node-state.js';
 import { type NodeLine, parseNodes } from './nodes-text.js';
+import { ReconnectingConnection } from './reconnecting.js';
 
 /** A node that answers. */
 export interface Member extends NodeState {
   readonly address: Address;
   readonly busPort: number;
-  readonly connection: Connection;
+  readonly connection: Requester;
   /** Everything that it says of the cluster, itself included. */
   readonly lines: readonly NodeLine[];
 }
@@ -111,9 +112,15 @@ export class ClusterView {
 
 /** @throws NodeError */
 export async function openMember(address: Address, access: Access): Promise<Member> {
-  const connection = await Connection.open(address, access);
+  const connection = await ReconnectingConnection.open(address, access);
   try {
-    return await readMember(connection);
+    const member = await readMember(connection);
+    connection.verify = async (reopened) => {
+      const { id } = await readMember(reopened);
+      if (id !== member.id)
+        throw new NodeError(member.name, `another node answers there now: ${shortId(id)}`);
+    };
+    return member;
   } catch (error) {
     connection.close();
     throw error;
@@ -121,7 +128,7 @@ export async function openMember(address: Address, access: Access): Promise<Memb
 }
 
 /** What a node says of itself and the others now. @throws NodeError */
-export async function readMember(connection: Connection): Promise<Member> {
+export async function readMember(connection: Requester): Promise<Member> {
   const { name, address } = connection;
   const lines = parseNodes(String(await connection.ask(['CLUSTER', 'NODES'])));
   const own = lines.find(({ flags }) => flags.has('myself'));

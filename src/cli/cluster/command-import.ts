@@ -2,10 +2,11 @@
 import { fromUtf8 } from '../../base/bytes.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
-import { Connection, type Value } from '../../client/connection.js';
+import type { Requester, Value } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
+import { ReconnectingConnection } from '../../client/reconnecting.js';
 import { ClusterView } from '../../client/view.js';
 import { quote } from '../../config/quoting.js';
 import { askPassword } from '../prompt.js';
@@ -31,7 +32,7 @@ export async function runImport(context: Context, seed: Address, options: Import
   const { fromUser } = options;
   const password = options.fromAskpass ? await askPassword('Password of the source: ') : options.fromPass;
   if (fromUser !== undefined && password === undefined) throw new ToolError('--from-user needs --from-pass');
-  const source = await Connection.open(options.from, {
+  const source = await ReconnectingConnection.open(options.from, {
     ...context.access,
     user: fromUser === undefined ? null : fromUtf8(fromUser),
     password: password === undefined ? null : fromUtf8(password),
@@ -49,7 +50,7 @@ export async function runImport(context: Context, seed: Address, options: Import
 async function importKeys(
   context: Context,
   view: ClusterView,
-  source: Connection,
+  source: Requester,
   options: ImportOptions,
 ): Promise<boolean> {
   const { report } = context;
@@ -92,7 +93,7 @@ async function importKeys(
 /** Yields each key with the reply to its MIGRATE. */
 async function* migrateDatabase(
   view: ClusterView,
-  source: Connection,
+  source: Requester,
   db: number,
   { copy, replace, migrateTimeout }: ImportOptions,
 ): AsyncGenerator<[string, Value]> {

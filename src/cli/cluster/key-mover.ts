@@ -4,7 +4,7 @@
  */
 
 import { ReplyError } from '../../base/reply-reader.js';
-import type { Access, Argument, Connection, Value } from '../../client/connection.js';
+import type { Access, Argument, Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { inEachDatabase } from '../../client/keys.js';
 import type { ClusterView, Member } from '../../client/view.js';
@@ -89,12 +89,12 @@ export function credentials({ user, password }: Access): string[] {
  * by it.
  */
 async function requireSameValues(
-  source: Connection,
-  target: Connection,
+  source: Requester,
+  target: Requester,
   db: number,
   keys: readonly string[],
 ): Promise<void> {
-  const dumps = async (connection: Connection) => {
+  const dumps = async (connection: Requester) => {
     const requests = keys.flatMap((key): Argument[][] => [['ASKING'], ['DUMP', key]]);
     return (await connection.askAll(requests)).filter((_, i) => i % 2 === 1);
   };

@@ -1,6 +1,6 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
 import type { Command } from 'commander';
-import { Connection } from '../../client/connection.js';
+import { Connection, type Requester } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { ClusterView } from '../../client/view.js';
 import { type AccessOptions, accessOf, addAccessOptions, withAskedPassword } from '../access.js';
@@ -77,12 +77,12 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     );
 }
 
-const told = ({ name }: Connection, library: Library) => `${name}: ${describeLibrary(library)}\n`;
+const told = ({ name }: Requester, library: Library) => `${name}: ${describeLibrary(library)}\n`;
 
 /** Replicas have the functions of their primaries; primaries of a cluster do not tell each other. */
 async function eachPrimary(
   options: ServerOptions,
-  work: (server: Connection) => Promise<void>,
+  work: (server: Requester) => Promise<void>,
 ): Promise<void> {
   const { host, port } = options;
   const access = accessOf(await withAskedPassword(options));

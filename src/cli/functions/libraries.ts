@@ -1,5 +1,5 @@
 /** What FUNCTION LIST says. */
-import type { Connection, Value } from '../../client/connection.js';
+import type { Requester, Value } from '../../client/connection.js';
 
 interface FunctionEntry {
   readonly name: string;
@@ -14,7 +14,7 @@ export interface Library {
 }
 
 /** @param name of one of them; otherwise all. @throws NodeError */
-export async function librariesOf(server: Connection, name?: string): Promise<Library[]> {
+export async function librariesOf(server: Requester, name?: string): Promise<Library[]> {
   const reply = await server.ask(['FUNCTION', 'LIST', ...(name === undefined ? [] : ['LIBRARYNAME', name])]);
   return (reply as Value[]).map((entry) => {
     const { library_name, engine, functions } = fieldsOf(entry);

@@ -3,8 +3,11 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ReplyError } from '../../../src/base/reply-reader.js';
+import { sleep } from '../../../src/base/timers.js';
 import { type Access, Connection } from '../../../src/client/connection.js';
 import { NodeError } from '../../../src/client/errors.js';
+import { ReconnectingConnection } from '../../../src/client/reconnecting.js';
+import { openMember } from '../../../src/client/view.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 const ACCESS: Access = { user: null, password: null, timeoutMs: WAIT_MS };
@@ -101,5 +104,73 @@ describe('a node', () => {
     const { address, name } = await node(() => 'HTTP/1.1 400 Bad Request\r\n\r\n');
     const connection = await Connection.open(address, ACCESS);
     expect(await failure(connection.ask(['PING']))).toBe(`${name}: the reply is not valid RESP`);
+  });
+});
+
+describe('a reconnecting connection', () => {
+  /** Records the requests, and closes the connection instead of answering those in `drops`, once for each entry. */
+  async function flakyNode(...drops: string[]) {
+    const seen: string[] = [];
+    const { address } = await node((request, socket) => {
+      const words = request
+        .replace(/[*$]\d+\r\n/g, '')
+        .replaceAll('\r\n', ' ')
+        .trim();
+      seen.push(words);
+      if (words !== drops[0]) return '+OK\r\n';
+      drops.shift();
+      socket.destroy();
+      return '';
+    });
+    return { seen, connection: await ReconnectingConnection.open(address, { ...ACCESS, password: 'p' }) };
+  }
+
+  test('repeats a read with the same login and database', async () => {
+    const { seen, connection } = await flakyNode('DUMP k');
+    await connection.ask(['SELECT', 2]);
+    expect(await connection.ask(['DUMP', 'k'])).toBe('OK');
+    expect(seen).toEqual(['AUTH p', 'SELECT 2', 'DUMP k', 'AUTH p', 'SELECT 2', 'DUMP k']);
+  });
+
+  test('repeats a read only once', async () => {
+    const { connection } = await flakyNode('INFO', 'INFO');
+    expect(await failure(connection.ask(['INFO']))).toContain('closed the connection');
+  });
+
+  test('does not repeat a change', async () => {
+    const { seen, connection } = await flakyNode('CLUSTER BUMPEPOCH');
+    expect(await failure(connection.ask(['CLUSTER', 'BUMPEPOCH']))).toContain('BUMPEPOCH may or may not');
+    await connection.ask(['INFO']);
+    expect(seen.filter((words) => words !== 'PING')).toEqual([
+      'AUTH p',
+      'CLUSTER BUMPEPOCH',
+      'AUTH p',
+      'INFO',
+    ]);
+  });
+
+  test('tests an idle connection before a change', async () => {
+    const { seen, connection } = await flakyNode('PING');
+    await sleep(600);
+    await connection.ask(['CLUSTER', 'BUMPEPOCH']);
+    expect(seen).toEqual(['AUTH p', 'PING', 'AUTH p', 'CLUSTER BUMPEPOCH']);
+  });
+
+  test('stays closed after close()', async () => {
+    const { seen, connection } = await flakyNode();
+    connection.close();
+    await failure(connection.ask(['INFO']));
+    expect(seen).toEqual(['AUTH p']);
+  });
+
+  test('refuses another node at the same address', async () => {
+    let id = 'a';
+    const { address } = await node((request) =>
+      `+${id} 127.0.0.1:1@2 myself,master - 0 0 1 connected\r\n`.repeat(request.split('*').length - 1),
+    );
+    const { connection } = await openMember(address, ACCESS);
+    id = 'b';
+    sockets[0]!.destroy();
+    expect(await failure(connection.ask(['INFO']))).toContain('another node answers');
   });
 });

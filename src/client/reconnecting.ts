@@ -1,0 +1,111 @@
+/**
+ * A connection for tools that run for a long time. It reconnects when the server has closed it, for example after
+ * `timeout`. A request whose reply was lost is sent again, once, only if it changes nothing.
+ */
+import { monotonicMs } from '../base/clock.js';
+import { ReplyError } from '../base/reply-reader.js';
+import type { Address } from './address.js';
+import { type Access, type Argument, Connection, nameOf, type Requester, type Value } from './connection.js';
+import { ConnectionLostError, NodeError } from './errors.js';
+
+/** After this much silence, a PING precedes a request that cannot be repeated. The shortest `timeout` is 1 s. */
+const PROBE_AFTER_MS = 500;
+
+/** Matches the first two words of the requests that are safe to repeat. */
+const REPEATABLE =
+  /^(PING|INFO|SELECT|ASKING|DUMP|SCAN|CONFIG GET|FUNCTION (LIST|DUMP)|CLUSTER (NODES|INFO|KEYSLOT|COUNTKEYSINSLOT|GETKEYSINSLOT|GETSLOTMIGRATIONS))( |$)/;
+
+type Request = readonly Argument[];
+
+/** Restores the login and the database. Send other connection state, such as MULTI, within one askAll(). */
+export class ReconnectingConnection implements Requester {
+  readonly name: string;
+  readonly ip: string;
+  readonly address: Address;
+  readonly access: Access;
+  /** Runs on each new connection before it is used. Throws a NodeError to refuse the server. */
+  verify: (connection: Connection) => Promise<void> = async () => {};
+  #connection: Connection;
+  /** Requests wait for this in call order. It stays rejected after a failed reconnection. */
+  #ready: Promise<void> = Promise.resolve();
+  #database: Argument = 0;
+  #lastReplyAt = monotonicMs();
+  #closed = false;
+
+  private constructor(connection: Connection) {
+    this.#connection = connection;
+    this.name = connection.name;
+    this.ip = connection.ip;
+    this.address = connection.address;
+    this.access = connection.access;
+  }
+
+  /** @throws NodeError */
+  static async open(address: Address, access: Access): Promise<ReconnectingConnection> {
+    return new ReconnectingConnection(await Connection.open(address, access));
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#connection.close();
+  }
+
+  async request(args: Request, timeoutMs?: number): Promise<Value> {
+    return (await this.#send([args], timeoutMs))[0] as Value;
+  }
+
+  async ask(args: Request, timeoutMs?: number): Promise<Value> {
+    return this.#unlessError(await this.request(args, timeoutMs));
+  }
+
+  /** All requests go over the same connection. */
+  async askAll(requests: readonly Request[]): Promise<Value[]> {
+    return (await this.#send(requests)).map((reply) => this.#unlessError(reply));
+  }
+
+  #unlessError(reply: Value): Value {
+    if (reply instanceof ReplyError) throw new NodeError(this.name, reply.message);
+    return reply;
+  }
+
+  async #send(requests: readonly Request[], timeoutMs?: number, mayRepeat = true): Promise<Value[]> {
+    const unsafe = requests.findLast((args) => !REPEATABLE.test(args.slice(0, 2).join(' ')));
+    this.#ready = this.#ready.then(() => this.#prepare(unsafe !== undefined));
+    await this.#ready;
+    try {
+      const replies = await Promise.all(requests.map((args) => this.#connection.request(args, timeoutMs)));
+      this.#lastReplyAt = monotonicMs();
+      for (const [i, [command, database]] of requests.entries())
+        if (command === 'SELECT' && replies[i] === 'OK') this.#database = database!;
+      return replies;
+    } catch (error) {
+      if (!(error instanceof ConnectionLostError) || this.#closed) throw error;
+      if (unsafe !== undefined)
+        throw new NodeError(this.name, `${error.said}; ${nameOf(unsafe)} may or may not have been executed`);
+      if (!mayRepeat) throw error;
+      return this.#send(requests, timeoutMs, false);
+    }
+  }
+
+  /** Replaces a lost connection. After a timeout it is not replaced: the server may still execute that request. */
+  async #prepare(probe: boolean): Promise<void> {
+    if (probe && monotonicMs() - this.#lastReplyAt > PROBE_AFTER_MS) {
+      // Any reply shows that the connection is open, and restarts the server's idle timer.
+      await this.#connection.request(['PING']).catch((error: unknown) => {
+        if (!(error instanceof ConnectionLostError)) throw error;
+      });
+      this.#lastReplyAt = monotonicMs();
+    }
+    if (this.#closed || !(this.#connection.failure instanceof ConnectionLostError)) return;
+    const connection = await Connection.open(this.address, this.access);
+    try {
+      await this.verify(connection);
+      if (this.#database !== 0) await connection.ask(['SELECT', this.#database]);
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+    this.#connection = connection;
+    if (this.#closed) connection.close();
+  }
+}
