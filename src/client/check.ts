@@ -7,6 +7,7 @@ import type { NodeLine } from './nodes-text.js';
 /** A node that was asked, and everything that it says. */
 export interface Witness extends NodeState {
   readonly lines: readonly NodeLine[];
+  readonly slotsInDoubt?: number;
 }
 
 export interface Findings {
@@ -21,6 +22,8 @@ export interface Findings {
   readonly open: SlotSet;
   /** More than one node that answers claims them. */
   readonly disputed: SlotSet;
+  /** The number of slots that are not served because their handover was interrupted. */
+  readonly inDoubt: number;
 }
 
 export function findings(
@@ -30,13 +33,17 @@ export function findings(
   const errors: string[] = [];
   const { open, uncovered, disputed } = slotFindings(members);
   const agreed = disagreement(members, errors);
-  for (const { name, migrating, importing } of members) {
+  let inDoubt = 0;
+  for (const { name, migrating, importing, slotsInDoubt = 0 } of members) {
+    inDoubt += slotsInDoubt;
+    if (slotsInDoubt > 0)
+      errors.push(`${name} has ${counted(slotsInDoubt, 'slot')} in doubt after an interrupted migration`);
     if (migrating.size > 0) errors.push(`${name} is migrating ${slotsText(migrating.keys())}`);
     if (importing.size > 0) errors.push(`${name} is importing ${slotsText(importing.keys())}`);
   }
   if (disputed.count > 0) errors.push(`more than one node claims ${slotsText(disputed)}`);
   if (uncovered.count > 0) errors.push(`no reachable node owns ${slotsText(uncovered)}`);
-  return { errors, warnings: warningsOf(members, absent), agreed, uncovered, open, disputed };
+  return { errors, warnings: warningsOf(members, absent), agreed, uncovered, open, disputed, inDoubt };
 }
 
 function slotsText(slots: Iterable<number>): string {

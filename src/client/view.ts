@@ -13,6 +13,8 @@ export interface Member extends NodeState {
   readonly connection: Requester;
   /** Everything that it says of the cluster, itself included. */
   readonly lines: readonly NodeLine[];
+  /** `cluster_slots_in_doubt`; missing if the node does not report it. */
+  readonly slotsInDoubt?: number;
 }
 
 /** A node that others speak of, and that does not answer. */
@@ -133,7 +135,12 @@ export async function readMember(connection: Requester): Promise<Member> {
   const lines = parseNodes(String(await connection.ask(['CLUSTER', 'NODES'])));
   const own = lines.find(({ flags }) => flags.has('myself'));
   if (own === undefined) throw new NodeError(name, 'CLUSTER NODES has no line with the myself flag');
-  return { ...stateOf(own, name), address, busPort: own.busPort, connection, lines };
+  const member = { ...stateOf(own, name), address, busPort: own.busPort, connection, lines };
+  if (member.replica) return member;
+  const inDoubt = /^cluster_slots_in_doubt:(\d+)/m.exec(
+    String(await connection.request(['CLUSTER', 'INFO'])),
+  );
+  return inDoubt === null ? member : { ...member, slotsInDoubt: Number(inDoubt[1]) };
 }
 
 async function meetMember(line: NodeLine, access: Access): Promise<Member | Absent> {

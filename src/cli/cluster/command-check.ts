@@ -56,7 +56,7 @@ export function showFindings({ report }: Context, view: ClusterView): Findings {
   for (const text of found.errors) report.error(text);
   if (found.agreed) report.ok('All nodes agree on slot ownership.');
   if (found.open.count === 0) report.ok('No slot is open.');
-  if (found.uncovered.count === 0) report.ok(`All ${SLOTS} slots are covered.`);
+  if (found.uncovered.count === 0 && found.inDoubt === 0) report.ok(`All ${SLOTS} slots are covered.`);
   return found;
 }
 

@@ -10,7 +10,7 @@ import type { Context, MoveOptions } from './context.js';
 import { describeStep, runStep } from './fix-steps.js';
 import { KeyMover } from './key-mover.js';
 import { type FixStep, slotPlan, spreadPlan } from './plan-fix.js';
-import { waitForAgreement } from './waiting.js';
+import { waitForAgreement, waitForNoDoubt } from './waiting.js';
 
 export interface FixOptions extends MoveOptions {
   /** Slots of primaries that do not answer are given to those that do; their keys are lost. */
@@ -21,28 +21,62 @@ export interface FixOptions extends MoveOptions {
 
 /** False: something is still wrong, or was left as it is. */
 export function runFix(context: Context, seed: Address, options: FixOptions): Promise<boolean> {
+  return ClusterView.use(seed, context.access, (view) => fix(context, view, options));
+}
+
+async function fix(context: Context, view: ClusterView, options: FixOptions): Promise<boolean> {
   const { report } = context;
-  return ClusterView.use(seed, context.access, async (view) => {
-    const found = showFindings(context, view);
-    const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
-    const slots = [...new Set([...found.open, ...found.disputed, ...found.uncovered, ...strays])];
-    if (slots.length === 0) {
-      if (!found.agreed) return agree(context, view);
-      report.ok('There is nothing to fix.');
+  const found = showFindings(context, view);
+  if (found.inDoubt > 0) {
+    // The doubt may be waiting for an unreachable primary. Its slots are not in doubt, so they can be reassigned.
+    if (options.withUnreachable && found.uncovered.count > 0)
+      return fixSlots(context, view, found, [...found.uncovered], options);
+    return (await waitOutDoubt(context, view)) && fix(context, await view.refresh(), options);
+  }
+  const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
+  const slots = [...new Set([...found.open, ...found.disputed, ...found.uncovered, ...strays])];
+  if (slots.length > 0) return fixSlots(context, view, found, slots, options);
+  if (!found.agreed) return agree(context, view);
+  report.ok('There is nothing to fix.');
+  return true;
+}
+
+/** Only the nodes can find the owner of a slot in doubt. Assigning it could discard writes that the target accepted. */
+async function waitOutDoubt(context: Context, view: ClusterView): Promise<boolean> {
+  const { report } = context;
+  if (!context.dryRun) {
+    report.step('Waiting for the nodes to resolve the slots in doubt');
+    if (await waitForNoDoubt(context, view)) {
+      await waitForAgreement(context, view);
       return true;
     }
-    refuseUnreachable(view, options);
-    const steps = await planSteps(view, found, slots);
-    report.step(`Plan for fixing ${counted(slots.length, 'slot')}:`);
-    for (const step of steps) report.line(`  ${describeStep(step)}`);
-    if (context.dryRun) return true;
-    if (!context.yes && !(await report.confirm('Fix these slots?'))) return false;
-    await runSteps(context, view, steps, options);
-    await waitForAgreement(context, view);
-    const now = await view.refresh();
-    report.step('Checking the result');
-    return showFindings(context, now).errors.length === 0;
-  });
+  }
+  report.error(
+    'Slots stay in doubt until the grant has expired and every primary has answered. ' +
+      'Start the unreachable primaries, or run CLUSTER FORGET for any that is gone for good.',
+  );
+  return false;
+}
+
+async function fixSlots(
+  context: Context,
+  view: ClusterView,
+  found: Findings,
+  slots: readonly number[],
+  options: FixOptions,
+): Promise<boolean> {
+  const { report } = context;
+  refuseUnreachable(view, options);
+  const steps = await planSteps(view, found, slots);
+  report.step(`Plan for fixing ${counted(slots.length, 'slot')}:`);
+  for (const step of steps) report.line(`  ${describeStep(step)}`);
+  if (context.dryRun) return true;
+  if (!context.yes && !(await report.confirm('Fix these slots?'))) return false;
+  await runSteps(context, view, steps, options);
+  await waitForAgreement(context, view);
+  const now = await view.refresh();
+  report.step('Checking the result');
+  return showFindings(context, now).errors.length === 0;
 }
 
 /** Views differ for a while after each change; that is for the bus to settle. */

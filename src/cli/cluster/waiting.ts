@@ -28,6 +28,11 @@ export function waitForAgreement(context: Context, view: ClusterView): Promise<b
   return until(context, view, ({ members }) => agreed(members));
 }
 
+/** No node has slots in doubt. */
+export function waitForNoDoubt(context: Context, view: ClusterView): Promise<boolean> {
+  return until(context, view, ({ members }) => members.every(({ slotsInDoubt }) => !slotsInDoubt));
+}
+
 /** Everybody sees the one follow the other. */
 export function waitForReplicas(
   context: Context,
