@@ -101,7 +101,12 @@ export function drawPlan(random: Random, hasValkey: boolean): Plan {
     return {
       kind,
       upstream: i === 0 ? undefined : random.int(0, i - 1),
-      parameters: { ...common, ...draw(SETTINGS), ...(kind === 'kvasir' && draw(KVASIR_SETTINGS)) },
+      // Valkey is a peer, not a subject, and its client buffers can cause evictions.
+      parameters: {
+        ...common,
+        ...draw(SETTINGS),
+        ...(kind === 'kvasir' ? draw(KVASIR_SETTINGS) : { maxmemory: 0 }),
+      },
       hasAofDirectory: random.chance(0.85),
     };
   });
