@@ -21,6 +21,14 @@ export function shutdown({ server, client }: CommandCall, args: string[]): Reply
   if (flags.has('failover') && !server.config.bool('cluster-enabled'))
     return new ErrorReply('ERR SHUTDOWN FAILOVER is only supported in cluster mode.');
   if (abort) return server.shutdown.abort() ? OK : new ErrorReply('ERR No shutdown in progress.');
+  // Another client gets here only while a script is busy, and a save would hold half of that script.
+  const script = flags.has('nosave') ? undefined : server.native.scripts.calledBy();
+  if (script !== undefined) {
+    const kill = asciiLower(script[0]!).startsWith('fcall') ? 'FUNCTION KILL' : 'SCRIPT KILL';
+    return new ErrorReply(
+      `BUSY Valkey is busy running a script. You can only call ${kill} or SHUTDOWN NOSAVE.`,
+    );
+  }
   // A client whose request ends the server reads the end of the connection as the answer.
   const outcome = server.shutdown.request(flags, server.native.reactor.describeClient(client.id));
   if (outcome === 'draining') return server.shutdown.failure().then(() => FAILED);

@@ -63,6 +63,17 @@ test.each([1, 3])(
   },
 );
 
+test('a shutdown that could save is refused during a busy script', async () => {
+  const { server, client } = await start('--save', '3600 1', '--busy-reply-threshold', '10');
+  (await server.connect())
+    .send('EVAL', "redis.call('INCR', KEYS[1]) while true do end", 1, 'half')
+    .catch(() => {});
+  await expect.poll(() => client.send('PING')).toBeInstanceOf(RespError);
+  const busy = await client.send('PING');
+  for (const flags of [[], ['SAVE'], ['NOW', 'FORCE']])
+    expect(await client.send('SHUTDOWN', ...flags)).toEqual(busy);
+});
+
 test('turning the AOF off inside a transaction leaves no half of it in the file', async () => {
   const { server, client } = await start(...AOF);
   await transaction(
