@@ -178,7 +178,8 @@ function command(random: (n: number) => number): string[] {
     case 31:
       return random(3) === 0 ? ['FLUSHALL'] : ['SELECT', of(['0', '1'])];
     case 32:
-      return random(3) === 0 ? ['SWAPDB', '0', '1'] : ['FLUSHDB'];
+      // Not SWAPDB, for which only Kvasir sends invalidations (docs/compatibility.md).
+      return ['FLUSHDB'];
     default:
       return ['PING', 'x'];
   }

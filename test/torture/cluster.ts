@@ -72,6 +72,8 @@ export class Cluster {
 
   async addReplica(primary: Server): Promise<Server> {
     const replica = await this.round.createServer('replica', await nodeOptions()).start();
+    // The scenarios keep their roles. A primary that restarts without keys would hand over to this replica.
+    await replica.configure({ 'cluster-replica-no-failover': 'yes' });
     for (const node of this.nodes) await meet(replica, node);
     const id = await nodeId(primary);
     await waitFor(

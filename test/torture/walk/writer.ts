@@ -10,7 +10,7 @@ import { type Plan, TAG } from './plan.js';
 import { DISCONNECTED, Finding, isDisconnection } from './process.js';
 
 /** Errors that depend on the state of the server, and leave the data unchanged. */
-const REFUSAL = /\b(MISCONF|READONLY|LOADING|NOREPLICAS|MASTERDOWN|UNBLOCKED|OOM)\b/;
+const REFUSAL = /\b(MISCONF|READONLY|LOADING|NOREPLICAS|MASTERDOWN|UNBLOCKED|OOM|BUSY)\b/;
 
 interface Request {
   readonly id: number;
