@@ -89,7 +89,7 @@ export class AofStore {
         return 'held';
       case 'acquired':
       case 'unsupported':
-        // Whoever created the directory may not have synced it.
+        // An earlier process may have created the directory without syncing it.
         if (files.syncParent()) return 'new';
         this.release();
         return 'failed';

@@ -1,7 +1,7 @@
 /**
  * Background snapshots: BGSAVE, AOF rewrites and full syncs. The core writes them (native/core/engine/background_save.h).
  *
- * A job ends exactly once, and each subscriber receives the outcome exactly once, whoever ended it.
+ * A job ends exactly once, and each subscriber receives the outcome exactly once, whatever the cause.
  */
 
 import type { NativeServer } from '../native/addon.js';

@@ -242,7 +242,7 @@ export class Receiver {
     parts.gossip.extensions(message, sender);
   }
 
-  /** Who meets us uses the address that the others will know us by; a PING is good enough if we know none, or may have moved. */
+  /** Learns this node's address from a MEET, or from a PING if the address is unknown or may have changed. */
   #learnOurAddress(link: Link, type: number, sender: ClusterNode | null): void {
     const { context } = this;
     const { myself, table, settings } = context;
