@@ -184,7 +184,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
   });
 });
 
-/** Calls in which Valkey can miss a key. test/integration/key-positions.test.ts covers them. */
+/** Calls in which Valkey can miss a key. test/integration/commands/key-positions.test.ts covers them. */
 function misleadsValkey(call: readonly string[]): boolean {
   const line = call.map((word) => word.split('\0')[0]!.replaceAll(' ', '_')).join(' ');
   return [

@@ -1,0 +1,112 @@
+/** Commands that change a node's place in the cluster, its ports or its nodes.conf. */
+import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, test } from 'vitest';
+import { type Member, meet, nodesOf, startMember, up } from '../../support/cluster.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
+import { linked } from '../../support/replication.js';
+
+const members: Member[] = [];
+afterEach(async () => {
+  for (const { server } of members.splice(0)) await server.kill();
+});
+
+async function start(...options: string[]): Promise<Member> {
+  members.push(await startMember(...options));
+  return members.at(-1)!;
+}
+
+test.each(['REPLICATE NO ONE', 'RESET'])(
+  'CLUSTER %s on a replica with a newer epoch leaves the data on its primary',
+  { timeout: 120_000 },
+  async (command) => {
+    const options = ['--durable-replication', 'yes', '--cluster-node-timeout', '3000'];
+    const [primary, replica] = [await start(...options), await start(...options)];
+    await primary.client.send('CLUSTER', 'SET-CONFIG-EPOCH', 1);
+    await replica.client.send('CLUSTER', 'SET-CONFIG-EPOCH', 2);
+    await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+    await meet(replica, primary);
+    await expect.poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    await linked(replica.client);
+    await up(members);
+    await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);
+    expect(await primary.client.send('SET', 'key', 'value')).toBe('OK');
+    expect(await replica.client.send('CLUSTER', ...command.split(' '))).toBe('OK');
+    await expect.poll(() => nodesOf(primary)).not.toContain(`slave ${primary.id}`);
+    expect(await nodesOf(primary)).toMatch(/myself,master .* 0-16383\n/);
+    expect(await primary.client.send('GET', 'key')).toBe('value');
+  },
+);
+
+test('a CLUSTER SAVECONFIG that fails does not stop the server', { timeout: 60_000 }, async () => {
+  const { client, server } = await start();
+  await client.send('CLUSTER', 'SAVECONFIG');
+  const path = join(server.directory, 'nodes.conf');
+  rmSync(path);
+  mkdirSync(path);
+  expect(JSON.stringify(await client.send('CLUSTER', 'SAVECONFIG'))).toContain(
+    'error saving the cluster node config',
+  );
+  rmSync(path, { recursive: true });
+  expect(await client.send('CLUSTER', 'SAVECONFIG')).toBe('OK');
+});
+
+test('a node with a new client port still announces its bus port', { timeout: 60_000 }, async () => {
+  const bus = await freePort();
+  const server = await startKvasir(['--cluster-enabled', 'yes'], { port: bus - 10_000 });
+  const member = { server, client: await server.connect(), id: '', bus };
+  members.push(member);
+  const port = await freePort();
+  expect(await member.client.send('CONFIG', 'SET', 'port', port)).toBe('OK');
+  expect(await nodesOf(member)).toContain(`:${port}@${bus} `);
+});
+
+test('a client port that leaves no room for the bus port is explained', { timeout: 60_000 }, async () => {
+  await expect(startKvasir(['--cluster-enabled', 'yes'], { port: 65_123 })).rejects.toThrow('55535 or less');
+});
+
+const PROTECTED_CONFIGS = ['--enable-protected-configs', 'yes'];
+
+test('nodes.conf follows dir, and the old file loses its durability record', {
+  timeout: 60_000,
+}, async () => {
+  const [{ client, server, id }, other] = await Promise.all([
+    start(...PROTECTED_CONFIGS, '--appendonly', 'yes', '--appendfsync', 'always'),
+    start(),
+  ]);
+  const nodesConf = (directory: string) => readFileSync(join(directory, 'nodes.conf'), 'latin1');
+  const refusal = await client.send('CONFIG', 'SET', 'dir', other.server.directory);
+  expect(JSON.stringify(refusal)).toContain('already used by a different Cluster node');
+  await expect.poll(() => nodesConf(server.directory)).toContain('durability');
+
+  const moved = join(server.directory, 'moved');
+  mkdirSync(moved);
+  expect(await client.send('CONFIG', 'SET', 'dir', moved)).toBe('OK');
+  await client.send('CLUSTER', 'ADDSLOTS', 7);
+  await expect.poll(() => nodesConf(moved)).toMatch(new RegExp(`^${id} .* connected 7\n`));
+  expect(nodesConf(server.directory)).not.toContain('durability');
+
+  const renamed = join(server.directory, 'renamed');
+  renameSync(moved, renamed);
+  expect(await client.send('CONFIG', 'SET', 'dir', renamed)).toBe('OK');
+  expect(await client.send('CLUSTER', 'SAVECONFIG')).toBe('OK');
+});
+
+test('a primary that saved under another dbfilename hands over to its replica', {
+  timeout: 120_000,
+}, async () => {
+  const options = [...PROTECTED_CONFIGS, '--save', '3600 1', '--cluster-node-timeout', '15000'];
+  const [primary, replica] = await Promise.all([start(...options), start(...options)]);
+  await primary.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+  await meet(replica, primary);
+  await expect.poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+  await linked(replica.client);
+  await up(members);
+  await expect.poll(() => nodesOf(primary)).toContain(`slave ${primary.id}`);
+  await primary.client.send('SAVE');
+  expect(await primary.client.send('CONFIG', 'SET', 'dbfilename', 'other.rdb')).toBe('OK');
+  expect(await primary.client.send('SET', 'key', 'value')).toBe('OK');
+  expect(await primary.client.send('WAIT', 1, 0)).toBe(1);
+  await primary.server.restart();
+  await expect.poll(() => replica.client.send('GET', 'key'), { timeout: 60_000 }).toBe('value');
+});

@@ -1,0 +1,59 @@
+/** `kvasir cluster restart` refuses an unsafe restart and stops at a failure. cluster-maintenance.test.ts runs a whole one. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { expandCommand } from '../../../src/cli/cluster/restart/node-command.js';
+import type { Member } from '../../support/cluster.js';
+import { figure, linked } from '../../support/replication.js';
+import { addressOf, createCluster, tool } from '../../support/tool-cluster.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+test('no node is touched after a failure', async () => {
+  const [primary, replica] = (await createCluster(1, 1)) as [Member, Member];
+  await linked(replica.client);
+  const log = join(temporaryDirectory(), 'log');
+  const restart = (code: number, command: string, ...options: (string | number)[]) =>
+    tool(
+      code,
+      'restart',
+      addressOf(primary),
+      '--command',
+      `echo $KVASIR_NODE_PORT >> ${log}; ${command}`,
+      ...options,
+    );
+  expect(await restart(0, 'up {host} {id}', '--dry-run')).toContain(`up 127.0.0.1 ${replica.id}\n`);
+  expect(await restart(1, 'true')).toContain('Nothing was changed');
+  expect(existsSync(log)).toBe(false);
+
+  const failed = await restart(1, 'exit 3', '--yes');
+  expect(failed).toContain('exit code 3');
+  expect(failed).toContain(`--nodes ${addressOf(replica)},${addressOf(primary)}`);
+  expect(await restart(1, 'true', '--yes', '--wait', 1)).toContain('is still the same process');
+  expect(await restart(1, 'exec sleep 60', '--yes', '--wait', 1)).toContain('did not end within 1 s');
+  await replica.client.send('ACL', 'SETUSER', 'default', '-cluster|failover');
+  expect(await restart(1, 'true', '--yes', '--nodes', primary.id)).toContain('NOPERM');
+  expect(await restart(1, 'kill {pid}', '--yes', '--wait', 1)).toMatch(/Timed out.*\nStopped at/);
+  expect(await restart(1, 'true', '--yes', '--wait', 1)).toContain('Nothing was restarted');
+  expect(readFileSync(log, 'utf8')).toBe(`${replica.server.port}\n`.repeat(4));
+  expect(await figure(primary.client, 'role')).toBe('master');
+});
+
+test('a primary without a replica needs --allow-downtime and persistence', async () => {
+  const [node] = (await createCluster(1)) as [Member];
+  const restart = ['restart', addressOf(node), '--command', 'kill {pid}', '--yes'];
+  await node.client.send('SET', 'a', 1);
+  expect(await tool(1, ...restart)).toContain('has no replica');
+  expect(await tool(1, ...restart, '--allow-downtime')).toContain('would lose its keys');
+  await node.client.send('CONFIG', 'SET', 'save', '3600 1');
+  const restarted = node.server.exit().then(() => node.server.restart({ crash: true }));
+  await tool(0, ...restart, '--allow-downtime');
+  await restarted;
+  expect(await (await node.server.connect()).send('GET', 'a')).toBe('1');
+});
+
+test('what a node reports cannot change the shell command', () => {
+  const facts = { host: '::1', port: '1', id: 'a', pid: '2' };
+  expect(expandCommand('ssh {host} kill {pid} {other}', facts)).toBe('ssh ::1 kill 2 {other}');
+  for (const host of ['a;b', '$(a)', '-oOption', ''])
+    expect(() => expandCommand('true', { ...facts, host })).toThrow('invalid host');
+});

@@ -1,0 +1,141 @@
+/** Failovers and restarts of a cluster with `durable-replication`. */
+import { afterEach, describe, expect, test } from 'vitest';
+import { type Member, meet, nodesOf, startCluster, startMember } from '../../support/cluster.js';
+import { figure } from '../../support/replication.js';
+import type { RespError } from '../../support/resp-client.js';
+import { WAIT_MS } from '../../support/timeouts.js';
+
+const DURABLE = ['--durable-replication', 'yes'];
+/** In the first shard. */
+const KEY = '{b}list';
+
+describe('a cluster with durable-replication', () => {
+  const members: Member[] = [];
+  afterEach(async () => {
+    for (const { server } of members.splice(0)) await server.kill();
+  });
+
+  const poll = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: WAIT_MS });
+  const shows = ({ client }: Member, name: string, value: string | number) =>
+    poll(() => figure(client, name)).toBe(String(value));
+  const signal = ({ server }: Member, name: NodeJS.Signals) => process.kill(server.pid, name);
+  const holds = ({ client }: Member, items: string[]) =>
+    poll(() => client.send('LRANGE', KEY, 0, -1)).toEqual(items);
+
+  async function append({ client }: Member, item: string): Promise<void> {
+    // CLUSTERDOWN means that it has not run.
+    await poll(() => client.send('RPUSH', KEY, item)).toBeTypeOf('number');
+  }
+
+  async function inSync(primary: Member): Promise<void> {
+    await shows(primary, 'durable_replication', 'in-force');
+    await shows(primary, 'durable_in_sync_replicas', 1);
+  }
+
+  /** Returns the first shard, which has a replica. */
+  async function start(shards: number, ...options: string[]): Promise<[primary: Member, replica: Member]> {
+    members.push(...(await startCluster(shards, 0, options)), await startMember(...options));
+    const [primary, replica] = [members[0]!, members.at(-1)!];
+    await meet(replica, primary);
+    await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
+    for (const member of members) await poll(() => nodesOf(member)).toContain(`slave ${primary.id}`);
+    if (options.includes('--durable-replication')) await inSync(primary);
+    return [primary, replica];
+  }
+
+  async function crash(member: Member): Promise<void> {
+    await member.server.restart({ crash: true });
+    member.client = await member.server.connect();
+  }
+
+  test('does not elect a replica that lacks a write, until the operator takes over', async () => {
+    const [primary, replica] = await start(3, ...DURABLE);
+    signal(replica, 'SIGSTOP');
+    await append(primary, 'only on the primary');
+    expect(await figure(primary.client, 'durable_in_sync_replicas')).toBe('0');
+    signal(primary, 'SIGKILL');
+    signal(replica, 'SIGCONT');
+    await replica.server.logged(/unable to failover: I am not in the in-sync set/);
+    const refusal = (await replica.client.send('CLUSTER', 'FAILOVER', 'FORCE')) as RespError;
+    expect(refusal.message).toMatch(/not in sync/);
+    expect(await figure(replica.client, 'role')).toBe('slave');
+    expect(await replica.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER')).toBe('OK');
+    await append(replica, 'after the takeover');
+    await shows(replica, 'durable_replication', 'in-force');
+  });
+
+  test('keeps every write through a forced failover, a crash without files and an automatic failover', async () => {
+    const [first, second] = await start(3, ...DURABLE);
+    await append(first, 'a');
+    expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');
+    await inSync(second);
+    await append(second, 'b');
+    await crash(second);
+    await inSync(first);
+    await append(first, 'c');
+    signal(first, 'SIGKILL');
+    await holds(second, ['a', 'b', 'c']);
+  });
+
+  test('is switched on while it runs, and is not in force beside a node without it', async () => {
+    const [primary, replica] = await start(1);
+    await append(primary, 'a');
+    await primary.client.send('CONFIG', 'SET', 'durable-replication', 'yes');
+    await append(primary, 'b');
+    expect(await figure(primary.client, 'durable_replication')).toBe('not-in-force');
+    expect(await figure(primary.client, 'durable_reason')).toContain(replica.id);
+    await primary.server.logged(/durable-replication is not in force/);
+    await replica.client.send('CONFIG', 'SET', 'durable-replication', 'yes');
+    await inSync(primary);
+    expect(await replica.client.send('CLUSTER', 'FAILOVER')).toBe('OK');
+    await inSync(replica);
+    await holds(replica, ['a', 'b']);
+  });
+
+  test('waits for the only complete copy, and serves the remaining data if no such copy has survived', async () => {
+    const [primary, replica] = await start(1, ...DURABLE);
+    await append(primary, 'a');
+    signal(replica, 'SIGSTOP');
+    await crash(primary);
+    await shows(primary, 'durable_reason', 'waiting for an in-sync replica to take over');
+    expect(((await primary.client.send('GET', KEY)) as RespError).message).toMatch(/^CLUSTERDOWN/);
+    await crash(replica);
+    await primary.server.logged(/No copy with all acknowledged writes has survived/);
+    await append(primary, 'b');
+    await inSync(primary);
+  });
+
+  test('prefers an outdated replica to a primary that has lost everything', async () => {
+    const [primary, replica] = await start(1, ...DURABLE);
+    await append(primary, 'a');
+    signal(replica, 'SIGSTOP');
+    await shows(primary, 'durable_in_sync_replicas', 0);
+    await crash(primary);
+    await shows(primary, 'durable_reason', 'waiting for an in-sync replica to take over');
+    signal(replica, 'SIGCONT');
+    await holds(replica, ['a']);
+  });
+
+  test('resumes after every node was killed, from the only complete AOF', async () => {
+    const [primary, replica] = await start(1, ...DURABLE, '--appendonly', 'yes', '--appendfsync', 'always');
+    await append(primary, 'a');
+    signal(replica, 'SIGKILL');
+    await append(primary, 'b');
+    signal(primary, 'SIGKILL');
+    await crash(replica);
+    await crash(primary);
+    await holds(primary, ['a', 'b']);
+    await inSync(primary);
+  });
+
+  test('moves a slot, and keeps it when the target fails at once', async () => {
+    const [target, replica] = await start(3, ...DURABLE);
+    const source = members[2]!;
+    const slot = Number(await source.client.send('CLUSTER', 'KEYSLOT', 'a'));
+    await poll(() => source.client.send('SET', 'a', 'moved')).toBe('OK');
+    await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', target.id);
+    await poll(() => source.client.send('CLUSTER', 'COUNTKEYSINSLOT', slot)).toBe(0);
+    signal(target, 'SIGKILL');
+    await poll(() => replica.client.send('GET', 'a')).toBe('moved');
+  });
+});

@@ -1,0 +1,214 @@
+/**
+ * Every way to end a connection, in every state in which a client waits, with little and much input pending.
+ * The client takes no data, and after a half-close its other writes run and are answered.
+ */
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../../support/certificates.js';
+import { ENDINGS, type Ending, type Endpoints } from '../../support/endings.js';
+import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { encodeCommand, type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
+
+interface Wait {
+  /** The command in which the client waits. */
+  command: RespArgument[];
+  /** Ends the cause of the wait. */
+  release(): Promise<unknown>;
+}
+
+interface State {
+  name: string;
+  /** The wait ends as soon as the client's input does. */
+  abandoned: boolean;
+  /** More input than one read takes; where the server reads without limit, more than a socket holds. */
+  muchInput: number;
+  begin(): Promise<Wait>;
+}
+
+const OFTEN = { interval: 5 };
+const REFUSED = { message: expect.stringMatching(/^ERR Command not executed/) };
+
+let certificates: Certificates;
+beforeAll(() => {
+  certificates = new Certificates();
+});
+afterAll(() => certificates.remove());
+
+describe.each(['1', '3'])('with io-threads %s', (threads) => {
+  let server: RunningKvasir;
+  let admin: RespClient;
+  let endpoints: Endpoints;
+
+  beforeAll(async () => {
+    const tlsPort = await freePort();
+    const options = ['--io-threads', threads, '--io-threads-always-active', 'yes'];
+    server = await startKvasir(
+      [...options, '--enable-debug-command', 'yes', ...certificates.serverOptions(tlsPort)],
+      { unix: true },
+    );
+    admin = await server.connect();
+    endpoints = { port: server.port, path: server.path, tlsPort, tls: certificates.client() };
+  });
+  afterAll(() => server.stop());
+
+  const describeClient = async (id: unknown) => String(await admin.send('CLIENT', 'LIST', 'ID', Number(id)));
+
+  /** A MIGRATE of the key `moving`, to a target that stays silent until the release makes it fail. */
+  async function stalledMigration(): Promise<Wait & { connected: Promise<unknown> }> {
+    const target = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void target.close());
+    await once(target, 'listening');
+    const connected = once(target, 'connection') as Promise<[Socket]>;
+    await admin.send('SET', 'moving', 'value');
+    return {
+      command: ['MIGRATE', '127.0.0.1', (target.address() as AddressInfo).port, 'moving', 0, 600_000],
+      connected,
+      async release() {
+        const [socket] = await connected;
+        target.close();
+        socket.destroy();
+      },
+    };
+  }
+
+  const forReplicas = (...command: RespArgument[]): State => ({
+    name: `waits in ${command[0]}`,
+    abandoned: true,
+    muchInput: 2_000_000,
+    begin: async () => ({ command, release: async () => {} }),
+  });
+
+  const states: State[] = [
+    {
+      name: 'is blocked on a key',
+      abandoned: true,
+      muchInput: 2_000_000,
+      begin: async () => ({
+        command: ['BLPOP', 'empty', 0],
+        async release() {
+          const replies = await admin.pipeline([
+            ['RPUSH', 'empty', 'job'],
+            ['LLEN', 'empty'],
+          ]);
+          expect(replies).toEqual([1, 1]);
+        },
+      }),
+    },
+    forReplicas('WAIT', 1, 0),
+    forReplicas('WAITAOF', 0, 1, 0),
+    { name: 'waits for its task', abandoned: false, muchInput: 100_000, begin: stalledMigration },
+    {
+      name: 'is postponed by a pause',
+      abandoned: false,
+      muchInput: 2_000_000,
+      async begin() {
+        await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
+        return { command: ['SET', 'first', 1], release: () => admin.send('CLIENT', 'UNPAUSE') };
+      },
+    },
+    {
+      name: 'is postponed by a MIGRATE',
+      abandoned: false,
+      muchInput: 100_000,
+      async begin() {
+        const migration = await stalledMigration();
+        const migrator = await server.connect();
+        const failed = migrator.send(...migration.command).then(() => migrator.close());
+        await migration.connected;
+        return { command: ['SET', 'moving', 1], release: () => migration.release().then(() => failed) };
+      },
+    },
+  ];
+
+  async function endWhileWaiting(state: State, ending: Ending, pendingBytes: number): Promise<void> {
+    await admin.pipeline([['FLUSHALL'], ['RPUSH', 'jobs', 'a', 'b']]);
+    const { client, end, destroy } = await ending.connect(endpoints);
+    onTestFinished(destroy);
+    const id = await client.send('CLIENT', 'ID');
+    const wait = await state.begin();
+    const early = client.pipeline([wait.command, ['LPOP', 'jobs']]).catch((error) => error);
+    await expect.poll(() => describeClient(id), OFTEN).toMatch(/ flags=b/);
+    const late = client
+      .pipeline([
+        ['SET', 'padding', 'x'.repeat(pendingBytes)],
+        ['BLPOP', 'jobs', 0],
+        ['INCR', 'written'],
+      ])
+      .catch((error) => error);
+    await end();
+    if (state.abandoned || !ending.halfClose) await expect.poll(() => describeClient(id), OFTEN).toBe('');
+    await wait.release();
+    await expect.poll(() => describeClient(id), OFTEN).toBe('');
+
+    expect(await admin.send('LLEN', 'jobs')).toBe(2);
+    expect(await admin.send('GET', 'written')).toBe(ending.halfClose ? '1' : null);
+    expect(await admin.send('INFO', 'clients')).toContain('blocked_clients:0\r\n');
+    if (!ending.halfClose) return;
+    expect((await early)[1]).toMatchObject(REFUSED);
+    expect(await late).toMatchObject(['OK', REFUSED, 1]);
+  }
+
+  describe.each(ENDINGS)('$name', (ending) => {
+    test.each(states)('of a client that $name', async (state) => {
+      await endWhileWaiting(state, ending, 0);
+      await endWhileWaiting(state, ending, state.muchInput);
+    });
+
+    test('of a blocked client, in the loop iteration that pushes its job', async () => {
+      // On a slow machine the end may come after the push, which proves nothing: sleep longer.
+      for (let sleepMs = 100; ; sleepMs *= 2) {
+        const { client, end, destroy } = await ending.connect(endpoints);
+        onTestFinished(destroy);
+        await admin.send('DEL', 'queue');
+        const id = await client.send('CLIENT', 'ID');
+        client.write(encodeCommand(['BLPOP', 'queue', 0]));
+        await expect.poll(() => describeClient(id), OFTEN).toMatch(/ flags=b/);
+        const [from, began] = [server.log.length, performance.now()];
+        const replies = admin.pipeline([
+          ['DEBUG', 'LOG', 'sleeping'],
+          ['DEBUG', 'SLEEP', sleepMs / 1000],
+          ['RPUSH', 'queue', 'job'],
+          ['LLEN', 'queue'],
+        ]);
+        await server.logged(/sleeping/, from);
+        await end();
+        const endedInTime = performance.now() - began < sleepMs;
+        const length = (await replies).at(-1);
+        if (endedInTime) return expect(length).toBe(1);
+      }
+    });
+
+    if (!ending.halfClose) return;
+    test('of a client whose reply is larger than the socket holds', async () => {
+      const { client, end, destroy } = await ending.connect(endpoints);
+      onTestFinished(destroy);
+      await admin.pipeline([['FLUSHALL'], ['SETRANGE', 'large', 12_000_000 - 1, 'x']]);
+      const reply = client.raw('GET', 'large');
+      await end();
+      expect((await reply).length).toBe('$12000000\r\n\r\n'.length + 12_000_000);
+    });
+  });
+
+  test('a postponed transaction that takes data is discarded after a half-close', async () => {
+    await admin.pipeline([['FLUSHALL'], ['RPUSH', 'jobs', 'a']]);
+    const client = await server.connect();
+    await client.pipeline([['MULTI'], ['LPOP', 'jobs'], ['INCR', 'written']]);
+    await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
+    const reply = client.send('EXEC');
+    await once(client.socket.end(), 'finish');
+    await expect.poll(() => admin.send('INFO', 'clients')).toContain('blocked_clients:1\r\n');
+    await admin.send('CLIENT', 'UNPAUSE');
+    expect(await reply).toMatchObject({ message: expect.stringMatching(/^EXECABORT/) });
+    expect(await admin.send('EXISTS', 'jobs', 'written')).toBe(1);
+  });
+
+  test('a protocol error after a blocking command is reported after its reply', async () => {
+    const client = await server.connect();
+    client.write('BLPOP nothing 0.05\r\nECHO next\r\n*1\r\n:1\r\n');
+    expect(await client.readReply()).toBe(null);
+    expect(await client.readReply()).toBe('next');
+    expect(await client.readReply()).toBeInstanceOf(RespError);
+    await client.closed();
+  });
+});

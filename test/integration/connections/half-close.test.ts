@@ -1,0 +1,54 @@
+/** Connections whose last bytes and EOF reach the server together. */
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../../support/certificates.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
+
+describe.each(['1', '3'])('with io-threads %s', (threads) => {
+  async function start(options) {
+    const server = await startKvasir([
+      ...options,
+      '--io-threads',
+      threads,
+      '--io-threads-always-active',
+      'yes',
+    ]);
+    onTestFinished(() => server.kill());
+    return server;
+  }
+
+  test('a TLS client that ends inside a record is closed', async () => {
+    const certificates = new Certificates();
+    onTestFinished(() => certificates.remove());
+    const port = await freePort();
+    const server = await start(certificates.serverOptions(port));
+    const raw = connect(port, '127.0.0.1').on('error', () => {});
+    const proxy = createServer((socket) =>
+      socket
+        .on('error', () => {})
+        .pipe(raw)
+        .pipe(socket),
+    ).listen(0, '127.0.0.1');
+    onTestFinished(() => void proxy.close());
+    await once(proxy, 'listening');
+    const client = await server.connect({ port: proxy.address().port, tls: certificates.client('client') });
+    expect(await client.send('PING')).toBe('PONG');
+    process.kill(server.pid, 'SIGSTOP');
+    await once(raw.end('\x17\x03\x03\x01\x00abc'), 'finish');
+    process.kill(server.pid, 'SIGCONT');
+    await expect.poll(() => raw.destroyed, { timeout: 20_000 }).toBe(true);
+  });
+
+  test('a client gets its replies while a script is busy', async () => {
+    const server = await start(['--busy-reply-threshold', '1']);
+    const [busy, client] = await Promise.all([server.connect(), server.connect()]);
+    await Promise.all([busy.send('PING'), client.send('PING')]);
+    process.kill(server.pid, 'SIGSTOP');
+    busy.write('EVAL "while true do end" 0\r\n');
+    const replies = client.pipeline(Array.from({ length: 50 }, () => ['PING']));
+    await once(client.socket.end(), 'finish');
+    process.kill(server.pid, 'SIGCONT');
+    expect(await replies).toHaveLength(50);
+  });
+});

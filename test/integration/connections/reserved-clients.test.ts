@@ -1,0 +1,88 @@
+/** `maxclients-reserved` and `priority-subnets`. */
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { figure } from '../../support/replication.js';
+import type { RespClient } from '../../support/resp-client.js';
+
+let server: RunningKvasir;
+let admin: RespClient;
+const open: RespClient[] = [];
+
+beforeAll(async () => {
+  server = await startKvasir(['--maxclients', '5', '--bind', '127.0.0.1', '::1'], { unix: true });
+  admin = await server.connect();
+});
+afterEach(async () => {
+  for (const client of open.splice(0)) client.close();
+  await expect.poll(() => figure(admin, 'connected_clients', 'clients')).toBe('1');
+  expect(await figure(admin, 'connected_priority_clients', 'clients')).toBe('0');
+});
+afterAll(() => server.kill());
+
+const configure = (subnets: string, reserved: number) =>
+  admin.send('CONFIG', 'SET', 'priority-subnets', subnets, 'maxclients-reserved', reserved);
+
+/** Connects from each loopback address in turn, or over the Unix socket, and says who was admitted. */
+async function admitted(...sources: string[]): Promise<boolean[]> {
+  const results = [];
+  for (const source of sources) {
+    const host = source === '::1' ? source : '127.0.0.1';
+    const client = await server.connect(
+      source === 'unix' ? { path: server.path } : { host, localAddress: source },
+    );
+    open.push(client);
+    results.push((await client.send('PING').catch(() => null)) === 'PONG');
+  }
+  return results;
+}
+
+const [APP, OPS] = ['127.0.0.1', '127.0.0.2'];
+
+test('other clients leave the reserved connections free, and maxclients limits all', async () => {
+  await configure(OPS, 2);
+  expect(await admitted(APP, APP, APP, 'unix')).toEqual([true, true, false, false]);
+  expect(await admitted(OPS, OPS, OPS)).toEqual([true, true, false]);
+  expect(await figure(admin, 'connected_priority_clients', 'clients')).toBe('2');
+  expect(await figure(admin, 'rejected_connections', 'stats')).toBe('3');
+  expect(await figure(admin, 'rejected_priority_connections', 'stats')).toBe('1');
+});
+
+test('priority clients may take more than is reserved, and keep their class after a change', async () => {
+  await configure(OPS, 2);
+  expect(await admitted(OPS, OPS, OPS, APP, APP)).toEqual([true, true, true, true, false]);
+  await configure('', 2);
+  expect(await figure(admin, 'connected_priority_clients', 'clients')).toBe('3');
+});
+
+test('nothing is reserved without subnets', async () => {
+  await configure('', 5);
+  expect(await admitted(APP)).toEqual([true]);
+});
+
+test.each([
+  ['127.0.0.128/25', ['127.0.0.128', '127.0.0.255'], ['127.0.0.127', '127.0.1.128', '::1']],
+  ['0.0.0.0/0', [APP], ['::1', 'unix']],
+  ['::/0', ['::1'], [APP]],
+  ['::2/127, 127.2.0.0/15\t127.0.0.9,', ['127.3.0.1', '127.0.0.9'], ['::1', '127.4.0.1', '127.0.0.8']],
+])('%j admits %j and not %j', async (subnets, inside, outside) => {
+  expect(await configure(subnets, 100)).toBe('OK');
+  expect(await admitted(...inside, ...outside)).toEqual([
+    ...inside.map(() => true),
+    ...outside.map(() => false),
+  ]);
+});
+
+test.each([
+  'localhost',
+  '127.0.0.1/33',
+  '::1/129',
+  '127.0.0.1/',
+  '127.0.0.1/-1',
+  '127.0.0/8',
+  '::1%lo',
+  '/8',
+])('%j is refused', async (subnet) => {
+  expect(await configure(`127.0.0.1 ${subnet}`, 1)).toEqual({
+    message: expect.stringContaining('Invalid IP address or CIDR subnet'),
+  });
+});

@@ -1,0 +1,140 @@
+/** The console in Chromium, on a cluster of three shards. */
+import { createCluster } from 'kvasir';
+import { chromium } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { ClusterLoad, ioredisClient } from '../../support/cluster-clients.js';
+import { findOnPath, startHttpServer } from '../../support/http.js';
+import { freePort } from '../../support/kvasir.js';
+import { WAIT_MS } from '../../support/timeouts.js';
+
+const executablePath = process.env.CHROMIUM ?? findOnPath('chromium');
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+describe.skipIf(!executablePath)('console', () => {
+  let browser: Awaited<ReturnType<typeof chromium.launch>>;
+  let cluster: Awaited<ReturnType<typeof createCluster>>;
+  let httpPort: number;
+
+  beforeAll(async () => {
+    httpPort = await freePort();
+    const user = ['admin on >secret ~* +@all', 'reader on >secret ~* +@all -@write -@admin'];
+    [browser, cluster] = await Promise.all([
+      chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] }),
+      createCluster({ 'http-port': httpPort, 'enable-debug-command': true, user }),
+    ]);
+  });
+  afterAll(() => Promise.all([browser?.close(), cluster?.close()]));
+
+  /** Opens a tab that must end without script errors, dialogs, policy violations or requests for other resources. */
+  async function open(port: number) {
+    const page = await browser.newPage();
+    page.setDefaultTimeout(WAIT_MS);
+    const url = `http://127.0.0.1:${port}/`;
+    const faults: unknown[] = [];
+    page
+      .on('pageerror', (error) => faults.push(error))
+      .on('dialog', (dialog) => faults.push(dialog.message()));
+    page.on('console', (message) => /Content Security/.test(message.text()) && faults.push(message.text()));
+    page.on(
+      'request',
+      (request) => request.url().replace(/(api\/|#).*/, '') === url || faults.push(request.url()),
+    );
+    onTestFinished(async () => {
+      await page.close();
+      expect(faults).toEqual([]);
+    });
+    await page.goto(url);
+    const click = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
+    const go = (name: string) => page.getByRole('link', { name }).click();
+    const see = (text: string | RegExp, region?: string) =>
+      (region ? page.getByRole('region', { name: region }) : page).getByText(text).first().waitFor();
+    const signIn = async (user: string, password = 'secret') => {
+      await page.getByLabel('User').fill(user);
+      await page.getByLabel('Password').fill(password);
+      await click('Sign in');
+    };
+    const move = async (slots: string) => {
+      await click('Move slots');
+      await page.getByLabel('Slots', { exact: true }).fill(slots);
+      await page.getByLabel('Target').selectOption({ label: `127.0.0.1:${cluster.nodes[0].port}` });
+      await click('Preview');
+      await click(/^Move \d/);
+    };
+    return { page, click, go, see, signIn, move };
+  }
+
+  test('an administrator finds a key, cancels a move, and moves slots under load', async () => {
+    await cluster.call('HSETEX', MARKUP, 'EX', 7000, 'FIELDS', 1, MARKUP, Buffer.from([0xff, 0, 65]));
+    const load = new ClusterLoad(await ioredisClient(cluster.nodes.map(({ port }) => port)));
+    onTestFinished(() => load.end().then(() => load.client.close()));
+    load.begin();
+    const { page, click, go, see, signIn, move } = await open(httpPort);
+    await click('Sign in');
+    await signIn('admin');
+    await go('Keys');
+    await page.getByLabel('Pattern').fill('<img*');
+    await click('Search');
+    await page.getByRole('button', { name: MARKUP }).click();
+    await see('\\xff\\x00A', 'Value');
+    expect(await page.getByRole('cell').allTextContents()).toEqual([
+      MARKUP,
+      '\\xff\\x00A',
+      expect.stringMatching(/^1h/),
+    ]);
+    expect(await page.locator('main img').count()).toBe(0);
+
+    await go('Cluster');
+    await cluster.servers[1].call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
+    await move('6000-6999');
+    await click('Cancel');
+    await see('cancelled', 'Recent migrations');
+    await move('12000-16383');
+    await see('success', 'Recent migrations');
+    await see(/^0-546\d, 12000-16383$/, 'Shards');
+    await go('Overview');
+    await see('RPUSH', 'Busiest commands');
+    await load.end();
+    expect(await load.faults()).toEqual([]);
+  });
+
+  test('a read-only user is refused', async () => {
+    const { click, go, see, signIn, move } = await open(httpPort);
+    await click('Sign in');
+    await signIn('reader');
+    await go('Clients');
+    await see('Not permitted');
+    await go('Cluster');
+    await move('9000');
+    await see(/^NOPERM User reader/);
+    expect(String(await cluster.servers[1].call('CLUSTER', 'GETSLOTMIGRATIONS'))).not.toContain('9000-9000');
+  });
+
+  test('a password is required, clients are filtered, and a lost server comes back', async () => {
+    const { server, port } = await startHttpServer({
+      requirepass: 'secret',
+      'commandlog-request-larger-than': 200,
+    });
+    await server.call('CLIENT', 'SETNAME', '<img/src=x>');
+    await server.call('SET', MARKUP, 'x'.repeat(200));
+    const { page, click, go, see, signIn } = await open(port);
+    await signIn('', 'wrong');
+    await see('Wrong user or password.');
+    await signIn('');
+    await go('Clients');
+    await page.getByLabel('Operator').selectOption('is not');
+    await page.getByLabel('Value').fill('kvasir-http');
+    await click('Add filter');
+    await see('1 connection');
+    await see('<img/src=x>');
+    await go('Command log');
+    await click('Large requests');
+    await see(`SET "${MARKUP}"`);
+
+    await server.close();
+    await see('Connection lost');
+    await server.listen();
+    await page.getByText('Connection lost').waitFor({ state: 'detached' });
+    await server.call('CONFIG', 'SET', 'requirepass', 'changed');
+    await page.getByLabel('Password').waitFor();
+  });
+});

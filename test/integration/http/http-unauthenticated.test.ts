@@ -1,0 +1,51 @@
+/** What a peer without a password can do to `http-port`. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { httpClient, startHttpServer } from '../../support/http.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
+
+const PROBE = 'GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n';
+
+test.each([
+  ['the page', 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n'],
+  ['requests that Node answers itself', 'GET / HTTP/1.1\r\nHost: localhost\r\nExpect: x\r\n\r\n'],
+])('a flood of %s is cut off and needs no heap', async (_name, request) => {
+  const port = await freePort();
+  // Queuing one read of each connection would exhaust this heap.
+  const env = { NODE_OPTIONS: '--max-old-space-size=48' };
+  const server = await startKvasir(['--http-port', `${port}`, '--requirepass', 'secret'], { env });
+  onTestFinished(() => server.kill());
+  const { status } = httpClient(port);
+  const sockets = Array.from({ length: 64 }, () => connect(port, '127.0.0.1').on('error', () => {}));
+  await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+  expect(await status('/healthz')).toBe(200);
+  const closed = sockets.map((socket) => new Promise((resolve) => socket.resume().on('close', resolve)));
+  process.kill(server.pid, 'SIGSTOP');
+  // A connection that Node holds back below the limit is served to its end.
+  const last = PROBE.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
+  for (const socket of sockets) socket.write(request.repeat(2000) + last);
+  process.kill(server.pid, 'SIGCONT');
+  await Promise.all(closed);
+  expect(await status('/healthz')).toBe(200);
+});
+
+test('a short pipeline is answered, however often it comes', async () => {
+  const { port } = await startHttpServer();
+  for (let round = 0; round < 3; round++) {
+    const socket = connect(port, '127.0.0.1');
+    socket.write(PROBE.repeat(99) + PROBE.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n'));
+    expect((await text(socket)).match(/HTTP\/1.1 200/g)).toHaveLength(100);
+  }
+});
+
+test('ACL LOG has the address of a failed login', async () => {
+  const { server, status } = await startHttpServer();
+  for (const localAddress of ['127.0.0.2', '127.0.0.3']) {
+    expect(await status('/metrics', { auth: 'nobody:wrong', localAddress })).toBe(401);
+    expect(String(await server.call('ACL', 'LOG', 1).then(JSON.stringify))).toContain(
+      ` addr=${localAddress}:`,
+    );
+  }
+});

@@ -1,0 +1,279 @@
+/** Which replies wait with `durable-replication`, on a primary and its replicas outside a cluster. */
+import { setImmediate } from 'node:timers/promises';
+import { afterEach, describe, expect, test } from 'vitest';
+import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { figure, linked } from '../../support/replication.js';
+import { type RespClient, RespError } from '../../support/resp-client.js';
+import { WAIT_MS } from '../../support/timeouts.js';
+import { findValkeyServer, startValkey } from '../../support/valkey.js';
+
+const DURABLE = ['--durable-replication', 'yes', '--cluster-node-timeout', '600000'];
+const QUICK_SYNC = ['--repl-diskless-sync-delay', '0', '--save', ''];
+
+describe('durable-replication outside a cluster', () => {
+  const servers: RunningKvasir[] = [];
+  afterEach(async () => {
+    for (const server of servers.splice(0)) await server.kill();
+  });
+
+  async function start(...options: string[]) {
+    const server = await startKvasir([...QUICK_SYNC, ...options]);
+    servers.push(server);
+    return { server, admin: await server.connect() };
+  }
+
+  const shows = (client: RespClient, name: string, value: string | number) =>
+    expect.poll(() => figure(client, name), { timeout: WAIT_MS }).toBe(String(value));
+
+  async function shard(replicaCount: number, ...options: string[]) {
+    const primary = await start(...DURABLE, ...options);
+    const replicas = [];
+    for (let i = 0; i < replicaCount; i++)
+      replicas.push(await start(...DURABLE, '--replicaof', '127.0.0.1', `${primary.server.port}`));
+    await shows(primary.admin, 'durable_in_sync_replicas', replicaCount);
+    const { pid } = replicas[0]!.server;
+    return {
+      ...primary,
+      replicas,
+      stall: () => process.kill(pid, 'SIGSTOP'),
+      resume: () => process.kill(pid, 'SIGCONT'),
+    };
+  }
+
+  test.each([
+    ['one thread', []],
+    ['I/O threads', ['--io-threads', '2', '--io-threads-always-active', 'yes']],
+    ['an AOF', ['--appendonly', 'yes']],
+  ])('holds a write and every reply that shows it, with %s', async (_, options) => {
+    const { server, admin, stall, resume } = await shard(1, '--notify-keyspace-events', 'KEA', ...options);
+    const [writer, reader, worker, script, subscriber] = await Promise.all(
+      [1, 2, 3, 4, 5].map(() => server.connect()),
+    );
+    await subscriber!.send('SUBSCRIBE', '__keyspace@0__:key');
+    const popped = worker!.send('BLPOP', 'queue', 0);
+    await shows(admin, 'blocked_clients', 1);
+    stall();
+    const written = writer!.pipeline([
+      ['SET', 'key', 'value'],
+      ['RPUSH', 'queue', 'job'],
+    ]);
+    await shows(admin, 'durable_held_clients', 3);
+    const read = reader!.send('GET', 'key');
+    const evaluated = script!.send('EVAL', "return server.call('GET', 'key')", 0);
+    await shows(admin, 'durable_held_clients', 5);
+    expect(await admin.send('PING')).toBe('PONG');
+    expect(await admin.send('GET')).toBeInstanceOf(RespError);
+    resume();
+    expect(await Promise.all([written, popped, read, evaluated])).toEqual([
+      ['OK', 1],
+      ['queue', 'job'],
+      'value',
+      'value',
+    ]);
+    expect(await subscriber!.readReply()).toEqual(['message', '__keyspace@0__:key', 'set']);
+    expect(await figure(admin, 'durable_held_bytes')).toBe('0');
+    expect(Number(await figure(admin, 'durable_wait_usec'))).toBeGreaterThan(0);
+  });
+
+  test.each([
+    ['a message', [['SUBSCRIBE', '__keyspace@0__:key']], ['UNSUBSCRIBE']],
+    ['a monitor line', [['MONITOR']], ['RESET']],
+  ])('holds %s for a client that leaves its mode in the same iteration', async (_, enter, leave) => {
+    const { server, admin, stall } = await shard(1, '--notify-keyspace-events', 'KEA');
+    const [writer, listener] = [await server.connect(), await server.connect()];
+    await listener.pipeline(enter);
+    stall();
+    // Both requests are in the sockets when the server continues.
+    process.kill(server.pid, 'SIGSTOP');
+    writer.send('SET', 'key', 'value').catch(() => {});
+    await setImmediate();
+    listener.pipeline([leave]).catch(() => {});
+    await setImmediate();
+    process.kill(server.pid, 'SIGCONT');
+    await shows(admin, 'durable_held_clients', 2);
+  });
+
+  test('answers PING on subscribed and tracking connections while a write waits', async () => {
+    const { server, admin, stall } = await shard(1);
+    const [subscriber, tracker] = [await server.connect(), await server.connect()];
+    await tracker.send('CLIENT', 'TRACKING', 'ON');
+    stall();
+    (await server.connect()).send('SET', 'key', 'value').catch(() => {});
+    await shows(admin, 'durable_held_clients', 1);
+    expect(await subscriber.send('SUBSCRIBE', 'channel')).toEqual(['subscribe', 'channel', 1]);
+    expect(await subscriber.send('PING')).toEqual(['pong', '']);
+    expect(await tracker.send('PING')).toBe('PONG');
+  });
+
+  test('answers long pipelines in order, also before QUIT', async () => {
+    const { server } = await shard(2, '--durable-replication-buffer-limit', '64kb');
+    const clients = await Promise.all([1, 2, 3].map(() => server.connect()));
+    const count = 20_000;
+    const replies = await Promise.all(
+      clients.map((client, i) => client.pipeline(Array.from({ length: count }, () => ['INCR', `n${i}`]))),
+    );
+    for (const some of replies) expect(some).toEqual(Array.from({ length: count }, (_, i) => i + 1));
+    expect(await clients[0]!.pipeline([['INCR', 'n0'], ['QUIT']])).toEqual([count + 1, 'OK']);
+    await clients[0]!.closed();
+  });
+
+  test('stops reading from a writer at the buffer limit', async () => {
+    const { server, admin, stall, resume } = await shard(1, '--durable-replication-buffer-limit', '64kb');
+    const writer = await server.connect();
+    stall();
+    const written = writer.pipeline(
+      Array.from({ length: 2000 }, (_, i) => ['SET', `k${i}`, 'x'.repeat(1000)]),
+    );
+    const keys = async () => Number(/keys=(\d+)/.exec((await figure(admin, 'db0')) ?? '')?.[1]);
+    await expect.poll(keys).toBeGreaterThan(60);
+    for (let i = 0; i < 100; i++) await admin.send('PING');
+    expect(await keys()).toBeLessThan(200);
+    resume();
+    expect(new Set(await written)).toEqual(new Set(['OK']));
+  });
+
+  test('goes on without a stalled replica, and takes it back', async () => {
+    const { server, admin, stall, resume } = await shard(1);
+    await admin.send('CONFIG', 'SET', 'cluster-node-timeout', 500);
+    stall();
+    expect(await (await server.connect()).send('SET', 'key', 'value')).toBe('OK');
+    expect(await figure(admin, 'slave0')).toMatch(/,in_sync=0$/);
+    resume();
+    await shows(admin, 'durable_in_sync_replicas', 1);
+  });
+
+  test('closes the connection of a write with too few copies, and refuses later ones', async () => {
+    const { server, admin, stall } = await shard(1, '--min-replicas-to-write', '1');
+    const writer = await server.connect();
+    stall();
+    await admin.send('CONFIG', 'SET', 'cluster-node-timeout', 500);
+    await expect(writer.send('SET', 'first', 'value')).rejects.toThrow(/closed|ECONNRESET/);
+    expect(String(((await admin.send('SET', 'second', 'value')) as RespError).message)).toMatch(
+      /^NOREPLICAS/,
+    );
+    expect(await admin.send('EXISTS', 'second')).toBe(0);
+  });
+
+  test('closes the connections of held replies when the primary is demoted', async () => {
+    const { server, admin, stall } = await shard(1);
+    const writer = await server.connect();
+    stall();
+    const written = expect(writer.send('SET', 'key', 'value')).rejects.toThrow(/closed|ECONNRESET/);
+    await shows(admin, 'durable_held_clients', 1);
+    expect(await admin.send('REPLICAOF', '127.0.0.1', (await start()).server.port)).toBe('OK');
+    await written;
+  });
+
+  test('releases held replies when it is switched off', async () => {
+    const { server, admin, stall } = await shard(1);
+    stall();
+    const written = (await server.connect()).send('SET', 'key', 'value');
+    await shows(admin, 'durable_held_clients', 1);
+    await admin.send('CONFIG', 'SET', 'durable-replication', 'no');
+    expect(await written).toBe('OK');
+    expect(await figure(admin, 'durable_replication')).toBe('off');
+  });
+
+  test('keeps a replica from showing a write that another one lacks', async () => {
+    const { server, admin, replicas, stall, resume } = await shard(2);
+    const other = replicas[1]!;
+    await admin.send('SET', 'key', 'old');
+    const committed = Number(await figure(admin, 'durable_commit_offset'));
+    await expect
+      .poll(async () => Number(await figure(other.admin, 'durable_commit_offset')))
+      .toBeGreaterThanOrEqual(committed);
+    stall();
+    const written = (await server.connect()).send('SET', 'new', 'value');
+    await expect.poll(() => figure(other.admin, 'db0')).toMatch(/^keys=2,/);
+    const read = (await other.server.connect()).send('GET', 'new');
+    await shows(other.admin, 'durable_held_clients', 1);
+    resume();
+    expect([await written, await read]).toEqual(['OK', 'value']);
+  });
+
+  test('answers PUBLISH on a replica whose primary has failed with uncommitted writes', async () => {
+    const { server, admin, replicas, stall } = await shard(2);
+    const other = replicas[1]!;
+    await admin.send('SET', 'key', 'old');
+    expect(await other.admin.send('GET', 'key')).toBe('old');
+    await expect
+      .poll(async () => Number(await figure(other.admin, 'durable_commit_offset')), { timeout: WAIT_MS })
+      .toBeGreaterThan(0);
+    stall();
+    (await server.connect()).send('SET', 'new', 'value').catch(() => {});
+    await expect.poll(() => figure(other.admin, 'db0'), { timeout: WAIT_MS }).toMatch(/^keys=2,/);
+    await server.kill();
+    await shows(other.admin, 'master_link_status', 'down');
+    expect(await other.admin.pipeline([['PUBLISH', '__sentinel__:hello', 'x'], ['PING']])).toEqual([
+      0,
+      'PONG',
+    ]);
+  });
+
+  test('waits for each of two replicas with the same address', async () => {
+    const { server, admin } = await start(...DURABLE);
+    const options = [
+      ...DURABLE,
+      '--replicaof',
+      '127.0.0.1',
+      `${server.port}`,
+      '--replica-announce-port',
+      '7000',
+    ];
+    const first = await start(...options);
+    await shows(admin, 'durable_in_sync_replicas', 1);
+    await start(...options);
+    await shows(admin, 'durable_in_sync_replicas', 2);
+    process.kill(first.server.pid, 'SIGSTOP');
+    const written = (await server.connect()).send('SET', 'key', 'value');
+    await shows(admin, 'durable_held_clients', 1);
+    process.kill(first.server.pid, 'SIGCONT');
+    expect(await written).toBe('OK');
+  });
+
+  const valkey = findValkeyServer();
+
+  test.skipIf(valkey === undefined)('waits for a Valkey replica, and follows a Valkey primary', async () => {
+    const { server, admin } = await start(...DURABLE);
+    const peer = await startValkey(valkey!, [...QUICK_SYNC, '--replicaof', '127.0.0.1', `${server.port}`]);
+    try {
+      const remote = await peer.connect();
+      await shows(admin, 'durable_in_sync_replicas', 1);
+      for (let i = 0; i < 50; i++) {
+        await admin.send('SET', 'key', i);
+        expect(await remote.send('GET', 'key')).toBe(`${i}`);
+      }
+      await remote.send('REPLICAOF', 'NO', 'ONE');
+      await admin.send('REPLICAOF', '127.0.0.1', peer.port);
+      await linked(admin);
+      await remote.send('SET', 'key', 'from Valkey');
+      await expect.poll(() => admin.send('GET', 'key')).toBe('from Valkey');
+    } finally {
+      await peer.stop();
+    }
+  });
+
+  test.skipIf(valkey === undefined)('serves reads after its Valkey primary was promoted', async () => {
+    const { server, admin } = await shard(1);
+    const peer = await startValkey(valkey!, [...QUICK_SYNC, '--replicaof', '127.0.0.1', `${server.port}`]);
+    try {
+      const remote = await peer.connect();
+      await linked(remote);
+      const chained = await start(...DURABLE, '--replicaof', '127.0.0.1', `${peer.port}`);
+      await linked(chained.admin);
+      const offset = Number(await figure(admin, 'master_repl_offset'));
+      await admin.send('SET', 'key', 'old');
+      await expect
+        .poll(async () => Number(await figure(chained.admin, 'durable_commit_offset')), { timeout: WAIT_MS })
+        .toBeGreaterThan(offset);
+      await remote.send('REPLICAOF', 'NO', 'ONE');
+      await remote.send('CONFIG', 'SET', 'repl-ping-replica-period', 1);
+      await remote.send('SET', 'key', 'new');
+      await chained.admin.send('CONFIG', 'SET', 'cluster-node-timeout', 100);
+      const read = async () => (await chained.server.connect()).send('GET', 'key').catch(() => null);
+      await expect.poll(read, { timeout: WAIT_MS }).toBe('new');
+    } finally {
+      await peer.stop();
+    }
+  });
+});

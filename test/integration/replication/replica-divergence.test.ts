@@ -1,0 +1,70 @@
+/** A replica that cannot hold its primary's data, or that reaches the wrong server, keeps its own data and confirms nothing. */
+import { expect, onTestFinished, test } from 'vitest';
+import { memberOptions, startCluster } from '../../support/cluster.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
+import { figure, linked, same } from '../../support/replication.js';
+
+async function pair(...replicaOptions: string[]) {
+  const options = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
+  const servers = await Promise.all([startKvasir(options), startKvasir([...options, ...replicaOptions])]);
+  for (const server of servers) onTestFinished(() => server.kill());
+  const [primary, replica] = await Promise.all([servers[0].connect(), servers[1].connect()]);
+  await replica.send('REPLICAOF', '127.0.0.1', servers[0].port);
+  await linked(replica);
+  await primary.send('SET', 'k', 'in 0');
+  expect(await primary.send('WAIT', 1, 0)).toBe(1);
+  return { primary, replica };
+}
+
+const WRITE_IN_5 = [
+  ['SELECT', '5'],
+  ['SET', 'k', 'in 5'],
+];
+
+test.each([
+  ['alone', WRITE_IN_5],
+  ['in a transaction', [['MULTI'], ['SET', 'k', 'half'], ...WRITE_IN_5, ['EXEC']]],
+])(
+  'a write to a database that the replica lacks is neither applied nor confirmed: %s',
+  async (_name, commands) => {
+    const { primary, replica } = await pair('--databases', '2');
+    await primary.pipeline(commands);
+    await expect.poll(() => figure(replica, 'replica_sync_error')).toMatch('database 5');
+    expect(await primary.send('WAIT', 1, 200)).toBe(0);
+    expect(await replica.send('GET', 'k')).toBe('in 0');
+
+    await primary.send('FLUSHDB');
+    await linked(replica);
+    await primary.pipeline([
+      ['SELECT', 0],
+      ['SET', 'k', 'again'],
+    ]);
+    expect(await primary.send('WAIT', 1, 0)).toBe(1);
+    expect(await figure(replica, 'replica_failed_commands')).toBe('0');
+    await same(primary, replica);
+  },
+);
+
+test('a replica confirms no offset after a write that failed', async () => {
+  const { primary, replica } = await pair('--replica-read-only', 'no');
+  await replica.send('SET', 'list', 'a string');
+  await primary.pipeline([
+    ['RPUSH', 'list', 'a'],
+    ['SET', 'k', 'later'],
+  ]);
+  await expect.poll(() => replica.send('GET', 'k')).toBe('later');
+  expect(await primary.send('WAIT', 1, 1500)).toBe(0);
+});
+
+test("a cluster replica does not copy another node that has its primary's address", async () => {
+  const [primary, replica] = await startCluster(1, 1, ['--cluster-node-timeout', '600000']);
+  onTestFinished(() => replica!.server.kill());
+  await linked(replica!.client);
+  await primary!.client.send('SET', 'k', 'v');
+  await same(primary!.client, replica!.client);
+  await primary!.server.kill();
+  const other = await startKvasir(memberOptions(await freePort()), { port: primary!.server.port });
+  onTestFinished(() => other.kill());
+  await replica!.server.logged(/Not synchronizing with .*: it is node/);
+  expect(await replica!.client.send('DBSIZE')).toBe(1);
+});

@@ -1,0 +1,69 @@
+/** repl-throttling-enabled */
+import { connect, type Socket } from 'node:net';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { figure } from '../../support/replication.js';
+import type { RespClient } from '../../support/resp-client.js';
+
+const MB = 1024 * 1024;
+const VALUE = 'x'.repeat(32 * 1024);
+/** More than the output limit and the socket buffers hold together. */
+const WRITES = (40 * MB) / VALUE.length;
+
+let primary: RunningKvasir;
+let admin: RespClient;
+/** A replica that takes its bytes only while the test lets it. */
+let replica: Socket;
+
+beforeEach(async () => {
+  primary = await startKvasir([
+    ...['--repl-throttling-enabled', 'yes', '--client-output-buffer-limit', 'replica 24mb 2mb 0'],
+    ...['--repl-diskless-sync', 'no', '--repl-backlog-size', '1mb'],
+  ]);
+  admin = await primary.connect();
+  replica = connect(primary.port, '127.0.0.1').on('error', () => {});
+  replica.resume().write('SYNC\r\n');
+  await expect.poll(() => figure(admin, 'slave0')).toContain('state=online');
+  replica.pause();
+});
+afterEach(async () => {
+  replica.destroy();
+  await primary.kill();
+});
+
+/** Returns once the writes are throttled. `done` resolves when all have been answered. */
+async function flood(): Promise<{ done: Promise<unknown> }> {
+  const writer = await primary.connect();
+  const writes = writer.pipeline(Array.from({ length: WRITES }, () => ['SET', 'k', VALUE]));
+  await expect.poll(() => figure(admin, 'repl_throttle_active')).toBe('1');
+  return { done: expect(writes).resolves.toEqual(Array(WRITES).fill('OK')) };
+}
+
+test('a replica that stalls keeps its link, while reads and a few writes are served', async () => {
+  const { done } = await flood();
+  const offset = async () => Number(await figure(admin, 'master_repl_offset'));
+  const before = await offset();
+  expect(await admin.send('STRLEN', 'k')).toBe(VALUE.length);
+  expect(await admin.send('SET', 'other', 1)).toBe('OK');
+  await expect.poll(offset).toBeGreaterThan(before + 3 * VALUE.length);
+  expect(await offset()).toBeLessThan(24 * MB);
+  replica.resume();
+  await done;
+  await expect.poll(() => figure(admin, 'repl_throttle_active')).toBe('0');
+  expect(await figure(admin, 'connected_slaves')).toBe('1');
+  expect(await figure(admin, 'client_output_buffer_limit_disconnections')).toBe('0');
+});
+
+test('switching it off releases the writers, and the limit applies again', async () => {
+  const { done } = await flood();
+  await admin.send('CONFIG', 'SET', 'repl-throttling-enabled', 'no');
+  await done;
+  expect(await figure(admin, 'client_output_buffer_limit_disconnections')).toBe('1');
+});
+
+test('the loss of the replica releases the writers', async () => {
+  const { done } = await flood();
+  replica.destroy();
+  await done;
+  expect(await figure(admin, 'repl_throttle_active')).toBe('0');
+});

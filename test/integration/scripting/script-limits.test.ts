@@ -1,0 +1,278 @@
+/** Scripts at the limits of V8: memory, stack and long built-ins. */
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { startKvasir } from '../../support/kvasir.js';
+import { type RespArgument, RespClient, RespError } from '../../support/resp-client.js';
+
+const MB = 1 << 20;
+const SMALL_HEAP = ['--max-old-space-size=256'];
+
+async function start(options: string[] = [], nodeFlags = SMALL_HEAP) {
+  const server = await startKvasir(options, { nodeFlags });
+  onTestFinished(() => server.kill());
+  /** Returns a function that sends a command. It returns an error as its text. */
+  const connect = async () => {
+    const client = await server.connect();
+    return async (...argv: RespArgument[]) => {
+      const reply = await client.send(...argv);
+      return reply instanceof RespError ? reply.message : reply;
+    };
+  };
+  const send = await connect();
+  const info = async (field: string) =>
+    Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(`${await send('INFO')}`)![1]);
+  return { server, connect, send, info };
+}
+
+const js = (body: string) => `#!js name=lib\nserver.registerFunction('f', (keys, args) => { ${body} })`;
+
+describe('the memory of a running script', () => {
+  test('Lua gets an error beyond the heap', async () => {
+    const { send } = await start();
+    await send('SET', 'v', 'x'.repeat(100_000));
+    for (const source of [
+      "local t = {} for i = 1, 4000 do t[i] = redis.call('get', 'v') end",
+      'local t = {} for i = 1, 1e9 do t[i] = i end',
+      "local s, t = ('x'):rep(2^21), {} for i = 1, 1e4 do t[i] = s .. i t[i]:byte(9) end",
+      "local s = 'x' while true do s = s .. s s:byte(1) end",
+      'local t while true do pcall(coroutine.wrap(function() while true do t = {t} end end)) end',
+    ]) {
+      expect(await send('EVAL', source, 0), source).toContain('not enough memory');
+      expect(await send('EVAL', 'return tostring(coroutine.running())', 0)).toBe('nil');
+    }
+  });
+
+  test('JavaScript gets an error beyond the heap', async () => {
+    const { send } = await start();
+    for (const body of [
+      'const all = []; for (;;) all.push(new Array(1e6).fill(0))',
+      'let a = [1]; for (;;) a = [...a, ...a]',
+      'const a = []; for (;;) try { a.push(1) } catch {}',
+      "for (const all = []; ; ) all.push(JSON.parse('[' + '1,'.repeat(4e6) + '1]'))",
+    ]) {
+      await send('FUNCTION', 'LOAD', 'REPLACE', js(body));
+      expect(await send('FCALL', 'f', 0), body).toContain('not enough memory');
+    }
+    await send('FUNCTION', 'LOAD', 'REPLACE', js('return typeof gc'));
+    expect(await send('FCALL', 'f', 0)).toBe('undefined');
+  });
+
+  test('a large reply is converted if it fits, and is an error otherwise', async () => {
+    const { send } = await start();
+    const fill =
+      "local t = {} for i = 1, 1000 do t[i] = 'item:' .. i end for i = 1, ARGV[1] do redis.call('rpush', 'l', unpack(t)) end";
+    const read = "return #redis.call('lrange', 'l', 0, -1)";
+    await send('EVAL', fill, 0, 2000);
+    expect(await send('EVAL', read, 0)).toBe(2_000_000);
+    await send('EVAL', fill, 0, 4000);
+    expect(await send('EVAL', read, 0)).toContain('not enough memory for the reply');
+  });
+
+  test("a value beyond V8's longest string is readable in Lua, and an error in JavaScript", async () => {
+    const { send } = await start([], ['--max-old-space-size=2048']);
+    await send('SETBIT', 'b', 2 ** 32 - 2, 1);
+    const source = `local b = redis.call('get', 'b')
+      return {type(b), #b, b:byte(-1), b:sub(-2), select(2, pcall(string.upper, b))}`;
+    expect(await send('EVAL', source, 0)).toEqual([
+      'string',
+      512 * MB,
+      2,
+      '\0\x02',
+      expect.stringContaining('does not support strings of more than'),
+    ]);
+    await send('FUNCTION', 'LOAD', js("return server.call('GET', 'b')"));
+    expect(await send('FCALL', 'f', 0)).toContain('too large for a script');
+  });
+
+  test('a script that spends its time in commands with array replies is still checked', async () => {
+    const { send } = await start(['--script-memory-limit', '16mb']);
+    await send('RPUSH', 'list', ...Array.from({ length: 2000 }, () => 'x'.repeat(100)));
+    const source = "local t = {} for i = 1, 3000 do t[i] = redis.call('lrange', 'list', 0, -1) end";
+    expect(await send('EVAL', source, 0)).toContain('script-memory-limit');
+  });
+
+  test('script-memory-limit stops only a script that has not written', async () => {
+    const { send } = await start(['--script-memory-limit', '32mb'], []);
+    const fill = 'local t = {} for i = 1, 1500000 do t[i] = {id = i, n = 1} end';
+    expect(await send('EVAL', fill, 0)).toContain('exceeds script-memory-limit');
+    const transfer = `redis.call('decrby', 'from', 10) ${fill} redis.call('incrby', 'to', 10) return #t`;
+    expect(await send('EVAL', transfer, 0)).toBe(1_500_000);
+    expect(await send('MGET', 'from', 'to')).toEqual(['-10', '10']);
+  });
+
+  test('a script that has written and fills the heap keeps its writes, in the AOF too', async () => {
+    const { server, connect, send } = await start(['--appendonly', 'yes']);
+    const source = "redis.call('set', 'a', 1) redis.call('set', 'b', 2) local t while true do t = {t} end";
+    expect(await send('EVAL', source, 0)).toContain('the JavaScript heap is full');
+    await server.logged(/ran out of memory after writing/);
+    await server.restart();
+    expect(await (await connect())('MGET', 'a', 'b')).toEqual(['1', '2']);
+  });
+});
+
+describe('memory between scripts', () => {
+  test('caches and libraries do not keep the request that a string came with', async () => {
+    const { send, info } = await start();
+    await send(
+      'FUNCTION',
+      'LOAD',
+      "#!lua name=lib\nlocal t = {} server.register_function('f', function(_, args) t[#t + 1] = args[1] return #t end)",
+    );
+    const large = Buffer.alloc(MB);
+    for (let i = 1; i <= 300; i++) {
+      const text = `a pattern and a format ${i}`;
+      const source = `ARGV[1]:format():match(ARGV[1]) return ${i}`;
+      expect(await send('EVAL', source, 0, text, large)).toBe(i);
+      expect(await send('FCALL', 'f', 0, text, large)).toBe(i);
+    }
+    expect(await send('EVAL', "return #('x'):rep(150 * 2^20)", 0)).toBe(150 * MB);
+    expect(await info('number_of_cached_scripts')).toBe(301);
+  });
+
+  test('the script cache is limited and counts against maxmemory', async () => {
+    const { send, info } = await start(['--maxmemory', '30mb']);
+    const source = (i: number) => `return ${i} + #'${'x'.repeat(MB)}'`;
+    let loaded = 0;
+    while (!`${await send('SCRIPT', 'LOAD', source(loaded))}`.includes('not enough memory')) loaded++;
+    expect(await info('used_memory_lua')).toBeGreaterThan(loaded * MB);
+    expect(await info('used_memory_scripts_eval')).toBeGreaterThan(loaded * MB);
+    expect(await info('used_memory')).toBeGreaterThan(2 * loaded * MB);
+    expect(await send('SET', 'k', 'v')).toMatch(/^OOM/);
+    for (const i of [-1, -2, -3]) expect(await send('EVAL', source(i), 0)).toBe(MB + i);
+    expect(await info('number_of_cached_scripts')).toBe(loaded + 1);
+    await send('SCRIPT', 'FLUSH');
+    expect(await info('used_memory_lua')).toBe(0);
+    expect(await send('SET', 'k', 'v')).toBe('OK');
+  });
+
+  test("a library's variables are counted, and cannot outgrow the heap", async () => {
+    const { send, info } = await start();
+    const library =
+      "#!lua name=lib\nlocal t = {} server.register_function('f', function() t[#t + 1] = server.call('get', 'v') end)";
+    await send('SET', 'v', Buffer.alloc(MB));
+    await send('FUNCTION', 'LOAD', library);
+    let reply = null;
+    for (let i = 0; i < 600 && reply === null; i++) reply = await send('FCALL', 'f', 0);
+    expect(reply).toMatch(/^OOM the JavaScript heap is full/);
+    expect(await info('used_memory_vm_functions')).toBeGreaterThan(150 * MB);
+    expect(await info('used_memory')).toBeGreaterThan(150 * MB);
+    expect(await send('EVAL', 'return 1', 0)).toBe(1);
+    await send('FUNCTION', 'FLUSH');
+    expect(await send('FUNCTION', 'LOAD', library)).toBe('lib');
+    expect(await send('FCALL', 'f', 0)).toBe(null);
+    await expect.poll(() => info('used_memory')).toBeLessThan(20 * MB);
+  });
+
+  test('a replaced JavaScript library is freed', async () => {
+    const { send } = await start();
+    for (let i = 0; i < 60; i++) {
+      const library = `${js(`return kept.length + ${i}`)}; const kept = new Array(1e6).fill(0)`;
+      expect(await send('FUNCTION', 'LOAD', 'REPLACE', library)).toBe('lib');
+    }
+  });
+});
+
+test('find and gsub take a long literal whose start also occurs earlier', async () => {
+  const { send } = await start();
+  const source = `local s, p = ('a'):rep(310) .. 'b', ('a'):rep(300) .. 'b'
+    return {{s:find(p)}, {s:find(p, 12, true)}, {s:gsub(p, '!')}}`;
+  expect(await send('EVAL', source, 0)).toEqual([[11, 311], [], ['aaaaaaaaaa!', 1]]);
+});
+
+describe('KILL', () => {
+  const text = `${'a'.repeat(60)}!`;
+
+  test('stops Lua in deep recursion and inside library functions', async () => {
+    const { connect, send } = await start(['--busy-reply-threshold', '20']);
+    const admin = await connect();
+    for (const source of [
+      'local function f() if not pcall(f) then f() end error("x") end f()',
+      'local function f() pcall(f) while true do pcall(redis.call, "info") end end f()',
+      'local f, g f = function() return g() end g = function() return f() end f()',
+      "ARGV[1]:find(('a*'):rep(30) .. '%f[b]')",
+      "ARGV[1]:find(('a*'):rep(30) .. '()b')",
+      "local a = ('a'):rep(2^16) a:rep(256):find(a .. 'b' .. a, 1, true)",
+    ]) {
+      const reply = send('EVAL', source, 0, text);
+      await expect.poll(() => admin('SCRIPT', 'KILL')).toBe('OK');
+      expect(await reply, source).toContain('Script killed by user');
+    }
+  });
+
+  test('stops JavaScript inside a regular expression', async () => {
+    const { connect, send } = await start(['--busy-reply-threshold', '20']);
+    const admin = await connect();
+    for (const call of ['/^([a-z]+)+\\1$/i.test(args[0])', "args[0].replace(/([a-z]+)+\\1$/gu, '')"]) {
+      await send(
+        'FUNCTION',
+        'LOAD',
+        'REPLACE',
+        js(`try { return ${call} } finally { server.call('INCR', 'n') }`),
+      );
+      await send('DEL', 'n');
+      const reply = send('FCALL', 'f', 0, text);
+      await expect.poll(() => admin('FUNCTION', 'KILL')).toBe('OK');
+      expect(await reply).toContain('Script killed by user');
+      await send('FCALL', 'f', 0, 'aa');
+      expect(await send('GET', 'n')).toBe('1');
+    }
+  });
+
+  test('is refused after a write, where SHUTDOWN NOSAVE still works', async () => {
+    const { server, connect, send } = await start(['--busy-reply-threshold', '20']);
+    const admin = await connect();
+    await send('FUNCTION', 'LOAD', js("server.call('SET', 'k', 1); /^([a-z]+)+\\1$/.test(args[0])"));
+    const call = send('FCALL', 'f', 0, text);
+    await expect.poll(() => admin('FUNCTION', 'KILL')).toMatch(/^UNKILLABLE/);
+    await Promise.allSettled([call, admin('SHUTDOWN', 'NOSAVE')]);
+    expect(await server.exit()).toEqual([0, null]);
+  });
+
+  test('is not needed for a library that hangs while it loads', async () => {
+    const { send } = await start();
+    expect(await send('FUNCTION', 'LOAD', `${js('')}; /^([a-z]+)+\\1$/.test('${text}')`)).toContain(
+      'FUNCTION LOAD timeout',
+    );
+    expect(await send('FUNCTION', 'LOAD', js(''))).toBe('lib');
+  });
+});
+
+test('js-functions-enabled no refuses new libraries, and keeps replicated ones without running them', async () => {
+  const primary = await start(['--repl-diskless-sync-delay', '0']);
+  const { send, info } = await start(['--js-functions-enabled', 'no']);
+  expect(await send('FUNCTION', 'LOAD', js(''))).toContain('JavaScript functions are disabled');
+  await primary.send('FUNCTION', 'LOAD', js('return 1'));
+  await send('REPLICAOF', '127.0.0.1', primary.server.port);
+  await expect.poll(() => info('number_of_libraries')).toBe(1);
+  await primary.send('FUNCTION', 'LOAD', 'REPLACE', js('return 2'));
+  await expect.poll(() => send('FUNCTION', 'DUMP')).toBe(await primary.send('FUNCTION', 'DUMP'));
+  expect(await send('FCALL_RO', 'f', 0)).toBe('ERR Function not found');
+});
+
+test('a server embedded in a worker with a small heap survives, and the worker can be ended during a script', async () => {
+  const source = `
+    const { parentPort, workerData } = require('node:worker_threads');
+    import(workerData).then(async ({ createServer }) => {
+      const server = createServer();
+      await server.listen();
+      const run = (script) => server.call('EVAL', script, '0').catch((error) => error.message);
+      const replies = [await run('local t while true do t = {t} end'), await run('return 1')];
+      parentPort.postMessage({ replies, port: Number(new URL(server.url).port) });
+      await server.call('CONFIG', 'SET', 'busy-reply-threshold', '20');
+      await run('while true do end');
+    });`;
+  const workerData = new URL('../../../dist/bundle/index.js', import.meta.url).href;
+  const worker = new Worker(source, {
+    eval: true,
+    workerData,
+    resourceLimits: { maxOldGenerationSizeMb: 64 },
+  });
+  onTestFinished(async () => void (await worker.terminate()));
+  const [{ replies, port }] = await once(worker, 'message');
+  expect(replies).toEqual([expect.stringContaining('not enough memory'), 1]);
+  const client = await RespClient.connect({ port });
+  await expect.poll(() => client.send('PING')).toBeInstanceOf(RespError);
+  client.close();
+  expect(await worker.terminate()).toBe(1);
+});
