@@ -49,6 +49,8 @@ const PAIR_TYPES = '%|';
 const RESP2_TYPES = '+-:$*';
 const RESP3_TYPES = `${LINE_TYPES}${BULK_TYPES}${PAIR_TYPES}*~>`;
 const LF = 10;
+const CR = 13;
+const INVALID = 'the reply is not valid RESP';
 
 /** RESP3 attributes are skipped. */
 export class ReplyReader<T = CommandReply<Buffer>> {
@@ -56,6 +58,7 @@ export class ReplyReader<T = CommandReply<Buffer>> {
   #chunks: Buffer[] = [];
   /** Bytes still missing from a bulk string. */
   #missing = 0;
+  #offset = 0;
   /** Aggregates that are not complete yet, outermost first. */
   readonly #open: { type: string; items: T[]; length: number }[] = [];
 
@@ -63,6 +66,11 @@ export class ReplyReader<T = CommandReply<Buffer>> {
     private readonly onReply: (reply: T) => void,
     private readonly decoder = BUFFER_REPLIES as ReplyDecoder<unknown> as ReplyDecoder<T>,
   ) {}
+
+  /** The number of bytes consumed. During `onReply`, it is where that reply ends in the stream. */
+  get offset(): number {
+    return this.#offset;
+  }
 
   /** @throws Error if the bytes are not RESP. */
   push(chunk: Buffer): void {
@@ -80,26 +88,32 @@ export class ReplyReader<T = CommandReply<Buffer>> {
     if (at === bytes.length) return null;
     const type = String.fromCharCode(bytes[at]!);
     const types = this.decoder.resp3 ? RESP3_TYPES : RESP2_TYPES;
-    if (!types.includes(type)) throw new Error('the reply is not valid RESP');
+    if (!types.includes(type)) throw new Error(INVALID);
     const lineEnd = bytes.indexOf('\r\n', at);
     if (lineEnd < 0) return null;
     const next = lineEnd + 2;
     if (LINE_TYPES.includes(type)) {
+      this.#offset += next - at;
       this.#emit(this.decoder.scalar(type, type === '_' ? null : bytes.subarray(at + 1, lineEnd)));
       return next;
     }
     const length = Number(bytes.toString('latin1', at + 1, lineEnd));
-    if (!Number.isInteger(length)) throw new Error('the reply is not valid RESP');
+    if (!Number.isInteger(length) || length < -1) throw new Error(INVALID);
+    if (length >= 0 && BULK_TYPES.includes(type))
+      return this.#parseBulk(type, bytes, at, next, next + length);
+    this.#offset += next - at;
     if (length < 0) this.#emit(this.decoder.scalar(type, null));
-    else if (BULK_TYPES.includes(type)) return this.#parseBulk(type, bytes, next, next + length);
     else if (length === 0) this.#emitAggregate(type, []);
     else this.#open.push({ type, items: [], length: PAIR_TYPES.includes(type) ? 2 * length : length });
     return next;
   }
 
-  #parseBulk(type: string, bytes: Buffer, start: number, end: number): number | null {
+  /** The header is at `at`, and the content goes from `start` to `end`. */
+  #parseBulk(type: string, bytes: Buffer, at: number, start: number, end: number): number | null {
     this.#missing = end + 2 - bytes.length;
     if (this.#missing > 0) return null;
+    if (bytes[end] !== CR || bytes[end + 1] !== LF) throw new Error(INVALID);
+    this.#offset += end + 2 - at;
     this.#emit(this.decoder.scalar(type, bytes.subarray(start, end)));
     return end + 2;
   }

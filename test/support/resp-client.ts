@@ -22,6 +22,7 @@
 
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
+import { ReplyReader } from '../../src/base/reply-reader.js';
 import { WAIT_MS } from './timeouts.js';
 
 export type RespValue =
@@ -120,7 +121,9 @@ class FrameQueue {
 export class RespClient {
   private readonly replies = new FrameQueue();
   private readonly pushes = new FrameQueue();
-  private readonly scanner = new FrameScanner();
+  private readonly splitter = new FrameSplitter((frame) =>
+    (frame[0] === 0x3e ? this.pushes : this.replies).push(frame),
+  );
   private readonly timeoutMs: number;
   private readonly statuses: boolean;
   private readonly whenClosed: Promise<void>;
@@ -242,11 +245,8 @@ export class RespClient {
   }
 
   private receive(chunk: Buffer): void {
-    this.scanner.append(chunk);
     try {
-      for (let frame = this.scanner.next(); frame !== undefined; frame = this.scanner.next()) {
-        (frame[0] === 0x3e ? this.pushes : this.replies).push(frame);
-      }
+      this.splitter.push(chunk);
     } catch (error) {
       this.fail(error as Error);
       this.socket.destroy();
@@ -274,155 +274,79 @@ export function encodeCommand(args: readonly RespArgument[]): Buffer {
 }
 
 /** Parses the bytes of exactly one reply; throws if there is anything else. */
-export function parseReply(bytes: Buffer, options: { statuses?: boolean } = {}): RespValue {
-  const parser = new Parser(bytes, options.statuses ?? false);
-  const value = parser.value();
-  if (parser.position !== bytes.length) throw new Error('bytes after the end of the reply');
-  return value;
+export function parseReply(bytes: Buffer, { statuses = false }: { statuses?: boolean } = {}): RespValue {
+  const replies: RespValue[] = [];
+  const reader = new ReplyReader<RespValue>((reply) => replies.push(reply), {
+    resp3: true,
+    scalar: (type, text) => (text === null ? null : decodeScalar(type, text.toString('latin1'), statuses)),
+    aggregate: decodeAggregate,
+  });
+  reader.push(bytes);
+  if (replies.length !== 1 || reader.offset !== bytes.length) throw new Error('not exactly one reply');
+  return replies[0]!;
 }
 
-/**
- * Finds the ends of replies in the byte stream without parsing them: it only counts how many values are still missing,
- * so a reply that comes in many pieces is looked at once.
- */
-class FrameScanner {
-  private buffer = Buffer.alloc(4096);
-  private used = 0;
+function decodeScalar(type: string, text: string, statuses: boolean): RespValue {
+  switch (type) {
+    case '+':
+      return statuses ? new SimpleString(text) : text;
+    case '-':
+    case '!':
+      return new RespError(text);
+    case ':':
+      return safeNumber(BigInt(text));
+    case ',':
+      return Number(text.replace('inf', 'Infinity'));
+    case '(':
+      return BigInt(text);
+    case '#':
+      if (text !== 't' && text !== 'f') throw new Error(`bad boolean '${text}'`);
+      return text === 't';
+    case '=':
+      return new VerbatimString(text.slice(0, 3), text.slice(4));
+    default:
+      return text;
+  }
+}
+
+function decodeAggregate(type: string, items: RespValue[]): RespValue {
+  if (type === '~') return new Set(items);
+  if (type !== '%') return items;
+  return new Map(Array.from({ length: items.length / 2 }, (_, i) => [items[2 * i]!, items[2 * i + 1]!]));
+}
+
+/** Cuts a byte stream into replies without decoding them. */
+class FrameSplitter {
+  /** The bytes after the last complete reply. They start at the stream offset `start`. */
+  private chunks: Buffer[] = [];
   private start = 0;
-  private position = 0;
-  private missing = 1;
+  private readonly ends: number[] = [];
+  private readonly reader: ReplyReader<null> = new ReplyReader(() => this.ends.push(this.reader.offset), {
+    resp3: true,
+    scalar: () => null,
+    aggregate: () => null,
+  });
 
-  append(chunk: Buffer): void {
-    if (this.used + chunk.length > this.buffer.length) {
-      const live = this.used - this.start;
-      const size = Math.max(this.buffer.length, 2 * (live + chunk.length));
-      const next = Buffer.alloc(size);
-      this.buffer.copy(next, 0, this.start, this.used);
-      this.buffer = next;
-      this.position -= this.start;
-      this.used = live;
-      this.start = 0;
-    }
-    chunk.copy(this.buffer, this.used);
-    this.used += chunk.length;
-  }
+  constructor(private readonly onFrame: (frame: Buffer) => void) {}
 
-  /** A copy of the next complete reply, if there is one. */
-  next(): Buffer | undefined {
-    while (this.missing > 0) {
-      const lineEnd = this.buffer.indexOf('\r\n', this.position);
-      if (lineEnd < 0 || lineEnd + 2 > this.used) return undefined;
-      const type = String.fromCharCode(this.buffer[this.position]!);
-      let end = lineEnd + 2;
-      let inside = 0;
-      if ('$=!*~>%|'.includes(type)) {
-        const length = Number(this.buffer.toString('latin1', this.position + 1, lineEnd));
-        if (!Number.isInteger(length)) throw new Error(`bad length in reply: ${this.near()}`);
-        if ('$=!'.includes(type)) end += length < 0 ? 0 : length + 2;
-        else if (type === '%') inside = 2 * length;
-        // An attribute precedes the value it belongs to, and does not count as one.
-        else if (type === '|') inside = 2 * length + 1;
-        else inside = Math.max(length, 0);
-      } else if (!'+-:_,#('.includes(type)) {
-        throw new Error(`bad type in reply: ${this.near()}`);
-      }
-      if (end > this.used) return undefined;
-      this.position = end;
-      this.missing += inside - 1;
-    }
-    const frame = Buffer.from(this.buffer.subarray(this.start, this.position));
-    this.start = this.position;
-    this.missing = 1;
-    return frame;
-  }
-
-  private near(): string {
-    return JSON.stringify(
-      this.buffer.toString('latin1', this.position, Math.min(this.used, this.position + 40)),
-    );
-  }
-}
-
-class Parser {
-  position = 0;
-
-  constructor(
-    private readonly bytes: Buffer,
-    private readonly statuses: boolean,
-  ) {}
-
-  value(): RespValue {
-    const type = String.fromCharCode(this.bytes[this.position++]!);
-    const line = this.line();
-    switch (type) {
-      case '+':
-        return this.statuses ? new SimpleString(line) : line;
-      case '-':
-        return new RespError(line);
-      case ':':
-        return safeNumber(BigInt(line));
-      case ',':
-        if (line === 'inf' || line === '-inf') return line === 'inf' ? Infinity : -Infinity;
-        return Number(line);
-      case '(':
-        return BigInt(line);
-      case '#':
-        if (line !== 't' && line !== 'f') throw new Error(`bad boolean '${line}'`);
-        return line === 't';
-      case '_':
-        return null;
-      case '$':
-        return line === '-1' ? null : this.blob(Number(line));
-      case '!':
-        return new RespError(this.blob(Number(line)));
-      case '=': {
-        const text = this.blob(Number(line));
-        return new VerbatimString(text.slice(0, 3), text.slice(4));
-      }
-      case '*':
-        return line === '-1' ? null : this.values(Number(line));
-      case '>':
-        return this.values(Number(line));
-      case '~':
-        return new Set(this.values(Number(line)));
-      case '%':
-        return this.map(Number(line));
-      case '|':
-        this.map(Number(line));
-        return this.value();
-      default:
-        throw new Error(`bad type '${type}' in reply`);
+  /** @throws Error if the bytes are not RESP, after delivering the replies before them */
+  push(chunk: Buffer): void {
+    this.chunks.push(chunk);
+    try {
+      this.reader.push(chunk);
+    } finally {
+      if (this.ends.length > 0) this.deliver();
     }
   }
 
-  private line(): string {
-    const end = this.bytes.indexOf('\r\n', this.position);
-    if (end < 0) throw new Error('reply ends in the middle of a line');
-    const text = this.bytes.toString('latin1', this.position, end);
-    this.position = end + 2;
-    return text;
-  }
-
-  private blob(length: number): string {
-    const end = this.position + length;
-    if (this.bytes.toString('latin1', end, end + 2) !== '\r\n')
-      throw new Error('bulk string without end of line');
-    const text = this.bytes.toString('latin1', this.position, end);
-    this.position = end + 2;
-    return text;
-  }
-
-  private values(count: number): RespValue[] {
-    return Array.from({ length: count }, () => this.value());
-  }
-
-  private map(count: number): Map<RespValue, RespValue> {
-    const map = new Map<RespValue, RespValue>();
-    for (let i = 0; i < count; i++) {
-      const key = this.value();
-      map.set(key, this.value());
+  private deliver(): void {
+    let rest = Buffer.concat(this.chunks);
+    for (const end of this.ends.splice(0)) {
+      this.onFrame(rest.subarray(0, end - this.start));
+      rest = rest.subarray(end - this.start);
+      this.start = end;
     }
-    return map;
+    this.chunks = [rest];
   }
 }
 

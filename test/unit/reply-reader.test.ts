@@ -7,7 +7,11 @@ test('replies are the same however the stream is split', () => {
   );
   for (let size = 1; size <= bytes.length; size++) {
     const replies: unknown[] = [];
-    const reader = new ReplyReader((reply) => replies.push(reply));
+    const ends: number[] = [];
+    const reader: ReplyReader = new ReplyReader((reply) => {
+      replies.push(reply);
+      ends.push(reader.offset);
+    });
     for (let at = 0; at < bytes.length; at += size) reader.push(bytes.subarray(at, at + size));
     expect(replies).toEqual([
       'OK',
@@ -17,9 +21,10 @@ test('replies are the same however the stream is split', () => {
       null,
       7,
     ]);
+    expect(ends).toEqual([5, 41, 64, 70, 75, 79]);
   }
 });
 
-test.each(['%1\r\n', '$x\r\n'])('%j is refused', (text) => {
+test.each(['%1\r\n', '$x\r\n', '*-2\r\n', '$1\r\nabc\r\n'])('%j is refused', (text) => {
   expect(() => new ReplyReader(() => {}).push(Buffer.from(text))).toThrow('not valid RESP');
 });

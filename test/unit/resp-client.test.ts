@@ -117,7 +117,7 @@ test('a close by the server rejects pending calls, after delivering the replies 
 test('a broken reply is an error', async () => {
   const reply = client.send('A');
   peer.write('hello\r\n');
-  await expect(reply).rejects.toThrow('bad type');
+  await expect(reply).rejects.toThrow('not valid RESP');
 });
 
 test('connecting without a listener is an error', async () => {

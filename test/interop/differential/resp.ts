@@ -2,6 +2,8 @@
  * Two readers for RESP2 and RESP3: `FrameScanner` finds where each reply ends without building anything (replies are compared as
  * bytes), and `parseReply` builds a tree for the few that differ. Throughout the tester, strings are latin1, one character per
  * byte.
+ *
+ * `ReplyReader` does not serve here: it drops attributes and the kind of a null, and both are differences to report.
  */
 
 export interface Reply {
