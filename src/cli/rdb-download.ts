@@ -1,5 +1,7 @@
 /** Fetches a snapshot from a server with SYNC, for `kvasir cli --rdb` and `kvasir cluster backup`. */
+
 import { errorCode } from '../base/errno.js';
+import { parseInfo } from '../base/info-text.js';
 import type { Address } from '../client/address.js';
 import { type Access, Connection, encodeRequest } from '../client/connection.js';
 import { NodeError } from '../client/errors.js';
@@ -14,7 +16,7 @@ export async function* downloadRdb(address: Address, access: Access): AsyncGener
   try {
     await connection.ask(['REPLCONF', 'capa', 'eof', 'rdb-only', 1]);
     // A server writes the RDB version that the announced release can read, so announce its own.
-    const version = /^valkey_version:(\S+)/m.exec(String(await connection.request(['INFO', 'server'])))?.[1];
+    const version = parseInfo(String(await connection.request(['INFO', 'server']))).valkey_version;
     if (version !== undefined) await connection.request(['REPLCONF', 'version', version]);
     socket.removeAllListeners('data').pause();
     socket.setTimeout(Math.max(IDLE_TIMEOUT_MS, access.timeoutMs), () =>

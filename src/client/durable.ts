@@ -1,4 +1,5 @@
 /** The state of `durable-replication` on the nodes of a cluster, as INFO reports it. */
+import { parseInfo } from '../base/info-text.js';
 import type { Member } from './view.js';
 
 export interface DurableState {
@@ -18,7 +19,8 @@ export interface DurableNode extends Pick<Member, 'id' | 'name' | 'primaryId'>, 
 
 /** `info` is the text of INFO with its replication section. */
 export function parseDurableState(info: string): DurableState {
-  const field = (name: string) => new RegExp(`^durable_${name}:(.*)$`, 'm').exec(info)?.[1] ?? null;
+  const fields = parseInfo(info);
+  const field = (name: string) => fields[`durable_${name}`] ?? null;
   const [replicas, inSync] = [field('in_sync_replicas'), field('in_sync')];
   return {
     mode: field('replication') ?? 'off',

@@ -1,7 +1,7 @@
 /** Whether a cluster can spare a node: every node is up and agrees with the others, and every replica is in sync. */
 import { findings } from './check.js';
 import { awaitedDurability, readDurableNodes } from './durable.js';
-import { readInfo } from './info.js';
+import { readInfo, servesClients } from './info.js';
 import { isReachable } from './nodes-text.js';
 import type { ClusterView, Member } from './view.js';
 
@@ -25,17 +25,17 @@ export class HealthCheck {
 
   async #syncProblem(primary: Member, replicas: readonly Member[]): Promise<string | null> {
     const ours = await readInfo(primary.connection, 'replication');
-    const history = ours.get('master_replid') ?? '';
-    if (!this.#offsets.has(history)) this.#offsets.set(history, Number(ours.get('master_repl_offset')));
+    const history = ours.master_replid ?? '';
+    if (!this.#offsets.has(history)) this.#offsets.set(history, Number(ours.master_repl_offset));
     for (const { name, connection } of replicas) {
       const info = await readInfo(connection, 'replication');
-      if (info.get('master_link_status') !== 'up' || info.get('master_replid') !== history)
+      if (info.master_link_status !== 'up' || info.master_replid !== history)
         return `${name} has not synchronized with ${primary.name}`;
-      if (Number(info.get('replica_failed_commands')) > 0) return `${name} has diverged from ${primary.name}`;
-      if (Number(info.get('slave_repl_offset')) < this.#offsets.get(history)!)
+      if (Number(info.replica_failed_commands) > 0) return `${name} has diverged from ${primary.name}`;
+      if (Number(info.slave_repl_offset) < this.#offsets.get(history)!)
         return `${name} lags behind ${primary.name}`;
     }
-    const online = [...ours.values()].filter((value) => value.includes('state=online')).length;
+    const online = Object.values(ours).filter((value) => value.includes('state=online')).length;
     return online < replicas.length ? `${primary.name} is still synchronizing a replica` : null;
   }
 }
@@ -55,8 +55,6 @@ function busProblem(members: readonly Member[]): string | null {
 }
 
 async function serviceProblem({ name, connection }: Member): Promise<string | null> {
-  if ((await readInfo(connection, 'persistence')).get('loading') === '1')
-    return `${name} is loading its data`;
-  const serves = /^cluster_state:ok\r?$/m.test(String(await connection.ask(['CLUSTER', 'INFO'])));
-  return serves ? null : `${name} reports cluster_state:fail`;
+  if ((await readInfo(connection, 'persistence')).loading === '1') return `${name} is loading its data`;
+  return (await servesClients(connection)) ? null : `${name} reports cluster_state:fail`;
 }

@@ -1,10 +1,20 @@
-/** INFO and CONFIG GET as maps. */
+/** Queries with INFO and CONFIG GET. */
+import { type Fields, parseInfo } from '../base/info-text.js';
 import type { Requester } from './connection.js';
 
 /** @throws NodeError */
-export async function readInfo(connection: Requester, ...sections: string[]): Promise<Map<string, string>> {
-  const text = String(await connection.ask(['INFO', ...sections]));
-  return new Map(Array.from(text.matchAll(/^([^#:\r\n]+):(.*)$/gm), ([, name, value]) => [name!, value!]));
+export async function readInfo(connection: Requester, ...sections: string[]): Promise<Fields> {
+  return parseInfo(String(await connection.ask(['INFO', ...sections])));
+}
+
+/** @throws NodeError */
+export async function isClusterNode(connection: Requester): Promise<boolean> {
+  return (await readInfo(connection, 'cluster')).cluster_enabled === '1';
+}
+
+/** Whether a cluster node reports `cluster_state:ok`. @throws NodeError */
+export async function servesClients(connection: Requester): Promise<boolean> {
+  return parseInfo(String(await connection.ask(['CLUSTER', 'INFO']))).cluster_state === 'ok';
 }
 
 /** Undefined if the node lacks the parameter or forbids CONFIG. */

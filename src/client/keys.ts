@@ -1,5 +1,8 @@
 /** Keys of slots on one node, in all of its databases. */
+
+import { keyCounts } from '../base/info-text.js';
 import type { Requester } from './connection.js';
+import { readInfo } from './info.js';
 
 /** The number of databases in cluster mode. Without access to CONFIG, it counts up to the last one that has keys. */
 export async function databases(connection: Requester): Promise<number> {
@@ -35,10 +38,7 @@ export async function countKeys(connection: Requester, slots: readonly number[])
 
 /** The number of keys in each database that has any. */
 export async function keysByDatabase(connection: Requester): Promise<Map<number, number>> {
-  const info = String(await connection.ask(['INFO', 'keyspace']));
-  return new Map(
-    [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].map(([, db, keys]) => [Number(db), Number(keys)]),
-  );
+  return keyCounts(await readInfo(connection, 'keyspace'));
 }
 
 export async function totalKeys(connection: Requester): Promise<number> {

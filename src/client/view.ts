@@ -1,4 +1,5 @@
 /** The cluster as its nodes see it. Every reachable node is queried directly. */
+import { parseInfo } from '../base/info-text.js';
 import { type Address, formatAddress } from './address.js';
 import type { Access, Requester } from './connection.js';
 import { NodeError, ToolError } from './errors.js';
@@ -137,10 +138,8 @@ export async function readMember(connection: Requester): Promise<Member> {
   if (own === undefined) throw new NodeError(name, 'CLUSTER NODES has no line with the myself flag');
   const member = { ...stateOf(own, name), address, busPort: own.busPort, connection, lines };
   if (member.replica) return member;
-  const inDoubt = /^cluster_slots_in_doubt:(\d+)/m.exec(
-    String(await connection.request(['CLUSTER', 'INFO'])),
-  );
-  return inDoubt === null ? member : { ...member, slotsInDoubt: Number(inDoubt[1]) };
+  const inDoubt = parseInfo(String(await connection.request(['CLUSTER', 'INFO']))).cluster_slots_in_doubt;
+  return inDoubt === undefined ? member : { ...member, slotsInDoubt: Number(inDoubt) };
 }
 
 async function meetMember(line: NodeLine, access: Access): Promise<Member | Absent> {

@@ -1,5 +1,7 @@
 /** createCluster(): a throwaway cluster of embedded servers, for tests. */
+
 import { monotonicMs } from '../base/clock.js';
+import { parseInfo } from '../base/info-text.js';
 import { type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
@@ -186,7 +188,7 @@ async function form(servers: readonly EmbeddedServer[], shards: number): Promise
   await waitForAll(
     'the replicas to sync',
     ['INFO', 'replication'],
-    (text) => !`${text}`.includes('master_link_status:down'),
+    (text) => parseInfo(`${text}`).master_link_status !== 'down',
   );
   // CLUSTER SLOTS lists a replica only once its replication offset is above zero, which takes a write.
   await Promise.all(primaries.map((primary) => primary.call('FLUSHALL')));
@@ -196,7 +198,11 @@ async function form(servers: readonly EmbeddedServer[], shards: number): Promise
     (ranges) => (ranges as CommandReply[][]).flatMap((range) => range.slice(2)).length === servers.length,
   );
   await callAll('CONFIG', 'SET', ...pingInterval);
-  await waitForAll('cluster_state:ok', ['CLUSTER', 'INFO'], (text) => `${text}`.includes('cluster_state:ok'));
+  await waitForAll(
+    'cluster_state:ok',
+    ['CLUSTER', 'INFO'],
+    (text) => parseInfo(`${text}`).cluster_state === 'ok',
+  );
   await waitForAll('durable-replication to be in force', ['INFO', 'replication'], (text) => {
     const { mode, inSync, inSyncReplicas } = parseDurableState(`${text}`);
     return (

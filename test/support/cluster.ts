@@ -1,4 +1,5 @@
 /** Clusters of Kvasir nodes, each a process of its own. */
+import { parseInfo } from '../../src/base/info-text.js';
 import { freePort, type RunningKvasir, startKvasir } from './kvasir.js';
 import { until } from './replication.js';
 import type { RespClient } from './resp-client.js';
@@ -29,7 +30,7 @@ export const nodesOf = (member: Member): Promise<string> =>
 
 export async function clusterFigure(member: Member, name: string): Promise<string> {
   const info = String(await member.client.send('CLUSTER', 'INFO'));
-  return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(info)?.[1] ?? '';
+  return parseInfo(info)[name] ?? '';
 }
 
 export async function meet(from: Member, to: Member): Promise<void> {

@@ -2,9 +2,11 @@
  * A cluster whose nodes can be killed, stopped, partitioned and healed. It has two shards of a primary and a replica, and a third
  * primary that only provides a majority. Acknowledged writes are in files, which is durable enough when only processes die.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { parseInfo } from '../../src/base/info-text.js';
 import { History } from './history.js';
 import { freePort, KvasirProcess } from './kvasir-process.js';
 import { Network } from './relays.js';
@@ -299,7 +301,7 @@ export class FaultyCluster {
 
   /** Roles, epochs and slots as the node sees them, and its state. */
   async #view(node: FaultyNode): Promise<string> {
-    const state = /cluster_state:(\w+)/.exec(await node.ask('CLUSTER', 'INFO'))![1]!;
+    const state = parseInfo(await node.ask('CLUSTER', 'INFO')).cluster_state!;
     const seen = (await this.#lines(node)).map(({ id, flags, primary, epoch, slots }) =>
       [id, flags, primary, epoch, ...slots].join(' '),
     );

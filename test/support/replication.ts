@@ -1,4 +1,5 @@
 /** Helpers for replication tests: INFO queries, waits, and a background write load. */
+import { parseInfo } from '../../src/base/info-text.js';
 import type { RespArgument, RespClient } from './resp-client.js';
 import { WAIT_MS } from './timeouts.js';
 
@@ -9,7 +10,7 @@ export async function figure(
   section = 'default',
 ): Promise<string | undefined> {
   const info = (await client.send('INFO', section)) as string;
-  return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(info)?.[1];
+  return parseInfo(info)[name];
 }
 
 export async function until<T>(

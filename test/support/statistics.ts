@@ -1,4 +1,5 @@
 /** The numeric fields of INFO, MEMORY STATS, CLIENT LIST and DEBUG OBJECT, by name. */
+import { parseInfo } from '../../src/base/info-text.js';
 export type Numbers = Record<string, number>;
 
 /** Parses `name:number` and `name=number`, separated by spaces or commas. */
@@ -9,11 +10,10 @@ export function numbersOf(text: unknown, prefix = ''): Numbers {
 
 /** The parts of a compound field are named like `db0.keys`. */
 export function infoNumbers(text: unknown): Numbers {
-  const lines = [...String(text).matchAll(/^([^#:\s]+):(.*)/gm)];
   return Object.assign(
     {},
-    ...lines.map(([line, name, value]) =>
-      value!.includes('=') ? numbersOf(value, `${name}.`) : numbersOf(line),
+    ...Object.entries(parseInfo(String(text))).map(([name, value]) =>
+      value.includes('=') ? numbersOf(value, `${name}.`) : numbersOf(`${name}:${value}`),
     ),
   );
 }

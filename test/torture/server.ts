@@ -1,6 +1,8 @@
 /** A server process with a control connection, which can be stalled, killed and restarted. */
+
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { type Fields, parseInfo as parseInfoText } from '../../src/base/info-text.js';
 import { freePort, KvasirProcess } from '../support/kvasir-process.js';
 import { until } from '../support/replication.js';
 import { type RespArgument, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
@@ -13,10 +15,10 @@ export async function waitFor(what: string, condition: () => Promise<boolean>): 
   await until(`waiting for ${what}`, condition, Boolean, TIMEOUT_MS);
 }
 
-export type Info = Record<string, string | undefined>;
+export type Info = Fields;
 
 export function parseInfo(reply: RespValue): Info {
-  return Object.fromEntries(Array.from(String(reply).matchAll(/^(\w+):(.*)$/gm), (match) => match.slice(1)));
+  return parseInfoText(String(reply));
 }
 
 /** Converts a RESP2 reply of alternating names and values. */

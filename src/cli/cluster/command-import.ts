@@ -1,8 +1,10 @@
 /** `kvasir cluster import`: a standalone server sends its keys to their primaries with MIGRATE. */
+
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
+import { isClusterNode } from '../../client/info.js';
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
@@ -36,7 +38,7 @@ export async function runImport(context: Context, seed: Address, options: Import
   const access = accessOf({ ...withoutCredentials(options), ...own, host: options.from.host }, 'from');
   const source = await ReconnectingConnection.open(options.from, access);
   try {
-    if (String(await source.ask(['INFO', 'cluster'])).includes('cluster_enabled:1')) {
+    if (await isClusterNode(source)) {
       throw new NodeError(source.name, 'the source must be a standalone server');
     }
     return await ClusterView.use(seed, context.access, (view) => importKeys(context, view, source, options));

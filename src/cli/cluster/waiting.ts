@@ -1,9 +1,12 @@
 /** Polls the nodes until a change has spread over the cluster bus. */
+
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
 import { runningMigrations } from '../../client/atomic.js';
 import { agreed, joined } from '../../client/check.js';
+import type { Requester } from '../../client/connection.js';
 import { awaitedDurability, readDurableNodes } from '../../client/durable.js';
+import { readInfo, servesClients } from '../../client/info.js';
 import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
 
@@ -59,12 +62,15 @@ export function waitForReplicas(
 
 /** Every node reports cluster_state:ok. */
 export function waitForService(context: Context, view: ClusterView): Promise<boolean> {
-  return untilAllReply(context, view, ['CLUSTER', 'INFO'], /^cluster_state:ok\r?$/m);
+  return untilAll(context, view, servesClients);
 }
 
 /** Every replica has finished its initial sync. */
 export function waitForSync(context: Context, view: ClusterView): Promise<boolean> {
-  return untilAllReply(context, view, ['INFO', 'replication'], /^(role:master|master_link_status:up)/m);
+  return untilAll(context, view, async (connection) => {
+    const { role, master_link_status } = await readInfo(connection, 'replication');
+    return role === 'master' || master_link_status === 'up';
+  });
 }
 
 /** If every node has `durable-replication` on, it is in force and every replica is in sync. */
@@ -76,16 +82,15 @@ export function waitForDurability(context: Context, view: ClusterView): Promise<
   );
 }
 
-async function untilAllReply(
+async function untilAll(
   { waitMs }: Context,
   { members }: ClusterView,
-  request: readonly string[],
-  expected: RegExp,
+  holds: (connection: Requester) => Promise<boolean>,
 ): Promise<boolean> {
   const deadline = monotonicMs() + waitMs;
   for (;;) {
-    const replies = await Promise.all(members.map(({ connection }) => connection.ask(request)));
-    if (replies.every((reply) => expected.test(String(reply)))) return true;
+    const results = await Promise.all(members.map(({ connection }) => holds(connection)));
+    if (results.every(Boolean)) return true;
     if (monotonicMs() > deadline) return false;
     await sleep(PERIOD_MS);
   }

@@ -1,7 +1,9 @@
 /** `kvasir functions …`: libraries of functions on a server, or on all primaries of a cluster. */
+
 import type { Command } from 'commander';
 import { Connection, type Requester } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
+import { isClusterNode } from '../../client/info.js';
 import { ClusterView } from '../../client/view.js';
 import {
   addAccessOptions,
@@ -87,8 +89,7 @@ async function eachPrimary(
   const { address, access } = endpointOf(await withAskedPassword(expandUrl(options)));
   const server = await Connection.open(address, access);
   try {
-    const isCluster = `${await server.ask(['INFO', 'cluster'])}`.includes('cluster_enabled:1');
-    if (!isCluster) return await work(server);
+    if (!(await isClusterNode(server))) return await work(server);
   } finally {
     server.close();
   }

@@ -122,8 +122,8 @@ async function describe(
   // The operator may have reached this node through a tunnel or a load balancer.
   const { host, port } = meetingPoint(view, member);
   return {
-    facts: { host, port: `${port}`, id, pid: info.get('process_id') ?? '' },
-    runId: info.get('run_id'),
+    facts: { host, port: `${port}`, id, pid: info.process_id ?? '' },
+    runId: info.run_id,
   };
 }
 

@@ -1,0 +1,33 @@
+/** Parsers for the text of INFO, CLUSTER INFO and CLIENT LIST. The console uses them in the browser too. */
+
+export type Fields = Readonly<Record<string, string>>;
+
+/** Parses lists such as `keys=1,expires=0`. */
+export function parseFields(text: string, separator = ',', assignment = '='): Fields {
+  const fields: Record<string, string> = Object.create(null);
+  for (const item of text.split(separator)) {
+    const at = item.indexOf(assignment);
+    if (at > 0) fields[item.slice(0, at)] = item.slice(at + 1);
+  }
+  return fields;
+}
+
+export function parseInfo(text: string): Fields {
+  return parseFields(text, '\r\n', ':');
+}
+
+/** The compound fields whose names start with `prefix`, such as `cmdstat_`, with the rest of each name. */
+export function infoRows(info: Fields, prefix: string): [name: string, fields: Fields][] {
+  return Object.keys(info)
+    .filter((name) => name.startsWith(prefix) && info[name]!.includes('='))
+    .map((name) => [name.slice(prefix.length), parseFields(info[name]!)]);
+}
+
+/** The number of keys in each database that has any. */
+export function keyCounts(info: Fields): Map<number, number> {
+  return new Map(infoRows(info, 'db').map(([db, { keys }]) => [Number(db), Number(keys)]));
+}
+
+export function keyCount(info: Fields): number {
+  return [...keyCounts(info).values()].reduce((sum, keys) => sum + keys, 0);
+}
