@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import { ToolError } from '../client/errors.js';
+import { AddonError } from '../native/load.js';
 
 /** Runs a command. The exit code is 1 if it returns false or fails; an expected failure is printed without a stack. */
 export async function runTool(
@@ -10,7 +11,9 @@ export async function runTool(
     if ((await work()) === false) process.exitCode = 1;
   } catch (error) {
     const isSystemError = error instanceof Error && 'syscall' in error;
-    if (!(isSystemError || error instanceof ToolError || error instanceof InvalidArgumentError)) throw error;
+    const isExpected =
+      error instanceof ToolError || error instanceof InvalidArgumentError || error instanceof AddonError;
+    if (!(isSystemError || isExpected)) throw error;
     printError(`${error.message}\n`);
     process.exitCode = 1;
   }

@@ -10,6 +10,7 @@ import type { CommandReply } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { PrivateDirectory } from '../config/directory.js';
 import { openAddon } from '../native/addon.js';
+import { FOREIGN_RUNTIME } from '../native/load.js';
 import { closedError, type Endpoint, type Instance, LocalInstance } from './instance.js';
 import { decodeUtf8, encodeCommand, LocalClient } from './local-client.js';
 import {
@@ -64,8 +65,8 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
     super();
     const { worker = false, ...directives } = checkOptions(options ?? {});
     if (typeof worker !== 'boolean') throw invalidArgument('worker: expected true or false');
-    // Fails here, with the remedy, on an unsupported system or inside an application's bundle.
-    openAddon();
+    // Fails here, with the remedy, on an unsupported system or inside an application's bundle. Under Bun and Deno, listen() fails.
+    if (FOREIGN_RUNTIME === undefined) openAddon();
     this.#inWorker = worker;
     this.#lines = toDirectiveLines(directives);
     const { config, given, usesFiles } = configureEmbedded(this.#lines, new PrivateDirectory());
@@ -93,6 +94,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
   listen(where?: number | ListenOptions, host?: string): Promise<Address>;
   listen(options?: ListenOptions): Promise<Address>;
   async listen(where: ListenOptions | number = {}, host?: string): Promise<Address> {
+    openAddon();
     const listen = toListenOptions(where, host);
     const previous = this.#run;
     if (previous?.closing !== undefined || (previous?.listened && this.address === undefined)) {

@@ -28,11 +28,20 @@ function explain(root: string, found: string | null, cause: unknown): AddonError
   );
 }
 
+/** Bun and Deno load the addon, but lack libuv functions that it calls, and such a call ends the process. */
+export const FOREIGN_RUNTIME = ['Bun', 'Deno'].find((name) => name.toLowerCase() in process.versions);
+
 /** @throws AddonError */
 export function loadAddon(root = packageRoot): unknown {
   if (process.platform !== 'linux') {
     throw new AddonError(
       'The Kvasir server needs Linux: on macOS or Windows, run it in a container or under WSL 2.',
+    );
+  }
+  if (FOREIGN_RUNTIME !== undefined) {
+    throw new AddonError(
+      `The Kvasir server needs Node.js: ${FOREIGN_RUNTIME} lacks the libuv functions that it uses. Run this program with ` +
+        `node, or start "npx kvasir server" as a separate process and connect to it from ${FOREIGN_RUNTIME}.`,
     );
   }
   if (IS_RELOCATED) {

@@ -7,6 +7,7 @@ import { totalKeys } from '../../../client/keys.js';
 import { counted } from '../../../client/node-state.js';
 import { ClusterView, type Member, openMember } from '../../../client/view.js';
 import { RECOVERING } from '../../../cluster/bus/recovery.js';
+import { openAddon } from '../../../native/addon.js';
 import { applyPlan, FEWEST_FOR_FAILOVER } from '../command-create.js';
 import type { Context } from '../context.js';
 import { createPlan } from '../plan-create.js';
@@ -36,6 +37,8 @@ export async function runStart(
   options: StartOptions,
   serverArguments: readonly string[],
 ): Promise<boolean> {
+  // Reports an unsupported system or runtime once, before any node is started.
+  openAddon();
   const manifest = resolveManifest(options, serverArguments);
   const layouts = prepareNodes(options.dir, manifest);
   if (manifest.tls) await prepareCertificates(options.dir, manifest.host, manifest.parameters);
