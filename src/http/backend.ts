@@ -17,6 +17,8 @@ export interface Backend {
   logError(message: string): void;
   /** @throws HttpError if the server would refuse a client on such a connection, or its login as `user`. */
   admit?(socket: Socket, user?: string): void;
+  /** False if a request can log in as `user`, or as the default user, without knowing a password. */
+  needsPassword?(user?: string): boolean;
   /** By client id, the HTTP peer that each connection to the server last served. The service fills it, for ACL LOG. */
   readonly origins?: Map<number, string>;
   /** Why the server should get no traffic; null if it is ready. */

@@ -64,7 +64,9 @@ export class Router {
       const reason = path === '/readyz' && backend.notReadyReason?.();
       return reason ? { status: 503, body: `${reason}\n` } : { body: 'ok\n' };
     }
-    checkHost(request, backend.allowedHosts());
+    // A page that rebinds its name to this server has no password, so a scrape that needs one may use any name.
+    if (path !== '/metrics' || !backend.needsPassword?.(readCredentials(request)?.user))
+      checkHost(request, backend.allowedHosts());
     checkOrigin(request, path === '/');
     backend.admit?.(socketOf(request));
     const response = this.#withSession(request, async (session) => {

@@ -83,6 +83,7 @@ function createBackend(server: HttpDependencies): Backend {
     logError: (message) => log.warning(message),
     origins: server.acl.origins,
     admit: (socket, user) => admit(server, socket, user),
+    needsPassword: (user = DEFAULT_USER) => !isNopass(server, user),
     notReadyReason: () => notReadyReason(server),
   };
 }
@@ -101,10 +102,14 @@ function connectLocal({ native }: HttpDependencies): Socket {
   }
 }
 
+function isNopass({ acl }: HttpDependencies, user: string): boolean {
+  return acl.get(user)?.flags.includes('nopass') ?? false;
+}
+
 /** Applies protected mode and `tls-auth-clients`, which the core cannot apply to an in-process connection. */
-function admit({ config, acl }: HttpDependencies, socket: Socket, user = DEFAULT_USER): void {
-  const isNopass = (name: string): boolean => acl.get(name)?.flags.includes('nopass') ?? false;
-  const noPassword = isNopass(DEFAULT_USER);
+function admit(server: HttpDependencies, socket: Socket, user = DEFAULT_USER): void {
+  const { config } = server;
+  const noPassword = isNopass(server, DEFAULT_USER);
   if (noPassword && config.bool('protected-mode') && !LOOPBACK.test(socket.remoteAddress ?? '')) {
     throw new HttpError(
       403,
@@ -116,7 +121,11 @@ function admit({ config, acl }: HttpDependencies, socket: Socket, user = DEFAULT
     // Node calls a resumed TLS 1.3 session authorized even if it never had a certificate.
     if (!socket.authorized || socket.getPeerCertificate()?.raw === undefined)
       throw new HttpError(401, 'A client certificate is required (tls-auth-clients).');
-  } else if ((noPassword || isNopass(user)) && config.int('port') === 0 && config.int('tls-port') !== 0) {
+  } else if (
+    (noPassword || isNopass(server, user)) &&
+    config.int('port') === 0 &&
+    config.int('tls-port') !== 0
+  ) {
     throw new HttpError(401, 'Only client certificates protect this server. Set http-tls or a password.');
   }
 }

@@ -143,6 +143,18 @@ test('Host and Origin are checked', async () => {
   expect([await status('/metrics', crossSite), await status('/', crossSite)]).toEqual([403, 200]);
 });
 
+test('a scrape may use any host name if it needs a password', async () => {
+  const { server, post, status } = await startHttpServer({ user: ['prometheus on >pw +info'] });
+  const headers = { host: 'kvasir.shop.svc:9121' };
+  const scrape = (auth?: string) => status('/metrics', { headers, auth });
+  expect([await scrape('prometheus:pw'), await scrape('prometheus:wrong')]).toEqual([200, 401]);
+  // A user without a password accepts any.
+  expect([await scrape(), await scrape('default:any'), await scrape(':any')]).toEqual([403, 403, 403]);
+  await server.call('CONFIG', 'SET', 'requirepass', 'secret');
+  expect([await scrape(), await scrape('default:secret')]).toEqual([401, 200]);
+  expect((await post('session', {}, { headers, auth: 'default:secret' })).status).toBe(403);
+});
+
 test('bad requests get a clear error', async () => {
   const { post, status } = await startHttpServer();
   const agent = new PlainAgent({ keepAlive: true });
