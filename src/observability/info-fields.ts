@@ -9,7 +9,7 @@
 import { arch, machine, release, totalmem, type } from 'node:os';
 import { escapeControls, escapeListValue } from '../base/bytes.js';
 import type { InfoField } from '../base/info-field.js';
-import { BUILD, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
+import { BUILD, KVASIR_VERSION, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } from '../base/version.js';
 import { BUILT_IN_MODULES } from '../commands/modules.js';
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
@@ -55,6 +55,7 @@ redis_version:${REDIS_VERSION}\r
 server_name:valkey\r
 valkey_version:${VALKEY_VERSION}\r
 valkey_release_stage:${RELEASE_STAGE}\r
+kvasir_version:${KVASIR_VERSION}\r
 redis_git_sha1:${BUILD.sha}\r
 redis_git_dirty:${BUILD.dirty ? 1 : 0}\r
 redis_build_id:${BUILD.id}\r

@@ -1,9 +1,11 @@
 /** The files, headings and npm scripts that the manual refers to exist. External links are not fetched. */
 
-import { existsSync, readdirSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { packageRoot } from '../../src/base/package-root.js';
+import { temporaryDirectory } from '../support/tool-process.js';
 import { PAGES, readPage, withoutCodeBlocks } from './pages.js';
 
 function linksOf(page: string) {
@@ -30,6 +32,26 @@ test.each(PAGES)('%s has no broken link', (page) => {
       !existsSync(join(packageRoot, file)) || (anchor !== undefined && !anchorsOf(file).includes(anchor)),
   );
   expect(broken).toEqual([]);
+});
+
+test('no page of the package links to a file that the package lacks', () => {
+  // A copy without scripts, because npm runs `prepare` even with --ignore-scripts.
+  const copy = temporaryDirectory();
+  const linked = PAGES.flatMap((page) => [page, ...linksOf(page).map(({ file }) => file)]);
+  for (const file of new Set(linked)) cpSync(join(packageRoot, file), join(copy, file), { recursive: true });
+  const manifest = { ...JSON.parse(readPage('package.json')), scripts: {} };
+  writeFileSync(join(copy, 'package.json'), JSON.stringify(manifest));
+  const [{ files }] = JSON.parse(
+    execFileSync('npm', ['pack', '--dry-run', '--json'], { cwd: copy, encoding: 'utf8' }),
+  );
+  const packed: string[] = files.map(({ path }) => path);
+  const lacking = PAGES.filter((page) => packed.includes(page)).flatMap((page) =>
+    linksOf(page)
+      .filter(({ file }) => !packed.some((path) => path === file || path.startsWith(join(file, '/'))))
+      .map(({ file }) => `${page}: ${file}`),
+  );
+  expect(packed).toContain('docs/benchmarks.md');
+  expect(lacking).toEqual([]);
 });
 
 test('every page can be reached from the README', () => {

@@ -23,16 +23,13 @@ const OWN_CONTENT = new Set([
   'Keyspace',
 ]);
 
-/** Fields that Valkey does not have. */
-const OWN_FIELD = /^(mem_js_heap|mem_snapshots|snapshot_spilled_bytes|durable_replication):/;
-
 /** [title, field names] of each section. */
 function sections(info: string): [string, string[]][] {
   return withoutNewInfo(info)
     .split('\r\n\r\n')
     .filter((text) => text !== '')
     .map((text) => {
-      const [title, ...lines] = text.split('\r\n').filter((line) => line !== '' && !OWN_FIELD.test(line));
+      const [title, ...lines] = text.split('\r\n').filter((line) => line !== '');
       const name = title!.replace('# ', '');
       return [name, OWN_CONTENT.has(name) ? [] : lines.map((line) => line.slice(0, line.indexOf(':')))];
     });

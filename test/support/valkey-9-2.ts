@@ -49,4 +49,9 @@ export const NEW_PARAMETERS: readonly string[] = [
 const NEW_INFO_LINE =
   /^(# Hotkeys\r\n(.+\r\n)*(\r\n)?|((connected|rejected)_priority_|tls_server_alt_cert_).*\r\n)/gm;
 
-export const withoutNewInfo = (info: string): string => info.replace(NEW_INFO_LINE, '');
+/** Fields that only Kvasir has. */
+const OWN_INFO_LINE =
+  /^(kvasir_version|mem_js_heap|mem_snapshots|snapshot_spilled_bytes|durable_replication):.*\r\n/gm;
+
+export const withoutNewInfo = (info: string): string =>
+  info.replace(NEW_INFO_LINE, '').replace(OWN_INFO_LINE, '');

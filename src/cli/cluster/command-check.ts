@@ -1,8 +1,10 @@
 /** `kvasir cluster check` and `kvasir cluster info`: list the nodes and their problems. */
 
+import { productOf } from '../../base/product.js';
 import type { Address } from '../../client/address.js';
 import { type Findings, findings } from '../../client/check.js';
 import { ToolError } from '../../client/errors.js';
+import { readInfo } from '../../client/info.js';
 import { countKeys, totalKeys } from '../../client/keys.js';
 import { counted, formatSlots, shortId } from '../../client/node-state.js';
 import { compareSettings } from '../../client/settings.js';
@@ -27,6 +29,7 @@ export function runCheck(context: Context, seed: Address, searchMultipleOwners: 
 export function runInfo(context: Context, seed: Address): Promise<boolean> {
   return ClusterView.use(seed, context.access, async (view) => {
     await showNodes(context, view);
+    await showVersions(context, view);
     for (const text of await showDurable(context, view)) context.report.warning(text);
     for (const { name, reason } of view.absent) context.report.warning(`${name} does not answer: ${reason}`);
     return true;
@@ -54,6 +57,18 @@ export async function showNodes({ report }: Context, view: ClusterView): Promise
   report.line(
     `${counted(total, 'key')} in ${counted(primaries.length, 'primary')}; ${average} per slot on average.`,
   );
+}
+
+/** One line per version. If there are several, as during an upgrade, each lists its nodes. */
+async function showVersions({ report }: Context, { members }: ClusterView): Promise<void> {
+  const versions = await Promise.all(
+    members.map(async ({ connection }) => productOf(await readInfo(connection))),
+  );
+  for (const version of new Set(versions.toSorted())) {
+    const names = members.filter((_, i) => versions[i] === version).map(({ name }) => name);
+    const list = names.length < members.length ? `: ${names.join(' ')}` : '.';
+    report.line(`${version} on ${counted(names.length, 'node')}${list}`);
+  }
 }
 
 export function showFindings({ report }: Context, view: ClusterView): Findings {

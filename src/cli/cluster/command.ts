@@ -113,9 +113,9 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       ),
     );
 
-  withSeed(add('info', 'list the primaries with their slots, keys and replicas', false)).action(
-    onSeed(runInfo),
-  );
+  withSeed(
+    add('info', 'list the primaries with their slots, keys and replicas, and the versions', false),
+  ).action(onSeed(runInfo));
 
   keyOptions(add('fix', 'repair slots that are half-migrated, claimed by several nodes or unassigned', true))
     .argument(

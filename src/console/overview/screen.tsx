@@ -1,4 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { productOf } from '../../base/product.js';
 import { type Fields, keyCount } from '../../http/info.js';
 import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Card, Facts, Heading } from '../components/layout.js';
@@ -123,7 +124,7 @@ export function OverviewScreen({
     <>
       <Heading
         title="Overview"
-        detail={info && `${role}, up ${formatSeconds(Number(info.uptime_in_seconds))}`}
+        detail={info && `${role}, ${productOf(info)}, up ${formatSeconds(Number(info.uptime_in_seconds))}`}
       >
         {picker}
       </Heading>

@@ -112,6 +112,7 @@ export const FIELD_METRICS: readonly FieldMetric[] = [
     inherited('counter', `total_net_${part}_bytes`, `net_${part}_bytes_total`),
   ),
   ...renamed('counter', {
+    used_active_time_main_thread: 'active_time_main_thread_seconds_total',
     expire_cycle_cpu_milliseconds: 'expire_cycle_cpu_time_ms_total',
     expired_fields: 'expired_subkeys_total',
     expired_time_cap_reached_count: 'expired_time_cap_reached_total',

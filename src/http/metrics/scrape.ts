@@ -62,6 +62,10 @@ function addInstance(metrics: Exposition, info: Fields): void {
     ...Object.fromEntries(INSTANCE_LABELS.map((name) => [name, info[name]])),
     redis_mode: info.server_mode ?? info.redis_mode,
   });
+  if (info.kvasir_version !== undefined) {
+    const build = { version: info.kvasir_version, commit: info.redis_git_sha1 };
+    metrics.gauge('kvasir_build_info', 'Version and commit of Kvasir.')(1, build);
+  }
   const started = Math.floor(Number(info.server_time_usec) / 1e6) - Number(info.uptime_in_seconds);
   metrics.gauge('redis_start_time_seconds', 'Unix time of the start.')(started);
 }

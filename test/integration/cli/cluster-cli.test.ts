@@ -141,6 +141,7 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     const info = await cli(['info', started[4]!.address]);
     expect(info).toMatch(/: 5462 slots, \d+ keys?, 1 replica\n/);
     expect(info).toContain('30 keys in 3 primaries');
+    expect(info).toMatch(/^(Kvasir|Valkey) \d+\.\d+\.\d+ on \d nodes/m);
     expect(await cli(['check', started[5]!.address])).toContain('[OK] No slot is open.');
   });
 

@@ -93,6 +93,7 @@ describe.skipIf(!executablePath)('console', () => {
     await see(/^0-546\d, 12000-16383$/, 'Shards');
     await go('Overview');
     await see('RPUSH', 'Busiest commands');
+    await see(/, Kvasir \d+\.\d+\.\d+, up /);
     await load.end();
     expect(await load.faults()).toEqual([]);
   });

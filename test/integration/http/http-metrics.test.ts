@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { BUILD, KVASIR_VERSION } from '../../../src/base/version.js';
 import { FIELD_METRICS } from '../../../src/http/metrics/fields.js';
 import { findOnPath, httpClient, startHttpServer } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
@@ -61,6 +62,24 @@ test('every field of the metric table is exported, except the constant ones', as
     'redis_reply_buffer_expands_total',
     'redis_reply_buffer_shrinks_total',
   ]);
+});
+
+test('the version is in INFO and in the metrics', async () => {
+  const { server, get } = await startHttpServer();
+  expect(await server.call('INFO', 'server')).toContain(`\r\nkvasir_version:${KVASIR_VERSION}\r\n`);
+  const series = `kvasir_build_info{version="${KVASIR_VERSION}",commit="${BUILD.sha}"}`;
+  expect((await samples(get))[series]).toBe(1);
+});
+
+test("the main thread's active time is in seconds", async () => {
+  const { server, get } = await startHttpServer();
+  const inInfo = async () =>
+    Number(/used_active_time_main_thread:(.*)/.exec(String(await server.call('INFO', 'cpu')))![1]);
+  await expect.poll(inInfo).toBeGreaterThan(0);
+  const before = await inInfo();
+  const scraped = (await samples(get)).redis_active_time_main_thread_seconds_total;
+  expect(scraped).toBeGreaterThanOrEqual(before);
+  expect(scraped).toBeLessThanOrEqual(await inInfo());
 });
 
 test('stalls are counted', async () => {
