@@ -56,10 +56,9 @@ const TLS_NAMES = TLS_SETTINGS.map(([name]) => name);
 
 const prefixOf = (side?: Side): string => (side === undefined ? '' : `${side}-`);
 
-/** @param hostFlag the short name of --host; -h is help in most commands */
-export function addServerOptions(command: Command, hostFlag: '-h' | '-H'): Command {
-  return command
-    .option(`${hostFlag}, --host <host>`, 'server host (default: 127.0.0.1)')
+export function addServerOptions(command: Command): Command {
+  command.option('-h, --host <host>', 'server host (default: 127.0.0.1)');
+  return addAlias(command, 'host', 'H')
     .option('-p, --port <port>', 'server port (default: 6379)', port)
     .option('-s, --socket <path>', 'Unix socket, instead of host and port')
     .option('-u, --url <url>', 'valkey://user:password@host:port; valkeys:// for TLS');

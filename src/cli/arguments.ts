@@ -24,11 +24,13 @@ export function address(text: string): Address {
   return parsed;
 }
 
-/** Adds a hidden long name for an existing option. Both names are given without dashes. */
+/** Adds a hidden name for an existing option. Both names are given without dashes. */
 export function addAlias(command: Command, name: string, alias: string): Command {
   const { flags } = command.options.find((option) => option.name() === name)!;
   return command
-    .addOption(new Option(flags.replace(/^.*--[\w-]+/, `--${alias}`)).hideHelp())
+    .addOption(
+      new Option(flags.replace(/^.*--[\w-]+/, alias.length === 1 ? `-${alias}` : `--${alias}`)).hideHelp(),
+    )
     .on(`option:${alias}`, (value?: string) =>
       (command as Command & EventEmitter).emit(`option:${name}`, value),
     );

@@ -1,4 +1,5 @@
 /** The `kvasir` program and its subcommands. `kvasir server` takes the same arguments as `kvasir-server`. */
+
 import { Command } from 'commander';
 import { KVASIR_VERSION, VALKEY_VERSION } from '../base/version.js';
 import { runCheckAof } from './check-aof.js';
@@ -7,6 +8,7 @@ import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { addImportCommand } from './import/command.js';
+import { continueAfterOutputError } from './output-errors.js';
 import { hideSecretArguments } from './process/title.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
 import { addShellCommand } from './shell/command.js';
@@ -16,7 +18,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
   const kvasir = new Command('kvasir')
     .description('A Valkey-compatible in-memory data store for Node.js.')
     .version(`kvasir ${KVASIR_VERSION} (Valkey ${VALKEY_VERSION})`, '-v, --version', 'print the version')
-    .helpOption('-h, --help', 'print help')
+    .helpOption('--help', 'print help')
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err })
     .enablePositionalOptions()
     .showHelpAfterError();
@@ -70,5 +72,15 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
 
 export async function kvasirMain(argv: readonly string[], serve: Serve): Promise<void> {
   hideSecretArguments(/^[a-z][a-z-]*$/.test(argv[2] ?? '') ? `kvasir ${argv[2]}` : 'kvasir', argv.slice(2));
-  await createProgram(argv[1] ?? 'kvasir', serve).parseAsync(argv);
+  // A server's log handles its own write errors.
+  if (argv[2] !== 'server') continueAfterOutputError();
+  const program = createProgram(argv[1] ?? 'kvasir', serve);
+  await program.parseAsync(isShortHelp(program, argv.slice(2)) ? argv.with(-1, '--help') : argv);
+}
+
+/** `-h` asks for help only if nothing but command names precede it and nothing follows. Otherwise it names a host. */
+function isShortHelp(command: Command, [first, ...rest]: readonly string[]): boolean {
+  if (rest.length === 0) return first === '-h';
+  const subcommand = command.commands.find((one) => one.name() === first);
+  return subcommand !== undefined && isShortHelp(subcommand, rest);
 }

@@ -28,6 +28,8 @@ export type ServerArgs =
 
 const SENTINEL_REFUSAL =
   'Kvasir does not run as Sentinel (it can be watched by one). Use valkey-sentinel, or the cluster mode.';
+const HOST_REFUSAL =
+  'A server takes no -h <host>. Use --bind <address> to choose where it listens, or --help.';
 const TEST_MEMORY_USAGE =
   '--test-memory needs a size in megabytes, for example: kvasir-server --test-memory 1024';
 
@@ -47,6 +49,7 @@ export function parseServerArgs(args: readonly string[], program = 'kvasir-serve
     case '--version':
       return { action: 'version' };
     case '-h':
+      return args.length === 1 ? { action: 'help' } : { action: 'refuse', message: HOST_REFUSAL };
     case '--help':
       return { action: 'help' };
     case '--check-system':

@@ -2,6 +2,7 @@
  * The `kvasir-server` program up to the point where a server has to be started: reads the command line,
  * answers what needs no server, reads standard input when asked to, and hands over to `serve`.
  */
+
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { VALKEY_VERSION, versionLine } from '../base/version.js';
@@ -9,6 +10,7 @@ import { AddonError } from '../native/load.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { testMemory } from './memory-test.js';
+import { continueAfterOutputError } from './output-errors.js';
 import { runSystemChecks } from './process/system-checks.js';
 import { hideSecretArguments } from './process/title.js';
 import { parseServerArgs, SERVER_USAGE } from './server-args.js';
@@ -63,6 +65,7 @@ export async function runServer(
   prefix: readonly string[] = [],
 ): Promise<number | null> {
   const parsed = parseServerArgs(args, program);
+  if (parsed.action !== 'serve') continueAfterOutputError();
   switch (parsed.action) {
     case 'version':
       terminal.out(`${versionLine('kvasir')}\n`);
@@ -99,6 +102,7 @@ export async function runServer(
 function runByName(program: string, args: readonly string[]): number | null {
   const [, tool] = /(?:valkey|redis)-check-(rdb|aof)/.exec(program) ?? [];
   if (tool === undefined) return null;
+  continueAfterOutputError();
   return tool === 'rdb' ? runCheckRdb(program, args) : runCheckAof(program, args);
 }
 

@@ -279,7 +279,7 @@ function addStartCommand(cluster: Command, report: Report): void {
     .option('--dir <directory>', 'directory for data, configuration and logs', 'kvasir-cluster')
     .option('--shards <n>', 'number of primaries (default: 3)', positive)
     .option('--replicas <n>', 'number of replicas per primary (default: 0)', count)
-    .option('--host <ip>', 'address to listen on (default: 127.0.0.1)')
+    .option('-h, --host <ip>', 'address to listen on (default: 127.0.0.1)')
     .option('-p, --port <port>', 'port of the first node; the others count up (default: 7000)', port)
     .addOption(new Option('-a, --password <password>', 'password to require').env('KVASIR_PASSWORD'))
     .option('--tls', 'encrypt all connections; without --cert, certificates are generated in <directory>/tls')

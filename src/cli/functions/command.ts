@@ -39,7 +39,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     .addHelpText('after', EXAMPLES);
 
   const add = (usage: string, description: string): Command =>
-    addAccessOptions(addServerOptions(functions.command(usage), '-H'))
+    addAccessOptions(addServerOptions(functions.command(usage)))
       .description(description)
       .option('--timeout <ms>', 'timeout for connecting and for each reply', positive, 10_000);
 

@@ -20,14 +20,13 @@ export function addShellCommand(program: Command): void {
     .description('send commands to a server: one, from standard input, or interactively')
     .argument('[command...]', 'a command and its arguments')
     .version(program.version()!, '-v, --version', 'print the version')
-    .helpOption('--help', 'print help')
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError('See kvasir cli --help.')
     .passThroughOptions()
     // For the options that follow --cluster.
     .allowUnknownOption()
     .optionsGroup('Connection:');
-  addServerOptions(cli, '-h')
+  addServerOptions(cli)
     .option('-n, --db <number>', 'database; also as the path of --url', count)
     .option('-c, --follow-redirects', 'follow MOVED and ASK in a cluster')
     .option('-t, --timeout <seconds>', 'timeout for connecting; 0 for none', seconds, 0)

@@ -8,6 +8,7 @@ import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { splitWords } from '../../config/quoting.js';
 import { withAskedPassword } from '../access.js';
+import { exitOnOutputError } from '../output-errors.js';
 import { originalCommandLine } from '../process/title.js';
 import { downloadRdb } from '../rdb-download.js';
 import { writeFiles } from '../write-files.js';
@@ -16,16 +17,11 @@ import { InteractiveShell } from './interactive.js';
 import { outputStyle, type ShellOptions, sessionSettings } from './options.js';
 import { helpFor } from './suggestions.js';
 
-const EXIT_SIGPIPE = 141;
-
 /** Returns false if the exit code must be 1. @throws ToolError */
 export async function runShell(words: readonly string[], options: ShellOptions): Promise<boolean> {
   const hasCommand = words.length > 0 || options.eval !== undefined;
   checkOptions(options, hasCommand);
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') process.stderr.write(`${error.message}\n`);
-    process.exit(error.code === 'EPIPE' ? EXIT_SIGPIPE : 1);
-  });
+  exitOnOutputError();
   if (options.password !== undefined && options.authWarning) {
     process.stderr.write(
       'Warning: other users can see a password on the command line. Use KVASIR_PASSWORD or --askpass.\n',

@@ -45,8 +45,6 @@ export async function runStart(
   const signalled = stopSignal(() => {
     for (const node of nodes) node.stop('SIGKILL');
   });
-  // The nodes still need their supervisor when the terminal or the log reader is gone.
-  process.stdout.on('error', () => {});
   report.step(`Starting ${counted(layouts.length, 'node')} in ${options.dir}`);
   const nodes = layouts.map((layout) => new NodeProcess(layout, report));
   const ended = Promise.all(nodes.map((node) => node.ended));
