@@ -1,26 +1,23 @@
 /** The connection options of every `kvasir` command: their declaration, URLs, and the Access that they describe. */
-import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
+
 import type { Command } from 'commander';
 import { fromUtf8 } from '../base/bytes.js';
 import { type Address, parseAddress } from '../client/address.js';
-import type { Access, TlsSettings } from '../client/connection.js';
+import type { Access } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
 import { addAlias, port } from './arguments.js';
 import { askPassword } from './prompt.js';
+import { type TlsOptions, tlsSettings } from './tls-settings.js';
 
 const PASSWORD_VARIABLES = ['KVASIR_PASSWORD', 'VALKEYCLI_AUTH', 'REDISCLI_AUTH'];
 
-export interface AccessOptions {
+const URL_QUERY = /^([?&](protocol=[23]|db=\d+))*$/;
+
+export interface AccessOptions extends TlsOptions {
   readonly user?: string;
   readonly password?: string;
   readonly askpass?: boolean;
   readonly tls?: boolean;
-  readonly sni?: string;
-  readonly cacert?: string;
-  readonly cert?: string;
-  readonly key?: string;
-  readonly insecure?: boolean;
   /** ms */
   readonly timeout: number;
 }
@@ -32,6 +29,8 @@ export interface ServerOptions extends AccessOptions {
   readonly socket?: string;
   readonly url?: string;
   readonly db?: number;
+  /** The RESP version that the URL asks for. */
+  readonly protocol?: number;
 }
 
 export interface Endpoint {
@@ -47,12 +46,19 @@ const CREDENTIALS = ['user', 'password', 'askpass'] as const;
 /** The options that configure TLS and mean nothing without it. */
 const TLS_SETTINGS = [
   ['cacert', ' <file>', 'CA certificate to verify servers with'],
+  ['cacertdir', ' <directory>', 'directory of CA certificates, as openssl rehash prepares it'],
   ['cert', ' <file>', 'client certificate'],
   ['key', ' <file>', 'private key of the client certificate'],
   ['sni', ' <host>', 'server name to send, and without a CA certificate to verify'],
+  ['tls-ciphers', ' <list>', 'ciphers for TLS 1.2, separated by colons'],
+  ['tls-ciphersuites', ' <list>', 'cipher suites for TLS 1.3, separated by colons'],
   ['insecure', '', 'do not verify certificates'],
 ] as const;
 const TLS_NAMES = TLS_SETTINGS.map(([name]) => name);
+
+/** The property in which commander stores an option. */
+const propertyOf = (name: string) =>
+  name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()) as keyof AccessOptions;
 
 const prefixOf = (side?: Side): string => (side === undefined ? '' : `${side}-`);
 
@@ -91,10 +97,11 @@ export function addTlsOptions(command: Command, side?: Side): Command {
 
 /** The options as arguments for another `kvasir` command, without the timeout. */
 export function accessArguments(options: AccessOptions): string[] {
-  return [
-    ...[...CREDENTIALS, 'tls' as const].filter((name) => options[name]),
-    ...TLS_NAMES.filter((name) => options[name] !== undefined),
-  ].map((name) => (options[name] === true ? `--${name}` : `--${name}=${options[name]}`));
+  return [...CREDENTIALS, 'tls', ...TLS_NAMES].flatMap((name) => {
+    const value = options[propertyOf(name)];
+    if (value === undefined || value === false) return [];
+    return value === true ? `--${name}` : `--${name}=${value}`;
+  });
 }
 
 /** The options with a side's prefix, under their plain names. */
@@ -102,7 +109,7 @@ export function optionsOfSide(options: object, side: Side): Partial<AccessOption
   const given = options as Record<string, unknown>;
   return Object.fromEntries(
     [...CREDENTIALS, 'tls', ...TLS_NAMES]
-      .map((name) => [name, given[`${side}${name[0]!.toUpperCase()}${name.slice(1)}`]])
+      .map((name) => [propertyOf(name), given[propertyOf(`${side}-${name}`)]])
       .filter(([, value]) => value !== undefined),
   );
 }
@@ -122,8 +129,12 @@ export async function withAskedPassword<T extends Partial<AccessOptions>>(
 /** @throws ToolError, which does not repeat the URL because it may hold a password */
 function parseUrl(url: string): Partial<ServerOptions> {
   try {
-    const { protocol, hostname, port, username, password, pathname, search, hash } = new URL(url);
-    if (/^(valkey|redis)s?:(\/\d*)?$/.test(protocol + pathname + search + hash)) {
+    const { protocol, hostname, port, username, password, pathname, search, searchParams, hash } = new URL(
+      url,
+    );
+    const db = pathname.slice(1) || searchParams.get('db');
+    const isValid = /^(valkey|redis)s?:(\/\d*)?$/.test(protocol + pathname + hash) && URL_QUERY.test(search);
+    if (isValid && Number(searchParams.get('db') ?? db) === Number(db)) {
       // As in valkey-cli, a single word before the @ is the password.
       const [user, secret] = password === '' && !url.includes(':@') ? ['', username] : [username, password];
       return {
@@ -131,7 +142,8 @@ function parseUrl(url: string): Partial<ServerOptions> {
         ...(port && { port: Number(port) }),
         ...(user && { user: decodeURIComponent(user) }),
         ...((user || secret) && { password: decodeURIComponent(secret) }),
-        db: Number(pathname.slice(1)),
+        ...(db && { db: Number(db) }),
+        ...(searchParams.has('protocol') && { protocol: Number(searchParams.get('protocol')) }),
         tls: protocol === 'valkeys:' || protocol === 'rediss:',
       };
     }
@@ -139,7 +151,7 @@ function parseUrl(url: string): Partial<ServerOptions> {
     // Reported below.
   }
   throw new ToolError(
-    'Invalid URL. Expected valkey://[[user:]password@]host[:port][/db], or valkeys:// for TLS.',
+    'Invalid URL. Expected valkey://[[user:]password@]host[:port][/db][?protocol=2|3], or valkeys:// for TLS.',
   );
 }
 
@@ -181,9 +193,11 @@ export function accessOf(
 ): Access {
   const prefix = prefixOf(side);
   // An empty value counts.
-  if (!options.tls && TLS_NAMES.some((name) => options[name] !== undefined))
-    throw new ToolError(`${TLS_NAMES.map((name) => `--${prefix}${name}`).join(', ')} need --${prefix}tls.`);
-  const { user, timeout } = options;
+  const tlsName = TLS_NAMES.find((name) => options[propertyOf(name)] !== undefined);
+  if (!options.tls && tlsName !== undefined)
+    throw new ToolError(`TLS options such as --${prefix}${tlsName} need --${prefix}tls.`);
+  // Scripts pass -a "$PASSWORD" and --user "$USERNAME" also when there is none.
+  const user = options.user || undefined;
   const password = options.password ?? variables.map((name) => process.env[name]).find(Boolean);
   if (user !== undefined && password === undefined)
     throw new ToolError(
@@ -191,34 +205,8 @@ export function accessOf(
     );
   return {
     user: user === undefined ? null : fromUtf8(user),
-    password: password === undefined ? null : fromUtf8(password),
-    timeoutMs: timeout,
-    tls: options.tls ? tlsOf(options) : null,
-  };
-}
-
-/** @throws ToolError when a file cannot be read */
-function tlsOf({ host, cacert, cert, key, sni, insecure = false }: ServerOptions): TlsSettings {
-  const read = (file: string | undefined) => {
-    if (file === undefined) return undefined;
-    try {
-      return readFileSync(file);
-    } catch (error) {
-      throw new ToolError((error as Error).message);
-    }
-  };
-  const files = { ca: read(cacert), cert: read(cert), key: read(key) };
-  try {
-    createSecureContext(files);
-  } catch (error) {
-    throw new ToolError(`Invalid --cert or --key: ${(error as Error).message}`);
-  }
-  return {
-    ...files,
-    servername: sni,
-    seedHost: host,
-    rejectUnauthorized: !insecure,
-    // The operator's own authority signs only for nodes. A public one signs for anyone, so there the name must match.
-    ...(cacert !== undefined && { checkServerIdentity: () => undefined }),
+    password: password === undefined || (password === '' && user === undefined) ? null : fromUtf8(password),
+    timeoutMs: options.timeout,
+    tls: options.tls ? tlsSettings(options, options.host) : null,
   };
 }

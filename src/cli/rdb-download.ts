@@ -10,11 +10,16 @@ import { NodeError } from '../client/errors.js';
 const IDLE_TIMEOUT_MS = 60_000;
 
 /** Yields the bytes of an RDB file. @throws NodeError */
-export async function* downloadRdb(address: Address, access: Access): AsyncGenerator<Buffer> {
+export async function* downloadRdb(
+  address: Address,
+  access: Access,
+  content: 'all' | 'functions' = 'all',
+): AsyncGenerator<Buffer> {
   const connection = await Connection.open(address, access);
   const { socket, name } = connection;
   try {
     await connection.ask(['REPLCONF', 'capa', 'eof', 'rdb-only', 1]);
+    if (content !== 'all') await connection.ask(['REPLCONF', 'rdb-filter-only', content]);
     // A server writes the RDB version that the announced release can read, so announce its own.
     const version = parseInfo(String(await connection.request(['INFO', 'server']))).valkey_version;
     if (version !== undefined) await connection.request(['REPLCONF', 'version', version]);

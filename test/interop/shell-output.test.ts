@@ -55,3 +55,56 @@ test.skipIf(valkey === undefined)('every output format matches', async () => {
     expect(await run(...KVASIR, 'cli'), flags).toEqual(expected);
   }
 });
+
+test.skipIf(valkey === undefined)('the diagnostic modes print what valkey-cli prints', async () => {
+  const server = await startValkey(valkey!, [
+    '--maxmemory-policy',
+    'allkeys-lfu',
+    '--lfu-log-factor',
+    '0',
+    '--lfu-decay-time',
+    '0',
+  ]);
+  onTestFinished(() => server.stop());
+  const client = await server.connect();
+  onTestFinished(() => client.close());
+  await client.pipeline([
+    ['MSET', 'a\0\xff"', 'the longest of the strings', 'b', 'short', 'empty', ''],
+    ['RPUSH', 'list', 1, 2, 3],
+    ['HSET', 'hash', 'f', 'v'],
+    ['ZADD', 'zset', 1, 'm'],
+    ['XADD', 'stream', '*', 'f', 'v'],
+    ['MGET', 'b', 'b', 'a\0\xff"'],
+  ]);
+  const start = (...args: string[]) =>
+    [[join(dirname(valkey!), 'valkey-cli')], [...KVASIR, 'cli']].map(
+      (program) => new ToolProcess([...program, '-p', server.port, ...args]),
+    );
+  const outputs = (...args: string[]) =>
+    Promise.all(start(...args).map(async (tool) => (await tool.finish()).stdout));
+
+  // valkey-cli's --bigkeys changes the counters, so it comes last. It lists the types in no fixed order.
+  for (const mode of [
+    '--hotkeys-count 2',
+    '--memkeys',
+    '--memkeys-samples 1 --pattern l*',
+    '--bigkeys --count 2',
+  ]) {
+    const [theirs, ours] = (await outputs(...mode.split(' '))).map((text) =>
+      text.split('Summary')[1]!.split('\n').sort(),
+    );
+    expect(ours, mode).toEqual(theirs);
+  }
+  for (const format of ['--raw', '--csv', '--json']) {
+    const [theirs, ours] = (await outputs('--latency', '-i', '0.02', format)).map((text) =>
+      text.replace(/\d+/g, '0'),
+    );
+    expect(ours).toBe(theirs);
+  }
+
+  await client.send('CONFIG', 'SET', 'maxmemory-policy', 'noeviction');
+  expect(await new ToolProcess([...KVASIR, 'cli', '-p', server.port, '--hotkeys']).finish()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('CONFIG SET maxmemory-policy allkeys-lfu'),
+  });
+});

@@ -1,10 +1,13 @@
 /** The options of `kvasir cli`. The short ones are valkey-cli's. */
+
+import { setDefaultResultOrder } from 'node:dns';
 import { type Command, Option } from 'commander';
 import { ToolError } from '../../client/errors.js';
 import { accessArguments, addAccessOptions, addServerOptions, expandUrl } from '../access.js';
 import { count, integer, positive, seconds } from '../arguments.js';
 import { runTool } from '../exit-code.js';
 import type { ShellOptions } from './options.js';
+import { isUnsupportedOption, unknownOptionMessage } from './unsupported-options.js';
 
 const EXAMPLES = `
 Examples:
@@ -12,6 +15,7 @@ Examples:
   kvasir cli --json hgetall user:1
   kvasir cli -x set logo < logo.png
   kvasir cli --scan --pattern 'session:*'
+  kvasir cli -p 7000 -c --memkeys
 `;
 
 export function addShellCommand(program: Command): void {
@@ -29,6 +33,8 @@ export function addShellCommand(program: Command): void {
   addServerOptions(cli)
     .option('-n, --db <number>', 'database; also as the path of --url', count)
     .option('-c, --follow-redirects', 'follow MOVED and ASK in a cluster')
+    .addOption(new Option('-4, --ipv4', "try a host's IPv4 addresses first").conflicts('ipv6'))
+    .option('-6, --ipv6', "try a host's IPv6 addresses first")
     .option('-t, --timeout <seconds>', 'timeout for connecting; 0 for none', seconds, 0)
     .addOption(new Option('-2, --resp2', 'use RESP2 (default, except for JSON)').conflicts('resp3'))
     .option('-3, --resp3', 'use RESP3');
@@ -55,33 +61,71 @@ export function addShellCommand(program: Command): void {
     .option('-e, --exit-on-error', 'stop at an error reply, with exit code 1')
     .optionsGroup('With a command:')
     .option('-r, --repeat <n>', 'run it n times; -1 for ever', (text) => integer(text, -1))
-    .option('-i, --interval <seconds>', 'pause between repeats, or between SCAN calls', seconds)
+    .option(
+      '-i, --interval <seconds>',
+      'pause between repeats; also paces --scan and the diagnostics',
+      seconds,
+    )
     .addOption(new Option('-x, --stdin', 'read its last argument from standard input').conflicts('stdinTag'))
     .option('-X, --stdin-tag <tag>', 'replace the argument <tag> with standard input')
     .option('--quoted-input', 'interpret quotes and escapes in its arguments')
     .optionsGroup('Other modes:')
     .option('--eval <file>', 'run a Lua script: --eval file key ... , arg ...')
-    .addOption(new Option('--scan', 'list the keys of one server').conflicts(['pipe', 'rdb']))
-    .option('--pattern <glob>', 'with --scan: only matching keys')
-    .option('--count <n>', 'with --scan: COUNT of each call (default: 1000)', positive)
-    .addOption(
-      new Option('--pipe', 'send RESP from standard input without waiting for replies').conflicts('rdb'),
-    )
+    .option('--scan', 'list the keys of one server')
+    .option('--pipe', 'send RESP from standard input without waiting for replies')
     .option('--pipe-timeout <seconds>', 'with --pipe: timeout after the input ends (default: 30)', seconds)
     .option('--rdb <file>', 'download a snapshot; - for standard output')
+    .option('--functions-rdb <file>', 'as --rdb, with only the function libraries')
     .option('--cluster <command>', 'same as kvasir cluster <command>')
+    // valkey-cli uses it only with --cluster, whose commands here always report in full.
+    .addOption(new Option('--verbose').hideHelp())
+    .optionsGroup('Diagnostics (with -c, of every primary):')
+    .option('--bigkeys', 'find the key of each type with the most elements')
+    .option('--memkeys', 'find the key of each type that takes the most memory')
+    .addOption(
+      new Option(
+        '--memkeys-samples <n>',
+        "as --memkeys, sampling n elements per key; 0 for the server's default",
+      )
+        .argParser(count)
+        .implies({ memkeys: true }),
+    )
+    .option('--hotkeys', 'list the 16 most accessed keys; needs hotkeys-top-k or an LFU policy')
+    .addOption(
+      new Option('--hotkeys-count <n>', 'as --hotkeys, listing n keys')
+        .argParser(positive)
+        .implies({ hotkeys: true }),
+    )
+    .option('--stat', 'print keys, memory, clients and requests every second, or every -i')
+    .option('--latency', 'measure PING in milliseconds; in a pipe, for one second or for -i')
+    .addOption(
+      new Option('--latency-history', 'as --latency, with a new line every 15 seconds, or every -i').implies({
+        latency: true,
+      }),
+    )
+    .optionsGroup('With --scan, --bigkeys, --memkeys or --hotkeys:')
+    .option('--pattern <glob>', 'only matching keys')
+    .addOption(
+      new Option('--quoted-pattern <glob>', 'as --pattern, with quotes and escapes').conflicts('pattern'),
+    )
+    .option(
+      '--count <n>',
+      'COUNT of each SCAN call (default: 1000 with --scan; otherwise 100, or 10 with -i)',
+      positive,
+    )
     .action((words: string[], given: ShellOptions) =>
       runTool(
         (text) => process.stderr.write(text),
         async () => {
           const options = expandUrl(given);
+          if (options.ipv4 || options.ipv6) setDefaultResultOrder(options.ipv4 ? 'ipv4first' : 'ipv6first');
           const clusterArgs = clusterArguments(options, words);
           if (clusterArgs !== null) {
             const cluster = program.commands.find((command) => command.name() === 'cluster')!;
             return cluster.parseAsync(clusterArgs, { from: 'user' });
           }
-          if (words[0]?.startsWith('-') && options.eval === undefined) {
-            throw new ToolError(`Unknown option '${words[0]}'. See kvasir cli --help.`);
+          if (words[0]?.startsWith('-') && (options.eval === undefined || isUnsupportedOption(words[0]))) {
+            throw new ToolError(unknownOptionMessage(words[0]));
           }
           return (await import('./run.js')).runShell(words, options);
         },
@@ -95,7 +139,7 @@ function clusterArguments(options: ShellOptions, words: readonly string[]): stri
   // Parsing stops at an option such as --cluster-yes, which may come before --cluster.
   const at = words.indexOf('--cluster');
   const [command, ...rest] = words.slice(at + 1);
-  if (at < 0 || command === undefined || !/^--(cluster-|verbose$)/.test(words[0]!)) return null;
+  if (at < 0 || command === undefined || !words[0]!.startsWith('--cluster-')) return null;
   return [command, ...accessFlags(options), ...rest, ...words.slice(0, at)];
 }
 

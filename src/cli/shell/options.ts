@@ -1,5 +1,8 @@
 /** Turns the options of `kvasir cli` into the settings of a session. */
+
 import { fromUtf8 } from '../../base/bytes.js';
+import { ToolError } from '../../client/errors.js';
+import { splitWords } from '../../config/quoting.js';
 import { endpointOf, type ServerOptions } from '../access.js';
 import type { OutputStyle } from './format.js';
 import type { SessionSettings } from './session.js';
@@ -8,6 +11,8 @@ export interface ShellOptions extends ServerOptions {
   /** Seconds, as are `interval` and `pipeTimeout`. */
   readonly timeout: number;
   readonly followRedirects?: boolean;
+  readonly ipv4?: boolean;
+  readonly ipv6?: boolean;
   readonly resp2?: boolean;
   readonly resp3?: boolean;
   readonly raw?: boolean;
@@ -26,10 +31,20 @@ export interface ShellOptions extends ServerOptions {
   readonly eval?: string;
   readonly scan?: boolean;
   readonly pattern?: string;
+  readonly quotedPattern?: string;
   readonly count?: number;
+  readonly bigkeys?: boolean;
+  readonly memkeys?: boolean;
+  readonly memkeysSamples?: number;
+  readonly hotkeys?: boolean;
+  readonly hotkeysCount?: number;
+  readonly stat?: boolean;
+  readonly latency?: boolean;
+  readonly latencyHistory?: boolean;
   readonly pipe?: boolean;
   readonly pipeTimeout?: number;
   readonly rdb?: string;
+  readonly functionsRdb?: string;
   readonly cluster?: string;
   readonly authWarning: boolean;
 }
@@ -39,10 +54,27 @@ export function sessionSettings(options: ShellOptions): SessionSettings {
   return {
     ...endpointOf({ ...options, timeout: options.timeout * 1000 }),
     database: options.db ?? 0,
-    protocol: !options.resp2 && (options.resp3 || options.json || options.quotedJson) ? 3 : 2,
+    protocol: protocolOf(options),
     followRedirects: options.followRedirects ?? false,
     showPushes: showPushes === undefined ? process.stdout.isTTY : showPushes.startsWith('y'),
   };
+}
+
+function protocolOf({ resp2, resp3, protocol, json, quotedJson }: ShellOptions): number {
+  if (resp2 || resp3) return resp2 ? 2 : 3;
+  return protocol ?? (json || quotedJson ? 3 : 2);
+}
+
+/** In latin1. @throws ToolError */
+export function keyPattern({ pattern = '*', quotedPattern }: ShellOptions): string {
+  return quotedPattern === undefined ? fromUtf8(pattern) : unquote(fromUtf8(quotedPattern));
+}
+
+/** @throws ToolError */
+export function unquote(word: string): string {
+  const parts = splitWords(word);
+  if (parts?.length !== 1) throw new ToolError('Invalid quoted string');
+  return parts[0]!;
 }
 
 export function outputStyle(options: ShellOptions): OutputStyle {

@@ -6,39 +6,47 @@ import { pipeline } from 'node:stream/promises';
 import { fromUtf8 } from '../../base/bytes.js';
 import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
-import { splitWords } from '../../config/quoting.js';
 import { withAskedPassword } from '../access.js';
 import { exitOnOutputError } from '../output-errors.js';
 import { originalCommandLine } from '../process/title.js';
 import { downloadRdb } from '../rdb-download.js';
 import { writeFiles } from '../write-files.js';
 import { BatchShell } from './batch.js';
+import { runDiagnostic } from './diagnostics/run.js';
 import { InteractiveShell } from './interactive.js';
-import { outputStyle, type ShellOptions, sessionSettings } from './options.js';
+import { keyPattern, outputStyle, type ShellOptions, sessionSettings, unquote } from './options.js';
 import { helpFor } from './suggestions.js';
+
+const KEY_REPORTS = ['bigkeys', 'memkeys', 'hotkeys'] as const;
+const DIAGNOSTICS = [...KEY_REPORTS, 'stat', 'latency'] as const;
+const MODES = [...DIAGNOSTICS, 'scan', 'pipe', 'rdb', 'functionsRdb'] as const;
 
 /** Returns false if the exit code must be 1. @throws ToolError */
 export async function runShell(words: readonly string[], options: ShellOptions): Promise<boolean> {
   const hasCommand = words.length > 0 || options.eval !== undefined;
   checkOptions(options, hasCommand);
   exitOnOutputError();
-  if (options.password !== undefined && options.authWarning) {
+  if (options.password && options.authWarning) {
     process.stderr.write(
       'Warning: other users can see a password on the command line. Use KVASIR_PASSWORD or --askpass.\n',
     );
   }
   const settings = sessionSettings(await withAskedPassword(options));
+  if (DIAGNOSTICS.some((name) => options[name])) return runDiagnostic(settings, options);
   const style = outputStyle(options);
-  const { pattern = '*', count = 1000, repeat = 1, interval = 0, pipeTimeout = 30 } = options;
+  const { count = 1000, repeat = 1, interval = 0, pipeTimeout = 30 } = options;
   const batch = new BatchShell(settings, style, options.exitOnError ?? false);
 
-  if (options.scan) return batch.finish(batch.scan(fromUtf8(pattern), count, interval * 1000));
+  if (options.scan) return batch.finish(batch.scan(keyPattern(options), count, interval * 1000));
   if (options.pipe) return batch.finish(batch.pipe(pipeTimeout * 1000));
-  if (options.rdb !== undefined) {
-    const rdb = downloadRdb(settings.address, settings.access);
-    await (options.rdb === '-'
-      ? pipeline(rdb, process.stdout, { end: false })
-      : writeFiles([[options.rdb, rdb]]));
+  const rdbFile = options.rdb ?? options.functionsRdb;
+  if (rdbFile !== undefined) {
+    const rdb = downloadRdb(
+      settings.address,
+      settings.access,
+      options.rdb === undefined ? 'functions' : 'all',
+    );
+    await (rdbFile === '-' ? pipeline(rdb, process.stdout, { end: false }) : writeFiles([[rdbFile, rdb]]));
   } else if (options.eval === undefined && words[0]?.toLowerCase() === 'help') {
     process.stdout.write(helpFor(words.slice(1)));
   } else if (hasCommand) {
@@ -55,17 +63,33 @@ export async function runShell(words: readonly string[], options: ShellOptions):
 function checkOptions(options: ShellOptions, hasCommand: boolean): void {
   const given = (...names: (keyof ShellOptions)[]): boolean =>
     names.some((name) => options[name] !== undefined);
+  const [mode, otherMode] = MODES.filter((name) => given(name)).map(flagOf);
   const rules: [violated: boolean, message: string][] = [
-    [given('scan', 'pipe', 'rdb') && hasCommand, '--scan, --pipe and --rdb take no command.'],
+    [otherMode !== undefined, `${mode} and ${otherMode} cannot be combined.`],
+    [mode !== undefined && hasCommand, `${mode} takes no command.`],
     [
       given('repeat', 'stdin', 'stdinTag', 'quotedInput') && !hasCommand,
       '-r, -x, -X and --quoted-input need a command.',
     ],
-    [given('interval') && !given('repeat', 'scan'), '-i needs -r or --scan.'],
-    [given('pattern', 'count') && !options.scan, '--pattern and --count need --scan.'],
+    [
+      given('interval') && !given('repeat', 'scan', ...DIAGNOSTICS),
+      '-i needs -r, --scan or a diagnostic mode.',
+    ],
+    [
+      given('pattern', 'quotedPattern', 'count') && !given('scan', ...KEY_REPORTS),
+      '--pattern and --count need --scan, --bigkeys, --memkeys or --hotkeys.',
+    ],
+    [
+      given('csv', 'json', 'quotedJson') && given('stat', ...KEY_REPORTS),
+      `${mode} has no CSV or JSON output.`,
+    ],
     [given('pipeTimeout') && !options.pipe, '--pipe-timeout needs --pipe.'],
   ];
   for (const [violated, message] of rules) if (violated) throw new ToolError(message);
+}
+
+function flagOf(property: string): string {
+  return `--${property.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
 async function buildCommand(words: readonly string[], options: ShellOptions): Promise<Argument[]> {
@@ -92,10 +116,4 @@ function originalBytes(words: readonly string[]): string[] {
   return originalCommandLine()
     .split('\0')
     .slice(-words.length - 1, -1);
-}
-
-function unquote(word: string): string {
-  const parts = splitWords(word);
-  if (parts?.length !== 1) throw new ToolError('Invalid quoted string');
-  return parts[0]!;
 }

@@ -1,6 +1,8 @@
 /** `kvasir cli` as a program, in pipes and on a pseudo-terminal. */
+
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { packageRoot } from '../../../src/base/package-root.js';
@@ -58,9 +60,34 @@ test('a failed login, SELECT or command under -e runs nothing further', async ()
   );
   expect(await cli('-n', 99, 'incr', 'never').finish()).toMatchObject(failure('out of range'));
   expect(await cli('-e').finish('nope\nincr never\n')).toMatchObject(failure('unknown command'));
-  expect(await cli('--stat').finish('incr never')).toMatchObject(failure("Unknown option '--stat'"));
+  expect(await cli('--nope').finish('incr never')).toMatchObject(failure("Unknown option '--nope'"));
   expect(await cli().finish('incr "never\nping')).toMatchObject({ ...failure('Line 1'), stdout: 'PONG\n' });
   expect(await client.send('EXISTS', 'never')).toBe(0);
+});
+
+test("valkey-cli's spellings", async () => {
+  const withEnvironment = new ToolProcess([...commandLine(), '-a', '', '--user', '', 'acl', 'whoami'], {
+    KVASIR_PASSWORD: 'unused',
+  });
+  expect(await withEnvironment.finish()).toEqual(success('default\n'));
+  const url = `redis://localhost:${server.port}/2?protocol=3`;
+  expect((await cli('-u', url, '-4', '--verbose', 'client', 'info').finish()).stdout).toMatch(
+    / db=2 .* resp=3/,
+  );
+  await client.send('MSET', 'quoted\0\xff', 1, 'quoted', 1);
+  expect(await cli('--scan', '--quoted-pattern', '"quoted\\x00*"').finish()).toEqual(
+    success('quoted\0\xff\n'),
+  );
+  await client.send('FUNCTION', 'LOAD', "#!lua name=saved\nserver.register_function('f', function() end)");
+  const { stdout: rdb } = await cli('--functions-rdb', '-').finish();
+  expect([rdb.includes('name=saved'), rdb.includes('quoted')]).toEqual([true, false]);
+  await client.pipeline([
+    ['FUNCTION', 'DELETE', 'saved'],
+    ['DEL', 'quoted\0\xff', 'quoted'],
+  ]);
+  expect(await cli('--eval', 'script.lua', '--ldb').finish()).toMatchObject(
+    failure('does not support --ldb'),
+  );
 });
 
 test('Unix sockets, --askpass and TLS', async () => {
@@ -78,6 +105,18 @@ test('Unix sockets, --askpass and TLS', async () => {
   ];
   expect(await cli(...tls, '--cacert', certificates.ca, 'ping').finish()).toEqual(success('PONG\n'));
   expect(await cli(...tls, 'ping').finish()).toMatchObject(failure('CERT'));
+
+  const authorities = temporaryDirectory();
+  copyFileSync(certificates.ca, join(authorities, 'ca.crt'));
+  const ping = (...args: string[]) => cli(...tls, '--cacertdir', authorities, ...args, 'ping').finish();
+  expect(await ping()).toMatchObject(failure('openssl rehash'));
+  execFileSync('openssl', ['rehash', authorities]);
+  expect(await ping('--tls-ciphers', 'ECDHE+AESGCM')).toEqual(success('PONG\n'));
+  expect(await ping('--sni', 'other.example')).toMatchObject(failure('ALTNAME'));
+  // The server does not offer this suite.
+  expect(await ping('--tls-ciphersuites', 'TLS_AES_128_CCM_8_SHA256')).toMatchObject(
+    failure('could not connect'),
+  );
 });
 
 test.each(['-2', '-3'])('%s: messages are printed until the connection is lost', async (protocol) => {

@@ -85,7 +85,16 @@ test('URLs', () => {
   });
   expect(expand('redis://pw@h')).toMatchObject({ password: 'pw', tls: false });
   expect(expand('valkey://:pw@h')).not.toHaveProperty('user');
-  for (const url of ['h:1', 'http://h', 'redis://h/x', 'redis://h?db=1', 'redis://:%@h']) {
+  expect(expand('redis://h?db=1&protocol=3')).toMatchObject({ db: 1, protocol: 3 });
+  for (const url of [
+    'h:1',
+    'http://h',
+    'redis://h/x',
+    'redis://h/2?db=1',
+    'redis://h?protocol=4',
+    'redis://h?ssl=true',
+    'redis://:%@h',
+  ]) {
     expect(() => expand(url)).toThrow('Invalid URL');
   }
 });
