@@ -1,13 +1,33 @@
 #include "engine/command_stats.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
+#include <string_view>
 
 #include "engine/engine.h"
 #include "persist/aof_object.h"
 #include "state/events.h"
 
 namespace kvasir {
+
+namespace {
+
+// The commands with which the console and /metrics poll and sample; src/http/api/server.ts has the same.
+// Any client can take their connection name, so the list must have no command that affects other clients.
+bool is_monitoring_command(const Command& command) {
+  constexpr auto kPolling = std::to_array<std::string_view>(
+      {"reset", "hello", "info", "config|get", "client|list", "latency|histogram", "latency|latest",
+       "slowlog|get", "slowlog|len", "commandlog|get", "commandlog|len", "cluster|info", "cluster|nodes",
+       "cluster|slot-stats", "cluster|getslotmigrations"});
+  constexpr auto kSampling =
+      std::to_array<std::string_view>({"select", "dbsize", "scan", "randomkey", "memory|usage", "object|freq",
+                                       "object|idletime", "hotkeys|get"});
+  const auto matches = [&](std::string_view name) { return name == command.fullname; };
+  return std::ranges::any_of(kPolling, matches) || std::ranges::any_of(kSampling, matches);
+}
+
+}  // namespace
 
 CommandStats::CommandStats(Engine* engine) : engine_(*engine), core_(engine->core) {}
 
@@ -35,6 +55,8 @@ void CommandStats::count_errors(Client& c, Command* command) {
 void CommandStats::log_command(const Client& c, const Command& command, std::span<const Slice> argv,
                                uint64_t redacted_args, const CommandCost& cost) {
   if ((command.flags & kCmdSkipCommandlog) != 0) return;
+  // An open console would otherwise push the application's entries out of the log.
+  if (c.flags.http_service && is_monitoring_command(command)) return;
   const Settings& s = core_.settings;
   const int64_t values[3] = {static_cast<int64_t>(cost.ns / 1000), static_cast<int64_t>(cost.request_bytes),
                              static_cast<int64_t>(cost.reply_bytes)};

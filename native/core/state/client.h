@@ -74,6 +74,8 @@ struct ClientFlags {
   bool slot_import : 1;  // the source of a slot import: its commands are applied and propagated
   bool slot_export : 1;  // the link to the target of a slot export
   bool fake : 1;         // has no socket: AOF loading, scripts
+  // Its last HELLO named it as a connection of the console or /metrics. RESET keeps this flag.
+  bool http_service : 1;
   bool protected_from_eviction : 1;
   bool protocol_error : 1;  // it sent a malformed request
   bool saw_data : 1;        // its new output exposes data (engine/held_replies.h)

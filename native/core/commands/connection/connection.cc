@@ -158,6 +158,7 @@ void hello_command(Call& call) {
     return;
   }
   if (name != 0) c.name = call.arg(name).str();
+  c.flags.http_service = c.name == "kvasir-http";
   if (version != 0) reply.resp = static_cast<uint8_t>(version);
   hello_reply(call);
 }
