@@ -40,6 +40,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'http-port': 'Kvasir only. Port of the [console, metrics and probes](console.md); 0 for none.',
     'http-bind': 'Kvasir only. Addresses of `http-port`, written as for `bind`.',
     'http-tls': 'Kvasir only. Serve HTTPS, with the `tls-` parameters.',
+    'http-console-writes':
+      'Kvasir only. Whether the console may [edit keys and run commands](console.md#editing-keys-and-running-commands); `authenticated` only for users with a password.',
     'http-allowed-hosts':
       'Kvasir only. Further host names that requests may use; `*.example.com` for subdomains.',
   },

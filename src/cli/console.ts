@@ -5,6 +5,7 @@ import { strerror } from '../base/errno.js';
 import { formatAddress } from '../client/address.js';
 import { dial } from '../client/connection.js';
 import { ToolError } from '../client/errors.js';
+import { CommandTable } from '../commands/registry.js';
 import { type AccessOptions, addTlsOptions, endpointOf, parseServer } from './access.js';
 import { runTool } from './exit-code.js';
 import type { Terminal } from './server.js';
@@ -12,14 +13,20 @@ import type { Terminal } from './server.js';
 /** The server sees this process as its client, so another address would defeat its protected mode. */
 const HOST = '127.0.0.1';
 const CONNECT_TIMEOUT_MS = 5000;
+const READ_ONLY =
+  'This console is read-only. To edit keys and run commands, start it with "kvasir console --allow-writes".';
 
-type ConsoleOptions = Omit<AccessOptions, 'timeout'> & { readonly httpPort: string };
+type ConsoleOptions = Omit<AccessOptions, 'timeout'> & {
+  readonly httpPort: string;
+  readonly allowWrites?: boolean;
+};
 
 export function addConsoleCommand(program: Command, terminal: Terminal): void {
   addTlsOptions(program.command('console'))
     .description('serve the web console for a Kvasir or Valkey server; sign in from the browser')
     .argument('[host:port]', 'the server, or any node of a cluster; also as a URL', '127.0.0.1:6379')
     .option('--http-port <port>', `port of the console on ${HOST}; 0 for any free port`, '9121')
+    .option('--allow-writes', 'let the console edit keys and run commands, as the signed-in user')
     .action((target: string, options: ConsoleOptions) =>
       runTool(terminal.err, () => serveConsole(target, options, terminal)),
     );
@@ -43,6 +50,8 @@ async function serveConsole(target: string, options: ConsoleOptions, terminal: T
     peerAddress: (node) => node.address,
     peerTls: () => access.tls ?? null,
     allowedHosts: () => [],
+    commands: new CommandTable(),
+    readOnlyReason: () => (options.allowWrites ? null : READ_ONLY),
     logError: (message) => terminal.err(`${message}\n`),
   });
   const listener = await service.listen({ host: HOST, port }).catch((error) => {

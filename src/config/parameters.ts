@@ -80,6 +80,7 @@ const tlsUserFields = ['CN', 'URI', 'off'] as const;
 const oomModes = ['no', 'yes', 'absolute'] as const;
 const pubsubDefaults = ['allchannels', 'resetchannels'] as const;
 const protectedActions = ['no', 'yes', 'local'] as const;
+const consoleWrites = ['no', 'authenticated', 'yes'] as const;
 const endpointTypes = ['ip', 'hostname', 'unknown-endpoint'] as const;
 const nodesConfSaves = ['sync', 'best-effort'] as const;
 const propagationErrors = ['ignore', 'panic', 'panic-on-replicas'] as const;
@@ -143,6 +144,7 @@ export const parameters = [
 
   // HTTP
   bool('http-tls', false, IMMUTABLE | HIDDEN),
+  choice('http-console-writes', consoleWrites, 'no', HIDDEN),
   int('http-port', 0, 65535, 0, IMMUTABLE | HIDDEN),
   special('http-allowed-hosts', s.addressList([]), HIDDEN),
   special('http-bind', s.addressList(['127.0.0.1', '-::1']), IMMUTABLE | HIDDEN),

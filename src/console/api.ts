@@ -4,6 +4,7 @@ import { encodeUtf8 } from './bytes.js';
 
 const STORAGE_KEY = 'kvasir-authorization';
 const TIMEOUT_MS = 15_000;
+const WRITES: readonly string[] = ['replace', 'delete', 'expire', 'command'] satisfies (keyof Api)[];
 
 /** Dispatched on `window` when the user has signed in or out. */
 export const USER_CHANGED = 'kvasir-user-changed';
@@ -35,7 +36,9 @@ async function post(name: string, input: unknown, authorization: string | null):
     if (!response.ok) throw new ApiError(response.status, (await response.text()).trim());
     return await response.json();
   } catch (error) {
-    throw error instanceof ApiError ? error : new ApiError(0, 'The server does not answer.');
+    if (error instanceof ApiError) throw error;
+    const outcome = WRITES.includes(name) ? ' The command may or may not take effect.' : '';
+    throw new ApiError(0, `The server does not answer.${outcome}`);
   }
 }
 

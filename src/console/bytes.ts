@@ -37,14 +37,35 @@ export function printable(bytes: Bytes, keep = ''): string {
   });
 }
 
+function unescapeByte(sequence: string, hexDigits: string | undefined): string | undefined {
+  return hexDigits
+    ? String.fromCharCode(Number.parseInt(hexDigits, 16))
+    : Object.keys(SHORT_ESCAPES).find((char) => SHORT_ESCAPES[char] === sequence);
+}
+
 /** Reads the escapes of printable() in a glob pattern. The backslash stays, so that the byte matches literally. */
 export function parsePattern(text: string): Bytes {
   return encodeUtf8(text).replace(/\\(?:x([\da-fA-F]{2})|.)/g, (match, digits?: string) => {
-    const byte = digits
-      ? String.fromCharCode(Number.parseInt(digits, 16))
-      : Object.keys(SHORT_ESCAPES).find((char) => SHORT_ESCAPES[char] === match);
+    const byte = unescapeByte(match, digits);
     return byte === undefined ? match : `\\${byte}`;
   });
+}
+
+/** The inverse of printable(). @throws Error for a backslash that starts no escape. */
+export function parseEscapes(text: string): Bytes {
+  return encodeUtf8(text).replace(/\\(?:x([\da-fA-F]{2})|.?)/gs, (match, digits?: string) => {
+    const byte = unescapeByte(match, digits);
+    if (byte === undefined)
+      throw new Error(`${printable(match, '\\')} is not an escape. Write a backslash as \\\\.`);
+    return byte;
+  });
+}
+
+/** A command as a shell would take it. */
+export function formatCommand(args: readonly Bytes[]): string {
+  const quote = (arg: Bytes): string =>
+    /^$|[ "]/.test(arg) ? `"${printable(arg).replaceAll('"', '\\"')}"` : printable(arg);
+  return args.map(quote).join(' ');
 }
 
 export function hexDump(bytes: Bytes, offset: number): string {

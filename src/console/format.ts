@@ -48,6 +48,12 @@ export function formatDateTime(unixSeconds: number): string {
   return `${date} ${formatTime(unixSeconds)}`;
 }
 
+/** A short name for the types that modules have named. */
+export function formatType(type: string): string {
+  if (type === 'ReJSON-RL') return 'json';
+  return type === 'bloomfltr' || type === 'MBbloom--' ? 'bloom' : type;
+}
+
 export function plural(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }

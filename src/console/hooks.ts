@@ -1,7 +1,8 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { ApiError } from './api.js';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ApiError, call } from './api.js';
 
 const RETRY_MS = 2000;
+const SETTINGS_POLL_MS = 5000;
 
 export interface Query<T> {
   /** The latest result. It stays during a later failure. */
@@ -52,6 +53,12 @@ export function useQuery<T>(
   return { data: current?.data, error: current?.error, refresh: () => setRefreshes((count) => count + 1) };
 }
 
+/** Why the user cannot edit keys or run commands: null if nothing but the ACL prevents it, and '' until it is known. */
+export function useReadOnlyReason(): string | null {
+  const { data } = useQuery(() => call('session', {}), [], SETTINGS_POLL_MS);
+  return data === undefined ? '' : data.readOnlyReason;
+}
+
 export interface Action {
   readonly run: (task: () => Promise<void>) => void;
   readonly busy: boolean;
@@ -81,6 +88,13 @@ export function useWindowEvent(type: string): number {
     return () => removeEventListener(type, listener);
   }, [type]);
   return count;
+}
+
+/** Focuses the element that gets the ref. The `autofocus` attribute works only once for each page or dialog. */
+export function useFocus<T extends HTMLElement>(): { current: T | null } {
+  const ref = useRef<T>(null);
+  useLayoutEffect(() => ref.current?.focus(), []);
+  return ref;
 }
 
 /** Follows the width of the element that gets the ref; 0 until it is known. */

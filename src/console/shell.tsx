@@ -8,11 +8,13 @@ import { ClientsScreen } from './clients/clients.js';
 import { CommandLogScreen } from './clients/command-log.js';
 import { NodePicker } from './cluster/node-picker.js';
 import { ClusterScreen } from './cluster/screen.js';
+import { CommandScreen, type Transcript } from './command/screen.js';
 import { Button } from './components/controls.js';
 import { Badge, Notice } from './components/feedback.js';
 import { Brand } from './components/layout.js';
 import { useQuery, useWindowEvent } from './hooks.js';
 import { KeysScreen } from './keys/screen.js';
+import { MemoryScreen } from './memory/screen.js';
 import { addSample, type History } from './overview/history.js';
 import { OverviewScreen } from './overview/screen.js';
 
@@ -21,6 +23,8 @@ const SCREENS = {
   overview: 'Overview',
   cluster: 'Cluster',
   keys: 'Keys',
+  memory: 'Memory',
+  command: 'Run',
   clients: 'Clients',
   log: 'Command log',
 };
@@ -33,6 +37,7 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
   );
   const screen = names.find((name) => location.hash === `#${name}`) ?? 'overview';
   const [node, setNode] = useState('');
+  const [transcript, setTranscript] = useState<Transcript>({ db: 0, entries: [] });
   // Polled on every screen, so that the charts have no gaps.
   const history = useQuery<History>(
     async (previous) =>
@@ -80,6 +85,10 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
           {screen === 'overview' && <OverviewScreen history={history} picker={picker} />}
           {screen === 'cluster' && <ClusterScreen />}
           {screen === 'keys' && <KeysScreen />}
+          {screen === 'memory' && <MemoryScreen clustered={session.clustered} />}
+          {screen === 'command' && (
+            <CommandScreen node={node} picker={picker} transcript={transcript} onChange={setTranscript} />
+          )}
           {screen === 'clients' && <ClientsScreen node={node} picker={picker} />}
           {screen === 'log' && <CommandLogScreen node={node} picker={picker} />}
         </div>

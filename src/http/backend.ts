@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { Address } from '../client/address.js';
 import type { NodeLine } from '../client/nodes-text.js';
+import type { CommandTable } from '../commands/registry.js';
 import type { Exposition } from './metrics/exposition.js';
 
 /** The server behind the HTTP service. The optional members exist only if it runs in this process. */
@@ -14,6 +15,13 @@ export interface Backend {
   peerTls(): ConnectionOptions | null;
   /** Names that the Host header may have, besides `localhost` and IP addresses. */
   allowedHosts(): readonly string[];
+  /** Classifies the commands that users type. Only the table of a server in this process knows `rename-command`. */
+  readonly commands: CommandTable;
+  /**
+   * Why the console may not edit keys or run commands; null if it may.
+   * @param user whom the server has accepted, or null for a request without credentials.
+   */
+  readOnlyReason(user: string | null): string | null;
   logError(message: string): void;
   /** @throws HttpError if the server would refuse a client on such a connection, or its login as `user`. */
   admit?(socket: Socket, user?: string): void;

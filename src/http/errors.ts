@@ -16,6 +16,7 @@ const REPLY_STATUS: Readonly<Record<string, number>> = {
   WRONGPASS: 401,
   NOPERM: 403,
   DENIED: 403,
+  ASK: 409,
   MOVED: 409,
   BUSY: 503,
   CLUSTERDOWN: 503,
@@ -31,5 +32,6 @@ export function toHttpError(error: unknown): HttpError {
   const code = /^[A-Z]+(?= )/.exec(error.said)?.[0];
   if (code === undefined) return new HttpError(502, error.message);
   if (error.said.startsWith('ERR max number of clients')) return new HttpError(503, error.said);
-  return new HttpError(REPLY_STATUS[code] ?? 400, toUtf8(error.said));
+  const advice = code === 'ASK' || code === 'MOVED' ? ". The key's slot is moving; try again." : '';
+  return new HttpError(REPLY_STATUS[code] ?? 400, toUtf8(error.said) + advice);
 }

@@ -1,10 +1,10 @@
 /** Client connections that are kept between HTTP requests. A connection serves one request at a time. */
 import type { Socket } from 'node:net';
 import { type Address, formatAddress } from '../client/address.js';
-import { Connection, dial, TEXT_REPLIES } from '../client/connection.js';
+import { Connection, dial } from '../client/connection.js';
 import type { Backend } from './backend.js';
 import { HttpError } from './errors.js';
-import { recordOf } from './replies.js';
+import { EXACT_REPLIES, recordOf } from './replies.js';
 
 const ACCESS = { user: null, password: null, timeoutMs: 5000 };
 /** Longer than the usual scrape intervals, so that scrapes keep their connection when `maxclients` is reached. */
@@ -65,7 +65,7 @@ export class ConnectionPool {
   }
 
   #add(socket: Socket, address: Address, target: string): Connection {
-    const connection = new Connection(socket, address, ACCESS, TEXT_REPLIES);
+    const connection = new Connection(socket, address, ACCESS, EXACT_REPLIES);
     const lease: Lease = { target, idle: false, bytesRead: 0 };
     this.#leases.set(connection, lease);
     connection.onClose = () => {

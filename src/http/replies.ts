@@ -1,5 +1,15 @@
 /** Accessors for RESP2 replies. An error reply reads as empty, which suits commands that a user may lack. */
-import type { Value } from '../client/connection.js';
+import type { ReplyDecoder } from '../base/reply-reader.js';
+import { TEXT_REPLIES, type Value } from '../client/connection.js';
+
+/** As TEXT_REPLIES, but an integer that a number would round stays a string. */
+export const EXACT_REPLIES: ReplyDecoder<Value> = {
+  ...TEXT_REPLIES,
+  scalar(type, bytes) {
+    const value = TEXT_REPLIES.scalar(type, bytes);
+    return typeof value === 'number' && !Number.isSafeInteger(value) ? String(bytes) : value;
+  },
+};
 
 export function listOf(reply: Value | undefined): Value[] {
   return Array.isArray(reply) ? reply : [];
@@ -21,7 +31,8 @@ export function recordOf(reply: Value | undefined): Record<string, Value> {
 
 /** Null for anything but a count, such as the negative replies of PTTL. */
 export function countOf(reply: Value | undefined): number | null {
-  return typeof reply === 'number' && reply >= 0 ? reply : null;
+  const count = typeof reply === 'number' || typeof reply === 'string' ? Number(reply) : -1;
+  return count >= 0 ? count : null;
 }
 
 /** LATENCY HISTOGRAM: for each command, the cumulative calls by upper bound in microseconds. */

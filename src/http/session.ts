@@ -2,13 +2,13 @@
 import type { Address } from '../client/address.js';
 import type { Connection, Value } from '../client/connection.js';
 import { type NodeLine, parseNodes } from '../client/nodes-text.js';
+import type { CommandTable } from '../commands/registry.js';
+import { CLIENT_NAME } from './api/contract.js';
 import type { Backend } from './backend.js';
 import { HttpError, toHttpError } from './errors.js';
 import type { ConnectionPool } from './pool.js';
 import { recordOf } from './replies.js';
 import type { Credentials } from './request.js';
-
-const CLIENT_NAME = 'kvasir-http';
 
 interface Login {
   readonly connection: Connection;
@@ -76,6 +76,15 @@ export class Session {
     } finally {
       for (const connection of session.#acquired) pool.release(connection);
     }
+  }
+
+  /** Why this user cannot edit keys or run commands from the console; null if only the ACL decides. */
+  get readOnlyReason(): string | null {
+    return this.backend.readOnlyReason(this.credentials?.user ?? null);
+  }
+
+  get commands(): CommandTable {
+    return this.backend.commands;
   }
 
   /** The members of the cluster as the server knows them, ordered by id. */

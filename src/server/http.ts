@@ -80,6 +80,8 @@ function createBackend(server: HttpDependencies): Backend {
       config.str('cluster-announce-hostname'),
       ...config.value('http-allowed-hosts'),
     ],
+    commands: server.commands,
+    readOnlyReason: (user) => readOnlyReason(server, user),
     logError: (message) => log.warning(message),
     origins: server.acl.origins,
     admit: (socket, user) => admit(server, socket, user),
@@ -128,6 +130,16 @@ function admit(server: HttpDependencies, socket: Socket, user = DEFAULT_USER): v
   ) {
     throw new HttpError(401, 'Only client certificates protect this server. Set http-tls or a password.');
   }
+}
+
+function readOnlyReason({ config, acl }: HttpDependencies, user: string | null): string | null {
+  const writes = config.choice('http-console-writes');
+  if (writes === 'no')
+    return 'This console is read-only. To edit keys and run commands, set http-console-writes to "authenticated" or "yes".';
+  // A user without a password accepts any, so signing in as one proves nothing.
+  const hasPassword = user !== null && acl.get(user)?.flags.includes('nopass') === false;
+  if (writes === 'yes' || hasPassword) return null;
+  return 'To edit keys and run commands, sign in as a user that has a password.';
 }
 
 function notReadyReason({

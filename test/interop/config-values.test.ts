@@ -266,6 +266,7 @@ const unknownToValkey = [
   'debug-force-defrag',
   'http-allowed-hosts',
   'http-bind',
+  'http-console-writes',
   'http-port',
   'http-tls',
   'io-uring',

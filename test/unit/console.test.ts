@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { encodeUtf8, parsePattern, printable } from '../../src/console/bytes.js';
 import { parseRanges } from '../../src/console/cluster/slots.js';
+import { compactJson, indentJson } from '../../src/console/json.js';
+import { fromDraft, openDraft, toDraft } from '../../src/console/keys/draft.js';
+import { groupByPrefix, weigh } from '../../src/console/memory/estimate.js';
 import { addSample } from '../../src/console/overview/history.js';
 
 test('invisible and invalid bytes are escaped, and can be typed into a pattern', () => {
@@ -33,4 +36,56 @@ test('rates and percentiles are those of the interval, and a restart leaves a ga
   expect(second.commands).toEqual([{ name: 'get', perSecond: 100, meanUsec: 3 }]);
   for (const next of [sample(103, 5000, {}, 'b'), sample(103, 4, {}), sample(200, 5000, {})])
     expect(addSample(second, next).points.at(-1)).not.toHaveProperty('requests');
+});
+
+test('JSON is formatted without changing a number, an escape or the order of members', () => {
+  const text = '{"b":12345678901234567890,"1":[1.50,-0,1E400,{},[]],"b":"\\u00e9 \\" ,:[\\\\"}';
+  expect(indentJson(text)).toBe(
+    '{\n  "b": 12345678901234567890,\n  "1": [\n    1.50,\n    -0,\n    1E400,\n    {},\n    []\n  ],\n  "b": "\\u00e9 \\" ,:[\\\\"\n}',
+  );
+  expect(compactJson(indentJson(text))).toBe(text);
+  expect(indentJson('['.repeat(2000) + ']'.repeat(2000)).length).toBeLessThan(70 * 4000);
+});
+
+test.each([
+  ['text', encodeUtf8('é\n\t\\x41 😀')],
+  ['text', ''],
+  ['text', '{"spaced": 1}'],
+  ['json', encodeUtf8('{"id":9007199254740993,"é":"a  b\u2028"}')],
+  ['escaped', 'a\r\nb'],
+  ['escaped', encodeUtf8('\ufeff{}')],
+  ['escaped', '{"a":"\xff"}'],
+  ['escaped', `${String.fromCharCode(...Array(256).keys())}\\x41\\`],
+])('an unchanged draft in %s notation has the stored bytes: %#', (notation, bytes) => {
+  const draft = openDraft(bytes, false);
+  expect(draft.notation).toBe(notation);
+  expect(draft.text).not.toMatch(/[\r\0]/);
+  expect(fromDraft(draft)).toBe(bytes);
+});
+
+test('a draft is refused instead of being guessed at', () => {
+  for (const text of ['a\\', '\\q', '\\xf'])
+    expect(() => fromDraft({ notation: 'escaped', text })).toThrow('is not an escape');
+  expect(() => fromDraft({ notation: 'json', text: '[1 2]' })).toThrow('not valid JSON');
+  expect(() => toDraft('\xff', 'text')).toThrow('needs escapes');
+});
+
+test('a sample is scaled for each node and grouped by prefix', () => {
+  const node = (keys, sizes) => ({
+    keys,
+    found: new Map(Object.entries(sizes).map(([bytes, memory]) => [bytes, { name: { bytes }, memory }])),
+  });
+  const keys = weigh([
+    node(30, { 'user:1:cart': 10, 'user:2:cart': 20, 'user:3:name': 1 }),
+    { ...node(9, { 'job:a': 5, plain: 7 }), complete: true },
+  ]);
+  expect(groupByPrefix(keys, ':', [])).toMatchObject([
+    { path: ['user'], keys: 30, memory: 310, sampled: 3 },
+    { path: [], keys: 1, memory: 7 },
+    { path: ['job'], keys: 1, memory: 5 },
+  ]);
+  expect(groupByPrefix(keys, ':', ['user'])).toMatchObject([
+    { path: ['user', '<id>', 'cart'], continues: false, memory: 300 },
+    { path: ['user', '<id>', 'name'], memory: 10 },
+  ]);
 });

@@ -1,13 +1,13 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Bytes, CommandLog, LogEntry, NodeId } from '../../http/api/contract.js';
+import type { CommandLog, LogEntry, NodeId } from '../../http/api/contract.js';
 import { call } from '../api.js';
-import { printable } from '../bytes.js';
+import { formatCommand, printable } from '../bytes.js';
 import { Segmented } from '../components/controls.js';
 import { Empty, Loaded } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';
-import { formatBytes, formatDateTime, formatMicros } from '../format.js';
+import { formatBytes, formatCount, formatDateTime, formatMicros } from '../format.js';
 import { useQuery } from '../hooks.js';
 import { formatClientAddress } from './clients.js';
 
@@ -18,17 +18,13 @@ const LOGS: Record<CommandLog, string> = {
   'large-reply': 'Large replies',
 };
 
-function quote(arg: Bytes): string {
-  return /^$|[ "]/.test(arg) ? `"${printable(arg).replaceAll('"', '\\"')}"` : printable(arg);
-}
-
 export function CommandLogScreen({ node, picker }: { node: NodeId; picker: ComponentChildren }): VNode {
   const [log, setLog] = useState<CommandLog>('slow');
   const query = useQuery(() => call('commandlog', { node, log }), [node, log], POLL_MS);
   const format = log === 'slow' ? formatMicros : formatBytes;
   const threshold = query.data?.threshold ?? null;
   const columns: Column<LogEntry>[] = [
-    { title: 'Command', kind: 'data', cell: ({ args }) => args.map(quote).join(' ') },
+    { title: 'Command', kind: 'data', cell: ({ args }) => formatCommand(args) },
     { title: log === 'slow' ? 'Duration' : 'Size', kind: 'number', cell: ({ amount }) => format(amount) },
     { title: 'Time', cell: ({ time }) => formatDateTime(time) },
     {
@@ -62,6 +58,9 @@ export function CommandLogScreen({ node, picker }: { node: NodeId; picker: Compo
             )
           }
         </Loaded>
+        {Boolean(query.data?.hidden) && (
+          <p class="muted">Left out, from the console's own polling: {formatCount(query.data?.hidden)}</p>
+        )}
       </div>
     </>
   );

@@ -4,15 +4,17 @@ interface ButtonProps {
   /** Without it, the button submits its form. */
   onClick?: () => void;
   primary?: boolean;
+  /** For an action that destroys data. */
+  danger?: boolean;
   disabled?: boolean;
   children: ComponentChildren;
 }
 
-export function Button({ onClick, primary, disabled, children }: ButtonProps): VNode {
+export function Button({ onClick, primary, danger, disabled, children }: ButtonProps): VNode {
   return (
     <button
       type={onClick ? 'button' : 'submit'}
-      class={primary ? 'button primary' : 'button'}
+      class={`button${primary ? ' primary' : ''}${danger ? ' danger' : ''}`}
       disabled={disabled}
       onClick={onClick}
     >

@@ -78,18 +78,33 @@ export function Swatch({ color }: { color: string }): VNode {
 
 export function Dialog({
   title,
+  small,
+  bare,
   onClose,
   children,
 }: {
   title: string;
+  small?: boolean;
+  /** The children bring their own card and heading. */
+  bare?: boolean;
   onClose: () => void;
   children: ComponentChildren;
 }): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current!.showModal(), []);
+  useLayoutEffect(() => {
+    const opener = document.activeElement as HTMLElement | null;
+    dialog.current!.showModal();
+    // A dialog that is removed without close() does not return the focus by itself.
+    return () => queueMicrotask(() => opener?.focus());
+  }, []);
   return (
-    <dialog ref={dialog} class="card stack" aria-label={title} onClose={onClose}>
-      <h1>{title}</h1>
+    <dialog
+      ref={dialog}
+      class={bare ? 'bare' : `card stack${small ? ' small' : ''}`}
+      aria-label={title}
+      onClose={onClose}
+    >
+      {!bare && <h1>{title}</h1>}
       {children}
     </dialog>
   );

@@ -1,10 +1,14 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { Excerpt } from '../../http/api/contract.js';
 import { printable } from '../bytes.js';
+import { JsonText } from '../components/json-text.js';
 import { formatBytes } from '../format.js';
+import { asJsonContainer } from '../json.js';
 
 const COLLAPSED_BYTES = 200;
+
+export const isWhole = ({ bytes, length }: Excerpt): boolean => bytes.length === length;
 
 /** Stored bytes as text. A long string starts collapsed. */
 export function ExcerptText({ bytes, length }: Excerpt): VNode {
@@ -18,6 +22,25 @@ export function ExcerptText({ bytes, length }: Excerpt): VNode {
       {length > COLLAPSED_BYTES && (
         <button type="button" class="link" onClick={() => setExpanded(!expanded)}>
           {expanded ? 'less' : 'more'}
+        </button>
+      )}
+    </>
+  );
+}
+
+/** As ExcerptText, and offers to format a value that holds JSON. */
+export function ValueText(value: Excerpt): VNode {
+  const [formatted, setFormatted] = useState(false);
+  const json = useMemo(
+    () => (isWhole(value) ? asJsonContainer(value.bytes) : null),
+    [value.bytes, value.length],
+  );
+  return (
+    <>
+      {formatted && json !== null ? <JsonText text={json} /> : <ExcerptText {...value} />}
+      {json !== null && (
+        <button type="button" class="link" onClick={() => setFormatted(!formatted)}>
+          {formatted ? 'raw' : 'format'}
         </button>
       )}
     </>

@@ -6,7 +6,7 @@ import { printable } from '../bytes.js';
 import { Button } from '../components/controls.js';
 import { Badge, Empty, Loaded } from '../components/feedback.js';
 import { Card } from '../components/layout.js';
-import { formatTtl, plural } from '../format.js';
+import { formatTtl, formatType, plural } from '../format.js';
 import { useQuery } from '../hooks.js';
 import { Pager } from './pager.js';
 
@@ -14,6 +14,9 @@ const PAGE_KEYS = 100;
 const SHOWN_NAME_BYTES = 200;
 
 export type Search = Omit<InputOf<'keys'>, 'cursor'>;
+
+/** What opening or editing a key has shown since the scan. */
+export type KeyStates = ReadonlyMap<Bytes, Omit<KeySummary, 'name'>>;
 
 interface Selectable {
   selected: Bytes | null;
@@ -42,7 +45,7 @@ function KeyItem({ name, type, ttlMs, selected, onSelect }: KeySummary & Selecta
         disabled={cut}
         onClick={() => onSelect(name.bytes)}
       >
-        <Badge tone={type === null ? 'warn' : 'plain'}>{type ?? '?'}</Badge>
+        <Badge tone={type === null ? 'warn' : 'plain'}>{formatType(type ?? '?')}</Badge>
         <bdi>{printable(name.bytes.slice(0, SHOWN_NAME_BYTES)) || '(empty name)'}</bdi>
         <span class="muted">{cut ? 'name too long' : ttlMs !== null && formatTtl(ttlMs)}</span>
       </button>
@@ -50,7 +53,11 @@ function KeyItem({ name, type, ttlMs, selected, onSelect }: KeySummary & Selecta
   );
 }
 
-export function KeyList({ search, ...selectable }: Selectable & { search: Search }): VNode {
+export function KeyList({
+  search,
+  states,
+  ...selectable
+}: Selectable & { search: Search; states: KeyStates }): VNode {
   const [trail, setTrail] = useState(['']);
   const [paused, setPaused] = useState(false);
   const page = useQuery<KeyPage>((previous) => extendPage(search, trail.at(-1)!, previous), [trail]);
@@ -60,6 +67,10 @@ export function KeyList({ search, ...selectable }: Selectable & { search: Search
     if (scanning && !paused) page.refresh();
   }, [data, paused]);
 
+  const keys = (data?.keys ?? [])
+    .map((key) => ({ ...key, ...states.get(key.name.bytes) }))
+    .filter(({ type }) => type !== 'none');
+
   const empty = (): VNode => {
     if (scanning) return <Empty title="No match so far" />;
     if (trail.length > 1) return <Empty title="No more keys" />;
@@ -67,9 +78,9 @@ export function KeyList({ search, ...selectable }: Selectable & { search: Search
     return <Empty title="No matching keys">A pattern matches the whole name. Use * for any text.</Empty>;
   };
   return (
-    <Card title="Results" aside={data && <span class="muted">{plural(data.keys.length, 'key')}</span>}>
+    <Card title="Results" aside={data && <span class="muted">{plural(keys.length, 'key')}</span>}>
       <Loaded query={page}>
-        {({ keys }) =>
+        {() =>
           keys.length === 0 ? (
             empty()
           ) : (

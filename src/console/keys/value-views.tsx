@@ -1,13 +1,16 @@
 /** One page of a value, by type. */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ValuePage, ValueRow } from '../../http/api/contract.js';
+import type { Bytes, Excerpt, ValuePage, ValueRow } from '../../http/api/contract.js';
 import { decodeUtf8, hexDump, printable } from '../bytes.js';
 import { Segmented } from '../components/controls.js';
 import { Empty } from '../components/feedback.js';
+import { JsonText } from '../components/json-text.js';
 import { type Column, Table } from '../components/table.js';
 import { formatTtl } from '../format.js';
-import { ExcerptText } from './excerpt.js';
+import { asJsonContainer } from '../json.js';
+import { ExcerptText, isWhole, ValueText } from './excerpt.js';
+import { StreamGroupList } from './stream-groups.js';
 
 const labelColumn = (title: string): Column<ValueRow> => ({
   title,
@@ -16,7 +19,7 @@ const labelColumn = (title: string): Column<ValueRow> => ({
 const valueColumn = (title: string): Column<ValueRow> => ({
   title,
   kind: 'data',
-  cell: ({ values }) => <ExcerptText {...values[0]!} />,
+  cell: ({ values }) => <ValueText {...values[0]!} />,
 });
 
 function streamFields({ values }: ValueRow): VNode[] {
@@ -27,7 +30,7 @@ function streamFields({ values }: ValueRow): VNode[] {
         <span class="muted">
           <ExcerptText {...field} />
         </span>{' '}
-        <ExcerptText {...values[2 * i + 1]!} />
+        <ValueText {...values[2 * i + 1]!} />
       </div>
     ));
 }
@@ -56,28 +59,109 @@ const COLUMNS: Readonly<Record<string, Column<ValueRow>[]>> = {
   'MBbloom--': BLOOM_COLUMNS,
 };
 
-function StringView({ label, values }: ValueRow): VNode {
+/** For the types whose rows can be edited, what names the element of a row. */
+const ELEMENT_NAMES: Readonly<Record<string, (row: ValueRow) => Excerpt>> = {
+  list: ({ label }) => label!,
+  hash: ({ label }) => label!,
+  'ReJSON-RL': ({ label }) => label!,
+  set: ({ values }) => values[0]!,
+  zset: ({ values }) => values[0]!,
+};
+
+interface ViewProps {
+  page: ValuePage;
+  /** Left out while the whole value is shown. */
+  pager: ComponentChildren;
+  /** Null if the user cannot edit. */
+  onEdit: ((element: Bytes) => void) | null;
+}
+
+function FormattedJson({ text }: { text: string }): VNode {
+  return (
+    <pre class="text">
+      <JsonText text={text} />
+    </pre>
+  );
+}
+
+function StringView({ page, pager }: ViewProps): VNode {
+  const { label, values } = page.rows[0]!;
   const { bytes } = values[0]!;
   const binary = bytes.includes('\0') || decodeUtf8(bytes) === null;
-  const [view, setView] = useState<'text' | 'hex'>(binary ? 'hex' : 'text');
+  const json = page.json ? asJsonContainer(page.json) : null;
+  const [chosen, setChosen] = useState('json');
   if (bytes === '') return <Empty title="Empty string" />;
+  const views = { ...(json !== null && { json: 'JSON' }), text: 'Text', hex: 'Hex' };
+  const view = chosen in views ? chosen : binary ? 'hex' : 'text';
   return (
     <>
-      <Segmented label="View" options={{ text: 'Text', hex: 'Hex' }} value={view} onChange={setView} />
-      <pre class={view}>
-        {view === 'hex' ? hexDump(bytes, Number(label!.bytes)) : printable(bytes, binary ? '' : '\n\t\\')}
-      </pre>
+      <Segmented<string> label="View" options={views} value={view} onChange={setChosen} />
+      {view === 'json' ? (
+        <FormattedJson text={json!} />
+      ) : (
+        <>
+          <pre class={view}>
+            {view === 'hex' ? hexDump(bytes, Number(label!.bytes)) : printable(bytes, binary ? '' : '\n\t\\')}
+          </pre>
+          {pager}
+        </>
+      )}
     </>
   );
 }
 
-export function ValueView({ type, rows }: ValuePage): VNode {
-  if (type === 'string') return <StringView {...rows[0]!} />;
+function editColumn({ page, onEdit }: ViewProps): Column<ValueRow>[] {
+  const nameOf = ELEMENT_NAMES[page.type];
+  if (onEdit === null || nameOf === undefined) return [];
+  // A name that was cut could be that of another element.
+  const cell = (row: ValueRow): VNode => (
+    <button
+      type="button"
+      class="link"
+      disabled={!isWhole(nameOf(row))}
+      onClick={() => onEdit(nameOf(row).bytes)}
+    >
+      Edit
+    </button>
+  );
+  return [{ title: '', kind: 'number', cell }];
+}
+
+function RowsView(props: ViewProps): VNode {
+  const { type, rows, groups } = props.page;
   const columns = COLUMNS[type];
   if (columns === undefined) return <Empty title="The console cannot show values of this type" />;
-  return rows.length === 0 ? (
-    <Empty title="No elements on this page" />
-  ) : (
-    <Table columns={columns} rows={rows} />
+  return (
+    <>
+      {groups !== undefined && <StreamGroupList groups={groups} />}
+      {rows.length === 0 ? (
+        <Empty title="No elements on this page" />
+      ) : (
+        <Table columns={[...columns, ...editColumn(props)]} rows={rows} />
+      )}
+      {props.pager}
+    </>
   );
+}
+
+function DocumentView({ text, ...props }: ViewProps & { text: string }): VNode {
+  const [view, setView] = useState<'document' | 'members'>('document');
+  return (
+    <>
+      <Segmented
+        label="View"
+        options={{ document: 'Document', members: 'Members' }}
+        value={view}
+        onChange={setView}
+      />
+      {view === 'document' ? <FormattedJson text={text} /> : <RowsView {...props} />}
+    </>
+  );
+}
+
+export function ValueView(props: ViewProps): VNode {
+  const { type, json } = props.page;
+  if (type === 'string') return <StringView {...props} />;
+  const text = json ? decodeUtf8(json) : null;
+  return text === null ? <RowsView {...props} /> : <DocumentView text={text} {...props} />;
 }

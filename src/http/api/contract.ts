@@ -15,10 +15,19 @@ export interface Api {
   session(input: None): SessionInfo;
   stats(input: { node: NodeId; latency: boolean }): Stats;
   clients(input: { node: NodeId; filters: readonly Bytes[] }): { total: number; clients: Fields[] };
-  commandlog(input: { node: NodeId; log: CommandLog }): { threshold: number | null; entries: LogEntry[] };
+  commandlog(input: { node: NodeId; log: CommandLog }): LogPage;
   databases(input: None): { db: number; keys: number }[];
   keys(input: { db: number; pattern: Bytes; type: string; cursor: string }): KeyPage;
   value(input: { db: number; key: Bytes; cursor: string }): ValuePage;
+  element(input: ElementName): WholeElement;
+  /** `value` is in base64, which keeps a binary value within the limit of a body. */
+  replace(input: ElementName & { digest: string; value: string }): null;
+  delete(input: { db: number; key: Bytes }): null;
+  expire(input: { db: number; key: Bytes; seconds?: number; persist?: boolean }): null;
+  command(input: { node: NodeId; db: number; args: readonly Bytes[]; confirmed: boolean }): CommandResult;
+  'sample-sources'(input: { db: number }): SampleSource[];
+  /** With `random`, keys are drawn with RANDOMKEY instead of SCAN, and may repeat. */
+  sample(input: { node: NodeId; db: number; lfu: boolean; random: boolean; cursor: string }): SamplePage;
   nodes(input: None): ClusterNode[];
   cluster(input: { migrations: boolean }): ClusterStatus;
   'slot-load'(input: None): SlotLoad;
@@ -35,11 +44,16 @@ export interface SessionInfo {
   readonly user: Bytes;
   readonly address: string;
   readonly clustered: boolean;
+  /** Why this user cannot edit keys or run commands here; null if only the ACL decides. */
+  readonly readOnlyReason: string | null;
 }
 
-/** The commands with which the console and scrapes poll. The charts of requests and latency leave them out. */
+/** The name of the client connections behind HTTP. native/core/commands/connection/connection.cc knows it too. */
+export const CLIENT_NAME = 'kvasir-http';
+
+/** The commands with which the console and scrapes poll. The charts and the command log leave them out. */
 export const MONITORING_COMMAND =
-  /^(reset|hello|info|config\|get|(latency|slowlog|commandlog)\|.*|cluster\|(info|nodes|slot-stats|getslotmigrations))$/;
+  /^(reset|hello|info|config\|get|client\|list|latency\|(histogram|latest)|(slowlog|commandlog)\|(get|len)|cluster\|(info|nodes|slot-stats|getslotmigrations))$/;
 
 export interface Stats {
   /** The text of INFO. */
@@ -59,6 +73,13 @@ export interface LogEntry {
   readonly args: Bytes[];
   readonly client: string;
   readonly clientName: Bytes;
+}
+
+export interface LogPage {
+  readonly threshold: number | null;
+  readonly entries: LogEntry[];
+  /** Entries of the console's own polling that were left out. Valkey records them; Kvasir does not. */
+  readonly hidden: number;
 }
 
 /** The start of a string, and its whole length. */
@@ -97,6 +118,87 @@ export interface ValuePage {
   /** Bytes of a string, else elements. */
   readonly length: number;
   readonly rows: ValueRow[];
+  readonly next: string | null;
+  /** On the first page, the whole text of a JSON document, or of a string that starts like one, unless it is too long. */
+  readonly json?: Bytes | null;
+  /** Only for a stream. Null if the user may not list them. */
+  readonly groups?: StreamGroups | null;
+}
+
+/** The first consumer groups of a stream, and the number of all. */
+export interface StreamGroups {
+  readonly shown: StreamGroup[];
+  readonly total: number;
+}
+
+export interface StreamGroup {
+  readonly name: Excerpt;
+  readonly consumers: number;
+  /** Entries that were delivered and not acknowledged. */
+  readonly pending: number;
+  /** Entries that were not delivered yet. Null if deletions keep the server from knowing. */
+  readonly lag: number | null;
+  readonly lastDeliveredId: string;
+}
+
+/** The longest value that is edited, or formatted as JSON. */
+export const MAX_WHOLE_BYTES = 128 * 1024;
+
+export interface ElementName {
+  readonly db: number;
+  readonly key: Bytes;
+  readonly type: string;
+  /** A field, index or member; null for a whole string or JSON document. */
+  readonly element: Bytes | null;
+}
+
+export interface WholeElement {
+  /** Never cut. For a member of a sorted set, its score. */
+  readonly bytes: Bytes;
+  /** `replace` writes only while the element still has this digest. */
+  readonly digest: string;
+}
+
+/** An array has its first items and its whole length. An integer beyond 2^53 is a string. */
+export type CommandReply =
+  | null
+  | number
+  | Excerpt
+  | { readonly error: Bytes }
+  | { readonly items: CommandReply[]; readonly length: number };
+
+/**
+ * With a warning, the command has not run and needs `confirmed`.
+ * `node` is the address that answered or would run it; null if that depends on the keys.
+ */
+export type CommandResult =
+  | { readonly warning: string; readonly node: string | null }
+  | { readonly node: string; readonly reply: CommandReply };
+
+export interface HotKey {
+  readonly name: Excerpt;
+  readonly perSecond: number;
+}
+
+/** One database on one primary. */
+export interface SampleSource {
+  readonly node: NodeId;
+  readonly keys: number;
+  /** Whether the node tracks access frequencies instead of idle times. */
+  readonly lfu: boolean;
+  /** Empty unless `hotkeys-top-k` is set and the user may run HOTKEYS GET. */
+  readonly hotKeys: HotKey[];
+}
+
+export interface SampledKey {
+  readonly name: Excerpt;
+  readonly memory: number;
+  /** OBJECT FREQ with `lfu`, else OBJECT IDLETIME. Null if it was refused. */
+  readonly use: number | null;
+}
+
+export interface SamplePage {
+  readonly keys: SampledKey[];
   readonly next: string | null;
 }
 

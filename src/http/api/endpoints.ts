@@ -1,11 +1,24 @@
+import { HttpError } from '../errors.js';
 import type { Session } from '../session.js';
 import { clusterStatus, listNodes, slotLoad } from './cluster.js';
+import { runCommand } from './command.js';
 import type { Api } from './contract.js';
+import { deleteKey, readElement, replaceElement, setTtl } from './edits.js';
 import type { Endpoint, Input } from './input.js';
 import { listDatabases, scanKeys } from './keys.js';
 import { cancelMigrations, migrate, planMove, planRebalance } from './moves.js';
+import { sampleKeys, sampleSources } from './sample.js';
 import { commandLog, describeSession, listClients, stats } from './server.js';
 import { readValue } from './values.js';
+
+/** Refuses the request unless writes from the console are turned on. */
+function writing<Name extends keyof Api>(endpoint: Endpoint<Name>): Endpoint<Name> {
+  return async (session, input) => {
+    const reason = session.readOnlyReason;
+    if (reason !== null) throw new HttpError(403, reason);
+    return endpoint(session, input);
+  };
+}
 
 const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   session: describeSession,
@@ -15,6 +28,13 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   databases: listDatabases,
   keys: scanKeys,
   value: readValue,
+  element: readElement,
+  replace: writing<'replace'>(replaceElement),
+  delete: writing<'delete'>(deleteKey),
+  expire: writing<'expire'>(setTtl),
+  command: writing<'command'>(runCommand),
+  'sample-sources': sampleSources,
+  sample: sampleKeys,
   nodes: listNodes,
   cluster: clusterStatus,
   'slot-load': slotLoad,

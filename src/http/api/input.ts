@@ -26,6 +26,22 @@ export class Input<T> {
     return isBytes(value) ? value : this.invalid(name, 'a latin1 string');
   }
 
+  has(name: keyof T): boolean {
+    return (this.#members[name] ?? null) !== null;
+  }
+
+  /** For a name that must not default to '', which is a valid key. */
+  requiredBytes(name: keyof T): Bytes {
+    return this.has(name) ? this.bytes(name) : this.invalid(name, 'a latin1 string');
+  }
+
+  base64(name: keyof T): Bytes {
+    const text = this.requiredBytes(name);
+    const decoded = Buffer.from(text, 'base64');
+    // Node skips invalid characters.
+    return decoded.toString('base64') === text ? decoded.toString('latin1') : this.invalid(name, 'base64');
+  }
+
   /** False if it is absent. */
   flag(name: keyof T): boolean {
     const value = this.#members[name] ?? false;

@@ -7,6 +7,22 @@ import { excerpt } from './keys.js';
 const kindOf = async (node: Connection, key: Bytes): Promise<string> =>
   String(await node.ask(['JSON.TYPE', key]));
 
+const pathOf = (step: string | number | null): string => (step === null ? '$' : `$[${JSON.stringify(step)}]`);
+
+/** The path of the row with this label, or with null of the whole document. */
+export async function jsonPath(node: Connection, key: Bytes, label: Bytes | null): Promise<string> {
+  if (label === null) return '$';
+  const kind = await kindOf(node, key);
+  if (kind === 'array' && /^\d{1,10}$/.test(label)) return pathOf(Number(label));
+  return kind !== 'object' && kind !== 'array' && label === '$' ? '$' : pathOf(label);
+}
+
+/** The server's text of the value at a path, never parsed, so that numbers keep their digits. Null if there is none. */
+export async function jsonText(node: Connection, key: Bytes, path: string): Promise<Bytes | null> {
+  const matches = await node.ask(['JSON.GET', key, path]);
+  return typeof matches === 'string' ? matches.slice(1, -1) || null : null;
+}
+
 /** The number of members or elements; 1 for any other value. */
 export async function jsonLength(node: Connection, key: Bytes): Promise<number> {
   const kind = await kindOf(node, key);
@@ -29,9 +45,8 @@ export async function jsonRows(
   if (kind === 'array') steps = Array.from({ length: end - start }, (_, i) => start + i);
   return Promise.all(
     steps.map(async (step) => {
-      const path = step === null ? '$' : `$[${JSON.stringify(step)}]`;
-      const matches = String(await node.ask(['JSON.GET', key, path]));
-      return { label: excerpt(step ?? '$'), values: [excerpt(matches.slice(1, -1))] };
+      const text = await jsonText(node, key, pathOf(step));
+      return { label: excerpt(step ?? '$'), values: [excerpt(text ?? '')] };
     }),
   );
 }

@@ -4,7 +4,7 @@ import { HttpError } from '../errors.js';
 import { infoRows, parseInfo } from '../info.js';
 import { countOf, listOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';
-import type { Excerpt, KeySummary, NodeId } from './contract.js';
+import type { Bytes, Excerpt, KeySummary, NodeId } from './contract.js';
 import type { Endpoint } from './input.js';
 
 const PAGE_KEYS = 100;
@@ -24,7 +24,15 @@ export async function openDatabase(session: Session, id: NodeId, db: number): Pr
   return node;
 }
 
-async function nodesWithKeys(session: Session): Promise<NodeId[]> {
+/** Opens the database on the node that owns the key. */
+export async function openKey(session: Session, key: Bytes, db: number): Promise<Connection> {
+  if (!session.clustered) return openDatabase(session, '', db);
+  const slot = Number(await session.home.ask(['CLUSTER', 'KEYSLOT', key]));
+  const owner = (await session.nodes()).find(({ slots }) => slots.has(slot));
+  return openDatabase(session, owner?.id ?? '', db);
+}
+
+export async function nodesWithKeys(session: Session): Promise<NodeId[]> {
   if (!session.clustered) return [''];
   return (await session.nodes()).filter(({ slots }) => slots.count > 0).map(({ id }) => id);
 }

@@ -2,11 +2,17 @@
 import type { Value } from '../../client/connection.js';
 import { parseFields } from '../info.js';
 import { histogramsOf, listOf } from '../replies.js';
-import { MONITORING_COMMAND } from './contract.js';
+import { CLIENT_NAME, type LogEntry, MONITORING_COMMAND } from './contract.js';
 import type { Endpoint } from './input.js';
 
 const MAX_CLIENTS = 500;
 const MAX_LOG_ENTRIES = 128;
+/** More than are shown, because the console's own entries are left out. */
+const READ_LOG_ENTRIES = 512;
+
+/** With MONITORING_COMMAND, what native/core/engine/command_stats.cc keeps out of Kvasir's command log. */
+const SAMPLING_COMMAND =
+  /^(select|dbsize|scan|randomkey|memory\|usage|object\|(freq|idletime)|hotkeys\|get)$/;
 
 const LOG_THRESHOLDS = new Map([
   ['slow', 'slowlog-log-slower-than'],
@@ -14,10 +20,16 @@ const LOG_THRESHOLDS = new Map([
   ['large-reply', 'commandlog-reply-larger-than'],
 ]);
 
-export const describeSession: Endpoint<'session'> = async ({ credentials, home, clustered }) => ({
+export const describeSession: Endpoint<'session'> = async ({
+  credentials,
+  home,
+  clustered,
+  readOnlyReason,
+}) => ({
   user: credentials?.user ?? 'default',
   address: home.name,
   clustered,
+  readOnlyReason,
 });
 
 export const stats: Endpoint<'stats'> = async (session, input) => {
@@ -50,26 +62,47 @@ export const listClients: Endpoint<'clients'> = async (session, input) => {
   return { total: lines.length, clients: lines.slice(0, MAX_CLIENTS).map((line) => parseFields(line, ' ')) };
 };
 
+function parseLogEntry(entry: Value): LogEntry {
+  const [id, time, amount, args, client, clientName] = listOf(entry);
+  return {
+    id: Number(id),
+    time: Number(time),
+    amount: Number(amount),
+    args: listOf(args).map(String),
+    client: String(client),
+    clientName: String(clientName),
+  };
+}
+
+function withoutPolling(entries: readonly LogEntry[]): LogEntry[] {
+  const own = new Set(
+    entries.filter(({ clientName }) => clientName === CLIENT_NAME).map(({ client }) => client),
+  );
+  return entries.filter(({ args, client, clientName }) => {
+    const [name = '', subcommand] = args.slice(0, 2).map((arg) => arg.toLowerCase());
+    // RESET has removed the client's name by the time it is logged.
+    if (name === 'reset') return !own.has(client);
+    const polls = [name, `${name}|${subcommand}`].some(
+      (full) => MONITORING_COMMAND.test(full) || SAMPLING_COMMAND.test(full),
+    );
+    return clientName !== CLIENT_NAME || !polls;
+  });
+}
+
 export const commandLog: Endpoint<'commandlog'> = async (session, input) => {
   const log = input.bytes('log');
   const parameter = LOG_THRESHOLDS.get(log) ?? input.invalid('log', 'slow, large-request or large-reply');
   const node = await session.connect(input.bytes('node'));
   // Valkey before 8.1 has only SLOWLOG.
-  const entries = await node.ask(
-    log === 'slow' ? ['SLOWLOG', 'GET', MAX_LOG_ENTRIES] : ['COMMANDLOG', 'GET', MAX_LOG_ENTRIES, log],
+  const reply = await node.ask(
+    log === 'slow' ? ['SLOWLOG', 'GET', READ_LOG_ENTRIES] : ['COMMANDLOG', 'GET', READ_LOG_ENTRIES, log],
   );
   const [, threshold] = listOf(await node.request(['CONFIG', 'GET', parameter]));
+  const all = listOf(reply).map(parseLogEntry);
+  const entries = withoutPolling(all);
   return {
     threshold: threshold === undefined ? null : Number(threshold),
-    entries: listOf(entries)
-      .map(listOf)
-      .map(([id, time, amount, args, client, clientName]) => ({
-        id: Number(id),
-        time: Number(time),
-        amount: Number(amount),
-        args: listOf(args).map(String),
-        client: String(client),
-        clientName: String(clientName),
-      })),
+    entries: entries.slice(0, MAX_LOG_ENTRIES),
+    hidden: all.length - entries.length,
   };
 };

@@ -1,16 +1,16 @@
 /** Reads one page of a value of any type. */
 import type { Connection } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
-import { countOf, listOf, pairsOf } from '../replies.js';
-import type { Session } from '../session.js';
-import type { Bytes, NodeId, ValuePage } from './contract.js';
+import { countOf, listOf, pairsOf, recordOf } from '../replies.js';
+import { type Bytes, MAX_WHOLE_BYTES, type StreamGroups, type ValuePage } from './contract.js';
 import type { Endpoint } from './input.js';
-import { jsonLength, jsonRows } from './json-values.js';
-import { excerpt, openDatabase } from './keys.js';
+import { jsonLength, jsonRows, jsonText } from './json-values.js';
+import { excerpt, openKey } from './keys.js';
 
 const STRING_PAGE_BYTES = 16_000;
 const PAGE_ROWS = 100;
 const PATH_FIELDS = 20;
+const MAX_GROUPS = 100;
 /** A page of large elements has fewer rows, to stay near this size. */
 const PAGE_BYTES = 2 ** 20;
 
@@ -20,12 +20,16 @@ interface PageRequest {
   readonly cursor: string;
   readonly count: number;
   readonly length: number;
+  readonly memory: number | null;
 }
 
-type Rows = Pick<ValuePage, 'rows' | 'next'>;
+type Rows = Pick<ValuePage, 'rows' | 'next' | 'json' | 'groups'>;
 
 const nextOffset = (end: number, length: number): string | null => (end < length ? String(end) : null);
 const nextCursor = (cursor: unknown): string | null => (cursor === '0' ? null : String(cursor));
+
+const ifShort = (text: Bytes | null): Bytes | null =>
+  text !== null && text.length <= MAX_WHOLE_BYTES ? text : null;
 
 function offsetOf(cursor: string): number {
   if (!/^\d{0,15}$/.test(cursor)) throw new HttpError(400, 'cursor: expected an offset.');
@@ -37,9 +41,11 @@ async function readString({ node, key, cursor, length }: PageRequest): Promise<R
   const read = String(await node.ask(['GETRANGE', key, start, start + STRING_PAGE_BYTES + 2]));
   // Up to three more bytes complete a UTF-8 character.
   const bytes = read.slice(0, STRING_PAGE_BYTES) + /^[\x80-\xbf]*/.exec(read.slice(STRING_PAGE_BYTES))![0];
+  const mayBeJson = start === 0 && length <= MAX_WHOLE_BYTES && /^[ \t\r\n]*[[{]/.test(bytes);
   return {
     rows: [{ label: excerpt(start), values: [excerpt(bytes)] }],
     next: nextOffset(start + bytes.length, length),
+    json: mayBeJson ? ifShort(String(await node.ask(['GETRANGE', key, 0, MAX_WHOLE_BYTES]))) : null,
   };
 }
 
@@ -77,19 +83,45 @@ async function readHash({ node, key, cursor, count }: PageRequest): Promise<Rows
   return { rows, next: nextCursor(next) };
 }
 
+async function readGroups(node: Connection, key: Bytes): Promise<StreamGroups | null> {
+  const groups = await node.request(['XINFO', 'GROUPS', key]);
+  if (!Array.isArray(groups)) return null;
+  const shown = groups
+    .slice(0, MAX_GROUPS)
+    .map(recordOf)
+    .map((group) => ({
+      name: excerpt(group.name),
+      consumers: Number(group.consumers),
+      pending: Number(group.pending),
+      lag: countOf(group.lag),
+      lastDeliveredId: String(group['last-delivered-id']),
+    }));
+  return { shown, total: groups.length };
+}
+
 /** Newest entries first. */
 async function readStream({ node, key, cursor, count }: PageRequest): Promise<Rows> {
   const entries = listOf(await node.ask(['XREVRANGE', key, cursor || '+', '-', 'COUNT', count + 1]));
   const rows = entries
     .map(listOf)
     .map(([id, items]) => ({ label: excerpt(id), values: listOf(items).map(excerpt) }));
-  return { rows: rows.slice(0, count), next: rows[count]?.label.bytes ?? null };
+  return {
+    rows: rows.slice(0, count),
+    next: rows[count]?.label.bytes ?? null,
+    groups: await readGroups(node, key),
+  };
 }
 
-async function readJson({ node, key, cursor, count, length }: PageRequest): Promise<Rows> {
+async function readJson({ node, key, cursor, count, length, memory }: PageRequest): Promise<Rows> {
   const start = offsetOf(cursor);
   const end = Math.min(start + count, length);
-  return { rows: await jsonRows(node, key, start, end), next: nextOffset(end, length) };
+  // The length of the text is known only after reading it, so a large document is ruled out by its memory.
+  const mayBeShort = start === 0 && memory !== null && memory <= 8 * MAX_WHOLE_BYTES;
+  return {
+    rows: await jsonRows(node, key, start, end),
+    next: nextOffset(end, length),
+    json: mayBeShort ? ifShort(await jsonText(node, key, '$')) : null,
+  };
 }
 
 /** A Bloom filter cannot list its items, so the rows are its properties. */
@@ -140,15 +172,9 @@ const READERS = new Map<string, Reader>([
   ['MBbloom--', { length: lengthBy('BF.CARD'), read: readBloom }],
 ]);
 
-async function findOwner(session: Session, key: Bytes): Promise<NodeId> {
-  if (!session.clustered) return '';
-  const slot = Number(await session.home.ask(['CLUSTER', 'KEYSLOT', key]));
-  return (await session.nodes()).find(({ slots }) => slots.has(slot))?.id ?? '';
-}
-
 export const readValue: Endpoint<'value'> = async (session, input) => {
   const key = input.bytes('key');
-  const node = await openDatabase(session, await findOwner(session, key), input.number('db'));
+  const node = await openKey(session, key, input.number('db'));
   const [, type, ttl, memory, encoding] = await Promise.all([
     // Looking at a key should not protect it from eviction.
     node.request(['CLIENT', 'NO-TOUCH', 'ON']),
@@ -170,6 +196,6 @@ export const readValue: Endpoint<'value'> = async (session, input) => {
   return {
     ...summary,
     length,
-    ...(await reader.read({ node, key, cursor: input.bytes('cursor'), count, length })),
+    ...(await reader.read({ node, key, cursor: input.bytes('cursor'), count, length, memory })),
   };
 };

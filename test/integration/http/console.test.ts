@@ -110,6 +110,116 @@ describe.skipIf(!executablePath)('console', () => {
     expect(String(await cluster.servers[1].call('CLUSTER', 'GETSLOTMIGRATIONS'))).not.toContain('9000-9000');
   });
 
+  test('values are formatted and edited without loss, and a key is deleted', async () => {
+    const { server, port } = await startHttpServer();
+    await server.call('SET', 'json', '{"id":12345678901234567890,"name":"old"}', 'EX', 9000);
+    await server.call('HSET', 'hash', 'field', Buffer.from('a\r\n\xff', 'latin1'));
+    await server.call('XADD', 'stream', 1, 'field', '[1]');
+    await server.call('XGROUP', 'CREATE', 'stream', 'workers', 0);
+    const { page, click, go, see } = await open(port);
+    const editor = page.getByLabel('New value');
+    const closed = () => page.getByRole('dialog').waitFor({ state: 'detached' });
+    await go('Keys');
+    await click('stream stream');
+    await see('This console is read-only', 'Value');
+    expect(await page.getByRole('row', { name: 'workers' }).getByRole('cell').allTextContents()).toEqual([
+      'workers',
+      '1',
+      '0',
+      '0',
+      '0-0',
+    ]);
+    expect(await page.getByRole('button', { name: 'Delete' }).count()).toBe(0);
+
+    await server.call('CONFIG', 'SET', 'http-console-writes', 'yes');
+    await click(/^string json/);
+    await see('"id": 12345678901234567890,', 'Value');
+    await click('Edit value');
+    const edited = (await editor.inputValue()).replace('old', 'new');
+    await editor.fill(`${edited},`);
+    await click('Save');
+    await see('This is not valid JSON');
+    await editor.fill(edited);
+    await server.call('SET', 'json', 'theirs', 'KEEPTTL');
+    await click('Save');
+    await click('Show what is stored');
+    await see('theirs', 'Stored now');
+    await click('Overwrite');
+    await closed();
+    expect(await server.call('GET', 'json')).toBe('{"id":12345678901234567890,"name":"new"}');
+    expect(await server.call('TTL', 'json')).toBeGreaterThan(0);
+
+    await click('hash hash');
+    await click('Edit');
+    await editor.fill(`${await editor.inputValue()}!`);
+    await click('Save');
+    await see('a\\r\\n\\xff!', 'Value');
+    await click('Change TTL');
+    await page.getByLabel('Expire in').fill('2');
+    await click('Set TTL');
+    await closed();
+    expect(await server.call('TTL', 'hash')).toBeGreaterThan(3600);
+    await click('Delete');
+    await click('Cancel');
+    expect(await server.call('EXISTS', 'hash')).toBe(1);
+    await click('Delete');
+    await click('Delete key');
+    await see('2 keys', 'Results');
+    expect(await server.call('EXISTS', 'hash')).toBe(0);
+  });
+
+  test('a command runs, asks before it destroys data, or is refused', async () => {
+    const { server, port } = await startHttpServer({ 'http-console-writes': 'yes' });
+    const { page, click, go, see } = await open(port);
+    const input = page.getByRole('textbox', { name: 'Command' });
+    const type = async (line: string) => {
+      await input.fill(line);
+      await click('Run');
+    };
+    await go('Run');
+    await type(`RPUSH list "${MARKUP}" "é\\xff"`);
+    await see('(integer) 2');
+    await type('LRANGE list 0 -1');
+    await see('2)é\\xff');
+    expect(await page.locator('main img').count()).toBe(0);
+    await type('SUBSCRIBE news');
+    await see('SUBSCRIBE was not sent.');
+    await input.press('ArrowUp');
+    await expect.poll(() => input.inputValue()).toBe('SUBSCRIBE news');
+    await type('FLUSHALL');
+    await see('This deletes every key');
+    await click('Cancel');
+    expect(await server.call('DBSIZE')).toBe(1);
+    await click('Run');
+    await click('Run command');
+    await expect.poll(() => server.call('DBSIZE')).toBe(0);
+  });
+
+  test('memory is estimated from a sample that does not favour the first slots', async () => {
+    const port = await freePort();
+    const tagged = await createCluster({ 'http-port': port });
+    onTestFinished(() => tagged.close());
+    // Both tags are on the first node, in slots 3300 and 5061.
+    for (const prefix of ['early:{b}', 'late:{bar}'])
+      await tagged.call('MSET', ...Array.from({ length: 3000 }, (_, i) => [`${prefix}:${i}`, 'x']).flat());
+    await tagged.call('SET', 'big:{foo}', 'x'.repeat(5000));
+    const { page, click, go, see } = await open(port);
+    await go('Memory');
+    await see('Every key was measured.');
+    await see('big:{foo}', 'Largest keys');
+    await page.getByLabel('Sample size').selectOption('1000');
+    await see('These figures are estimates from a sample.');
+    await page.getByRole('button', { name: 'Sample again' }).waitFor();
+    for (const name of ['early:*', 'late:*']) {
+      const keys = await page.getByRole('row', { name }).getByRole('cell').nth(3).textContent();
+      expect(keys).toMatch(/^[23](\.\d+)?k$/);
+    }
+    await click('late:*');
+    await see('late:{bar}:<id>', 'By prefix');
+    await page.getByRole('button', { name: 'big:{foo}' }).first().click();
+    await see('5,000', 'Value');
+  });
+
   test('a password is required, clients are filtered, and a lost server comes back', async () => {
     const { server, port } = await startHttpServer({
       requirepass: 'secret',

@@ -1,0 +1,35 @@
+import type { VNode } from 'preact';
+import { call } from '../api.js';
+import { Select } from '../components/controls.js';
+import { plural } from '../format.js';
+import { useQuery } from '../hooks.js';
+
+const POLL_MS = 10_000;
+
+export function DatabasePicker({ db, onChange }: { db: number; onChange: (db: number) => void }): VNode {
+  const { data = [], error } = useQuery(() => call('databases', {}), [], POLL_MS);
+  // A user without INFO can still read keys.
+  if (error?.status === 403) {
+    return (
+      <label class="row">
+        Database
+        <input
+          type="number"
+          min="0"
+          defaultValue={db}
+          onChange={(event) => onChange(Number(event.currentTarget.value))}
+        />
+      </label>
+    );
+  }
+  const options: Record<string, string> = { [db]: `Database ${db}` };
+  for (const { db, keys } of data) options[db] = `Database ${db} (${plural(keys, 'key')})`;
+  return (
+    <Select
+      label="Database"
+      options={options}
+      value={String(db)}
+      onChange={(value) => onChange(Number(value))}
+    />
+  );
+}

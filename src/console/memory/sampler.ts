@@ -1,0 +1,72 @@
+/** Collects a sample of one database's keys from all primaries, a few at a time. */
+import type { SampledKey, SamplePage, SampleSource } from '../../http/api/contract.js';
+import { call } from '../api.js';
+
+/** The keys measured so far on one primary. */
+export interface NodeSample extends SampleSource {
+  readonly found: Map<string, SampledKey>;
+  /** Whether a scan has reached its end. */
+  complete: boolean;
+}
+
+export interface Sample {
+  readonly nodes: readonly NodeSample[];
+  readonly running: boolean;
+}
+
+interface SampleOptions {
+  readonly db: number;
+  readonly size: number;
+  readonly clustered: boolean;
+}
+
+/** Measures one page for each call of next(). */
+async function* sampleNode(
+  sample: NodeSample,
+  quota: number,
+  { db, clustered }: SampleOptions,
+): AsyncGenerator<void> {
+  const partial = sample.keys > quota;
+  // A partial SCAN is a fair sample of one hash table, but in a cluster it would see only the first slots.
+  const random = clustered && partial;
+  let cursor: string | null = '';
+  // A scan that should be complete still has a limit, because keys can be added meanwhile.
+  const limit = partial ? quota : 2 * quota;
+  for (let measured = 0; cursor !== null && measured < limit; ) {
+    const { keys, next }: SamplePage = await call('sample', {
+      node: sample.node,
+      db,
+      lfu: sample.lfu,
+      random,
+      cursor,
+    });
+    for (const key of keys) sample.found.set(`${key.name.length}:${key.name.bytes}`, key);
+    measured += keys.length;
+    cursor = next;
+    sample.complete = !random && next === null;
+    yield;
+  }
+}
+
+/** Yields the sample after each request. To stop, stop iterating. */
+export async function* takeSample(options: SampleOptions): AsyncGenerator<Sample> {
+  const sources = await call('sample-sources', { db: options.db });
+  const total = sources.reduce((sum, { keys }) => sum + keys, 0);
+  const nodes = sources.map(
+    (source): NodeSample => ({ ...source, found: new Map(), complete: source.keys === 0 }),
+  );
+  // The nodes take turns, so that a sample that is stopped early still covers all of them.
+  const queue = nodes
+    .filter(({ keys }) => keys > 0)
+    .map((node) => sampleNode(node, Math.ceil((options.size * node.keys) / total), options));
+  for (let pages = queue.shift(); pages !== undefined; pages = queue.shift()) {
+    const start = performance.now();
+    if ((await pages.next()).done) continue;
+    queue.push(pages);
+    const elapsedMs = performance.now() - start;
+    yield { nodes, running: true };
+    // Resting as long as the request took keeps the sample below half of a busy server's time.
+    await new Promise((resolve) => setTimeout(resolve, elapsedMs));
+  }
+  yield { nodes, running: false };
+}

@@ -1,0 +1,75 @@
+/** Runs one command that the user has typed, and follows its redirects in a cluster. */
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Connection, Value } from '../../client/connection.js';
+import { parseNodes } from '../../client/nodes-text.js';
+import { hasKeys } from '../../commands/keys.js';
+import { HttpError } from '../errors.js';
+import { refusalOf, warningOf } from './command-rules.js';
+import type { CommandReply, NodeId } from './contract.js';
+import type { Endpoint } from './input.js';
+import { openDatabase } from './keys.js';
+import { sendWrite } from './writes.js';
+
+const MAX_REDIRECTS = 5;
+const MAX_SHOWN_ITEMS = 1000;
+const MAX_SHOWN_BYTES = 256 * 1024;
+
+/** Cuts a reply to what is left of the budget. Strings and arrays keep their whole length. */
+function describeReply(reply: Value, budget: { items: number; bytes: number }): CommandReply {
+  if (reply instanceof ReplyError) return { error: reply.message };
+  if (typeof reply === 'string') {
+    const bytes = reply.slice(0, budget.bytes);
+    budget.bytes -= bytes.length;
+    return { bytes, length: reply.length };
+  }
+  if (!Array.isArray(reply)) return reply;
+  const items: CommandReply[] = [];
+  for (const item of reply) {
+    if (budget.items-- <= 0 || budget.bytes === 0) break;
+    items.push(describeReply(item, budget));
+  }
+  return { items, length: reply.length };
+}
+
+/** Takes the target's id from the redirecting node, so that the address in a reply is never dialled. */
+async function findRedirect(node: Connection, reply: Value): Promise<{ id: NodeId; ask: boolean } | null> {
+  const [, kind, slot] = (reply instanceof ReplyError && /^(MOVED|ASK) (\d+) \S+$/.exec(reply.message)) || [];
+  if (kind === undefined) return null;
+  const text = await node.request(['CLUSTER', 'NODES']);
+  if (typeof text !== 'string') return null;
+  const lines = parseNodes(text);
+  const myself = lines.find(({ flags }) => flags.has('myself'));
+  const ask = kind === 'ASK';
+  const id = ask
+    ? myself?.migrating.get(Number(slot))
+    : lines.find(({ slots }) => slots.has(Number(slot)))?.id;
+  return id === undefined || id === myself?.id ? null : { id, ask };
+}
+
+export const runCommand: Endpoint<'command'> = async (session, input) => {
+  const args = input.words('args');
+  if (args.length === 0) input.invalid('args', 'a command');
+  const db = input.number('db');
+  const command = session.commands.resolve(args);
+  const refusal = command && refusalOf(command, args);
+  if (refusal) {
+    const name = command.fullName.replace('|', ' ').toUpperCase();
+    throw new HttpError(400, `${name} was not sent. ${refusal}`);
+  }
+  const warning = warningOf(command, args);
+  let node = await openDatabase(session, input.bytes('node'), db);
+  if (warning !== null && !input.flag('confirmed'))
+    return { warning, node: session.clustered && command && hasKeys(command) ? null : node.name };
+
+  let reply = await sendWrite(node, args);
+  for (let redirects = 0; session.clustered && redirects < MAX_REDIRECTS; redirects++) {
+    const redirect = await findRedirect(node, reply);
+    if (redirect === null) break;
+    node = await openDatabase(session, redirect.id, db);
+    if (redirect.ask) await node.ask(['ASKING']);
+    reply = await sendWrite(node, args);
+  }
+  // An unknown command may have left the connection in a state that RESET does not end.
+  if (command === undefined) node.close();
+  return { node: node.name, reply: describeReply(reply, { items: MAX_SHOWN_ITEMS, bytes: MAX_SHOWN_BYTES }) };
+};

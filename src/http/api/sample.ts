@@ -1,0 +1,77 @@
+/** Measures keys for the memory screen. No command here changes a key's idle time or frequency, or counts for HOTKEYS. */
+import { ReplyError } from '../../base/reply-reader.js';
+import type { Connection } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import { parseInfo } from '../info.js';
+import { countOf, listOf, recordOf } from '../replies.js';
+import { allOf } from '../session.js';
+import type { Bytes, HotKey, SampledKey, SampleSource } from './contract.js';
+import type { Endpoint } from './input.js';
+import { excerpt, nodesWithKeys, openDatabase } from './keys.js';
+
+/** The server serves other clients between two steps, so these sizes bound how long the sample delays them. */
+const SCAN_STEP_KEYS = 50;
+/** In a cluster, RANDOMKEY walks the slots. */
+const RANDOM_STEP_KEYS = 10;
+const REQUEST_KEYS = 250;
+const MAX_HOT_KEYS = 100;
+
+async function readHotKeys(node: Connection, db: number): Promise<HotKey[]> {
+  return listOf(await node.request(['HOTKEYS', 'GET']))
+    .map(recordOf)
+    .filter((entry) => entry.db === db)
+    .slice(0, MAX_HOT_KEYS)
+    .map(({ key, qps }) => ({ name: excerpt(key), perSecond: Number(qps) }));
+}
+
+export const sampleSources: Endpoint<'sample-sources'> = async (session, input) => {
+  const db = input.number('db');
+  const describe = async (id: string): Promise<SampleSource> => {
+    const node = await openDatabase(session, id, db);
+    const keys = Number(await node.ask(['DBSIZE']));
+    const info = parseInfo(String(await node.request(['INFO', 'memory'])));
+    const lfu = info.maxmemory_policy?.endsWith('-lfu') ?? false;
+    return { node: id, keys, lfu, hotKeys: await readHotKeys(node, db) };
+  };
+  return allOf((await nodesWithKeys(session)).map(describe));
+};
+
+async function measure(node: Connection, names: readonly Bytes[], lfu: boolean): Promise<SampledKey[]> {
+  const sizes = await Promise.all(names.map((name) => node.request(['MEMORY', 'USAGE', name])));
+  for (const size of sizes) {
+    // A key that a migration has just moved is left out, like one that has expired.
+    if (size instanceof ReplyError && size.code !== 'MOVED' && size.code !== 'ASK')
+      throw new NodeError(node.name, size.message);
+  }
+  const uses = await Promise.all(
+    names.map((name) => node.request(['OBJECT', lfu ? 'FREQ' : 'IDLETIME', name])),
+  );
+  return names.flatMap((name, i) => {
+    const memory = countOf(sizes[i]);
+    return memory === null ? [] : [{ name: excerpt(name), memory, use: countOf(uses[i]) }];
+  });
+}
+
+export const sampleKeys: Endpoint<'sample'> = async (session, input) => {
+  const lfu = input.flag('lfu');
+  const random = input.flag('random');
+  const node = await openDatabase(session, input.bytes('node'), input.number('db'));
+  const step = random ? RANDOM_STEP_KEYS : SCAN_STEP_KEYS;
+  const keys: SampledKey[] = [];
+  let cursor = input.bytes('cursor') || '0';
+  for (let asked = 0; asked < REQUEST_KEYS; asked += step) {
+    let names: Bytes[];
+    if (random) {
+      const drawn = await node.askAll(Array.from({ length: step }, () => ['RANDOMKEY']));
+      names = drawn.filter((name) => typeof name === 'string');
+      if (names.length === 0) return { keys, next: null };
+    } else {
+      const [next, found] = listOf(await node.ask(['SCAN', cursor, 'COUNT', step]));
+      cursor = String(next);
+      names = listOf(found).map(String);
+    }
+    keys.push(...(await measure(node, names, lfu)));
+    if (!random && cursor === '0') return { keys, next: null };
+  }
+  return { keys, next: cursor };
+};
