@@ -7,6 +7,8 @@ export interface NodeLine {
   readonly id: string;
   /** Null if the node has no address (`noaddr`), or is the queried node and does not know its own. */
   readonly address: Address | null;
+  /** The name that it announces, or ''. Known also without an address. */
+  readonly hostname: string;
   readonly port: number;
   readonly busPort: number;
   readonly flags: ReadonlySet<string>;
@@ -60,6 +62,7 @@ function parseLine(line: string): NodeLine {
   return {
     id,
     address: address !== null && at[3] ? { ...address, hostname: at[3] } : address,
+    hostname: at[3] ?? '',
     port: Number(at[1]!.slice(at[1]!.lastIndexOf(':') + 1)),
     busPort: Number(at[2] ?? 0),
     flags: new Set(flags.split(',')),

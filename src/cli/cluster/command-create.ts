@@ -18,19 +18,28 @@ export async function runCreate(
   addresses: readonly Address[],
   replicas: number,
 ): Promise<boolean> {
-  if (primaryCount(addresses.length, replicas) === 0) {
-    throw new ToolError(`--replicas ${replicas} needs at least ${replicas + 1} nodes`);
-  }
+  requireEnoughNodes(addresses.length, replicas);
   const nodes: Member[] = [];
   try {
     for (const address of addresses) nodes.push(await openEmpty(context, address));
-    const twice = nodes.find(({ id }, i) => nodes.findIndex((node) => node.id === id) !== i);
-    if (twice !== undefined) throw new ToolError(`${twice.name} is listed twice`);
+    requireDistinct(nodes);
     await requireEqualSettings(context, nodes);
     return await create(context, nodes, replicas);
   } finally {
     for (const { connection } of nodes) connection.close();
   }
+}
+
+/** @throws ToolError */
+export function requireEnoughNodes(count: number, replicas: number): void {
+  if (primaryCount(count, replicas) === 0)
+    throw new ToolError(`--replicas ${replicas} needs at least ${replicas + 1} nodes`);
+}
+
+/** @throws ToolError */
+export function requireDistinct(nodes: readonly Member[]): void {
+  const twice = nodes.find(({ id }, i) => nodes.findIndex((node) => node.id === id) !== i);
+  if (twice !== undefined) throw new ToolError(`${twice.name} is listed twice`);
 }
 
 async function create(context: Context, nodes: readonly Member[], replicas: number): Promise<boolean> {
@@ -81,7 +90,7 @@ export async function applyPlan(
     throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
 }
 
-function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
+export function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
   const { primaries, replicas, withPrimary, withSibling } = plan;
   report.step(`${counted(primaries.length, 'primary')}, ${counted(replicas.length, 'replica')}`);
   for (const { node, first, last } of primaries) {

@@ -50,7 +50,12 @@ export function runAddNode(
   });
 }
 
-async function follow(context: Context, view: ClusterView, member: Member, primary: Member): Promise<void> {
+export async function follow(
+  context: Context,
+  view: ClusterView,
+  member: Member,
+  primary: Member,
+): Promise<void> {
   await member.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
   const known = await waitForReplicas(context, view, [{ replica: member.id, primary: primary.id }]);
   if (!known) throw new ToolError(`Timed out waiting for every node to see ${member.name} as a replica.`);

@@ -15,6 +15,7 @@ import { type CallOptions, runCall, runSetTimeout } from './command-call.js';
 import { runCheck, runInfo } from './command-check.js';
 import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
+import { runForm } from './command-form.js';
 import { type ImportOptions, runImport } from './command-import.js';
 import { runAddNode, runDelNode } from './command-nodes.js';
 import {
@@ -28,6 +29,7 @@ import { runReshard } from './command-reshard.js';
 import type { Context, MoveOptions } from './context.js';
 import type { StartOptions } from './local/layout.js';
 import { type RestartOptions, runRestart } from './restart/command.js';
+import { runHandOver } from './restart/hand-over.js';
 import { runRestore } from './restore/command.js';
 import type { RestoreOptions } from './restore/survey.js';
 import type { PlanOptions } from './run-plan.js';
@@ -96,6 +98,20 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .action(([first, ...others]: string[], options: CommonOptions & { replicas: number }) =>
       run(first!, options, (context, seed) =>
         runCreate(context, [seed, ...others.map(address)], options.replicas),
+      ),
+    );
+
+  add(
+    'form',
+    'wait for the nodes, then create their cluster or add the new ones to it; safe to repeat',
+    true,
+    600,
+  )
+    .argument('<host:port...>', 'addresses of all nodes')
+    .option('--replicas <n>', 'number of replicas per primary', count, 0)
+    .action(([first, ...others]: string[], options: CommonOptions & { replicas: number }) =>
+      run(first!, options, (context, seed) =>
+        runForm(context, [seed, ...others.map(address)], options.replicas),
       ),
     );
 
@@ -222,6 +238,10 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .option('--allow-downtime', 'also restart primaries that have no replica')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(onSeed<RestartOptions>(runRestart));
+
+  add('hand-over', "have a replica take over a node's slots, before that node stops", true)
+    .argument('<host:port>', 'the node that will stop')
+    .action((server: string, options: CommonOptions) => run(server, options, runHandOver));
 
   add('call', 'run a command on every node', true)
     .argument('<host:port>', 'any node of the cluster')

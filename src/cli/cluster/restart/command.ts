@@ -11,6 +11,7 @@ import { compareSettings } from '../../../client/settings.js';
 import { ClusterView, type Member } from '../../../client/view.js';
 import { meetingPoint } from '../command-nodes.js';
 import type { Context } from '../context.js';
+import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { expandCommand, type NodeFacts, runNodeCommand } from './node-command.js';
 import { ClusterWatcher } from './watcher.js';
 
@@ -26,8 +27,6 @@ export interface RestartOptions {
 
 /** Lets a cluster that has just been changed settle, without making the operator wait long for a refusal. */
 const SETTLE_MS = 10_000;
-const FAILOVER_ATTEMPTS = 3;
-const DEFAULT_FAILOVER_TIMEOUT_MS = 5000;
 
 const ownsSlots = ({ slots }: Member): boolean => slots.count > 0;
 
@@ -186,25 +185,16 @@ class RollingRestart {
     return (await readDurableNodes(this.watcher.view.members)).every(hasModeOn);
   }
 
-  /** A coordinated failover loses no write. It is never forced. Afterwards the old primary is a replica in sync. */
+  /** Afterwards the old primary is a replica in sync. */
   async #promote(id: string): Promise<void> {
     const { watcher } = this;
-    const { report, waitMs } = this.context;
     for (let attempt = 1; watcher.view.member(id).replica; attempt++) {
-      const { name, connection } = watcher.view.member(id);
+      const replica = watcher.view.member(id);
       if (attempt > FAILOVER_ATTEMPTS)
-        throw new ToolError(`${name} did not take over in ${FAILOVER_ATTEMPTS} attempts. See its log.`);
-      report.line(`  failing over to ${name}`);
-      const timeoutMs = Number(
-        (await readSetting(connection, 'cluster-manual-failover-timeout')) ?? DEFAULT_FAILOVER_TIMEOUT_MS,
-      );
-      await connection.ask(['CLUSTER', 'FAILOVER']);
-      // The primary resumes writes after twice the timeout.
-      await watcher.until(
-        async ({ primaries }) =>
-          primaries.some((primary) => primary.id === id) ? null : `${name} has not taken over`,
-        Math.min(2 * timeoutMs, waitMs),
-      );
+        throw new ToolError(
+          `${replica.name} did not take over in ${FAILOVER_ATTEMPTS} attempts. See its log.`,
+        );
+      await attemptFailover(this.context, watcher, replica);
       await watcher.untilHealthy();
     }
   }

@@ -1,0 +1,132 @@
+/**
+ * `kvasir cluster form`: makes a list of nodes one cluster, for orchestrators that run it at every deployment. It may be
+ * repeated and interrupted. Once the cluster exists, it never assigns a slot.
+ */
+import { monotonicMs } from '../../base/clock.js';
+import { sleep } from '../../base/timers.js';
+import type { Address } from '../../client/address.js';
+import { runningMigrations } from '../../client/atomic.js';
+import { NodeError, ToolError } from '../../client/errors.js';
+import { readInfo } from '../../client/info.js';
+import { totalKeys } from '../../client/keys.js';
+import { counted } from '../../client/node-state.js';
+import { ClusterView, type Member, openMember } from '../../client/view.js';
+import { requireEqualSettings } from './command-check.js';
+import { applyPlan, requireDistinct, requireEnoughNodes, showPlan } from './command-create.js';
+import { follow, runAddNode, runDelNode } from './command-nodes.js';
+import type { Context } from './context.js';
+import { createPlan } from './plan-create.js';
+import { isAlone, remainingCreation, replacedNodes, replicaAssignments } from './plan-form.js';
+import { ClusterWatcher } from './restart/watcher.js';
+
+const RETRY_MS = 250;
+
+/** @throws ToolError */
+export async function runForm(
+  context: Context,
+  addresses: readonly Address[],
+  replicas: number,
+): Promise<boolean> {
+  requireEnoughNodes(addresses.length, replicas);
+  const deadline = monotonicMs() + context.waitMs;
+  const nodes: Member[] = [];
+  try {
+    for (const address of addresses) nodes.push(await waitForNode(context, address, deadline));
+    requireDistinct(nodes);
+    await requireEqualSettings(context, nodes);
+    const plan = createPlan(nodes, replicas, ({ connection }) => connection.ip);
+    const keys = await Promise.all(nodes.map(({ connection }) => totalKeys(connection)));
+    const remaining = keys.some((count) => count > 0) ? null : remainingCreation(nodes, plan);
+    if (remaining === null) {
+      await completeCluster(context, nodes, replicas);
+    } else {
+      showPlan(context, plan);
+      if (!context.dryRun) await applyPlan(context, nodes, remaining);
+    }
+    if (!context.dryRun) context.report.ok(`The cluster has all ${counted(nodes.length, 'node')}.`);
+    return true;
+  } finally {
+    for (const { connection } of nodes) connection.close();
+  }
+}
+
+/** Waits until the node has an address, listens and has loaded its data. A refused login is not repeated. */
+async function waitForNode({ access, report }: Context, address: Address, deadline: number): Promise<Member> {
+  for (let printed = ''; ; await sleep(RETRY_MS)) {
+    let member: Member | undefined;
+    try {
+      member = await openMember(address, access);
+      if ((await readInfo(member.connection, 'persistence')).loading !== '1') return member;
+      throw new NodeError(member.name, 'the node is loading its data');
+    } catch (error) {
+      member?.connection.close();
+      if (!(error instanceof NodeError) || /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR) /.test(error.said))
+        throw error;
+      if (monotonicMs() > deadline) throw new ToolError(`Timed out waiting for ${error.message}`);
+      if (error.message !== printed) report.line(`  waiting: ${error.message}`);
+      printed = error.message;
+    }
+  }
+}
+
+/** Adds the new nodes to the cluster that the others are in, and gives them their roles. */
+async function completeCluster(context: Context, nodes: readonly Member[], replicas: number): Promise<void> {
+  const seed = nodes.find((node) => !isAlone(node));
+  if (seed === undefined) throw new ToolError('A node has keys but no cluster. Nothing was changed.');
+  const stranger = nodes.find((node) => !isAlone(node) && !seed.lines.some(({ id }) => id === node.id));
+  if (stranger !== undefined)
+    throw new ToolError(`${stranger.name} and ${seed.name} are in different clusters. Nothing was changed.`);
+  const added = nodes.filter(isAlone);
+  if (added.length > 0) await forgetReplaced(context, seed.address, added);
+  for (const { address, name } of added) {
+    if (context.dryRun) context.report.step(`${name} joins the cluster`);
+    else await runAddNode(context, address, seed.address, { replica: false, replicaOf: null });
+  }
+  if (nodes.some(({ replica, slots }) => !replica && slots.count === 0))
+    await assignReplicas(context, seed.address, nodes, replicas);
+}
+
+/** A node that has lost its files returns with a new ID. Its old ID is removed once a replica has taken its slots. */
+async function forgetReplaced(context: Context, seed: Address, added: readonly Member[]): Promise<void> {
+  const watcher = new ClusterWatcher(context, await ClusterView.load(seed, context.access));
+  try {
+    const problem = await watcher.until(async (view) => {
+      const owner = replacedNodes(view, added).find(({ slots }) => slots.count > 0);
+      return owner ? `no replica has taken over the slots of ${owner.name}, which has lost its files` : null;
+    }, context.waitMs);
+    if (problem !== null)
+      throw new ToolError(
+        `Timed out: ${problem}. Restore its files, or give up its keys with "kvasir cluster fix --with-unreachable-primaries".`,
+      );
+    for (const { id } of replacedNodes(watcher.view, added)) await runDelNode(context, seed, id);
+  } finally {
+    watcher.view.close();
+  }
+}
+
+function assignReplicas(
+  context: Context,
+  seed: Address,
+  nodes: readonly Member[],
+  replicas: number,
+): Promise<void> {
+  return ClusterView.use(seed, context.access, async (view) => {
+    // A dry run has not added the new nodes. Otherwise a node that is down would look like a missing replica.
+    const listed = nodes.map((node) => (context.dryRun && isAlone(node) ? node : view.member(node.id)));
+    const all = [...new Set([...listed, ...view.members])];
+    const assignments = replicaAssignments(all, listed, replicas);
+    // A primary without slots may be receiving its first ones.
+    if (assignments.length > 0 && (await runningMigrations(view.primaries)).length > 0)
+      throw new ToolError('Slots are being migrated. Run this command again afterwards.');
+    for (const { node, primary } of assignments) {
+      context.report.step(`${node.name} becomes a replica of ${primary.name}`);
+      if (!context.dryRun) await follow(context, view, node, primary);
+    }
+    for (const node of listed) {
+      if (node.replica || node.slots.count > 0 || assignments.some((one) => one.node === node)) continue;
+      context.report.line(
+        `${node.name} has no slots. Give it some with "kvasir cluster rebalance --use-empty".`,
+      );
+    }
+  });
+}

@@ -1,0 +1,81 @@
+/** The decisions of `kvasir cluster form`, from what the nodes report. */
+import { joined, type Witness } from '../../client/check.js';
+import { formatSlots, type NodeState } from '../../client/node-state.js';
+import type { NodeLine } from '../../client/nodes-text.js';
+import type { Absent, ClusterView, Member } from '../../client/view.js';
+import type { CreatePlan } from './plan-create.js';
+
+function peersOf({ id, lines }: Witness): NodeLine[] {
+  return lines.filter((line) => line.id !== id && !line.flags.has('handshake'));
+}
+
+/** The node has neither peers nor slots. */
+export function isAlone(node: Witness): boolean {
+  return peersOf(node).length === 0 && node.slots.count === 0;
+}
+
+/** The steps of `plan` that are left. Null if the nodes have finished it, or are in a state that it does not lead through. */
+export function remainingCreation<N extends Witness>(
+  nodes: readonly N[],
+  plan: CreatePlan<N>,
+): CreatePlan<N> | null {
+  const ids = new Set(nodes.map(({ id }) => id));
+  const followsPlan =
+    nodes.every((node) => peersOf(node).every(({ id }) => ids.has(id))) &&
+    plan.primaries.every(
+      ({ node, first, last }) => !node.replica && ['', `${first}-${last}`].includes(formatSlots(node.slots)),
+    ) &&
+    plan.replicas.every(
+      ({ node, primary }) => node.slots.count === 0 && (!node.replica || node.primaryId === primary.id),
+    );
+  const primaries = plan.primaries.filter(({ node }) => node.slots.count === 0);
+  const replicas = plan.replicas.filter(({ node }) => !node.replica);
+  const finished = primaries.length === 0 && replicas.length === 0 && joined(nodes);
+  return followsPlan && !finished ? { ...plan, primaries, replicas } : null;
+}
+
+/** The unreachable nodes whose address or announced hostname now belongs to one of `added`. */
+export function replacedNodes({ members, absent }: ClusterView, added: readonly Member[]): Absent[] {
+  const hostnameOf = ({ id, lines }: Member) => lines.find((line) => line.id === id)?.hostname;
+  // A name that a member also announces, such as a load balancer's, identifies no node.
+  const shared = new Set([undefined, '', ...members.map(hostnameOf)]);
+  const isReplaced = ({ address, hostname }: NodeLine): boolean =>
+    added.some(
+      (node) =>
+        (address?.host === node.connection.ip && address.port === node.address.port) ||
+        (!shared.has(hostname) && hostname === hostnameOf(node)),
+    );
+  const lines = members.flatMap((member) => member.lines);
+  return absent.filter(({ id }) => lines.some((line) => line.id === id && isReplaced(line)));
+}
+
+/**
+ * Makes each listed primary that has neither slots nor replicas a replica of the shard with the fewest. If every shard has
+ * `replicas`, it begins a new shard instead.
+ */
+export function replicaAssignments<N extends NodeState>(
+  all: readonly N[],
+  listed: readonly N[],
+  replicas: number,
+): { node: N; primary: N }[] {
+  const countOf = ({ id }: N): number => all.filter((node) => node.replica && node.primaryId === id).length;
+  const spare = listed.filter(
+    (node) => !node.replica && node.slots.count === 0 && node.importing.size === 0 && countOf(node) === 0,
+  );
+  const shards = all
+    .filter(
+      (node) => !node.replica && !spare.includes(node) && (node.slots.count > 0 || listed.includes(node)),
+    )
+    .map((primary) => ({ primary, count: countOf(primary) }));
+  return spare.flatMap((node) => {
+    const [shard] = shards
+      .filter(({ count }) => count < replicas)
+      .sort((a, b) => a.count - b.count || b.primary.slots.count - a.primary.slots.count);
+    if (shard === undefined) {
+      shards.push({ primary: node, count: 0 });
+      return [];
+    }
+    shard.count++;
+    return [{ node, primary: shard.primary }];
+  });
+}

@@ -1,0 +1,106 @@
+/**
+ * `kvasir cluster hand-over`: has a replica take a node's slots, so that the node can stop. Unlike `restart`, it does not
+ * need a healthy cluster, because the node stops in any case.
+ */
+import type { Address } from '../../../client/address.js';
+import { NodeError, ToolError } from '../../../client/errors.js';
+import { readInfo } from '../../../client/info.js';
+import { ClusterView, type Member } from '../../../client/view.js';
+import type { Context } from '../context.js';
+import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
+import { ClusterWatcher } from './watcher.js';
+
+/** The wait for a replica that is not even connected. When a whole cluster stops, none will come. */
+const CONNECT_MS = 10_000;
+
+/** @throws ToolError if the node still has slots */
+export async function runHandOver(context: Context, address: Address): Promise<boolean> {
+  const { report } = context;
+  const watcher = new ClusterWatcher(context, await ClusterView.load(address, context.access));
+  const { id, name } = watcher.view.members[0]!;
+  try {
+    if (!ownsSlots(watcher.view, id)) {
+      report.ok(`${name} has no slots to hand over.`);
+      return true;
+    }
+    report.step(`Handing over the slots of ${name}`);
+    for (let attempt = 1; ; attempt++) {
+      const successor = await waitForSuccessor(context, watcher, id);
+      if (successor === null) break;
+      if (attempt > FAILOVER_ATTEMPTS)
+        throw new ToolError(
+          `${successor.name} did not take over in ${FAILOVER_ATTEMPTS} attempts. See its log.`,
+        );
+      if (context.dryRun) {
+        report.line(`  would fail over to ${successor.name}`);
+        return true;
+      }
+      await attemptFailover(context, watcher, successor).catch((error) => {
+        if (!(error instanceof NodeError)) throw error;
+        report.warning(error.message);
+      });
+    }
+    // Until then, other nodes redirect clients to the node that is about to stop.
+    const problem = await watcher.until(async (view) => unawareNode(view, id), context.waitMs);
+    if (problem !== null) report.warning(problem);
+    report.ok(`${name} has handed over its slots.`);
+    return true;
+  } finally {
+    watcher.view.close();
+  }
+}
+
+/** Also false as soon as a former replica claims them, which the node itself hears a moment later. */
+function ownsSlots(view: ClusterView, id: string): boolean {
+  const { slots, epoch } = view.member(id);
+  const [first] = slots;
+  return (
+    first !== undefined && !view.primaries.some((other) => other.slots.has(first) && other.epoch > epoch)
+  );
+}
+
+function unawareNode({ members }: ClusterView, id: string): string | null {
+  const node = members.find(({ lines }) => lines.some((line) => line.id === id && line.slots.count > 0));
+  return node === undefined ? null : `${node.name} has not heard of the failover`;
+}
+
+/** Null if the node has lost its slots meanwhile. @throws ToolError */
+async function waitForSuccessor(
+  { waitMs }: Context,
+  watcher: ClusterWatcher,
+  id: string,
+): Promise<Member | null> {
+  const { name } = watcher.view.member(id);
+  const fail = (problem: string): never => {
+    throw new ToolError(`${name} keeps its slots: ${problem}.`);
+  };
+  let successor: Member | null = null;
+  let connected = false;
+  const look = async (view: ClusterView): Promise<string | null> => {
+    successor = null;
+    if (!ownsSlots(view, id)) return null;
+    const primary = view.member(id);
+    if (!primary.lines.some(({ primaryId }) => primaryId === id)) fail('it has no replica');
+    const { connected_slaves, master_replid } = await readInfo(primary.connection, 'replication');
+    connected = Number(connected_slaves) > 0;
+    successor = await bestReplica(view.replicasOf(id), master_replid);
+    if (successor !== null) return null;
+    return connected ? 'no replica is in sync' : 'no replica is connected';
+  };
+  let problem = await watcher.until(look, Math.min(CONNECT_MS, waitMs));
+  if (problem !== null && connected && waitMs > CONNECT_MS)
+    problem = await watcher.until(look, waitMs - CONNECT_MS);
+  return problem === null ? successor : fail(problem);
+}
+
+/** The replica with the greatest offset among those that have a complete copy of this history. */
+async function bestReplica(replicas: readonly Member[], history: string | undefined): Promise<Member | null> {
+  const states = await Promise.all(
+    replicas.map(async (member) => ({ member, info: await readInfo(member.connection, 'replication') })),
+  );
+  const [best] = states
+    .filter(({ info }) => info.master_link_status === 'up' && info.master_replid === history)
+    .filter(({ info }) => !(Number(info.replica_failed_commands) > 0) && info.durable_in_sync !== '0')
+    .sort((a, b) => Number(b.info.slave_repl_offset) - Number(a.info.slave_repl_offset));
+  return best?.member ?? null;
+}

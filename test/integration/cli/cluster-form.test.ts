@@ -1,0 +1,82 @@
+/** `kvasir cluster form` and `hand-over`, in the cases that the tests of the Kubernetes manifests do not reach. */
+import { describe, expect, test } from 'vitest';
+import { type Member, nodesOf } from '../../support/cluster.js';
+import { freePort } from '../../support/kvasir.js';
+import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';
+
+const startNodes = (count: number, ...options: string[]) =>
+  Promise.all(Array.from({ length: count }, () => startNode(...options)));
+
+const form = (code: number, nodes: readonly Member[], ...options: (string | number)[]) =>
+  tool(code, 'form', ...nodes.map(addressOf), ...options);
+
+/** The ID of the node's primary, or '-'. */
+const primaryOf = async (node: Member) => /myself\S* (\S+)/.exec(await nodesOf(node))![1];
+
+describe('form', () => {
+  test('finishes an interrupted creation, and makes a new shard of further nodes', async () => {
+    const nodes = await startNodes(6);
+    const [a, b, , , e, f] = nodes;
+    const first = nodes.slice(0, 4);
+    await a.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
+    await b.client.send('CLUSTER', 'MEET', '127.0.0.1', a.server.port, a.bus);
+    expect(await form(0, first, '--replicas', 1, '--dry-run')).toContain('slots 8192-16383');
+    expect(await slotCount(b)).toBe(0);
+    await form(0, first, '--replicas', 1);
+    expect((await Promise.all(first.slice(2).map(primaryOf))).sort()).toEqual([a.id, b.id].sort());
+
+    const plan = `${addressOf(f)} becomes a replica of ${addressOf(e)}`;
+    expect(await form(0, nodes, '--replicas', 1, '--dry-run')).toContain(plan);
+    expect(await nodesOf(a)).not.toContain(e.id);
+    expect(await form(0, nodes, '--replicas', 1)).toContain(`${addressOf(e)} has no slots.`);
+    expect([await primaryOf(e), await primaryOf(f)]).toEqual(['-', e.id]);
+    expect(await Promise.all([a, b, e].map(slotCount))).toEqual([8192, 8192, 0]);
+    expect(await form(0, nodes, '--replicas', 1)).not.toContain('>>>');
+  });
+
+  test('does not merge two clusters', async () => {
+    const [[a], [b]] = [await createCluster(1), await createCluster(1)];
+    expect(await form(1, [a, b])).toContain('are in different clusters. Nothing was changed.');
+    expect(await nodesOf(a)).not.toContain(b.id);
+  });
+
+  test('does not give away the slots of a primary that has lost its files', async () => {
+    const [kept] = await startNodes(1);
+    const [[lost], [fresh]] = await Promise.all(
+      [0, 1].map(() => startNodes(1, '--cluster-announce-hostname', 'localhost')),
+    );
+    await form(0, [kept, lost]);
+    await expect.poll(() => nodesOf(kept)).toContain(',localhost');
+    await lost.server.kill();
+    expect(await form(1, [kept, fresh], '--wait', 1)).toContain('no replica has taken over the slots of');
+    expect([await slotCount(kept), await slotCount(fresh)]).toEqual([8192, 0]);
+    expect(await nodesOf(kept)).toContain(lost.id);
+  });
+
+  test('waits for a node, but not for a password', async () => {
+    expect(await tool(1, 'form', `127.0.0.1:${await freePort()}`, '--wait', 1)).toContain(
+      'Timed out waiting for',
+    );
+    const [node] = await startNodes(1);
+    await node.client.send('CONFIG', 'SET', 'requirepass', 'pw');
+    expect(await form(1, [node], '--password', 'wrong')).toMatch(/^\S+ WRONGPASS/);
+  });
+});
+
+describe('hand-over', () => {
+  test('promotes the replica, and has nothing to do on a replica', async () => {
+    const [primary, replica] = await createCluster(1, 1);
+    expect(await tool(0, 'hand-over', addressOf(replica))).toContain('has no slots to hand over');
+    expect(await tool(0, 'hand-over', addressOf(primary), '--dry-run')).toContain(
+      `would fail over to ${addressOf(replica)}`,
+    );
+    expect(await primaryOf(replica)).toBe(primary.id);
+    await tool(0, 'hand-over', addressOf(primary));
+    expect(await primaryOf(primary)).toBe(replica.id);
+  });
+
+  test('fails without a replica', async () => {
+    const [primary] = await createCluster(1);
+    expect(await tool(1, 'hand-over', addressOf(primary))).toContain('keeps its slots: it has no replica.');
+  });
+});
