@@ -44,7 +44,9 @@ async function buildInfo() {
   const ask = async (...args) => (git === null ? { code: 1, output: '' } : run([git, '-C', root, ...args]));
   const commit = await ask('rev-parse', '--short=8', 'HEAD');
   const changes = await ask('status', '--porcelain', '--untracked-files=no');
-  const sha = commit.code === 0 ? commit.output.trim() : '00000000';
+  // The build of the image has no repository.
+  const given = /^[0-9a-f]{8}/.exec(process.env.KVASIR_COMMIT ?? '')?.[0];
+  const sha = commit.code === 0 ? commit.output.trim() : (given ?? '00000000');
   const dirty = changes.code === 0 && changes.output !== '';
   const version = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version;
   const id = createHash('sha256').update(`${version} ${sha} ${dirty}`).digest('hex').slice(0, 16);

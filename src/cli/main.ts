@@ -6,10 +6,12 @@ import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { addClusterCommand } from './cluster/command.js';
 import { addConsoleCommand } from './console.js';
+import { inContainer } from './container.js';
 import { addFunctionsCommand } from './functions/command.js';
 import { addImportCommand } from './import/command.js';
 import { continueAfterOutputError } from './output-errors.js';
 import { hideSecretArguments } from './process/title.js';
+import { addReadyCommand } from './ready.js';
 import { processTerminal, reportStartFailure, runServer, type Serve, type Terminal } from './server.js';
 import { addShellCommand } from './shell/command.js';
 
@@ -23,21 +25,33 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
     .enablePositionalOptions()
     .showHelpAfterError();
 
-  kvasir
-    .command('server')
-    .description('run a server, with the arguments of kvasir-server (see kvasir server --help)')
-    .argument('[arguments...]', '[config file] [--option value ...] [-]')
-    .helpOption(false)
-    .allowUnknownOption()
-    .passThroughOptions()
-    .action(async (args: string[]) => {
-      try {
-        const code = await runServer(program, args, serve, terminal, ['server']);
-        if (code !== null) process.exitCode = code;
-      } catch (error) {
-        reportStartFailure(error);
-      }
-    });
+  const addServerCommand = (name: string, description: string, start: Serve): Command =>
+    kvasir
+      .command(name)
+      .description(description)
+      .argument('[arguments...]', '[config file] [--option value ...] [-]')
+      .helpOption(false)
+      .allowUnknownOption()
+      .passThroughOptions()
+      .action(async (args: string[]) => {
+        try {
+          const code = await runServer(program, args, start, terminal, [name]);
+          if (code !== null) process.exitCode = code;
+        } catch (error) {
+          reportStartFailure(error);
+        }
+      });
+
+  addServerCommand(
+    'server',
+    'run a server, with the arguments of kvasir-server (see kvasir server --help)',
+    serve,
+  );
+  addServerCommand(
+    'container',
+    'as server, with an AOF, http-port 9121 and the password in KVASIR_PASSWORD',
+    (start) => serve(inContainer(start)),
+  );
 
   kvasir
     .command('check-aof')
@@ -66,6 +80,7 @@ export function createProgram(program: string, serve: Serve, terminal: Terminal 
   addConsoleCommand(kvasir, terminal);
   addFunctionsCommand(kvasir);
   addImportCommand(kvasir);
+  addReadyCommand(kvasir, terminal);
 
   return kvasir;
 }

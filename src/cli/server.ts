@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { VALKEY_VERSION, versionLine } from '../base/version.js';
 import { AddonError } from '../native/load.js';
+import type { ServerSetup } from '../server/configure.js';
 import { runCheckAof } from './check-aof.js';
 import { runCheckRdb } from './check-rdb.js';
 import { testMemory } from './memory-test.js';
@@ -23,6 +24,10 @@ export interface ServerStart {
   stdin: string | null;
   /** Configuration lines from the command line, one character per byte; they come last and win. */
   options: string;
+  /** Directives that apply before the file, each split into words. */
+  defaults?: readonly (readonly string[])[];
+  /** Sees the complete configuration. @throws ConfigError to refuse the start */
+  check?: (setup: ServerSetup) => void;
   /** No argument was given. */
   bare: boolean;
   /** The program's path as it was called, for the process title and messages. */

@@ -1,5 +1,7 @@
-/** The files in deploy/. */
+/** The files in deploy/, and those of the image. */
 import { expect, test } from 'vitest';
+import { NATIVE_INPUTS } from '../../scripts/native.mjs';
+import { KVASIR_VERSION } from '../../src/base/version.js';
 import { Config } from '../../src/config/config.js';
 import { loadConfig, parseArguments } from '../../src/config/file.js';
 import { readPage } from './pages.js';
@@ -11,4 +13,19 @@ test.each(examples)('the example "%s" loads', (line) => {
   expect(() =>
     loadConfig(new Config(), sources, { renameCommand: () => null, user: () => null }),
   ).not.toThrow();
+});
+
+test.each(['compose.yaml', 'deploy/kubernetes/cluster/kustomization.yaml', 'docs/containers.md'])(
+  '%s names the image of this version',
+  (file) => {
+    expect(new Set(readPage(file).match(/(?<=kvasir:|newTag: )\d+\.\d+\.\d+/g))).toEqual(
+      new Set([KVASIR_VERSION]),
+    );
+  },
+);
+
+test('the build of the image gets the inputs of npm run build', () => {
+  const admitted = readPage('.dockerignore').match(/(?<=^!).*/gm)!;
+  const inputs = [...NATIVE_INPUTS, 'src', 'scripts', 'tsconfig.json', 'tsconfig.build.json'];
+  expect(inputs.filter((path) => !admitted.includes(path.split('/')[0]))).toEqual([]);
 });

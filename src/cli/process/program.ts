@@ -6,7 +6,7 @@ import type { Log } from '../../base/log.js';
 import { ServerError } from '../../base/server-error.js';
 import type { Config } from '../../config/config.js';
 import { ProcessDirectory } from '../../config/directory.js';
-import { ConfigError, loadConfig } from '../../config/file.js';
+import { ConfigError, loadConfig, loadDirectives } from '../../config/file.js';
 import { openAddon } from '../../native/addon.js';
 import { configure, type ServerSetup } from '../../server/configure.js';
 import { ListenError } from '../../server/listen.js';
@@ -77,13 +77,18 @@ export async function serve(start: ServerStart): Promise<void> {
   daemon?.ready();
 }
 
-function readConfiguration({ configFile, stdin, options }: ServerStart): ServerSetup {
+function readConfiguration({ configFile, stdin, options, defaults, check }: ServerStart): ServerSetup {
   const sources = {
     arguments: { file: configFile === null ? null : fromUtf8(configFile), stdin: stdin !== null, options },
     readStdin: () => stdin ?? '',
   };
   try {
-    return configure(new ProcessDirectory(), (config, directives) => loadConfig(config, sources, directives));
+    const setup = configure(new ProcessDirectory(), (config, directives) => {
+      if (defaults !== undefined) loadDirectives(config, defaults, directives);
+      loadConfig(config, sources, directives);
+    });
+    check?.(setup);
+    return setup;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     process.stderr.write(Buffer.from(error.report(), 'latin1'));

@@ -1,0 +1,39 @@
+# docs/containers.md explains how to build and run this image.
+ARG NODE_IMAGE=node:24-bookworm-slim
+
+FROM ${NODE_IMAGE} AS build
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends cmake g++ make \
+  && rm -rf /var/lib/apt/lists/*
+WORKDIR /src
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+ARG KVASIR_COMMIT
+RUN npm run build \
+  && strip --strip-debug build/Release/kvasir.node \
+  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+
+FROM ${NODE_IMAGE}
+WORKDIR /opt/kvasir
+COPY --from=build /src/package.json package.json
+COPY --from=build /src/LICENSE LICENSE
+COPY --from=build /src/bin bin
+COPY --from=build /src/dist/build-info.json dist/build-info.json
+COPY --from=build /src/dist/bundle dist/bundle
+COPY --from=build /src/build/Release/kvasir.node build/Release/kvasir.node
+COPY --from=build /src/node_modules node_modules
+RUN install -d -o 1000 -g 1000 -m 750 /data
+
+# The plans of "kvasir cluster reshard" and "rebalance" are kept on the volume.
+ENV PATH=/opt/kvasir/bin:$PATH XDG_STATE_HOME=/data/.state
+# The base image's user "node". Kubernetes can verify runAsNonRoot only for a number.
+USER 1000:1000
+WORKDIR /data
+VOLUME /data
+# Clients, and the console with metrics and probes.
+EXPOSE 6379 9121
+# Failures do not count during the start period, which ends with the first success.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=1h CMD ["kvasir", "ready"]
+STOPSIGNAL SIGTERM
+ENTRYPOINT ["kvasir", "container"]

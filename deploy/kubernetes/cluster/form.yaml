@@ -1,0 +1,46 @@
+# Creates the cluster. On later runs it adds the pods that are new or have lost their volume.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: kvasir-form
+spec:
+  backoffLimit: 10
+  # Once the Job is deleted, the next "kubectl apply" runs it again.
+  ttlSecondsAfterFinished: 120
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: kvasir-form
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: form
+          image: kvasir
+          command: [kvasir, cluster, form]
+          args:
+            - --replicas=1
+            - kvasir-0.kvasir-nodes:6379
+            - kvasir-1.kvasir-nodes:6379
+            - kvasir-2.kvasir-nodes:6379
+            - kvasir-3.kvasir-nodes:6379
+            - kvasir-4.kvasir-nodes:6379
+            - kvasir-5.kvasir-nodes:6379
+          env:
+            - name: KVASIR_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: kvasir, key: password }
+          resources:
+            requests: { cpu: 100m, memory: 128Mi }
+            limits: { memory: 256Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]

@@ -1,0 +1,46 @@
+# The name of each pod. Nodes must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
+    - { name: client, port: 6379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }
+---
+# Any ready node: the first address of a cluster client, and the console.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kvasir
+spec:
+  selector:
+    app.kubernetes.io/name: kvasir
+  ports:
+    - { name: client, port: 6379, targetPort: client }
+    - { name: http, port: 9121, targetPort: http }
+---
+# The cluster bus has no password, so only the nodes may reach it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: kvasir
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: kvasir
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: 6379
+        - port: 9121
+    - ports:
+        - port: 16379
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: kvasir

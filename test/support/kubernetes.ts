@@ -1,0 +1,243 @@
+/**
+ * Runs the manifests of deploy/kubernetes on plain processes. Arguments, environment, probes and hooks come from the manifests.
+ * A pod is a loopback address, which changes at every start; ports and mount paths are replaced by free ones.
+ */
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { packageRoot } from '../../src/base/package-root.js';
+import { Certificates } from './certificates.js';
+import { httpClient } from './http.js';
+import { ENTRYPOINT, Image, STOPSIGNAL } from './image.js';
+import { freePort } from './kvasir.js';
+import { type RespArgument, RespClient } from './resp-client.js';
+import { type ToolProcess, temporaryDirectory } from './tool-process.js';
+
+export const PASSWORD = 'pä ss"$word';
+const NAMESPACE = 'shop';
+const MANIFESTS = join(packageRoot, 'deploy/kubernetes');
+
+/** The objects of a kustomization, with its JSON patches applied. */
+export function loadObjects(folder: string) {
+  const read = (name: string) => readFileSync(join(MANIFESTS, folder, name), 'utf8');
+  const { resources, patches = [] } = parse(read('kustomization.yaml'));
+  const objects = resources.flatMap((name: string) =>
+    name.endsWith('.yaml')
+      ? parseAllDocuments(read(name)).map((document) => document.toJS())
+      : loadObjects(join(folder, name)),
+  );
+  for (const { path: file, target } of patches) {
+    const object = objects.find(
+      ({ kind, metadata }) => kind === target.kind && metadata.name === target.name,
+    );
+    for (const { path, value } of parse(read(file))) {
+      const steps = path.split('/').slice(1);
+      const last = steps.pop();
+      const parent = steps.reduce((node, step) => node[step], object);
+      parent[last === '-' ? parent.length : last] = value;
+    }
+  }
+  return objects;
+}
+
+interface Pod {
+  readonly ip: string;
+  readonly env: Record<string, string>;
+  readonly process: ToolProcess;
+}
+
+export class Kubernetes {
+  readonly pods = new Map<number, Pod>();
+  /** The pods behind the Service: those that ready() has seen ready, until they are stopped. */
+  readonly endpoints = new Set<number>();
+  readonly #image = new Image();
+  readonly #directory = temporaryDirectory();
+  readonly #certificates: Certificates | undefined;
+  readonly #set;
+  readonly #job;
+  #addresses = 1;
+
+  static async create(folder: 'cluster' | 'tls', parameters: readonly string[] = []): Promise<Kubernetes> {
+    const ports = { client: await freePort(), bus: await freePort(), http: await freePort() };
+    return new Kubernetes(folder, ports, parameters);
+  }
+
+  private constructor(
+    folder: string,
+    readonly ports: Readonly<Record<string, number>>,
+    /** Further server arguments of every pod. */
+    private readonly parameters: readonly string[],
+  ) {
+    const objects = loadObjects(folder);
+    this.#set = objects.find(({ kind }) => kind === 'StatefulSet');
+    this.#job = objects.find(({ kind }) => kind === 'Job');
+    cpSync(join(MANIFESTS, 'cluster/kvasir.conf'), join(this.#directory, 'config/kvasir.conf'));
+    if (folder === 'tls') {
+      const certificates = new Certificates();
+      onTestFinished(() => certificates.remove());
+      certificates.issue('tls', { names: `DNS:*.${this.#set.spec.serviceName}.${NAMESPACE}.svc` });
+      cpSync(certificates.directory, join(this.#directory, 'tls'), { recursive: true });
+      this.#certificates = certificates;
+    }
+    this.#publish();
+  }
+
+  get ordinals(): number[] {
+    return [...Array(this.#set.spec.replicas).keys()];
+  }
+
+  hostname(ordinal: number): string {
+    return `${this.#shortName(ordinal)}.${NAMESPACE}.svc`;
+  }
+
+  /** Starts a pod on a new address, and does not wait for it. */
+  start(ordinal: number, ...parameters: string[]): void {
+    const ip = `127.0.77.${++this.#addresses}`;
+    const container = this.#container;
+    const env = this.#environment(container, { 'metadata.name': `kvasir-${ordinal}`, 'status.podIP': ip });
+    const args = container.args.map((arg: string) => arg.replace(/\$\((\w+)\)/g, (_, name) => env[name]!));
+    const network = ['bind', 'http-bind', 'bind-source-addr'].flatMap((name) => [`--${name}`, ip]);
+    const { client, bus, http } = this.ports;
+    const ports = ['--port', client!, '--cluster-port', bus!, '--http-port', http!];
+    const [file, ...options] = this.#localize(container, args);
+    mkdirSync(this.#volume(ordinal), { recursive: true });
+    const process = this.#image.run(
+      [...ENTRYPOINT, file!, ...network, ...ports, ...options, ...this.parameters, ...parameters],
+      this.#volume(ordinal),
+      env,
+    );
+    // Runs before ToolProcess's SIGTERM, which would wait for replicas.
+    onTestFinished(async () => void (await process.kill('SIGKILL')));
+    this.pods.set(ordinal, { ip, env, process });
+    this.#publish();
+  }
+
+  /** Runs the Job once. */
+  form(...more: string[]) {
+    const [container] = this.#job.spec.template.spec.containers;
+    const command = this.#localize(container, [...container.command, ...container.args, ...more]);
+    return this.#image.run(command, this.#directory, this.#environment(container, {}));
+  }
+
+  /** As `kubectl exec`. */
+  exec(ordinal: number, command: readonly string[]): ToolProcess {
+    const { env } = this.pods.get(ordinal)!;
+    return this.#image.run(this.#localize(this.#container, command), this.#volume(ordinal), env);
+  }
+
+  preStop(ordinal: number, ...more: string[]): ToolProcess {
+    return this.exec(ordinal, [...this.#container.lifecycle.preStop.exec.command, ...more]);
+  }
+
+  /** Deletes a pod as the kubelet does, whether or not its hook succeeds. Returns the server's exit code. */
+  async delete(ordinal: number, ...hookOptions: string[]): Promise<number | null> {
+    await this.preStop(ordinal, ...hookOptions).exited;
+    return this.kill(ordinal, STOPSIGNAL);
+  }
+
+  async kill(ordinal: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
+    this.endpoints.delete(ordinal);
+    const { code } = await this.pods.get(ordinal)!.process.kill(signal);
+    this.pods.delete(ordinal);
+    this.#publish();
+    return code;
+  }
+
+  deleteVolume(ordinal: number): void {
+    rmSync(this.#volume(ordinal), { recursive: true });
+  }
+
+  /** The body of the answer, or the code of the connection's error. The kubelet has no certificate, and verifies none. */
+  async probe(ordinal: number, kind: 'liveness' | 'readiness'): Promise<string> {
+    const { path, port, scheme } = this.#container[`${kind}Probe`].httpGet;
+    const tls = scheme === 'HTTPS' && { ...this.#certificates!.client(null), rejectUnauthorized: false };
+    const { get } = httpClient(this.ports[port]!, { host: this.pods.get(ordinal)!.ip, ...tls });
+    return get(path).then(
+      ({ body }) => body.trim(),
+      ({ code }) => code,
+    );
+  }
+
+  async ready(...ordinals: number[]): Promise<void> {
+    for (const ordinal of ordinals) {
+      await expect.poll(() => this.probe(ordinal, 'readiness')).toBe('ok');
+      this.endpoints.add(ordinal);
+    }
+  }
+
+  /** GET /metrics by the pod's name, with the password. */
+  scrape(ordinal: number) {
+    const servername = this.hostname(ordinal);
+    return httpClient(this.ports.http!).get('/metrics', {
+      ...this.#certificates?.client(),
+      host: this.pods.get(ordinal)!.ip,
+      servername,
+      headers: { host: `${this.#shortName(ordinal)}:${this.ports.http}` },
+      auth: `default:${PASSWORD}`,
+    });
+  }
+
+  /** A client that has logged in. With TLS it verifies the pod's name. */
+  async connect(ordinal: number): Promise<RespClient> {
+    const tls = this.#certificates && { ...this.#certificates.client(), servername: this.hostname(ordinal) };
+    const client = await RespClient.connect({
+      host: this.pods.get(ordinal)!.ip,
+      port: this.ports.client,
+      tls,
+    });
+    await client.send('AUTH', Buffer.from(PASSWORD));
+    return client;
+  }
+
+  async send(ordinal: number, ...args: RespArgument[]) {
+    const client = await this.connect(ordinal);
+    return client.send(...args).finally(() => client.close());
+  }
+
+  get #container() {
+    return this.#set.spec.template.spec.containers[0];
+  }
+
+  #shortName(ordinal: number): string {
+    return `${this.#set.metadata.name}-${ordinal}.${this.#set.spec.serviceName}`;
+  }
+
+  #volume(ordinal: number): string {
+    return join(this.#directory, `data-${ordinal}`);
+  }
+
+  #environment(container, fields: Record<string, string>): Record<string, string> {
+    const values = { ...fields, 'metadata.namespace': NAMESPACE, password: PASSWORD };
+    const declared = container.env.map(({ name, valueFrom: { fieldRef, secretKeyRef } }) => [
+      name,
+      values[fieldRef?.fieldPath ?? secretKeyRef.key],
+    ]);
+    return {
+      ...Object.fromEntries(declared),
+      NODE_OPTIONS: `--require "${join(packageRoot, 'test/support/pod-dns.cjs')}"`,
+      TEST_HOSTS: join(this.#directory, 'hosts.json'),
+    };
+  }
+
+  /** Replaces the client port, and the paths of the volumes that the container mounts. */
+  #localize({ volumeMounts = [] }, words: readonly string[]): string[] {
+    return words.map((word) =>
+      volumeMounts.reduce(
+        (text, { name, mountPath }) =>
+          text.replace(new RegExp(`(?<=^|[ =])${mountPath}/`), `${join(this.#directory, name)}/`),
+        word.replace(/\b6379$/, `${this.ports.client}`),
+      ),
+    );
+  }
+
+  #publish(): void {
+    const hosts = [...this.pods].flatMap(([ordinal, { ip }]) => [
+      [this.#shortName(ordinal), ip],
+      [this.hostname(ordinal), ip],
+    ]);
+    const file = join(this.#directory, 'hosts.json');
+    writeFileSync(`${file}.new`, JSON.stringify(Object.fromEntries(hosts)));
+    renameSync(`${file}.new`, file);
+  }
+}
