@@ -114,6 +114,7 @@ describe.skipIf(!executablePath)('console', () => {
     const { server, port } = await startHttpServer();
     await server.call('SET', 'json', '{"id":12345678901234567890,"name":"old"}', 'EX', 9000);
     await server.call('HSET', 'hash', 'field', Buffer.from('a\r\n\xff', 'latin1'));
+    await server.call('JSON.SET', 'document', '$', '{"price":1.50}');
     await server.call('XADD', 'stream', 1, 'field', '[1]');
     await server.call('XGROUP', 'CREATE', 'stream', 'workers', 0);
     const { page, click, go, see } = await open(port);
@@ -149,6 +150,15 @@ describe.skipIf(!executablePath)('console', () => {
     expect(await server.call('GET', 'json')).toBe('{"id":12345678901234567890,"name":"new"}');
     expect(await server.call('TTL', 'json')).toBeGreaterThan(0);
 
+    await click('json document');
+    await see('"price": 1.50', 'Value');
+    await click('Members');
+    await click('Edit');
+    await editor.fill('[ 9007199254740993 ]');
+    await click('Save');
+    await closed();
+    expect(await server.call('JSON.GET', 'document')).toBe('{"price":[9007199254740993]}');
+
     await click('hash hash');
     await click('Edit');
     await editor.fill(`${await editor.inputValue()}!`);
@@ -164,7 +174,7 @@ describe.skipIf(!executablePath)('console', () => {
     expect(await server.call('EXISTS', 'hash')).toBe(1);
     await click('Delete');
     await click('Delete key');
-    await see('2 keys', 'Results');
+    await see('3 keys', 'Results');
     expect(await server.call('EXISTS', 'hash')).toBe(0);
   });
 
