@@ -65,6 +65,9 @@ function readAuthorities(directory: string): Buffer[] {
 /** Node takes one list for all TLS versions. The names of TLS 1.3 start with TLS_. */
 function cipherList({ tlsCiphers, tlsCiphersuites }: TlsOptions): string | undefined {
   if (tlsCiphers === undefined && tlsCiphersuites === undefined) return undefined;
+  // Node would take any other name for a cipher of TLS 1.2, and turn TLS 1.3 off.
+  if (tlsCiphersuites?.split(':').some((name) => !name.startsWith('TLS_')))
+    throw new ToolError('Invalid --tls-ciphersuites: expected names such as TLS_AES_256_GCM_SHA384.');
   const defaults = (tls13: boolean) =>
     DEFAULT_CIPHERS.split(':')
       .filter((name) => name.startsWith('TLS_') === tls13)

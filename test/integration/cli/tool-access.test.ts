@@ -35,6 +35,11 @@ test.each([
   expect([code, connections]).toEqual([1, 0]);
 });
 
+test.each([{ tlsCiphers: 'nope' }, { tlsCiphersuites: 'nope' }, { tlsCiphersuites: 'TLS_NOPE' }])(
+  '%j is refused',
+  (option) => expect(() => accessOf({ ...option, tls: true, timeout: 1 })).toThrow('Invalid --tls-cipher'),
+);
+
 test('each side of an import has its own TLS options', async () => {
   const options = { timeout: 1, sourceTls: true, sourceSni: 'name', sourceInsecure: true };
   expect((await parseEndpoint('source', '127.0.0.1:1', options)).access.tls).toMatchObject({
