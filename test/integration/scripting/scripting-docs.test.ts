@@ -8,7 +8,7 @@ test('the examples print what the page shows', async () => {
   const page = readFileSync(new URL('../../../docs/scripting.md', import.meta.url), 'utf8');
   const libraries = page.matchAll(/^(#!(\w+) name=(\w+)\n.*?)^```/gms);
   const files = new Map([...libraries].map(([, source, engine, name]) => [`${name}.${engine}`, source!]));
-  const examples = [...page.matchAll(/^\$ valkey-cli (?:-x )?(.*?)(?: < (\S+))?\n(.*)/gm)];
+  const examples = [...page.matchAll(/^\$ kvasir cli (?:-x )?(.*?)(?: < (\S+))?\n(.*)/gm)];
   expect(examples.length).toBeGreaterThan(5);
   const server = await startKvasir();
   onTestFinished(() => server.kill());
