@@ -99,6 +99,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'extended-redis-compatibility': 'Identify as Redis in HELLO and INFO.',
     'hash-seed': 'Fixed seed, for the same SCAN order on several servers.',
     'import-mode': 'Suspend expiry and eviction while a tool copies data in.',
+    'import-mode-client':
+      'Kvasir only. The ID of a client whose disconnection ends `import-mode`; 0 for none. `kvasir import` sets it.',
     'locale-collate': 'Locale of SORT ALPHA.',
     'set-proc-title': 'Change the title that `ps` shows.',
     'proc-title-template': 'That title.',

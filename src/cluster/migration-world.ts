@@ -124,7 +124,7 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     replicaLinks: () =>
       native.replication
         .replicas()
-        .filter(({ rdbOnly, rdbChannel }) => !rdbOnly && !rdbChannel)
+        .filter(({ rdbOnly, rdbChannel, observer }) => !rdbOnly && !rdbChannel && !observer)
         .map(({ nodeId, stage, ackOffset }) => ({ id: nodeId, online: stage === 'online', ackOffset })),
     persist: (slots, phase) => persistImport(around, slots, phase),
     proceedSoon: () => {

@@ -1,8 +1,8 @@
 // The table of parameters: every name that Valkey 9.1.2 knows, with its range, default and traits. Facts from config.c
 // and server.h of that release. Grouped by subject; within a group by type and name.
 //
-// Kvasir's own: busy-poll-us, command-slice-threshold, durable-replication*, io-uring, js-functions-enabled and
-// script-memory-limit (docs/scripting.md).
+// Kvasir's own: busy-poll-us, command-slice-threshold, durable-replication*, import-mode-client, io-uring,
+// js-functions-enabled and script-memory-limit (docs/scripting.md).
 //
 // A few exist only so that a configuration file or a client written for Valkey finds them (rdma-*, jemalloc-bg-thread,
 // enable-module-command): RDMA refuses to be switched on.
@@ -207,6 +207,7 @@ export const parameters = [
   int('busy-reply-threshold', 0, INT64_MAX, 5000, 0, { alias: 'lua-time-limit' }),
   int('databases', 1, INT_MAX, 16, IMMUTABLE),
   int('hz', 0, INT_MAX, 10, 0, { clamp: { min: 1n, max: 500n, atLoad: true } }),
+  int('import-mode-client', 0, Number.MAX_SAFE_INTEGER, 0, HIDDEN),
   int('maxmemory-scripts', -100, INT64_MAX, 0, 0, { unit: 'memory-or-percent' }),
   int('script-memory-limit', 0, INT64_MAX, GB, HIDDEN, { unit: 'memory' }),
   int('shutdown-timeout', 0, INT_MAX, 10),

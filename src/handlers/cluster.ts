@@ -143,8 +143,8 @@ const setSlot = handler((cluster, call, args) => {
   }
   const run = () => answer(cluster.order((bus) => bus.commands.setSlot(slot, order, fromPrimary)));
   const { primarySide } = call.server.replication;
-  const capable = primarySide.replicas.filter(({ version }) => version > SETSLOT_BY_PRIMARY);
-  if (cluster.bus.myself.isReplica || (capable.length === 0 && primarySide.replicas.length > 0)) return run();
+  const capable = primarySide.copies.filter(({ version }) => version > SETSLOT_BY_PRIMARY);
+  if (cluster.bus.myself.isReplica || (capable.length === 0 && primarySide.copies.length > 0)) return run();
   // Also for replicas that are syncing or disconnected: one that missed IMPORTING would delete the slot's keys when promoted.
   call.server.native.cluster.replicateCommand();
   // Online replicas apply the change first, so that a promoted replica knows of it if this primary dies afterwards.
@@ -154,7 +154,7 @@ const setSlot = handler((cluster, call, args) => {
   return primarySide.acks.waitFor(replicas.length, timeout).then((all) => {
     if (!all) return new ErrorReply('NOREPLICAS Not enough good replicas to write.');
     // A full sync that began meanwhile has the change neither in its snapshot nor in the log that follows it.
-    const mayHaveMissed = primarySide.replicas.some(({ id }) => !replicas.some((online) => online.id === id));
+    const mayHaveMissed = primarySide.copies.some(({ id }) => !replicas.some((online) => online.id === id));
     if (mayHaveMissed && cluster.bus.commands.checkSetSlot(slot, order, fromPrimary) === null)
       native.replication.append(args);
     return run();

@@ -2,7 +2,7 @@
 import type { Opaque, Uint64 } from './types.js';
 
 /** @cpp RdbRecord::Kind */
-export type RecordKind = 'key' | 'library' | 'stream-db' | 'unsupported-key' | 'unsupported-data';
+export type RecordKind = 'key' | 'library' | 'script' | 'stream-db' | 'unsupported-key' | 'unsupported-data';
 
 /** RdbRecord in native/core/persist/rdb_check.h. */
 export interface DataRecord {
@@ -40,6 +40,8 @@ export interface ImportBinding {
    * means that none remains. Undefined for a payload that cannot be converted.
    */
   payloadDigest(payload: Buffer, nowMs: number): string | undefined;
+  /** What MEMORY USAGE would report for the key with the default settings. Undefined for a payload that cannot be converted. */
+  payloadMemory(payload: Buffer, key: string): number | undefined;
   /** A payload for FUNCTION RESTORE that holds one library. */
   libraryPayload(source: Buffer): Buffer;
   keySlot(key: string): number;

@@ -48,6 +48,8 @@ export interface ReplicaFigures {
   skipChecksum: boolean;
   rdbOnly: boolean;
   rdbChannel: boolean;
+  /** It reads the replication log but keeps no copy that could be promoted (REPLCONF observer). */
+  observer: boolean;
   withoutData: boolean;
   withoutFunctions: boolean;
   oldProtocol: boolean;

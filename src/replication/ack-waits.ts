@@ -47,7 +47,10 @@ export class AckWaits {
   /** Handles the event `replica-ack`. */
   onAck(): void {
     if (this.#waits.size === 0) return;
-    const acked = this.#native.replication.replicas().map(({ ackOffset }) => ackOffset);
+    const acked = this.#native.replication
+      .replicas()
+      .filter(({ observer }) => !observer)
+      .map(({ ackOffset }) => ackOffset);
     for (const { offset, replicas, done } of this.#waits) {
       if (acked.filter((at) => at >= offset).length >= replicas) done(true);
     }

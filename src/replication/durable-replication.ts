@@ -110,7 +110,7 @@ export class DurableReplication {
     // A client without a listening port only reads the log.
     const replicas = native.replication
       .replicas()
-      .filter(({ stage, acknowledged, port }) => stage === 'online' && acknowledged && port !== 0);
+      .filter(({ stage, acknowledged, port }) => stage === 'online' && acknowledged && port > 0);
     this.#keys = assignKeys(replicas, this.#keys);
     const links = replicas.map(({ id, ackOffset }) => ({ key: this.#keys.get(id)!, client: id, ackOffset }));
     // A replica that disconnects may have been promoted, so it gets the whole timeout.

@@ -92,6 +92,11 @@ export class PrimarySide {
     return this.#deps.native.replication.replicas();
   }
 
+  /** The replicas that keep a copy of the data. An observer only reads the replication log. */
+  get copies(): readonly ReplicaFigures[] {
+    return this.replicas.filter(({ observer }) => !observer);
+  }
+
   /** The snapshot of a full sync is being written. */
   get saving(): boolean {
     return this.#snapshot !== null;
@@ -276,7 +281,7 @@ export class PrimarySide {
   }
 
   goodReplicas(lag: number): number {
-    return this.replicas.filter((r) => r.stage === 'online' && r.ackAge <= lag).length;
+    return this.copies.filter((r) => r.stage === 'online' && r.ackAge <= lag).length;
   }
 
   #removeSyncFile(): void {

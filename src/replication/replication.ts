@@ -214,12 +214,15 @@ export class Replication {
   }
 
   #failoverReplicas(): FailoverReplica[] {
-    return this.primarySide.replicas.map(({ address: host, port, stage, ackOffset }) => ({
-      host,
-      port,
-      online: stage === 'online',
-      ackOffset,
-    }));
+    // A replica without a listening port cannot be promoted.
+    return this.primarySide.copies
+      .filter(({ port }) => port > 0)
+      .map(({ address: host, port, stage, ackOffset }) => ({
+        host,
+        port,
+        online: stage === 'online',
+        ackOffset,
+      }));
   }
 
   #stepFailover(event: FailoverEvent): Reply {
@@ -249,7 +252,7 @@ export class Replication {
     const { native } = this.#deps;
     const lagging = () => {
       const { offset } = this.history;
-      return this.primarySide.replicas.filter(({ ackOffset }) => ackOffset !== offset);
+      return this.primarySide.copies.filter(({ ackOffset }) => ackOffset !== offset);
     };
     return {
       inSync: () => lagging().length === 0,
@@ -264,7 +267,7 @@ export class Replication {
 
   #logLaggingReplicas(lagging: readonly ReplicaFigures[]): void {
     const { log } = this.#deps;
-    const all = this.primarySide.replicas.length;
+    const all = this.primarySide.copies.length;
     for (const replica of lagging) {
       const behind = this.history.offset - replica.ackOffset;
       log.notice(

@@ -30,6 +30,7 @@ import { Programs } from '../scripting/programs.js';
 import type { ServerSetup } from './configure.js';
 import { seedHashes } from './hash-seed.js';
 import type { ServerHost } from './host.js';
+import { endAbandonedImportMode } from './import-mode.js';
 import { closeListeners, openClusterBus, openListeners } from './listen.js';
 import { Loop } from './loop.js';
 import { followConfig } from './native-settings.js';
@@ -337,6 +338,9 @@ export class Server implements ServerContext {
       boundary.run('the replication cron', 'continue', () => this.replication.tick()) ?? true;
     // Migrations begin, and replication ends, outside the turns of the bus.
     this.cluster?.ticker.wakeIfBusy();
+    boundary.run('the end of import-mode', 'continue', () =>
+      endAbandonedImportMode(this.config, this.native, this.log),
+    );
     boundary.run('the TLS reload', 'continue', () => this.tls.tick());
     boundary.run('script memory accounting', 'continue', () => this.programs.tick());
     boundary.run(

@@ -269,6 +269,7 @@ const unknownToValkey = [
   'http-console-writes',
   'http-port',
   'http-tls',
+  'import-mode-client',
   'io-uring',
   'busy-poll-us',
   'command-slice-threshold',

@@ -1017,6 +1017,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
     "_skip_checksum,"
     "_rdb_only,"
     "_rdb_channel,"
+    "_observer,"
     "_without_data,"
     "_without_functions,"
     "_old_protocol,"
@@ -1044,6 +1045,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
     "'skipChecksum': _skip_checksum,"
     "'rdbOnly': _rdb_only,"
     "'rdbChannel': _rdb_channel,"
+    "'observer': _observer,"
     "'withoutData': _without_data,"
     "'withoutFunctions': _without_functions,"
     "'oldProtocol': _old_protocol,"
@@ -1071,6 +1073,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
     field_to_js(env, value.skip_checksum),
     field_to_js(env, value.rdb_only),
     field_to_js(env, value.rdb_channel),
+    field_to_js(env, value.observer),
     field_to_js(env, value.without_data),
     field_to_js(env, value.without_functions),
     field_to_js(env, value.old_protocol),
@@ -1309,6 +1312,7 @@ Napi::Value to_js(Napi::Env env, const RdbRecord::Kind& value) {
   switch (value) {
     case RdbRecord::Kind::kKey: return latin1(env, "key");
     case RdbRecord::Kind::kLibrary: return latin1(env, "library");
+    case RdbRecord::Kind::kScript: return latin1(env, "script");
     case RdbRecord::Kind::kStreamDb: return latin1(env, "stream-db");
     case RdbRecord::Kind::kUnsupportedKey: return latin1(env, "unsupported-key");
     case RdbRecord::Kind::kUnsupportedData: return latin1(env, "unsupported-data");
@@ -1753,6 +1757,7 @@ constexpr Method<ModuleContext> kImportBinding[] = {
   {"convertPayload", invoke_method<&ImportBinding::convert_payload>},
   {"payloadCommands", invoke_method<&ImportBinding::payload_commands>},
   {"payloadDigest", invoke_method<&ImportBinding::payload_digest>},
+  {"payloadMemory", invoke_method<&ImportBinding::payload_memory>},
   {"libraryPayload", invoke_method<&ImportBinding::library_payload>},
   {"keySlot", invoke_method<&ImportBinding::key_slot>},
 };

@@ -573,6 +573,7 @@ struct ReplicaFigures {
   bool skip_checksum;
   bool rdb_only;
   bool rdb_channel;
+  bool observer;
   bool without_data;
   bool without_functions;
   bool old_protocol;
@@ -768,6 +769,7 @@ struct ImportBinding : ModuleContext {
   std::variant<Napi::Buffer<char>, std::string> convert_payload(const Napi::Buffer<char>& payload, const std::string& key, uint64_t db);
   std::optional<Napi::Buffer<char>> payload_commands(const Napi::Buffer<char>& payload, const std::string& key);
   std::optional<std::string> payload_digest(const Napi::Buffer<char>& payload, int64_t now_ms);
+  std::optional<Number> payload_memory(const Napi::Buffer<char>& payload, const std::string& key);
   Napi::Buffer<char> library_payload(const Napi::Buffer<char>& source);
   Number key_slot(const std::string& key);
 };

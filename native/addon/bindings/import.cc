@@ -168,6 +168,12 @@ std::optional<std::string> ImportBinding::payload_digest(const Bytes& payload, i
   return std::string(digest.begin(), digest.end());
 }
 
+std::optional<Number> ImportBinding::payload_memory(const Bytes& payload, const std::string& key) {
+  const auto entry = decode_payload(payload, key).entry;
+  if (!entry) return std::nullopt;
+  return Number(value_bytes(*entry, SIZE_MAX));
+}
+
 Bytes ImportBinding::library_payload(const Bytes& source) {
   std::string payload;
   RdbWriter out(&payload, false);

@@ -38,6 +38,7 @@ ReplicaFigures describe_replica(const Client& c) {
           .skip_checksum = link.skip_checksum,
           .rdb_only = link.rdb_only,
           .rdb_channel = link.rdb_channel,
+          .observer = link.observer,
           .without_data = link.without_data,
           .without_functions = link.without_functions,
           .old_protocol = link.old_protocol,

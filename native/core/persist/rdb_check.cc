@@ -181,7 +181,10 @@ RdbCheck::Step RdbCheck::read_field() {
   if (!source_.string(&bytes, &scratch_)) return Step::kShort;
   const std::string name = bytes.str();
   if (!source_.string(&bytes, &scratch_)) return Step::kShort;
-  if (equals_nocase(name, "lua")) counts_.scripts++;
+  if (equals_nocase(name, "lua")) {
+    counts_.scripts++;
+    record(RdbRecord::Kind::kScript, bytes.str());
+  }
   if (equals_nocase(name, "repl-stream-db")) record(RdbRecord::Kind::kStreamDb, bytes.str());
   // Printed as C strings: each ends at its first NUL.
   const std::string value = bytes.str();

@@ -22,6 +22,7 @@ struct RdbRecord {
   enum class Kind : uint8_t {
     kKey,              // data: a DUMP payload
     kLibrary,          // data: its source
+    kScript,           // data: the source of a cached EVAL script
     kStreamDb,         // data: the database in which the replication log continues
     kUnsupportedKey,   // data: the message
     kUnsupportedData,  // the same, outside keys

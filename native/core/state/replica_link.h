@@ -27,6 +27,7 @@ struct ReplicaLink {
   bool skip_checksum = false;  // its connection checks integrity: the data set needs no checksum
   bool rdb_only = false;       // wants no replication log
   bool rdb_channel = false;    // the RDB channel of a dual-channel sync
+  bool observer = false;       // reads the log but keeps no copy, so it never counts as a replica
   bool without_data = false, without_functions = false;  // rdb-filter-only
   bool old_protocol = false;                             // sent SYNC, and sends no ACKs
   uint32_t version = 0;                                  // 0xMMmmpp; 0: not known

@@ -60,7 +60,8 @@ int64_t Replication::count_reached(uint64_t stream_offset, bool aof) const {
   const int64_t offset = std::max<int64_t>(offset_of(stream_offset), 0);
   return std::count_if(replicas_.begin(), replicas_.end(), [&](const Client* c) {
     const ReplicaLink& link = *c->replica;
-    return link.stage == ReplicaStage::kOnline && (aof ? link.aof_offset : link.ack_offset) >= offset;
+    return link.stage == ReplicaStage::kOnline && !link.observer &&
+           (aof ? link.aof_offset : link.ack_offset) >= offset;
   });
 }
 

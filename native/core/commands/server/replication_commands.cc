@@ -147,6 +147,9 @@ bool note_option(const Call& call, ReplicaLink& link, int at) {
   } else if (equals_nocase(name, "rdb-channel")) {
     if (!parse_in_range(call, at + 1, 0, 1, &n)) return false;
     link.rdb_channel = n == 1;
+  } else if (equals_nocase(name, "observer")) {
+    if (!parse_in_range(call, at + 1, 0, 1, &n)) return false;
+    link.observer = n == 1;
   } else if (equals_nocase(name, "rdb-filter-only")) {
     return note_filter(call, link, value);
   } else if (equals_nocase(name, "version")) {
