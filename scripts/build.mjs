@@ -60,6 +60,7 @@ const ENTRIES = [
   'cli/heap.js',
   'cli/main.js',
   'cli/cluster/local/node-main.js',
+  'cli/import/watchdog-main.js',
   'cli/server.js',
   'cli/process/program.js',
 ];

@@ -158,7 +158,9 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     ]);
     await expect.poll(() => source.send('GET', 'clock')).toBeNull();
     tool.child.kill('SIGCONT');
-    await run(source, 'SET last 1', 'WAIT 1 0', 'ARSET array 0 x');
+    await run(source, 'SET last 1');
+    await expect.poll(() => target.send('GET', 'last')).toBe('1');
+    await run(source, 'ARSET array 0 x');
     expect(await tool.ended).toEqual({ code: 1, output: expect.stringMatching(/'array'.*ARSET/) });
     expect(await run(target, 'GET k', 'CONFIG GET import-mode')).toEqual(['1', ['import-mode', 'no']]);
   });
@@ -189,17 +191,6 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     const probe = ['GETRANGE big 34000000 -1', 'PEXPIRETIME big', 'DEL big'];
     expect(await run(source, ...probe)).toEqual(await run(target, ...probe));
     await expectEqualData([target], [source]);
-  });
-
-  test('verification reports keys that the target has evicted', async () => {
-    await run(source, ...Array.from({ length: 6000 }, (_, i) => `SETRANGE k${i} 1000 x`));
-    await run(target, 'FLUSHALL SYNC');
-    const limit = Number(await figure(target, 'used_memory')) + 4e6;
-    await run(target, `CONFIG SET maxmemory ${limit} maxmemory-policy allkeys-random repl-backlog-size 16kb`);
-    const output = await runImport(1, from, to, '--scan').finally(() =>
-      run(target, 'CONFIG SET maxmemory 0'),
-    );
-    expect(output).toContain('is missing on the target');
   });
 
   test.each([

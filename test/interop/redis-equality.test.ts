@@ -6,7 +6,15 @@ import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../../bench/lib/redis
 import { startCluster } from '../support/cluster.js';
 import { valkeyNode } from '../support/cluster-cli.js';
 import { startKvasir } from '../support/kvasir.js';
-import { addressOf, expectEqualData, run, runImport, shardOf, startFollowing } from '../support/moving.js';
+import {
+  addressOf,
+  expectEqualData,
+  forwarded,
+  run,
+  runImport,
+  shardOf,
+  startFollowing,
+} from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
 import { figure, until } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
@@ -134,8 +142,10 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
     // A flush of one shard leaves the keys of the others, and a moving slot stops the import.
     for (const source of sources) await run(source, 'FLUSHALL ASYNC');
     tool = await startFollowing(from, to, '--flush');
-    for (const key of 'abcdefgh') await run(shardOf(sources, key), `SET ${key} 1`, 'WAIT 1 0');
-    await run(sources[1]!, 'FLUSHALL', 'WAIT 1 0');
+    for (const key of 'abcdefgh') await run(shardOf(sources, key), `SET ${key} 1`);
+    await run(sources[1]!, 'FLUSHALL');
+    for (const key of ['{a}', '{b}', '{c}'])
+      await forwarded(shardOf(sources, key), shardOf(targets, key), key);
     expect(await expectEqualData(sources, targets)).toBe(6);
     await run(sources[1]!, `CLUSTER SETSLOT 3300 IMPORTING ${nodes[0]!.id}`, 'ASKING', 'SET {b}moved 1');
     expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('has moved slots') });
@@ -156,8 +166,8 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
       'DEL a b',
       'INCR c',
       'EXEC',
-      'WAIT 1 0',
     );
+    for (const key of ['{a}', '{b}', '{c}']) await forwarded(client, shardOf(targets, key), key);
     expect(await expectEqualData([client], targets)).toBe(3);
     await run(client, 'RENAME c a');
     expect(await tool.ended).toEqual({

@@ -1,14 +1,51 @@
 /** Runs `kvasir import`, and compares servers by ordinary read commands, independently of the importer's verification. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { openAddon } from '../../src/native/addon.js';
+import { startKvasir } from './kvasir.js';
+import { startRedis } from './redis.js';
 import { type RespArgument, type RespClient, RespError, type RespValue } from './resp-client.js';
+import { findValkeyServer, startValkey } from './valkey.js';
 
 const KVASIR = join(import.meta.dirname, '../../bin/kvasir');
 
 export const addressOf = ({ port }: { port: number }) => `127.0.0.1:${port}`;
+
+export type ServerKind = 'Kvasir' | 'Valkey' | 'Redis';
+
+/** A standalone server that lasts until the end of the test. */
+export async function startServer(kind: ServerKind, ...options: string[]) {
+  const args = ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'yes', ...options];
+  const start = {
+    Kvasir: () => startKvasir(['--save', '', ...args]),
+    Valkey: () => startValkey(findValkeyServer()!, args),
+    Redis: () => startRedis(args),
+  };
+  const server = await start[kind]();
+  onTestFinished(() => ('kill' in server ? server.kill() : server.stop()));
+  return { server, port: server.port, address: addressOf(server), client: await server.connect() };
+}
+
+/** A relay that passes each chunk of a reply, as latin1, through `change`. Returns its address. */
+export async function startRelay(port: number, change: (chunk: string) => string | Promise<string>) {
+  const relay = createServer({ noDelay: true }, async (socket) => {
+    const onward = connect({ port, host: '127.0.0.1', noDelay: true });
+    socket.on('error', () => {}).on('close', () => onward.destroy());
+    socket.pipe(onward);
+    try {
+      for await (const chunk of onward) socket.write(await change(chunk.toString('latin1')), 'latin1');
+    } catch {
+      // Either side has closed.
+    }
+    socket.end();
+  });
+  await once(relay.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void relay.close());
+  return addressOf(relay.address() as AddressInfo);
+}
 
 export function startTool(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const child = spawn(process.execPath, [KVASIR, ...args], { env: { ...process.env, ...env } });
@@ -57,6 +94,14 @@ export async function run(client: RespClient, ...commands: (string | RespArgumen
   );
   expect(replies.filter((reply) => reply instanceof RespError)).toEqual([]);
   return replies;
+}
+
+/** Waits until `target` has what was written to `source` so far. The importer does not count for WAIT. */
+export async function forwarded(source: RespClient, target: RespClient, key: string) {
+  await run(source, ['SET', key, 1]);
+  await expect.poll(() => target.send('EXISTS', key)).toBe(1);
+  await run(source, ['DEL', key]);
+  await expect.poll(() => target.send('EXISTS', key)).toBe(0);
 }
 
 /** `shards` own equal slot ranges in order, as those of startCluster() do. */

@@ -40,6 +40,8 @@ export class Shard {
   readonly name: string;
   /** Resolves with the reason when the connection has ended. */
   readonly closed: Promise<NodeError>;
+  /** The server lacks or forbids CLIENT NO-TOUCH, so reading a key changes its LRU or LFU data. */
+  readsTouchKeys = true;
   #db = 0;
 
   private constructor(readonly connection: Connection<Reply>) {
@@ -52,7 +54,9 @@ export class Shard {
   }
 
   static async open(address: Address, access: Access): Promise<Shard> {
-    return new Shard(await Connection.openWith(address, access, BUFFER_REPLIES));
+    const shard = new Shard(await Connection.openWith(address, access, BUFFER_REPLIES));
+    shard.readsTouchKeys = await shard.refuses(['CLIENT', 'NO-TOUCH', 'ON']);
+    return shard;
   }
 
   /** Resolves with error replies too. The database must exist. */
@@ -75,6 +79,11 @@ export class Shard {
     return reply;
   }
 
+  /** Runs a command, and says whether the reply is an error. */
+  async refuses(args: readonly Argument[]): Promise<boolean> {
+    return (await this.request(args)) instanceof ReplyError;
+  }
+
   /** The items of an array reply; none if the server lacks or forbids the command. */
   async list(args: readonly Argument[]): Promise<Reply[]> {
     const reply = await this.request(args);
@@ -85,15 +94,27 @@ export class Shard {
     return parseInfo(await this.ask(['INFO', section]));
   }
 
+  /** Undefined if the server lacks the parameter or forbids CONFIG GET. */
+  async setting(name: string): Promise<string | undefined> {
+    return (await this.list(['CONFIG', 'GET', name])).map(text)[1];
+  }
+
+  /** The sources of the function libraries. */
+  async libraries(): Promise<string[]> {
+    return (await this.list(['FUNCTION', 'LIST', 'WITHCODE'])).map((fields) =>
+      text((fields as Reply[]).at(-1)),
+    );
+  }
+
   async hasDatabase(db: number): Promise<boolean> {
     const [reply] = await Promise.all([this.request(['SELECT', db]), this.request(['SELECT', this.#db])]);
     return !(reply instanceof ReplyError);
   }
 
-  /** The number of keys in each database that has any. */
-  async databases(): Promise<[db: number, keys: number][]> {
-    const lines = text(await this.ask(['INFO', 'keyspace'])).matchAll(/^db(\d+):keys=(\d+)/gm);
-    return Array.from(lines, ([, db, keys]) => [Number(db), Number(keys)]);
+  /** The number of keys, and of those with a deadline, in each database that has any. */
+  async databases(): Promise<[db: number, keys: number, expiring: number][]> {
+    const lines = text(await this.ask(['INFO', 'keyspace'])).matchAll(/^db(\d+):keys=(\d+),expires=(\d+)/gm);
+    return Array.from(lines, ([, db, keys, expiring]) => [Number(db), Number(keys), Number(expiring)]);
   }
 
   /** A key can come more than once. Batches shrink when the caller reads large values, which bounds its memory. */
@@ -118,6 +139,8 @@ export class Deployment {
   readonly shards: Shard[] = [];
   /** INFO of the server that the user named. */
   info = new Map<string, string>();
+  /** The longest that readKey() has taken, which bounds the error of a deadline computed from a TTL. */
+  longestReadMs = 0;
   /** By slot; null for a standalone server. */
   #owners: (Shard | undefined)[] | null = null;
   readonly #databases = new Map<number, boolean>([[0, true]]);
@@ -162,6 +185,15 @@ export class Deployment {
     return this.#owners !== null;
   }
 
+  /** The version of Redis that the server is or stands for, such as 7.2. */
+  get version(): number {
+    return Number.parseFloat(this.info.get('redis_version') ?? 'Infinity');
+  }
+
+  get readsTouchKeys(): boolean {
+    return this.shards.some((shard) => shard.readsTouchKeys);
+  }
+
   hasSameSlots(other: Deployment): boolean {
     return this.#owners?.every((owner, slot) => owner?.name === other.#owners?.[slot]?.name) ?? true;
   }
@@ -181,8 +213,16 @@ export class Deployment {
     return Promise.all(this.shards.map(work));
   }
 
+  /** Uses TYPE, because EXISTS counts as an access in old versions of Redis. */
   async exists({ db, key }: KeyName): Promise<boolean> {
-    return (await this.shardOf(key).ask(['EXISTS', key], db)) === 1;
+    return text(await this.shardOf(key).ask(['TYPE', key], db)) !== 'none';
+  }
+
+  /** False if the server forbids COMMAND INFO. */
+  async lacksCommand(name: string): Promise<boolean> {
+    return (await this.each((shard) => shard.list(['COMMAND', 'INFO', name]))).some(
+      ([info]) => info === null,
+    );
   }
 
   async hasDatabase(db: number): Promise<boolean> {
@@ -191,15 +231,21 @@ export class Deployment {
     return this.#databases.get(db)!;
   }
 
-  async keyCount(): Promise<number> {
-    return (await this.each((shard) => shard.databases())).flat().reduce((sum, [, keys]) => sum + keys, 0);
+  async keyCounts(): Promise<{ keys: number; expiring: number }> {
+    const counts = { keys: 0, expiring: 0 };
+    for (const [, keys, expiring] of (await this.each((shard) => shard.databases())).flat()) {
+      counts.keys += keys;
+      counts.expiring += expiring;
+    }
+    return counts;
+  }
+
+  async listsLibraries(): Promise<boolean> {
+    return !(await this.each((shard) => shard.refuses(['FUNCTION', 'LIST']))).includes(true);
   }
 
   /** The sources of the function libraries on any shard. */
   async libraries(): Promise<Set<string>> {
-    const libraries = (
-      await this.each((shard) => shard.list(['FUNCTION', 'LIST', 'WITHCODE']))
-    ).flat() as Reply[][];
-    return new Set(libraries.map((fields) => text(fields.at(-1))));
+    return new Set((await this.each((shard) => shard.libraries())).flat());
   }
 }

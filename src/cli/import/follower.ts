@@ -1,17 +1,22 @@
 /** Acts as a replica of one source shard: copies its snapshot, then keeps the target at a known offset of its log. */
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { monotonicMs } from '../../base/clock.js';
 import { ReplyReader } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
+import type { DataRecord } from '../../native/import.js';
 import type { Shard } from './deployment.js';
-import { PsyncLink } from './psync-link.js';
+import type { PsyncLink } from './psync-link.js';
 import { type ReplayContext, Replayer } from './replayer.js';
+import type { SourceGuard } from './source-guard.js';
 
 const ACK_INTERVAL_MS = 100;
 const RECONNECT_DELAYS_MS = [0, 500, 1500, 3000];
 
 export class Follower {
+  readonly shard: Shard;
   readonly replayer: Replayer;
+  readonly #startMs = monotonicMs();
   #id: string;
   /** The commands up to this offset have been sent to the target. */
   #sent: number;
@@ -20,20 +25,28 @@ export class Follower {
   /** No command beyond this offset is sent. */
   #limit = Infinity;
   #closed = false;
+  /** The link of currentSnapshot(). */
+  #snapshotLink: PsyncLink | null = null;
   readonly #events = new EventEmitter<{ applied: []; limit: [] }>();
   readonly #acks: NodeJS.Timeout;
 
   /** `link` has been answered with FULLRESYNC. */
   constructor(
     private readonly context: ReplayContext,
-    readonly shard: Shard,
+    private readonly guard: SourceGuard,
     private link: PsyncLink,
   ) {
-    this.replayer = new Replayer(context, shard);
+    this.shard = guard.shard;
+    this.replayer = new Replayer(context, this.shard);
     this.#id = link.reply[1]!;
     this.#sent = Number(link.reply[2]);
     // These also make the source start its log while the snapshot is still being copied from the spool.
     this.#acks = setInterval(() => this.link.acknowledge(Math.max(0, this.#applied)), ACK_INTERVAL_MS);
+  }
+
+  /** The time since the snapshot began, which bounds the delay of any change. */
+  get ageMs(): number {
+    return monotonicMs() - this.#startMs;
   }
 
   /** Rejects after a failure or close(). */
@@ -41,6 +54,7 @@ export class Follower {
     for await (const records of this.link.snapshot()) {
       const streamDb = records.find(({ kind }) => kind === 'stream-db');
       if (streamDb !== undefined) this.replayer.db = Math.max(0, Number(streamDb.data.toString()));
+      for (const { kind, data } of records) if (kind === 'script') this.replayer.rememberScript(data);
       onCopied(await this.context.writer.write(records));
     }
     for (;;) {
@@ -63,9 +77,28 @@ export class Follower {
     this.#events.emit('limit');
   }
 
+  /** Takes another snapshot of the source, and stops the target at its offset while the caller reads it. */
+  async *currentSnapshot(): AsyncGenerator<DataRecord[]> {
+    this.stopAt(0);
+    try {
+      const link = await this.guard.openLink('snapshot');
+      this.#snapshotLink = link;
+      if (this.#closed || link.reply[1] !== this.#id)
+        throw new NodeError(this.shard.name, 'it has restarted or failed over');
+      const offset = Number(link.reply[2]);
+      this.stopAt(offset);
+      await this.reach(offset);
+      yield* link.snapshot();
+    } finally {
+      this.#snapshotLink?.input.close();
+      this.stopAt(Infinity);
+    }
+  }
+
   close(): void {
     this.#closed = true;
     clearInterval(this.#acks);
+    this.#snapshotLink?.input.close();
     this.link.input.close();
   }
 
@@ -100,7 +133,7 @@ export class Follower {
       await sleep(delay);
       if (this.#closed) break;
       try {
-        this.link = await PsyncLink.open(this.shard.connection, this.#id, this.#sent + 1);
+        this.link = await this.guard.openLink({ id: this.#id, offset: this.#sent + 1 });
       } catch (error) {
         if (!(error instanceof NodeError)) throw error;
         reason = error.said;

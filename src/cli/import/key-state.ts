@@ -1,4 +1,5 @@
 /** Reads and compares the value and deadline of a key. */
+import { monotonicMs } from '../../base/clock.js';
 import { quote } from '../../config/quoting.js';
 import { openAddon } from '../../native/addon.js';
 import { type Deployment, type KeyName, type Reply, text } from './deployment.js';
@@ -10,9 +11,15 @@ export interface KeyState {
   readonly data: Buffer | null;
   /** Unix time in milliseconds. */
   readonly deadline: string;
-  /** The deadline was computed from a TTL. */
-  readonly approximate?: boolean;
 }
+
+/** By how much a deadline on the target may precede or exceed that on the source. */
+export interface DeadlineTolerance {
+  readonly earlyMs: number;
+  readonly lateMs: number;
+}
+
+export const EXACT: DeadlineTolerance = { earlyMs: 0, lateMs: 0 };
 
 const FOOTER_BYTES = 10;
 /** From this type on, equal bytes mean different things in Redis and Valkey. */
@@ -26,40 +33,56 @@ export const hasExpired = (deadline: string, now: number = Date.now()): boolean 
 
 export const needsValkey9 = (payload: Buffer): boolean => payload[0]! >= FIRST_FOREIGN_TYPE;
 
-/** PEXPIRETIME came with Redis 7. */
-export const deadlineCommand = ({ info }: Deployment): string =>
-  Number.parseInt(info.get('redis_version') ?? '', 10) < 7 ? 'PTTL' : 'PEXPIRETIME';
+/** Before version 7, Redis has no PEXPIRETIME, and replicates TTLs instead of deadlines. */
+export const hasRelativeTtls = ({ version }: Deployment): boolean => version < 7;
 
-/** From the replies to DUMP and deadlineCommand(). */
+export const deadlineCommand = (deployment: Deployment): string =>
+  hasRelativeTtls(deployment) ? 'PTTL' : 'PEXPIRETIME';
+
+/** From the replies to DUMP and deadlineCommand(), which have just arrived. */
 export function toKeyState(deployment: Deployment, dump: Reply, time: Reply): KeyState {
-  const approximate = deadlineCommand(deployment) === 'PTTL' && Number(time) >= 0;
-  const deadline = text(approximate ? Date.now() + Number(time) : time);
-  return { data: time === -2 ? null : (dump as Buffer | null), deadline, approximate };
+  const deadline = text(hasRelativeTtls(deployment) && Number(time) >= 0 ? Date.now() + Number(time) : time);
+  return { data: time === -2 ? null : (dump as Buffer | null), deadline };
 }
 
 export async function readKey(deployment: Deployment, { db, key }: KeyName): Promise<KeyState> {
   const shard = deployment.shardOf(key);
+  const start = monotonicMs();
   const [dump, time] = await Promise.all([
     shard.ask(['DUMP', key], db),
     shard.ask([deadlineCommand(deployment), key], db),
   ]);
+  deployment.longestReadMs = Math.max(deployment.longestReadMs, Math.ceil(monotonicMs() - start));
   return toKeyState(deployment, dump, time);
 }
 
 /** Says how the target differs, or returns null. Expired keys and fields count as absent. */
-export function compareStates(source: KeyState, target: KeyState): string | null {
-  const sameDeadline = source.approximate
-    ? target.deadline !== NO_DEADLINE
-    : source.deadline === target.deadline;
+export function compareStates(
+  source: KeyState,
+  target: KeyState,
+  tolerance: DeadlineTolerance = EXACT,
+): string | null {
+  const sameDeadline = deadlinesMatch(source.deadline, target.deadline, tolerance);
   if (sameDeadline && sameBody(source.data, target.data)) return null;
   const now = Date.now();
   const [expected, actual] = [source, target].map(({ data, deadline }) =>
     data === null || hasExpired(deadline, now) ? '' : openAddon().payloadDigest(data, now),
   );
-  if (expected === '') return actual === '' ? null : 'exists only on the target';
-  if (actual === '') return 'is missing on the target';
+  if (expected === '')
+    return actual === '' || hasExpired(target.deadline, now + tolerance.lateMs)
+      ? null
+      : 'exists only on the target';
+  if (actual === '')
+    return hasExpired(source.deadline, now + tolerance.earlyMs) ? null : 'is missing on the target';
   if (expected === undefined || expected !== actual) return 'has another value on the target';
   return sameDeadline ? null : 'has another deadline on the target';
+}
+
+function deadlinesMatch(source: string, target: string, { earlyMs, lateMs }: DeadlineTolerance): boolean {
+  if (source === target) return true;
+  if (source === NO_DEADLINE || target === NO_DEADLINE) return false;
+  const late = Number(BigInt(target) - BigInt(source));
+  return -earlyMs <= late && late <= lateMs;
 }
 
 function sameBody(a: Buffer | null, b: Buffer | null): boolean {

@@ -4,6 +4,8 @@ import { NodeError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import { NOT_PORTABLE } from '../../scripting/program.js';
 
+export const libraryName = (library: string): string | undefined => /\sname=["']?(\w+)/i.exec(library)?.[1];
+
 /** Earlier releases stored libraries that FUNCTION LOAD now refuses. FUNCTION RESTORE still takes them. */
 export async function copyLibrary(
   target: { ask(args: readonly Argument[]): Promise<unknown> },

@@ -5,10 +5,13 @@ import { builtInModule } from '../../commands/modules.js';
 import { CommandTable } from '../../commands/registry.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
-import { type Deployment, parseInfo, type Reply, type Shard, text } from './deployment.js';
+import { Capacity } from './capacity.js';
+import { type Deployment, parseInfo, type Reply, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
+import { libraryName } from './library.js';
 import { readRecords, type Source, sourceReplication } from './source.js';
+import { TargetTypes } from './target-types.js';
 import { missingDatabase, type WritePolicy } from './writer.js';
 
 export interface PreflightOptions extends WritePolicy {
@@ -16,6 +19,8 @@ export interface PreflightOptions extends WritePolicy {
   readonly flush?: boolean;
 }
 
+/** The first version of Redis that reads the payloads that the importer sends. */
+const OLDEST_TARGET = 7.2;
 /** Applications notice when these differ. */
 const COMPARED_SETTINGS = ['appendonly', 'maxmemory', 'maxmemory-policy', 'notify-keyspace-events'];
 
@@ -32,6 +37,14 @@ export async function preflight(
   if (typeof source !== 'string') {
     for await (const warning of serverWarnings(source, target)) report.warning(warning);
   }
+  if (target !== null) {
+    for (const shard of target.shards) {
+      if ((await shard.setting('import-mode')) === 'yes')
+        report.warning(
+          `${shard.name} is in import-mode, so its keys do not expire. Unless another import is running, run CONFIG SET import-mode no there.`,
+        );
+    }
+  }
   const limit = options.check ? Infinity : undefined;
   const conflicts = new Findings((line) => report.error(line), limit);
   const unsupported = new Findings((line) => {
@@ -41,9 +54,12 @@ export async function preflight(
   const findConflict = target === null || options.replace ? null : await conflictFinder(target, options);
   const databases = new Set<number>();
   const obstacles: string[] = [];
+  const capacity = target && (await Capacity.of(source, target, options.flush ?? false));
+  const types = target && new TargetTypes(target);
   let keys = 0;
-  for await (const records of readRecords(source, false)) {
-    for (const { kind, db, data } of records) {
+  for await (const records of readRecords(source, await needsPayloads(source, target, capacity !== null))) {
+    for (const record of records) {
+      const { kind, db, data } = record;
       if (kind === 'unsupported-key' || kind === 'unsupported-data') unsupported.add(data.toString('latin1'));
       if (kind === 'library' && target !== null) {
         const library = data.toString('latin1');
@@ -55,24 +71,40 @@ export async function preflight(
       if (kind !== 'key') continue;
       keys++;
       databases.add(db);
+      await types?.check(record);
     }
+    if (capacity !== null)
+      await Promise.all(records.filter(({ kind }) => kind === 'key').map((key) => capacity.add(key)));
     if (findConflict === null) continue;
     for (const conflict of await Promise.all(records.map(findConflict)))
       if (conflict !== null) conflicts.add(conflict);
   }
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
+  const memory = capacity?.verdict() ?? { obstacles: [], doubts: [] };
+  obstacles.push(...(types?.obstacles ?? []), ...memory.obstacles);
+  for (const doubt of memory.doubts) report.warning(doubt);
   if (unsupported.count > 0 && !options.skipUnsupported)
     obstacles.push(`Unsupported items: ${unsupported.count}. --skip-unsupported leaves them out.`);
   if (conflicts.count > 0)
     obstacles.push(`Already on the target: ${conflicts.count}. --replace overwrites them.`);
   if (obstacles.length > 0) throw new ToolError([...obstacles, 'Nothing was written.'].join('\n'));
-  report.ok(`${keys} keys can be copied.`);
+  if (memory.doubts.length > 0) report.warning(`${keys} keys can be copied if they fit.`);
+  else report.ok(`${keys} keys can be copied.${target === null ? ' No target was checked.' : ''}`);
   return keys;
+}
+
+/** Only its value tells a key's size, and whether a hash has field deadlines. */
+async function needsPayloads(source: Source, target: Deployment | null, forSizes: boolean): Promise<boolean> {
+  if (target === null) return false;
+  if (typeof source === 'string') return true;
+  return !source.readsTouchKeys && (forSizes || (await target.lacksCommand('HSETEX')));
 }
 
 /** @param sources INFO replication of each source shard. */
 async function checkTarget(sources: readonly Map<string, string>[], target: Deployment): Promise<void> {
+  if (target.version < OLDEST_TARGET)
+    throw new ToolError(`The target must be Kvasir, Valkey, or Redis ${OLDEST_TARGET} or later.`);
   await target.each(async (shard) => {
     const info = await shard.info('replication');
     if (info.get('role') !== 'master') throw new NodeError(shard.name, 'the target is a replica');
@@ -80,8 +112,6 @@ async function checkTarget(sources: readonly Map<string, string>[], target: Depl
       throw new NodeError(shard.name, 'the target is the source, or its primary');
   });
 }
-
-export const libraryName = (library: string): string | undefined => /\sname=["']?(\w+)/i.exec(library)?.[1];
 
 /** False if the target does not list its engines. */
 export async function lacksEngine(target: Deployment, library: string): Promise<boolean> {
@@ -95,7 +125,9 @@ async function conflictFinder(
   { flush }: PreflightOptions,
 ): Promise<(record: DataRecord) => Promise<string | null>> {
   const libraries = [...(await target.libraries())];
-  const occupied = new Map(flush ? [] : (await target.each((shard) => shard.databases())).flat());
+  const occupied = new Set(
+    flush ? [] : (await target.each((shard) => shard.databases())).flat().map(([db]) => db),
+  );
   return async (record) => {
     if (record.kind === 'library') {
       const library = record.data.toString('latin1');
@@ -125,6 +157,15 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
       .sort()
       .join(', ')}.`;
 
+  if (source.readsTouchKeys)
+    yield 'The source refuses CLIENT NO-TOUCH. A copy by SCAN makes its keys recently used; a copy by replication does not, but takes a second snapshot to verify.';
+
+  for (const shard of source.shards) {
+    const failed = Number(parseInfo(await shard.request(['INFO', 'stats'])).get('unexpected_error_replies'));
+    if (failed > 0)
+      yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing, such as the IDs of XADD IDMP.`;
+  }
+
   // Every Redis 8 has vectorset built in, and every Valkey 9.1 has lua.
   const modules = (await from.list(['MODULE', 'LIST']))
     .map((fields) => text((fields as Reply[])[1]))
@@ -132,7 +173,7 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
   if (modules.length > 0) yield `Modules and their indexes do not carry over: ${modules.join(', ')}.`;
 
   const functions = await from.request(['FUNCTION', 'LIST']);
-  if (functions instanceof ReplyError)
+  if (functions instanceof ReplyError && source.version >= 7)
     yield `The source refuses FUNCTION LIST, so a copy by SCAN has no function libraries: ${functions.message}`;
 
   const known = ['default', ...((await to?.list(['ACL', 'USERS'])) ?? []).map(text)];
@@ -143,9 +184,7 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
     yield 'The target is a cluster. A command such as RENAME with keys in different slots stops the import.';
   if (to === undefined) return;
   for (const name of COMPARED_SETTINGS) {
-    const read = async (shard: Shard): Promise<string | undefined> =>
-      (await shard.list(['CONFIG', 'GET', name])).map(text)[1];
-    const [theirs, ours] = [await read(from), await read(to)];
+    const [theirs, ours] = [await from.setting(name), await to.setting(name)];
     if (theirs !== undefined && ours !== undefined && theirs !== ours)
       yield `${name} is '${theirs}' on the source and '${ours}' on the target.`;
   }

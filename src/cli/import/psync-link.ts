@@ -9,10 +9,19 @@ import { RdbFormatError, readRdb } from '../../persistence/rdb-records.js';
 import type { Endpoint } from '../access.js';
 import { Spool } from './spool.js';
 
+/** A snapshot with the log that follows it, a snapshot alone, or the log from `offset` on. */
+export type SyncRequest = 'full' | 'snapshot' | { readonly id: string; readonly offset: number };
+
+/** Valkey makes CLUSTER SETSLOT wait for replicas of any later version. */
+const VERSION_NOT_AWAITED = '7.2.0';
+
 export class PsyncLink {
   readonly input: Spool;
   /** The words of the reply to PSYNC: FULLRESYNC with an ID and an offset, or CONTINUE. */
   reply: string[] = [];
+  /** The source knows that this connection is no replica. */
+  #isObserver = false;
+  #announcedVersion = false;
 
   private constructor(
     private readonly name: string,
@@ -21,8 +30,8 @@ export class PsyncLink {
     this.input = new Spool(socket);
   }
 
-  /** Asks for the log from `offset` on; '?' and -1 ask for a snapshot. @throws NodeError */
-  static async open({ address, access }: Endpoint, id: string, offset: number): Promise<PsyncLink> {
+  /** `port` is announced as the listening port. @throws NodeError */
+  static async open({ address, access }: Endpoint, port: number, request: SyncRequest): Promise<PsyncLink> {
     const socket = await dial(address, access);
     const link = new PsyncLink(formatAddress(address), socket);
     // A primary sends newlines or pings while it has nothing else to send.
@@ -31,10 +40,14 @@ export class PsyncLink {
     try {
       const { user, password } = access;
       if (password !== null) await link.#request(['AUTH', ...(user === null ? [] : [user]), password]);
-      // Both may be refused. `eof` spares the source a file, and Valkey picks the RDB version by ours.
-      await link.#request(['REPLCONF', 'capa', 'eof', 'capa', 'psync2']);
-      await link.#request(['REPLCONF', 'version', REPLICA_VERSION]);
-      const reply = await link.#request(['PSYNC', id, offset]);
+      // Each option may be refused. `eof` spares the source a file, and Valkey picks the RDB version by ours.
+      await link.#configure('capa', 'eof', 'capa', 'psync2');
+      await link.#configure('listening-port', port);
+      link.#announcedVersion = await link.#configure('version', REPLICA_VERSION);
+      link.#isObserver = await link.#configure('observer', 1);
+      if (request === 'snapshot') await link.#configure('rdb-only', 1);
+      const position = typeof request === 'string' ? ['?', -1] : [request.id, request.offset];
+      const reply = await link.#request(['PSYNC', ...position]);
       if (!/^\+(FULLRESYNC \w+ \d+|CONTINUE)/.test(reply)) throw new NodeError(link.name, reply.slice(1));
       link.reply = reply.slice(1).split(' ');
       return link;
@@ -56,8 +69,19 @@ export class PsyncLink {
     if (header.startsWith('$EOF:')) await this.#readUntil(header.slice('$EOF:'.length));
   }
 
+  /**
+   * Keeps the link alive. A source that takes the importer for a replica is told no offset, because it would count the importer
+   * for WAIT and could pick it in a FAILOVER. REPLCONF has no reply if its last option is ACK.
+   */
   acknowledge(offset: number): void {
-    if (this.socket.writable) this.socket.write(encodeRequest(['REPLCONF', 'ACK', offset]));
+    const version = this.#announcedVersion ? ['version', VERSION_NOT_AWAITED] : [];
+    const options = this.#isObserver ? ['ACK', offset] : [...version, 'ACK', -1];
+    if (this.socket.writable) this.socket.write(encodeRequest(['REPLCONF', ...options]));
+  }
+
+  /** Returns false if the source refuses the option. */
+  async #configure(...option: Argument[]): Promise<boolean> {
+    return (await this.#request(['REPLCONF', ...option])) === '+OK';
   }
 
   #request(args: readonly Argument[]): Promise<string> {

@@ -1,4 +1,5 @@
 /** Applies the commands in the replication log of one source shard to the target. */
+import { createHash } from 'node:crypto';
 import { monotonicMs } from '../../base/clock.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Argument } from '../../client/connection.js';
@@ -38,6 +39,8 @@ export class Replayer {
   /** When the last change other than a deletion was applied. */
   lastWriteMs = -Infinity;
   readonly #pending: Promise<unknown>[] = [];
+  /** The source's cached scripts, by SHA-1. Before version 7, Redis can replicate a script instead of its writes. */
+  readonly #scripts = new Map<string, Buffer>();
 
   constructor(
     private readonly context: ReplayContext,
@@ -53,6 +56,15 @@ export class Replayer {
       this.db = Number(words[1]);
       return;
     }
+    if (name === 'script') {
+      if (/^load$/i.test(words[1]!)) this.rememberScript(args[2]!);
+      else if (/^flush$/i.test(words[1]!)) this.#scripts.clear();
+      return;
+    }
+    // The target may have evicted the script, and in a cluster only some shards have seen it.
+    if (name === 'evalsha')
+      return this.apply([Buffer.from('EVAL'), this.#script(words[1]!), ...args.slice(2)]);
+    if (name === 'eval') this.rememberScript(args[1]!);
     this.changes++;
     if (!DELETIONS.has(name)) this.lastWriteMs = monotonicMs();
     switch (name) {
@@ -65,8 +77,7 @@ export class Replayer {
       case 'swapdb':
         return this.#applyToDatabases(name, words);
       case 'function':
-      case 'script':
-        return this.#applyToScripts(words);
+        return this.#applyToLibraries(words);
       default:
         await this.context.writer.requireDatabase(this.db);
         this.#applyToKeys(name, words, args);
@@ -75,6 +86,18 @@ export class Replayer {
 
   async drain(): Promise<void> {
     await Promise.all(this.#pending.splice(0));
+  }
+
+  rememberScript(source: Buffer): void {
+    // A copy, so that the script does not keep the whole chunk of the log alive.
+    this.#scripts.set(createHash('sha1').update(source).digest('hex'), Buffer.from(source));
+  }
+
+  #script(sha: string): Buffer {
+    const source = this.#scripts.get(sha.toLowerCase());
+    if (source === undefined)
+      throw new NodeError(this.shard.name, `its log has EVALSHA ${sha}, but not that script`);
+    return source;
   }
 
   #send(key: string, args: readonly Argument[]): void {
@@ -162,9 +185,9 @@ export class Replayer {
   }
 
   /** Every shard of a source sends the same change, so a repetition must succeed. */
-  async #applyToScripts(words: string[]): Promise<void> {
+  async #applyToLibraries(words: string[]): Promise<void> {
     const name = words.slice(0, 2).join(' ').toUpperCase();
-    if (this.context.protectLibraries && name.startsWith('FUNCTION'))
+    if (this.context.protectLibraries)
       throw new ToolError(`The source ran ${name}, which could affect the target's own libraries.`);
     if (name === 'FUNCTION LOAD') {
       const source = Buffer.from(words.at(-1)!, 'latin1');

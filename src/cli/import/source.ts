@@ -4,17 +4,18 @@ import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { RdbFormatError, readRdbFile } from '../../persistence/rdb-records.js';
-import type { Deployment, KeyName, Shard } from './deployment.js';
-import { NO_DEADLINE, readKey } from './key-state.js';
+import { type Deployment, type KeyName, type Shard, text } from './deployment.js';
+import { describeKey, NO_DEADLINE, readKey } from './key-state.js';
 
 /** The path of an RDB file, or a server. */
 export type Source = string | Deployment;
 
 /** Whether a key of another type can be held depends on its value. */
-const PLAIN_TYPES: ReadonlySet<unknown> = new Set(['string', 'list', 'set', 'zset', 'hash']);
+const PLAIN_TYPES = new Set(['string', 'list', 'set', 'zset', 'hash']);
+const OTHER_SUPPORTED_TYPES = new Set(['stream', 'ReJSON-RL', 'MBbloom--', 'bloomfltr', 'pathhash']);
 const NO_DATA = Buffer.alloc(0);
 
-/** Without `payloads`, the records of keys may lack data and deadline. */
+/** Without `payloads`, the records of keys may lack data and deadline, and no key counts as accessed. */
 export function readRecords(source: Source, payloads: boolean): AsyncGenerator<DataRecord[]> {
   return typeof source === 'string' ? fileRecords(source, payloads) : scanRecords(source, payloads);
 }
@@ -29,6 +30,9 @@ export async function sourceReplication(shard: Shard): Promise<Map<string, strin
     );
   return info;
 }
+
+export const sourceOffset = async (shard: Shard): Promise<number> =>
+  Number((await sourceReplication(shard)).get('master_repl_offset'));
 
 async function* fileRecords(path: string, payloads: boolean): AsyncGenerator<DataRecord[]> {
   try {
@@ -52,8 +56,18 @@ async function* scanRecords(source: Deployment, payloads: boolean): AsyncGenerat
 
 async function readRecord(source: Deployment, name: KeyName, payload: boolean): Promise<DataRecord | null> {
   const { db, key } = name;
-  if (!payload && PLAIN_TYPES.has(await source.shardOf(key).ask(['TYPE', key], db)))
-    return { kind: 'key', db, key, deadline: NO_DEADLINE, data: NO_DATA };
+  if (!payload) {
+    const shard = source.shardOf(key);
+    const type = text(await shard.ask(['TYPE', key], db));
+    const record = { db, key, deadline: NO_DEADLINE };
+    if (type === 'none') return null;
+    if (PLAIN_TYPES.has(type) || (shard.readsTouchKeys && OTHER_SUPPORTED_TYPES.has(type)))
+      return { ...record, kind: 'key', data: NO_DATA };
+    if (shard.readsTouchKeys) {
+      const message = `Key ${describeKey(name)} holds a value of type ${type}, which Kvasir does not support.`;
+      return { ...record, kind: 'unsupported-key', data: Buffer.from(message, 'latin1') };
+    }
+  }
   const { data, deadline } = await readKey(source, name);
   if (data === null) return null;
   const converted = openAddon().convertPayload(data, key, db);

@@ -1,17 +1,18 @@
 /** The steps of an import after the preflight: copy, verify, follow changes, finish. */
 import { once } from 'node:events';
 import { monotonicMs } from '../../base/clock.js';
-import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { CommandTable } from '../../commands/registry.js';
+import { EvictionGuard } from '../cluster/restore/memory.js';
 import type { Progress, Report } from '../cluster/screen.js';
-import { Deployment, Shard } from './deployment.js';
+import { Deployment } from './deployment.js';
 import { Findings } from './findings.js';
 import { Follower } from './follower.js';
+import { ImportMode } from './import-mode.js';
 import type { PreflightOptions } from './preflight.js';
-import { PsyncLink } from './psync-link.js';
 import { SLOTS_MOVED } from './replayer.js';
-import { readRecords, type Source, sourceReplication } from './source.js';
+import { readRecords, type Source, sourceOffset } from './source.js';
+import { SourceGuard } from './source-guard.js';
 import { Verifier } from './verify.js';
 import { Writer } from './writer.js';
 
@@ -25,10 +26,14 @@ const STATUS_INTERVAL_MS = 2000;
 export class Transfer {
   readonly #followers: Follower[] = [];
   readonly #skipped = new Findings((line) => this.#print('warning', line));
-  /** The target shards on which import-mode has to be turned off again. */
-  readonly #importing: Shard[] = [];
+  readonly #importMode = new ImportMode((line) => this.#print('warning', line));
+  #sourceGuards: SourceGuard[] = [];
+  /** Rejects when the importer has to leave the source. */
+  #sourceAtRisk: Promise<never> = new Promise(() => {});
+  #evictionGuards: EvictionGuard[] = [];
   #progress: Progress | null = null;
   #targetWasEmpty = true;
+  #written = false;
   #verified = false;
 
   constructor(
@@ -44,13 +49,16 @@ export class Transfer {
     const { source, target, options, report } = this;
     const stopped = once(stop, 'abort');
     try {
-      if (options.flush) await target.each((shard) => shard.ask(['FLUSHALL']));
-      this.#targetWasEmpty = (await target.keyCount()) === 0;
+      this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
       const writer = typeof source === 'string' ? null : await this.#attach(source);
+      this.#written = true;
+      if (options.flush) await target.each((shard) => shard.ask(['FLUSHALL']));
+      this.#evictionGuards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
       if (writer === null) await Promise.race([stopped.then(interrupted), this.#copyOnce()]);
       else await this.#replicate(source as Deployment, writer, stopped);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
+      if (!this.#written) throw new ToolError(`${error.message}\nNothing was written.`);
       const state = this.#verified
         ? 'The copy was verified, but the target may no longer equal the source.'
         : 'The import is incomplete.';
@@ -59,8 +67,8 @@ export class Transfer {
       );
     } finally {
       this.#progress?.end();
-      for (const follower of this.#followers) follower.close();
-      await Promise.all(this.#importing.map((shard) => this.#resumeExpiry(shard)));
+      this.#detach();
+      await this.#importMode.end();
     }
     if (this.#skipped.count > 0) report.warning(`Skipped items: ${this.#skipped.count}.`);
     report.ok('The import is complete. Clients can switch to the target now.');
@@ -69,15 +77,22 @@ export class Transfer {
   /** Creates a follower for every shard and returns their writer, or says why that is impossible and returns null. */
   async #attach(source: Deployment): Promise<Writer | null> {
     const { target, options, report } = this;
-    const cannotFollow = (reason: string): null => {
-      report.warning(
-        `${reason} Copying by SCAN, which cannot follow changes: stop all writes to the source.`,
-      );
-      return null;
-    };
-    if (options.scan) return cannotFollow('--scan is set.');
+    if (options.scan) return this.#fallBackToScan(source, '--scan is set.');
     if (!this.#targetWasEmpty && !options.replace)
-      return cannotFollow("Changes could overwrite the target's own keys, which needs --replace.");
+      return this.#fallBackToScan(
+        source,
+        "Changes could overwrite the target's own keys, which needs --replace.",
+      );
+    const guards = await source.each((shard) =>
+      SourceGuard.of(shard, (line) => this.#print('warning', line)),
+    );
+    for (const guard of guards) {
+      const obstacle = await guard.obstacle();
+      if (obstacle !== null) return this.#fallBackToScan(source, obstacle);
+    }
+    this.#sourceGuards = guards;
+    this.#sourceAtRisk = Promise.race(guards.map((guard) => guard.watch()));
+    this.#sourceAtRisk.catch(() => {}); // #replicate() reports it
     report.step('Requesting a snapshot');
     const writer = new Writer(target, options, true, this.#skipped);
     const libraries = await source.libraries();
@@ -91,22 +106,51 @@ export class Transfer {
       targetWasEmpty: this.#targetWasEmpty,
     };
     const attempts = await Promise.allSettled(
-      source.shards.map(async (shard) => {
-        const link = await PsyncLink.open(shard.connection, '?', -1);
-        this.#followers.push(new Follower(context, shard, link));
+      guards.map(async (guard) => {
+        this.#followers.push(new Follower(context, guard, await guard.openLink('full')));
       }),
     );
     const refusal = attempts.find((attempt) => attempt.status === 'rejected');
     if (refusal === undefined) return writer;
     if (!(refusal.reason instanceof NodeError)) throw refusal.reason;
+    this.#detach();
+    return this.#fallBackToScan(source, `The source refuses PSYNC (${refusal.reason.message}).`);
+  }
+
+  #detach(): void {
     for (const follower of this.#followers.splice(0)) follower.close();
-    return cannotFollow(`The source refuses PSYNC (${refusal.reason.message}).`);
+    for (const guard of this.#sourceGuards) guard.close();
+  }
+
+  /** @throws ToolError if the copy would change what the source evicts, and the user has not asked for it */
+  async #fallBackToScan(source: Deployment, reason: string): Promise<null> {
+    for (const shard of this.options.scan ? [] : source.shards) {
+      const memory = await shard.info('memory');
+      const evictsByUse =
+        Number(memory.get('maxmemory')) > 0 && /l[rf]u/.test(memory.get('maxmemory_policy')!);
+      if (shard.readsTouchKeys && evictsByUse)
+        throw new ToolError(
+          `${reason} A copy by SCAN would change which keys ${shard.name} evicts. Add --scan to accept that, or import an RDB file.`,
+        );
+    }
+    this.report.warning(
+      `${reason} Copying by SCAN, which cannot follow changes: stop all writes to the source.`,
+    );
+    return null;
+  }
+
+  /** Outside import-mode, a full target evicts keys instead of refusing writes. They may be its own, which nothing compares. */
+  async #requireNoEvictions(): Promise<void> {
+    for (const guard of this.#evictionGuards) await guard.check([]);
   }
 
   async #copyOnce(): Promise<void> {
     const writer = new Writer(this.target, this.options, false, this.#skipped);
     const advance = this.#startProgress('Copying');
-    for await (const records of readRecords(this.source, true)) advance(await writer.write(records));
+    for await (const records of readRecords(this.source, true)) {
+      advance(await writer.write(records));
+      await this.#requireNoEvictions();
+    }
     this.#print(
       'ok',
       `Copied ${writer.copied} keys.${writer.expired > 0 ? ` ${writer.expired} more had expired.` : ''}`,
@@ -115,9 +159,11 @@ export class Transfer {
   }
 
   async #replicate(source: Deployment, writer: Writer, stopped: Promise<unknown>): Promise<void> {
-    for (const shard of this.target.shards) await this.#suspendExpiry(shard);
+    for (const shard of this.target.shards) await this.#importMode.begin(shard);
     const advance = this.#startProgress('Copying');
+    let changesVerified = 0;
     const failed = Promise.race([
+      this.#sourceAtRisk,
       ...this.#followers.map((follower) => follower.run(advance)),
       // While the source is idle, no write would reveal that the target has restarted without its data.
       ...this.target.shards.map(async (shard) => Promise.reject(await shard.closed)),
@@ -127,6 +173,7 @@ export class Transfer {
       this.#print('ok', `Copied ${writer.copied} keys.`);
       this.report.step('Applying the changes made since the snapshot');
       await this.#catchUp(source);
+      changesVerified = this.#changes;
       await this.#verify(writer);
       await this.#catchUp(source);
     };
@@ -139,6 +186,11 @@ export class Transfer {
       await this.#printStatusUntil(Promise.race([failed, stopped]));
       await Promise.race([failed, this.#catchUp(source)]);
     }
+    await this.#requireNoEvictions();
+    if (this.#changes > changesVerified)
+      this.report.line(
+        `Changes since the verification began, applied but not compared: ${this.#changes - changesVerified}.`,
+      );
     if (this.#sourceIsWritten)
       this.report.warning('The source had writes until a moment ago. Any further ones are not copied.');
   }
@@ -147,58 +199,26 @@ export class Transfer {
   async #catchUp(source: Deployment): Promise<void> {
     const offsets = await Deployment.use(source.endpoint, async (current) => {
       if (!current.hasSameSlots(source)) throw new ToolError(SLOTS_MOVED);
-      return new Map(
-        await current.each(
-          async (shard) =>
-            [shard.name, Number((await sourceReplication(shard)).get('master_repl_offset'))] as const,
-        ),
-      );
+      return new Map(await current.each(async (shard) => [shard.name, await sourceOffset(shard)] as const));
     });
     for (const follower of this.#followers) await follower.reach(offsets.get(follower.shard.name)!);
     await this.target.each((shard) => shard.ask(['PING']));
   }
 
   async #verify(writer: Writer): Promise<void> {
-    const { source } = this;
     const differences = new Findings((line) => this.#print('error', line));
-    const verifier = new Verifier(writer, this.#followers, differences, this.#startProgress('Verifying'));
-    if (typeof source === 'string') {
-      await verifier.compareFile(source);
-    } else {
-      await verifier.compareServer(source);
-      if (this.#targetWasEmpty) await verifier.findSurplus(source);
-    }
-    if (differences.count > 0)
-      throw new ToolError(`Verification failed. Keys that differ: ${differences.count}.`);
+    const advance = this.#startProgress('Verifying');
+    const verifier = new Verifier(this.source, writer, this.#followers, differences, advance);
+    const { compared, notCompared } = await verifier.run(this.#targetWasEmpty);
+    await this.#requireNoEvictions();
+    if (differences.count > 0) throw new ToolError(`Verification failed. Differences: ${differences.count}.`);
     this.#verified = true;
-    this.#print('ok', 'Verified: values, deadlines and stream groups are equal.');
+    this.#print('ok', `Verified: ${new Intl.ListFormat('en-GB').format(compared)} are equal.`);
+    this.report.line(`Not compared: ${notCompared.join('; ')}.`);
   }
 
-  /** The target lags behind, so it must not expire a key whose deadline the source has already extended. */
-  async #suspendExpiry(shard: Shard): Promise<void> {
-    const reply = await shard.request(['CONFIG', 'SET', 'import-mode', 'yes']);
-    if (reply instanceof ReplyError) {
-      this.report.warning(
-        `${shard.name} refuses import-mode, so a key can expire there just before the source extends its deadline.`,
-      );
-      return;
-    }
-    this.#importing.push(shard);
-    await shard.ask(['CLIENT', 'IMPORT-SOURCE', 'ON']);
-  }
-
-  /** Uses a new connection, because the import may have failed by losing the old one. */
-  async #resumeExpiry({ name, connection }: Shard): Promise<void> {
-    connection.close();
-    try {
-      const shard = await Shard.open(connection.address, connection.access);
-      await shard.ask(['CONFIG', 'SET', 'import-mode', 'no']).finally(() => shard.connection.close());
-    } catch (error) {
-      if (!(error instanceof NodeError)) throw error;
-      this.report.warning(
-        `Run CONFIG SET import-mode no on ${name}, or its keys will not expire: ${error.said}`,
-      );
-    }
+  get #changes(): number {
+    return this.#followers.reduce((sum, { replayer }) => sum + replayer.changes, 0);
   }
 
   get #sourceIsWritten(): boolean {
@@ -211,9 +231,8 @@ export class Transfer {
     const timer = setInterval(() => {
       if (written === this.#sourceIsWritten) return;
       written = this.#sourceIsWritten;
-      const changes = this.#followers.reduce((sum, { replayer }) => sum + replayer.changes, 0);
       this.report.line(
-        `The source ${written ? 'is receiving writes' : 'is idle'}; ${changes} changes applied so far.`,
+        `The source ${written ? 'is receiving writes' : 'is idle'}; ${this.#changes} changes applied so far.`,
       );
     }, STATUS_INTERVAL_MS);
     await end.finally(() => clearInterval(timer));

@@ -1,38 +1,118 @@
-/** Reads every key from the source and the target, and compares them. */
+/** Compares the target with the source: each key, the function libraries, and the keys that only the target has. */
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
+import type { DataRecord } from '../../native/import.js';
 import { type Deployment, type KeyName, parseInfo, type Reply } from './deployment.js';
 import type { Findings } from './findings.js';
 import type { Follower } from './follower.js';
 import {
   compareStates,
+  type DeadlineTolerance,
   deadlineCommand,
   describeKey,
+  EXACT,
+  hasRelativeTtls,
   type KeyState,
+  NO_DEADLINE,
   readKey,
   toKeyState,
 } from './key-state.js';
-import { readRecords } from './source.js';
+import { libraryName } from './library.js';
+import { readRecords, type Source, sourceOffset } from './source.js';
 import type { Writer } from './writer.js';
 
+/** What a verification has covered, as phrases for the user. */
+export interface Coverage {
+  readonly compared: string[];
+  readonly notCompared: string[];
+}
+
+/** What payloadDigest() leaves out. */
+const NEVER_COMPARED = [
+  "streams' counters, delivery times and consumers without pending entries",
+  'the order of members and the spelling of numbers in JSON',
+];
+/** Allows for the difference between two machines' clocks. */
+const CLOCK_TOLERANCE_MS = 1000;
+
 export class Verifier {
+  /** The largest difference between two deadlines of a key that was accepted. */
+  #deadlineErrorMs = 0;
+
   /** @param followers One for each shard of the source, or none. */
   constructor(
+    private readonly source: Source,
     private readonly writer: Writer,
     private readonly followers: readonly Follower[],
     private readonly differences: Findings,
     private readonly onCompared: (keys: number) => void,
   ) {}
 
-  async compareFile(path: string): Promise<void> {
-    for await (const records of readRecords(path, true)) {
-      const keys = records.filter(({ kind }) => kind === 'key');
-      await Promise.all(keys.map(async (key) => this.#report(key, await this.#compare(key, key))));
-      this.onCompared(keys.length);
-    }
+  /** Adds each difference to `differences`. */
+  async run(targetWasEmpty: boolean): Promise<Coverage> {
+    const { source, writer } = this;
+    const libraries =
+      typeof source === 'string'
+        ? await this.#compareFile(source, targetWasEmpty)
+        : await this.#compareServer(source, targetWasEmpty);
+    const within = this.#deadlineErrorMs > 0 ? ` (to within ${this.#deadlineErrorMs} ms)` : '';
+    const compared = ['values', `deadlines${within}`, 'field deadlines', 'stream groups'];
+    const notCompared: string[] = [];
+    if (libraries !== null && (await this.#compareLibraries(libraries))) compared.push('function libraries');
+    else notCompared.push('function libraries, because FUNCTION LIST was refused');
+    if (targetWasEmpty) compared.push(typeof source === 'string' ? 'the number of keys' : 'the set of keys');
+    else notCompared.push('keys that only the target has, because it was not empty');
+    if (writer.skipped.count > 0) notCompared.push('skipped items');
+    return { compared, notCompared: [...notCompared, ...NEVER_COMPARED] };
   }
 
-  async compareServer(source: Deployment): Promise<void> {
+  /** Returns the file's libraries. A file cannot be asked for one key, so surplus keys are found by counting. */
+  async #compareFile(path: string, targetWasEmpty: boolean): Promise<Set<string>> {
+    const { target, copied } = this.writer;
+    const libraries = new Set<string>();
+    let permanent = 0;
+    for await (const records of readRecords(path, true)) {
+      for (const { kind, data, deadline } of records) {
+        if (kind === 'library') libraries.add(data.toString('latin1'));
+        if (kind === 'key' && deadline === NO_DEADLINE) permanent++;
+      }
+      await this.#compareRecords(records);
+    }
+    if (!targetWasEmpty) return libraries;
+    // Expiry lowers the total, so the keys without a deadline are also counted alone.
+    const found = await target.keyCounts();
+    const surplus = Math.max(found.keys - copied, found.keys - found.expiring - permanent);
+    if (surplus > 0)
+      this.differences.add(`Keys on the target that are not in the file: at least ${surplus}.`);
+    return libraries;
+  }
+
+  /** Returns the source's libraries, or null if it does not list them. */
+  async #compareServer(source: Deployment, targetWasEmpty: boolean): Promise<Set<string> | null> {
+    if (source.readsTouchKeys && this.followers.length > 0) {
+      await Promise.all(
+        this.followers.map(async (follower) => {
+          for await (const records of follower.currentSnapshot()) await this.#compareRecords(records);
+        }),
+      );
+    } else {
+      await this.#compareByScan(source);
+    }
+    if (targetWasEmpty) await this.#findSurplus(source);
+    if (source.version >= 7 && !(await source.listsLibraries())) return null;
+    const libraries = await source.libraries();
+    for (const follower of this.followers) await follower.reach(await sourceOffset(follower.shard));
+    return libraries;
+  }
+
+  async #compareRecords(records: readonly DataRecord[]): Promise<void> {
+    const keys = records.filter((record) => record.kind === 'key' && !this.writer.isSkipped(record));
+    for (const db of new Set(keys.map((key) => key.db))) await this.writer.requireDatabase(db);
+    await Promise.all(keys.map(async (key) => this.#report(key, await this.#compare(key, key))));
+    this.onCompared(keys.length);
+  }
+
+  async #compareByScan(source: Deployment): Promise<void> {
     await source.each(async (shard) => {
       for await (const batch of shard.scan()) {
         const names = batch.filter((name) => !this.writer.isSkipped(name));
@@ -40,40 +120,91 @@ export class Verifier {
         const results = await Promise.all(
           names.map(async (name) => this.#compare(name, await readKey(source, name))),
         );
-        for (const [i, difference] of results.entries()) {
-          if (this.followers.length === 0) this.#report(names[i]!, difference);
-          else if (difference !== null) await this.#confirm(source, names[i]!);
-        }
+        await this.#confirm(
+          source,
+          names.filter((_, i) => results[i] !== null),
+        );
         this.onCompared(names.length);
       }
     });
   }
 
   /** Reports keys that only the target has. */
-  async findSurplus(source: Deployment): Promise<void> {
+  async #findSurplus(source: Deployment): Promise<void> {
     for (const shard of this.writer.target.shards) {
       for await (const names of shard.scan()) {
+        if (names.length > 0 && !(await source.hasDatabase(names[0]!.db))) {
+          for (const name of names) this.#report(name, 'exists only on the target');
+          continue;
+        }
         const found = await Promise.all(names.map((name) => source.exists(name)));
-        for (const name of names.filter((_, i) => !found[i])) await this.#confirm(source, name);
+        await this.#confirm(
+          source,
+          names.filter((_, i) => !found[i]),
+        );
       }
     }
   }
 
+  /** Every shard needs every library. Returns false if the target does not list them. */
+  async #compareLibraries(expected: ReadonlySet<string>): Promise<boolean> {
+    const { source } = this;
+    const { target } = this.writer;
+    if (expected.size === 0) return true;
+    if (!(await target.listsLibraries())) return false;
+    const found = await target.each((shard) => shard.libraries());
+    // A library that the source has replaced or deleted meanwhile is no difference.
+    const current = typeof source === 'string' ? expected : await source.libraries();
+    for (const [i, { name }] of target.shards.entries()) {
+      for (const library of expected) {
+        if (current.has(library) && !found[i]!.includes(library))
+          this.differences.add(
+            `Function library '${libraryName(library)}' is missing or different on ${name}.`,
+          );
+      }
+    }
+    return true;
+  }
+
   async #compare(name: KeyName, expected: KeyState): Promise<string | null> {
-    return compareStates(expected, await readKey(this.writer.target, name));
+    const actual = await readKey(this.writer.target, name);
+    const tolerance = this.#tolerance;
+    const difference = compareStates(expected, actual, tolerance);
+    if (tolerance !== EXACT && difference === null && expected.data !== null && actual.data !== null) {
+      const error = Math.abs(Number(actual.deadline) - Number(expected.deadline));
+      if (error <= tolerance.lateMs) this.#deadlineErrorMs = Math.max(this.#deadlineErrorMs, error);
+    }
+    return difference;
   }
 
-  /** Looks again at a key that seemed to differ. Calls for one shard must not overlap. */
-  async #confirm(source: Deployment, name: KeyName): Promise<void> {
-    const follower = this.followers.find(({ shard }) => shard === source.shardOf(name.key));
-    if (follower === undefined)
-      return this.#report(name, await this.#compare(name, await readKey(source, name)));
-    // The read can expire the key on the source, and that deletion lies after the offset. So try twice.
-    if ((await this.#compareAtOffset(source, follower, name)) !== null)
-      this.#report(name, await this.#compareAtOffset(source, follower, name));
+  /** A relative TTL is off by the time that it took to read, or to reach the target through the replication log. */
+  get #tolerance(): DeadlineTolerance {
+    const { source, followers } = this;
+    if (typeof source === 'string' || !hasRelativeTtls(source)) return EXACT;
+    const earlyMs = CLOCK_TOLERANCE_MS + source.longestReadMs;
+    return { earlyMs, lateMs: earlyMs + Math.max(0, ...followers.map(({ ageMs }) => ageMs)) };
   }
 
-  /** Reads the key and the replication offset atomically, and compares while the target is stopped at that offset. */
+  /** Looks again at keys that seemed to differ: they may have changed or expired between the two reads. */
+  async #confirm(source: Deployment, names: readonly KeyName[]): Promise<void> {
+    if (this.followers.length === 0) {
+      await Promise.all(
+        names.map(async (name) => this.#report(name, await this.#compare(name, await readKey(source, name)))),
+      );
+      return;
+    }
+    for (const name of names) {
+      const follower = this.followers.find(({ shard }) => shard === source.shardOf(name.key))!;
+      // The read can expire the key on the source, and that deletion lies after the offset. So try twice.
+      if ((await this.#compareAtOffset(source, follower, name)) !== null)
+        this.#report(name, await this.#compareAtOffset(source, follower, name));
+    }
+  }
+
+  /**
+   * Reads the key and the replication offset atomically, and compares while the target is stopped at that offset. Calls for one
+   * shard must not overlap.
+   */
   async #compareAtOffset(source: Deployment, follower: Follower, name: KeyName): Promise<string | null> {
     const { shard } = follower;
     const transaction = [
@@ -88,10 +219,11 @@ export class Verifier {
       const replies = await Promise.all(transaction.map((args) => shard.ask(args, name.db)));
       const [dump, time, info] = replies.at(-1) as [Reply, Reply, Reply];
       if (dump instanceof ReplyError) throw new NodeError(shard.name, dump.message);
+      const expected = toKeyState(source, dump, time);
       const offset = Number(parseInfo(info).get('master_repl_offset'));
       follower.stopAt(offset);
       await follower.reach(offset);
-      return await this.#compare(name, toKeyState(source, dump, time));
+      return await this.#compare(name, expected);
     } finally {
       follower.stopAt(Infinity);
     }

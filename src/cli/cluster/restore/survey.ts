@@ -6,7 +6,8 @@ import type { DataRecord } from '../../../native/import.js';
 import type { Deployment, Shard } from '../../import/deployment.js';
 import { Findings } from '../../import/findings.js';
 import { compareStates, describeKey, hasExpired, readKey } from '../../import/key-state.js';
-import { lacksEngine, libraryName } from '../../import/preflight.js';
+import { libraryName } from '../../import/library.js';
+import { lacksEngine } from '../../import/preflight.js';
 import { missingDatabase } from '../../import/writer.js';
 import type { Context } from '../context.js';
 import type { Backup } from './backup.js';
@@ -91,7 +92,7 @@ export class Survey {
     const progress = report.progress(this.keys, 'keys');
     const conflicts = new Findings((line) => progress.line(line));
     const unsupported = new Findings((line) => progress.line(line));
-    const occupied = new Map((await target.each((shard) => shard.databases())).flat());
+    const occupied = new Set((await target.each((shard) => shard.databases())).flat().map(([db]) => db));
     const compare = async (record: DataRecord): Promise<void> => {
       const demand = this.demands.get(target.shardOf(record.key))!;
       demand.keys++;

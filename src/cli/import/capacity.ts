@@ -1,0 +1,116 @@
+/** Estimates whether the keys fit below the `maxmemory` of each target shard. */
+import { Config } from '../../config/config.js';
+import { openAddon } from '../../native/addon.js';
+import type { DataRecord } from '../../native/import.js';
+import type { Deployment, KeyName, Shard } from './deployment.js';
+import { hasExpired, NO_DEADLINE } from './key-state.js';
+import type { Source } from './source.js';
+
+/** A key's share of the hash table, which MEMORY USAGE leaves out. */
+const KEY_OVERHEAD_BYTES = 16;
+/** A deadline and its place in the expiry index. */
+const DEADLINE_BYTES = 28;
+/** The range of the real need, as factors of the estimate. */
+const MEASURED = { low: 0.9, high: 1.25 };
+const ROUGH = { low: 0.5, high: 3 };
+const ENCODING_SETTINGS = [
+  '*-max-listpack-*',
+  'set-max-intset-entries',
+  'list-compress-depth',
+  'stream-node-*',
+];
+
+interface Budget {
+  readonly free: number;
+  /** The shard encodes values as this program does. */
+  readonly sameEncodings: boolean;
+  /** The databases in which --replace may overwrite keys. */
+  readonly occupied: ReadonlySet<number>;
+  needed: number;
+}
+
+export class Capacity {
+  /** Some sizes are those on the source. */
+  #rough = false;
+  /** The source refused to tell the size of some key. */
+  #unknown = false;
+
+  private constructor(
+    private readonly source: Source,
+    private readonly target: Deployment,
+    private readonly budgets: ReadonlyMap<Shard, Budget>,
+  ) {}
+
+  /** Null if no shard has a limit. */
+  static async of(source: Source, target: Deployment, flush: boolean): Promise<Capacity | null> {
+    const budgets = new Map<Shard, Budget>();
+    for (const shard of target.shards) {
+      const info = await shard.info('memory');
+      const field = (name: string): number => Number(info.get(name) ?? 0);
+      if (field('maxmemory') === 0) continue;
+      const databases = (await shard.databases()).map(([db]) => db);
+      const used =
+        flush && databases.length > 0
+          ? field('used_memory_startup') + field('mem_replication_backlog')
+          : field('used_memory') - field('mem_not_counted_for_evict');
+      budgets.set(shard, {
+        free: Math.max(0, field('maxmemory') - used),
+        sameEncodings: await hasDefaultEncodings(shard),
+        occupied: new Set(flush ? [] : databases),
+        needed: 0,
+      });
+    }
+    return budgets.size === 0 ? null : new Capacity(source, target, budgets);
+  }
+
+  /** Counts the record of a key. */
+  async add(record: DataRecord): Promise<void> {
+    const { source, target } = this;
+    const shard = target.shardOf(record.key);
+    const budget = this.budgets.get(shard);
+    if (budget === undefined || hasExpired(record.deadline)) return;
+    let bytes = record.data.length > 0 ? openAddon().payloadMemory(record.data, record.key) : undefined;
+    if (bytes === undefined && typeof source !== 'string') {
+      this.#rough = true;
+      bytes = await memoryUsage(source.shardOf(record.key), record);
+    }
+    this.#unknown ||= bytes === undefined;
+    const replaced = budget.occupied.has(record.db) ? ((await memoryUsage(shard, record)) ?? 0) : 0;
+    const overhead = KEY_OVERHEAD_BYTES + (record.deadline === NO_DEADLINE ? 0 : DEADLINE_BYTES);
+    budget.needed += (bytes ?? 0) + (replaced > 0 ? -replaced : overhead);
+  }
+
+  /** A message for each shard on which the keys do not fit, or may not. */
+  verdict(): { obstacles: string[]; doubts: string[] } {
+    const obstacles: string[] = [];
+    const doubts: string[] = [];
+    for (const [{ name }, { needed, free, sameEncodings }] of this.budgets) {
+      const { low, high } = sameEncodings && !this.#rough ? MEASURED : ROUGH;
+      const left = `${name} has ${megabytes(free)} left below its maxmemory`;
+      const sizes = `they need ${high === ROUGH.high ? 'very roughly' : 'about'} ${megabytes(needed)}, and ${left}`;
+      if (needed * low > free) obstacles.push(`The keys do not fit: ${sizes}. Raise it.`);
+      else if (this.#unknown)
+        doubts.push(`The keys may not fit: the source refuses MEMORY USAGE, and ${left}.`);
+      else if (needed * high > free) doubts.push(`The keys may not fit: ${sizes}.`);
+    }
+    return { obstacles, doubts };
+  }
+}
+
+const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MB`;
+
+/** 0 for a missing key; undefined if the server refuses the command. It does not count as an access. */
+async function memoryUsage(shard: Shard, { db, key }: KeyName): Promise<number | undefined> {
+  const reply = (await shard.request(['MEMORY', 'USAGE', key], db)) ?? 0;
+  return typeof reply === 'number' ? reply : undefined;
+}
+
+async function hasDefaultEncodings(shard: Shard): Promise<boolean> {
+  const isKvasir = (await shard.setting('import-mode-client')) !== undefined;
+  if (!isKvasir) return false;
+  const defaults = [...new Config().get(ENCODING_SETTINGS)];
+  const same = await Promise.all(
+    defaults.map(async ([name, value]) => (await shard.setting(name)) === value),
+  );
+  return same.every(Boolean);
+}

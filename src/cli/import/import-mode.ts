@@ -1,0 +1,84 @@
+/**
+ * Keeps the target in `import-mode` while changes are followed. The target lags behind, so it must not expire a key whose
+ * deadline the source has already extended. The mode has to end even if the importer is killed: Kvasir ties it to the importer's
+ * connection, and for other servers a watchdog process turns it off.
+ */
+import { type ChildProcess, fork } from 'node:child_process';
+import { join } from 'node:path';
+import { packageRoot } from '../../base/package-root.js';
+import { ReplyError } from '../../base/reply-reader.js';
+import { Connection } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import type { Endpoint } from '../access.js';
+import type { Shard } from './deployment.js';
+
+const WATCHDOG = join(packageRoot, 'dist/bundle/cli/import/watchdog-main.js');
+
+export class ImportMode {
+  readonly #shards: Shard[] = [];
+  #watchdog: ChildProcess | null = null;
+
+  constructor(private readonly warn: (line: string) => void) {}
+
+  async begin(shard: Shard): Promise<void> {
+    const enable = ['CONFIG', 'SET', 'import-mode', 'yes'];
+    const client = await shard.request(['CLIENT', 'ID']);
+    const tied =
+      typeof client === 'number' && !(await shard.refuses([...enable, 'import-mode-client', client]));
+    if (!tied) {
+      await this.#watch(shard);
+      if (await shard.refuses(enable)) {
+        this.warn(
+          `${shard.name} refuses import-mode, so a key can expire there just before the source extends its deadline.`,
+        );
+        return;
+      }
+    }
+    this.#shards.push(shard);
+    await shard.ask(['CLIENT', 'IMPORT-SOURCE', 'ON']);
+  }
+
+  /** Closes the shards' connections. */
+  async end(): Promise<void> {
+    await Promise.all(
+      this.#shards.map(async ({ name, connection }) => {
+        connection.close();
+        const failure = await endImportMode(connection);
+        if (failure !== null)
+          this.warn(`Run CONFIG SET import-mode no on ${name}, or its keys will not expire: ${failure}`);
+      }),
+    );
+    this.#watchdog?.kill('SIGKILL');
+  }
+
+  /** Resolves once the watchdog knows the shard. It has its own session, so signals for the importer's group miss it. */
+  async #watch({ name, connection: { address, access } }: Shard): Promise<void> {
+    this.#watchdog ??= fork(WATCHDOG, {
+      detached: true,
+      stdio: 'ignore',
+      serialization: 'advanced',
+      execArgv: [],
+    }).on('error', () => {}); // reported below
+    const watchdog = this.#watchdog;
+    const watched = await new Promise<boolean>((resolve) => {
+      watchdog.once('message', () => resolve(true)).once('disconnect', () => resolve(false));
+      if (!watchdog.connected) resolve(false);
+      else watchdog.send({ address, access } satisfies Endpoint);
+    });
+    if (!watched) this.warn(`If the importer is killed, run CONFIG SET import-mode no on ${name}.`);
+  }
+}
+
+/** Uses a new connection, because the import may have failed by losing the old one. Returns why it failed, or null. */
+export async function endImportMode({ address, access }: Endpoint): Promise<string | null> {
+  try {
+    const connection = await Connection.open(address, access);
+    const reply = await connection
+      .request(['CONFIG', 'SET', 'import-mode', 'no'])
+      .finally(() => connection.close());
+    return reply instanceof ReplyError ? reply.message : null;
+  } catch (error) {
+    if (!(error instanceof NodeError)) throw error;
+    return error.said;
+  }
+}

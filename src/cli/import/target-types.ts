@@ -1,0 +1,35 @@
+/** Finds the kinds of value that the target cannot hold, such as JSON in a Valkey without that module. */
+import { ReplyReader } from '../../base/reply-reader.js';
+import { openAddon } from '../../native/addon.js';
+import type { DataRecord } from '../../native/import.js';
+import type { Deployment } from './deployment.js';
+import { describeKey, needsValkey9 } from './key-state.js';
+
+const RDB_TYPE_MODULE = 7;
+/** The type byte, and the module's ID as a 64-bit length. */
+const MODULE_HEADER_BYTES = 10;
+
+export class TargetTypes {
+  readonly obstacles: string[] = [];
+  readonly #seen = new Set<string>();
+
+  constructor(private readonly target: Deployment) {}
+
+  /** Every target holds the classic types. For the first key of each other kind, it must have the commands that build it. */
+  async check(record: DataRecord): Promise<void> {
+    const { key, data } = record;
+    const isModule = data[0] === RDB_TYPE_MODULE;
+    if (!isModule && !needsValkey9(data)) return;
+    const kind = data.toString('latin1', 0, isModule ? MODULE_HEADER_BYTES : 1);
+    if (this.#seen.has(kind)) return;
+    this.#seen.add(kind);
+    const names = new Set<string>();
+    new ReplyReader((args) => names.add(String((args as Buffer[])[0]))).push(
+      openAddon().payloadCommands(data, key)!,
+    );
+    for (const name of names) {
+      if (await this.target.lacksCommand(name))
+        this.obstacles.push(`The target cannot hold keys such as ${describeKey(record)}: it lacks ${name}.`);
+    }
+  }
+}
