@@ -29,6 +29,11 @@ export interface ImportOptions extends AccessOptions {
   readonly migrateTimeout: number;
 }
 
+export const IMPORT_HELP = `
+Without --copy, every key that has moved is deleted from the source. In contrast, \`kvasir import\`
+leaves the source unchanged, verifies the copy and follows changes.
+`;
+
 const SCAN_COUNT = 100;
 
 /** Returns false if a key was not imported. Such a key stays on the source. */
@@ -56,9 +61,21 @@ async function importKeys(
   const { report } = context;
   requireSound(context, view);
   const available = await databases(view.members[0]!.connection);
+  const counts = await keysByDatabase(source);
+  const moving = [...counts].reduce((sum, [db, keys]) => sum + (db < available ? keys : 0), 0);
+  if (!options.copy && moving > 0) {
+    report.warning(
+      `This deletes ${counted(moving, 'key')} from ${source.name}. To keep the source as it is, add --copy or use kvasir import.`,
+    );
+    // Scripts written for valkey-cli expect no question.
+    const ask = process.stdin.isTTY && !context.yes && !context.dryRun;
+    if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
+  }
+  // Without this, MIGRATE COPY makes every key recently used. Older servers refuse it.
+  await source.request(['CLIENT', 'NO-TOUCH', 'ON']);
   let imported = 0;
   let skipped = 0;
-  for (const [db, total] of await keysByDatabase(source)) {
+  for (const [db, total] of counts) {
     if (db >= available) {
       report.warning(`Skipping database ${db}: cluster-databases is ${available}.`);
       skipped += total;

@@ -16,7 +16,7 @@ import { runCheck, runInfo } from './command-check.js';
 import { runCreate } from './command-create.js';
 import { runFix } from './command-fix.js';
 import { runForm } from './command-form.js';
-import { type ImportOptions, runImport } from './command-import.js';
+import { IMPORT_HELP, type ImportOptions, runImport } from './command-import.js';
 import { runAddNode, runDelNode } from './command-nodes.js';
 import {
   DEFAULT_SAMPLE_KEYS,
@@ -259,11 +259,19 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
       run(server, options, (context, seed) => runSetTimeout(context, seed, milliseconds)),
     );
 
-  const importing = withSeed(add('import', 'move the keys of a standalone server into the cluster', true))
+  const importing = withSeed(
+    add(
+      'import',
+      'move the keys of a standalone server into the cluster, deleting them from that server',
+      true,
+    ),
+  )
     .requiredOption('--from <host:port>', 'the source server', address)
-    .option('--copy', 'keep the keys on the source')
+    .option('--copy', 'keep the keys on the source instead of deleting them')
     .option('--replace', 'overwrite keys that exist in the cluster')
     .option('--migrate-timeout <ms>', 'idle timeout of MIGRATE', positive, 60_000)
+    .option('-y, --yes', 'do not ask for confirmation')
+    .addHelpText('after', IMPORT_HELP)
     .action(onSeed<ImportOptions>(runImport));
   addAccessOptions(importing.optionsGroup('Connection to the source:'), 'from');
 

@@ -1,0 +1,54 @@
+/** `kvasir cluster import` deletes from its source, and says so first. */
+import { expect, onTestFinished, test } from 'vitest';
+import { startCluster } from '../../support/cluster.js';
+import { runCli } from '../../support/cluster-cli.js';
+import { addressOf, run, startServer } from '../../support/moving.js';
+import { KVASIR, ToolProcess } from '../../support/tool-process.js';
+
+const DAY = 86_400;
+
+async function start() {
+  const [source, [member]] = await Promise.all([startServer('Kvasir'), startCluster(1)]);
+  onTestFinished(() => member!.server.kill());
+  await run(source.client, 'SET k 1');
+  const sizes = async () => [await source.client.send('DBSIZE'), await member!.client.send('DBSIZE')];
+  return { source, sizes, args: ['import', addressOf(member!.server), '--from', source.address] };
+}
+
+test('the help says that keys are deleted', async () => {
+  expect((await runCli(['import', '--help'])).stdout).toMatch(/deleted from the source.*kvasir import/s);
+});
+
+test('on a terminal it asks before it deletes', async () => {
+  const { source, sizes, args } = await start();
+  const answer = async (line: string, ...options: string[]) => {
+    const command = [...KVASIR, 'cluster', ...args, ...options].map((word) => `'${word}'`).join(' ');
+    const tool = new ToolProcess(['script', '-qec', command, '/dev/null'], { SHELL: '/bin/sh' });
+    if (line !== '') await tool.printed(`delete them from ${source.address}?`);
+    tool.child.stdin.write(line);
+    return (await tool.exited).code;
+  };
+  expect([await answer('no\r'), await sizes()]).toEqual([1, [1, 0]]);
+  expect([await answer('yes\r'), await sizes()]).toEqual([0, [0, 1]]);
+  await run(source.client, 'SET other 1');
+  expect([await answer('', '--yes'), await sizes()]).toEqual([0, [0, 2]]);
+});
+
+test('in a script it warns, and --copy leaves the source as it is', async () => {
+  const { source, sizes, args } = await start();
+  await run(source.client, [
+    'RESTORE',
+    'k',
+    0,
+    `${await source.client.send('DUMP', 'k')}`,
+    'REPLACE',
+    'IDLETIME',
+    DAY,
+  ]);
+  expect((await runCli([...args, '--copy'], {})).stdout).not.toContain('deletes');
+  expect(await source.client.send('OBJECT', 'IDLETIME', 'k')).toBeGreaterThan(DAY / 2);
+  expect((await runCli([...args, '--replace'], {})).stdout).toContain(
+    `This deletes 1 key from ${source.address}`,
+  );
+  expect(await sizes()).toEqual([0, 1]);
+});
