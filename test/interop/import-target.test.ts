@@ -1,7 +1,9 @@
 /** What `kvasir import` finds out about the target beforehand, and the state in which it leaves it. */
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../support/certificates.js';
 import { startCluster } from '../support/cluster.js';
+import { freePort } from '../support/kvasir.js';
 import {
   addressOf,
   run,
@@ -125,4 +127,24 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       await expect.poll(mode).toBe('no');
     },
   );
+
+  test('the watchdog reaches a target over TLS, by the rules of the importer', async () => {
+    const [certificates, port] = [new Certificates(), await freePort()];
+    onTestFinished(() => certificates.remove());
+    certificates.issue('server', { names: 'DNS:another-name' });
+    const [source, target] = await Promise.all([
+      startServer('Valkey'),
+      startServer('Valkey', ...certificates.serverOptions(port), '--tls-auth-clients', 'no'),
+    ]);
+    const mode = () => target.client.send('CONFIG', 'GET', 'import-mode');
+    const tool = await startFollowing(
+      source.address,
+      `rediss://127.0.0.1:${port}`,
+      '--target-cacert',
+      certificates.ca,
+    );
+    expect(await mode()).toContain('yes');
+    tool.child.kill('SIGKILL');
+    await expect.poll(mode).toContain('no');
+  });
 });

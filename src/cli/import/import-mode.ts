@@ -14,6 +14,11 @@ import type { Shard } from './deployment.js';
 
 const WATCHDOG = join(packageRoot, 'dist/bundle/cli/import/watchdog-main.js');
 
+/** A target for the watchdog. A message cannot hold the function in the TLS settings that accepts any host name. */
+export interface WatchRequest extends Endpoint {
+  readonly acceptsAnyName: boolean;
+}
+
 export class ImportMode {
   readonly #shards: Shard[] = [];
   #watchdog: ChildProcess | null = null;
@@ -60,10 +65,16 @@ export class ImportMode {
       execArgv: [],
     }).on('error', () => {}); // reported below
     const watchdog = this.#watchdog;
+    const { checkServerIdentity, ...tls } = access.tls ?? {};
+    const request: WatchRequest = {
+      address,
+      access: { ...access, tls: access.tls ? tls : null },
+      acceptsAnyName: checkServerIdentity !== undefined,
+    };
     const watched = await new Promise<boolean>((resolve) => {
       watchdog.once('message', () => resolve(true)).once('disconnect', () => resolve(false));
       if (!watchdog.connected) resolve(false);
-      else watchdog.send({ address, access } satisfies Endpoint);
+      else watchdog.send(request);
     });
     if (!watched) this.warn(`If the importer is killed, run CONFIG SET import-mode no on ${name}.`);
   }
