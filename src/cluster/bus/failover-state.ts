@@ -11,6 +11,8 @@ export class Election {
   /** When the vote request is due, or was sent. */
   at = 0;
   asked = false;
+  /** Its manual failover has timed out, so it can no longer be won. */
+  abandoned = false;
   epoch = 0;
   /**
    * The shards that have voted for us. Shards are counted instead of nodes because, while a shard changes its primary, the old

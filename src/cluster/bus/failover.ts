@@ -125,6 +125,7 @@ export class Failover {
       this.#cannot('age');
       return;
     }
+    if (election.abandoned) election.at = 0;
     const timeout = Math.max(2 * settings.nodeTimeout, SHORTEST_ELECTION);
     const isUnderWay = election.asked && now - election.at <= timeout;
     if (!wanted && !isUnderWay && now < this.#ordersUntil) {
@@ -169,6 +170,7 @@ export class Failover {
     const delay = this.#delay;
     election.voters.clear();
     election.asked = false;
+    election.abandoned = false;
     election.rank = this.#rank(primary);
     election.primaryRank = this.#primaryRank();
     election.at = now + delay + (delay > 0 ? world.random(delay) : 0);
@@ -547,7 +549,7 @@ export class Failover {
     if (manual.outcome === null) {
       context.warn('Manual failover timed out.');
       // Late votes must not decide the election after a later failure, in which another replica may rank first.
-      if (manual.canStart && !context.myself.primary?.failed) context.election.at = 0;
+      if (manual.canStart && !context.myself.primary?.failed) context.election.abandoned = true;
       const until = manual.end + settings.manualFailoverTimeout * (PAUSE_TIMEOUTS - 1);
       manual.outcome = { until, barrier: new PingBarrier(context, this.sender) };
     }
