@@ -204,6 +204,8 @@ export class KeyedData implements NodeData {
       if (bus!.table.owner(slot) === bus!.myself) this.#sweepNow(slot);
     }
     if (isPrimary && !this.#wasPrimary) this.migrations.promoted();
+    if (!isPrimary && this.#wasPrimary && this.#outdated)
+      this.node.simulation.ledger?.replacedWithOldFiles(this.node);
     this.#wasPrimary = isPrimary;
     if (this.#empty) this.node.simulation.ledger?.lost(this.node);
     this.#empty = false;

@@ -83,10 +83,14 @@ export class Keyspace {
     }
   }
 
+  /** Whether a copy with this replication ID and offset holds nothing but our own changes. */
+  continues(id: string, offset: number): boolean {
+    return offset <= this.offset && (id === this.id || (id === this.secondId && offset <= this.secondOffset));
+  }
+
   /** The changes after `offset`; null if they are no longer in the backlog, or `id` is of another history. */
   since(id: string, offset: number): readonly Change[] | null {
-    const ours = id === this.id || (id === this.secondId && offset <= this.secondOffset);
-    return ours && offset >= this.#base && offset <= this.offset
+    return this.continues(id, offset) && offset >= this.#base
       ? this.#history.slice(offset - this.#base)
       : null;
   }

@@ -7,7 +7,8 @@
  *   doomed    another node of the shard already had a newer claim to the slot, unknown to the node that took the write
  *   handover  a replica of a migration's target was promoted without learning of the takeover from the bus or the log,
  *             or after being marked as failed at the takeover and before catching up with it
- *   files     a primary served old files, because no replica with newer data answered or was elected in time
+ *   files     a primary served old files, because no replica with newer data answered or was elected in time; or it handed
+ *             the shard over while every node that still had the write was down
  *   empty     a replica that had just moved from another shard was promoted before its first sync, because no replica
  *             with the data was left
  *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
@@ -31,6 +32,18 @@ export interface Entry {
 
 export type Excuse = 'doomed' | 'handover' | 'files' | 'empty' | 'stale';
 
+/** A replica that does not know that its primary has taken slots. */
+interface UnawareReplica {
+  readonly replica: SimNode;
+  readonly primary: string;
+  readonly epoch: number;
+  /** The offset at which it has the moved keys. */
+  readonly offset: number;
+  /** Its replication ID, if its offset counts other changes than its primary's. */
+  readonly divergedId: string | null;
+  readonly slots: readonly number[];
+}
+
 const LOOK_EVERY = 10;
 
 export class Ledger {
@@ -39,9 +52,7 @@ export class Ledger {
   readonly excuses: Record<Excuse, number> = { doomed: 0, handover: 0, files: 0, empty: 0, stale: 0 };
   /** The number of completed slot handovers. */
   handovers = 0;
-  /** Replicas that do not know that their primary has taken slots. */
-  #unaware: { replica: SimNode; primary: string; epoch: number; offset: number; slots: readonly number[] }[] =
-    [];
+  #unaware: UnawareReplica[] = [];
   /** Replicas that do not know of a grant. */
   #uninformed: { readonly node: SimNode; readonly slot: number }[] = [];
 
@@ -115,24 +126,31 @@ export class Ledger {
   took(node: SimNode, slots: readonly number[]): void {
     this.handovers++;
     const { replicas, configEpoch } = node.bus!.myself;
+    const { keyspace } = node.data as KeyedData;
     for (const { id, failed } of replicas) {
       const replica = this.simulation.nodes.find((one) => one.id === id)!;
       // The handover has waited for the other replicas to get the keys.
-      const offset = failed ? (node.data as KeyedData).keyspace.offset : 0;
-      this.#unaware.push({ replica, primary: node.id, epoch: configEpoch, offset, slots });
+      const offset = failed ? keyspace.offset : 0;
+      const copy = (replica.data as KeyedData).keyspace;
+      const divergedId = failed && !keyspace.continues(copy.id, copy.offset) ? copy.id : null;
+      this.#unaware.push({ replica, primary: node.id, epoch: configEpoch, offset, divergedId, slots });
     }
   }
 
   #excuseUnaware(): void {
-    this.#unaware = this.#unaware.filter(({ replica: { bus, data }, primary, epoch, offset, slots }) => {
-      if (bus === null) return true;
-      const hasKeys = (data as KeyedData).keyspace.offset >= offset;
-      if (hasKeys && (bus.table.find(primary)?.configEpoch ?? 0) >= epoch) return false;
-      if (bus.myself.isReplica) return bus.myself.primary?.id === primary;
-      for (const entry of this.entries.values())
-        if (slots.includes(entry.slot)) this.#excuse(entry, 'handover');
-      return false;
-    });
+    this.#unaware = this.#unaware.filter(
+      ({ replica: { bus, data }, primary, epoch, offset, divergedId, slots }) => {
+        if (bus === null) return true;
+        const { keyspace } = data as KeyedData;
+        const hasKeys =
+          keyspace.offset >= offset && keyspace.id !== divergedId && keyspace.secondId !== divergedId;
+        if (hasKeys && (bus.table.find(primary)?.configEpoch ?? 0) >= epoch) return false;
+        if (bus.myself.isReplica) return bus.myself.primary?.id === primary;
+        for (const entry of this.entries.values())
+          if (slots.includes(entry.slot)) this.#excuse(entry, 'handover');
+        return false;
+      },
+    );
   }
 
   /** The node was promoted without its shard's data. */
@@ -158,6 +176,19 @@ export class Ledger {
         `node ${node.number} serves old files although replica ${ignored.number} has newer data`,
       );
     for (const entry of this.entries.values()) if (myself.slots.has(entry.slot)) this.#excuse(entry, 'files');
+  }
+
+  /** A primary that was restarted with old files has been replaced. Writes that no running node has are lost. */
+  replacedWithOldFiles(node: SimNode): void {
+    const { primary, shardId } = node.bus!.myself;
+    const copies = this.simulation.live
+      .filter((other) => other.bus!.myself.shardId === shardId)
+      .map((other) => (other.data as KeyedData).keyspace);
+    for (const [key, entry] of this.entries) {
+      if (!primary?.slots.has(entry.slot)) continue;
+      const found = copies.map((copy) => copy.get(entry.slot, key));
+      if (!found.some((value) => value === entry.value || value === entry.open)) this.#excuse(entry, 'files');
+    }
   }
 
   /**

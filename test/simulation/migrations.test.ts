@@ -25,9 +25,12 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
     expect(outcomes.filter(({ handovers }) => handovers > 0).length).toBeGreaterThan(2);
   });
 
-  test.each([16, 23, 64, 192, 209, 252, 5489, 6437])('survive a minute of faults, seed %i', (seed) => {
-    expect(runMigrations(seed, 60_000, 0.3).violation).toBeNull();
-  });
+  test.each([16, 23, 64, 192, 209, 252, 5489, 6437, 7404, 7450])(
+    'survive a minute of faults, seed %i',
+    (seed) => {
+      expect(runMigrations(seed, 60_000, 0.3).violation).toBeNull();
+    },
+  );
 
   test('give the same outcome for the same seed', () => {
     expect(runMigrations(5, 10_000)).toEqual(runMigrations(5, 10_000));
