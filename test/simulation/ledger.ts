@@ -8,13 +8,14 @@
  *   handover  a replica of a migration's target was promoted without learning of the takeover from the bus or the log,
  *             or after being marked as failed at the takeover and before catching up with it
  *   files     a primary served old files, because no replica with newer data answered or was elected in time; or it handed
- *             the shard over while every node that still had the write was down
+ *             the shard over while every node that still had the write was unreachable
  *   empty     a replica that had just moved from another shard was promoted before its first sync, because no replica
  *             with the data was left
  *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
  *
  * With durable-replication, a write is acknowledged when it is committed, and nothing is excused.
  */
+import { Flag } from '../../src/cluster/bus/wire.js';
 import { ExportJob } from '../../src/cluster/migration/export.js';
 import type { Confirmed, KeyedData } from './keyed-data.js';
 import type { SimNode } from './node.js';
@@ -41,6 +42,8 @@ interface UnawareReplica {
   readonly offset: number;
   /** Its replication ID, if its offset counts other changes than its primary's. */
   readonly divergedId: string | null;
+  /** Its epoch, if it is a replaced primary that has yet to become a replica. */
+  readonly formerEpoch: number | null;
   readonly slots: readonly number[];
 }
 
@@ -125,32 +128,43 @@ export class Ledger {
   /** A migration target has taken the slots. */
   took(node: SimNode, slots: readonly number[]): void {
     this.handovers++;
-    const { replicas, configEpoch } = node.bus!.myself;
+    const { myself, table } = node.bus!;
+    const { configEpoch } = myself;
     const { keyspace } = node.data as KeyedData;
-    for (const { id, failed } of replicas) {
+    const replaced = table.shards.get(myself.shardId)!.filter((other) => other.isPrimary && other.failed);
+    for (const { id, failed, isPrimary, configEpoch: ownEpoch } of [...myself.replicas, ...replaced]) {
       const replica = this.simulation.nodes.find((one) => one.id === id)!;
       // The handover has waited for the other replicas to get the keys.
       const offset = failed ? keyspace.offset : 0;
       const copy = (replica.data as KeyedData).keyspace;
       const divergedId = failed && !keyspace.continues(copy.id, copy.offset) ? copy.id : null;
-      this.#unaware.push({ replica, primary: node.id, epoch: configEpoch, offset, divergedId, slots });
+      const formerEpoch = isPrimary ? ownEpoch : null;
+      this.#unaware.push({
+        replica,
+        primary: node.id,
+        epoch: configEpoch,
+        offset,
+        divergedId,
+        formerEpoch,
+        slots,
+      });
     }
   }
 
   #excuseUnaware(): void {
-    this.#unaware = this.#unaware.filter(
-      ({ replica: { bus, data }, primary, epoch, offset, divergedId, slots }) => {
-        if (bus === null) return true;
-        const { keyspace } = data as KeyedData;
-        const hasKeys =
-          keyspace.offset >= offset && keyspace.id !== divergedId && keyspace.secondId !== divergedId;
-        if (hasKeys && (bus.table.find(primary)?.configEpoch ?? 0) >= epoch) return false;
-        if (bus.myself.isReplica) return bus.myself.primary?.id === primary;
-        for (const entry of this.entries.values())
-          if (slots.includes(entry.slot)) this.#excuse(entry, 'handover');
-        return false;
-      },
-    );
+    this.#unaware = this.#unaware.filter((unaware) => {
+      const { replica, primary, epoch, offset, divergedId, formerEpoch, slots } = unaware;
+      const { bus, data } = replica;
+      if (bus === null || (bus.myself.isPrimary && bus.myself.configEpoch === formerEpoch)) return true;
+      const { keyspace } = data as KeyedData;
+      const hasKeys =
+        keyspace.offset >= offset && keyspace.id !== divergedId && keyspace.secondId !== divergedId;
+      if (hasKeys && (bus.table.find(primary)?.configEpoch ?? 0) >= epoch) return false;
+      if (bus.myself.isReplica) return bus.myself.primary?.id === primary;
+      for (const entry of this.entries.values())
+        if (slots.includes(entry.slot)) this.#excuse(entry, 'handover');
+      return false;
+    });
   }
 
   /** The node was promoted without its shard's data. */
@@ -178,11 +192,12 @@ export class Ledger {
     for (const entry of this.entries.values()) if (myself.slots.has(entry.slot)) this.#excuse(entry, 'files');
   }
 
-  /** A primary that was restarted with old files has been replaced. Writes that no running node has are lost. */
+  /** A primary that was restarted with old files has been replaced. Writes that no reachable node has are lost. */
   replacedWithOldFiles(node: SimNode): void {
-    const { primary, shardId } = node.bus!.myself;
+    const { myself, table } = node.bus!;
+    const { primary, shardId } = myself;
     const copies = this.simulation.live
-      .filter((other) => other.bus!.myself.shardId === shardId)
+      .filter(({ id, bus }) => bus!.myself.shardId === shardId && !table.find(id)?.is(Flag.fail | Flag.pfail))
       .map((other) => (other.data as KeyedData).keyspace);
     for (const [key, entry] of this.entries) {
       if (!primary?.slots.has(entry.slot)) continue;

@@ -25,7 +25,7 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
     expect(outcomes.filter(({ handovers }) => handovers > 0).length).toBeGreaterThan(2);
   });
 
-  test.each([16, 23, 64, 192, 209, 252, 5489, 6437, 7404, 7450])(
+  test.each([16, 23, 64, 192, 209, 252, 5489, 6437, 7404, 7450, 8534, 8594, 8778, 8937])(
     'survive a minute of faults, seed %i',
     (seed) => {
       expect(runMigrations(seed, 60_000, 0.3).violation).toBeNull();

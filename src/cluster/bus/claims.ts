@@ -174,7 +174,8 @@ class Claim {
     // holds in doubt: a replica that gave it up would delete its keys when promoted.
     if (owner !== null && owner === this.#ours && owner.configEpoch >= this.epoch) {
       if (this.#sameShard && owner === context.myself) return;
-      if (!granted && table.rivalEpoch(claimer) > this.epoch) return;
+      if (!granted && table.rivalEpoch(claimer) > this.epoch && !this.#wasHandedOver(owner, first, last))
+        return;
     }
     if (!granted && this.#mayBeOurSource(owner)) {
       claimer.contests = true;
@@ -205,6 +206,13 @@ class Claim {
     if (granted === undefined || this.epoch <= granted.epoch) return false;
     const node = this.context.table.find(granted.id);
     return node !== undefined && (node === this.claimer || sameShard(node, this.claimer));
+  }
+
+  /** Whether our primary has completed the handover of these slots, which a replica may have missed on the bus. */
+  #wasHandedOver(owner: ClusterNode, first: number, last: number): boolean {
+    const { myself, world } = this.context;
+    if (owner === myself || owner.failed || owner.withholds) return false;
+    return world.slotsWithKeys([[first, last]]).length === 0;
   }
 
   /**

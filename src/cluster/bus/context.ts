@@ -98,6 +98,13 @@ export class BusContext {
     return this.myself.isPrimary ? this.myself : this.myself.primary;
   }
 
+  /** Our replicas, and the nodes of our shard that have yet to become our replicas after our promotion. */
+  get successors(): ClusterNode[] {
+    const { myself, table } = this;
+    const nodes = new Set([...myself.replicas, ...(table.shards.get(myself.shardId) ?? [])]);
+    return [...nodes].filter((node) => node !== myself && !node.votes);
+  }
+
   /** Whether a claim of the node could be lost in a failover, as far as we know. A replica cannot tell that of its primary. */
   isUnsettled(node: ClusterNode): boolean {
     const { myself, settings, durable } = this;

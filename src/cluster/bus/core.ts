@@ -155,6 +155,15 @@ export class ClusterBus {
     return this.#context.manual.pending;
   }
 
+  get successors(): ClusterNode[] {
+    return this.#context.successors;
+  }
+
+  /** Whether a majority has answered since our last stall or partition. Otherwise a node may look failed only to us. */
+  get isInTouch(): boolean {
+    return this.#context.reachesMajority && this.#lease.isValid;
+  }
+
   // ------------------------------------------------------------------ time
 
   /** How many ticks after the last one would do nothing. Any other call may lower it. Must cover all that tick() does. */

@@ -82,15 +82,11 @@ export class Recovery {
     return table.nodes.filter((node) => node.votes && answered(node)).length >= quorum;
   }
 
-  /** Just after our promotion, nodes.conf does not yet show the rest of the shard as our replicas. */
   #candidates(): ClusterNode[] {
-    const { myself, settings, table } = this.context;
+    const { settings, successors } = this.context;
     // With durable-replication, the primary waits for failed replicas too.
     const isAwaited = (node: ClusterNode) => settings.durable || !node.failed || this.#working.includes(node);
-    const others = new Set([...myself.replicas, ...(table.shards.get(myself.shardId) ?? [])]);
-    return [...others].filter(
-      (node) => !node.votes && !node.is(Flag.myself | Flag.nofailover) && isAwaited(node),
-    );
+    return successors.filter((node) => !node.is(Flag.nofailover) && isAwaited(node));
   }
 
   #handOver(replica: ClusterNode): void {

@@ -375,7 +375,8 @@ export class Sender {
     const { myself, settings, table } = context;
     const shown = (myself.isReplica ? myself.primary : null) ?? myself;
     const doubts = context.offered.count > 0 || table.unclaimed.count > 0;
-    const withholds = context.granted.size > 0 || table.unclaimedOf(myself).length > 0;
+    const showsOffer = context.offered.count > 0 && receiver?.primary === myself;
+    const withholds = showsOffer || context.granted.size > 0 || table.unclaimedOf(myself).length > 0;
     writeHeader(target, type, length, {
       currentEpoch: context.currentEpoch,
       configEpoch: shown.configEpoch,

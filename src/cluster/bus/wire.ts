@@ -122,7 +122,7 @@ export const MessageFlag = {
   durable: 1 << 23,
   /** The claim in this message may not survive a failover, so it takes no slots from other shards. */
   unsettled: 1 << 22,
-  /** The sender may have slots that this message does not claim: they are granted or in doubt. */
+  /** The sender may have slots that this message does not claim: they are offered, granted or in doubt. */
   withholds: 1 << 21,
 } as const;
 

@@ -48,6 +48,10 @@ export class WriteLease {
     return Math.max(nodeTimeout, 2 * pingInterval, SHORTEST_LEASE);
   }
 
+  get isValid(): boolean {
+    return this.#inquiry === null && this.context.now <= this.#until;
+  }
+
   /** Whether the lease needs attention at that time, apart from the renewal once a second. */
   isDue(time: number): boolean {
     return this.#inquiry !== null || time > this.#until - this.#duration / 4;

@@ -41,7 +41,7 @@ export function migrationBus(bus: ClusterBus, settleSoon: () => void): Migration
       settleSoon();
     },
     isCommitted: (offset) => bus.durable.isCommitted(offset),
-    myReplicas: () => bus.myself.replicas,
+    myReplicas: () => bus.successors.map(({ id, failed }) => ({ id, failed: failed && bus.isInTouch })),
     primaryTook: (slots, epoch) => {
       bus.primaryTook(slots, epoch);
       settleSoon();

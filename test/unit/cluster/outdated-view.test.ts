@@ -158,10 +158,18 @@ test('a restarted primary still waits for a replica that is declared failed mean
   expect(bench.bus.recovering).toBe(false);
 });
 
-test('a replica does not yield an offered slot to a replaced primary of another shard', () => {
+test.each([
+  ['keeps a slot that its primary offers', MessageFlag.withholds, 0, 'a'],
+  ['keeps a slot in which it has keys', 0, 1, 'a'],
+  ['yields a slot that its primary has handed over', 0, 0, 'o'],
+])('against a replaced primary of another shard, a replica %s', (_, flag, keys, owner) => {
   const bench = Bench.up('r', [{ ...A, epoch: 5 }, ...OTHERS, { name: 'o', shard: 'b', epoch: 1 }]);
-  bench.sayIn('a', MessageType.ping, { slots: slotRange(0, 4999) });
+  bench.keys.set(5000, keys);
+  bench.sayIn('a', MessageType.ping, {
+    slots: slotRange(0, 4999),
+    messageFlags: MessageFlag.extensions | flag,
+  });
   expect(bench.bus.table.isUnclaimed(5000)).toBe(true);
   bench.sayIn('o', MessageType.ping, { slots: slotRange(5000, 10000) });
-  expect(bench.bus.table.owner(5000)?.id).toBe(id('a'));
+  expect(bench.bus.table.owner(5000)?.id).toBe(id(owner));
 });
