@@ -98,6 +98,7 @@ describe('kvasir', () => {
     const names = createProgram('kvasir', async () => {}).commands.map((command) => command.name());
     expect(names).toEqual([
       'server',
+      'container',
       'check-aof',
       'check-rdb',
       'cli',
@@ -105,6 +106,7 @@ describe('kvasir', () => {
       'console',
       'functions',
       'import',
+      'ready',
     ]);
   });
 });
