@@ -31,7 +31,7 @@ namespace {
 
 constexpr int kFatal[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT};
 // Seconds allowed for the INFO and client sections.
-constexpr unsigned kPatience = 3;
+constexpr unsigned kReportTimeoutSeconds = 3;
 constexpr size_t kShownArg = 128;
 
 char logfile[PATH_MAX];  // empty: standard output
@@ -164,7 +164,7 @@ void install_signal_stack() {
   sigaltstack(&stack, nullptr);
 }
 
-void die_of(int sig) {
+void reraise_signal(int sig) {
   signal(sig, SIG_DFL);
   sigset_t set;
   sigemptyset(&set);
@@ -176,10 +176,10 @@ void die_of(int sig) {
 void fatal_signal(int sig, siginfo_t* info, void* context) {
   if (sig == SIGSEGV && wasm_trap != nullptr && wasm_trap(sig, info, context)) return;
   if (*crash_cause() == 0 && info->si_code != SI_USER) report_to_sanitizer("The server crashed.");
-  if (!reports_enabled) return die_of(sig);
+  if (!reports_enabled) return reraise_signal(sig);
   if (reporting.exchange(true)) {
     Report().line("Crashed running signal handler. The report ends here.");
-    die_of(sig);
+    reraise_signal(sig);
     return;
   }
   const Report report;
@@ -193,7 +193,7 @@ void fatal_signal(int sig, siginfo_t* info, void* context) {
   if (const void* at = instruction(context)) report.line("Crashed running the instruction at: %p", at);
   report.stack();
   signal(SIGALRM, SIG_DFL);
-  alarm(kPatience);
+  alarm(kReportTimeoutSeconds);
   if (Core* core = subject.load()) {
     const AccountScope account(*subject_account.load(), AccountScope::Thread::kOther);
     write_info(report, *core);
@@ -201,7 +201,7 @@ void fatal_signal(int sig, siginfo_t* info, void* context) {
   }
   alarm(0);
   report.raw("\n=== KVASIR BUG REPORT END. Make sure to include from START to END. ===\n\n");
-  die_of(sig);
+  reraise_signal(sig);
 }
 
 void alarm_signal(int, siginfo_t* info, void*) {

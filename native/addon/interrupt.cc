@@ -34,10 +34,10 @@ void ExitOnInterrupt::exit_now(int /*signal*/) {
   char seconds[24];
   const char* const end = std::to_chars(seconds, seconds + sizeof seconds, int64_t{time(nullptr)}).ptr;
   // A failed write cannot be reported.
-  const bool told = ::write(fd, line.before.data(), line.before.size()) >= 0 &&
-                    ::write(fd, seconds, static_cast<size_t>(end - seconds)) >= 0 &&
-                    ::write(fd, line.after.data(), line.after.size()) >= 0;
-  static_cast<void>(told);
+  const bool logged = ::write(fd, line.before.data(), line.before.size()) >= 0 &&
+                      ::write(fd, seconds, static_cast<size_t>(end - seconds)) >= 0 &&
+                      ::write(fd, line.after.data(), line.after.size()) >= 0;
+  static_cast<void>(logged);
   ::unlink(current_->file_.c_str());
   _exit(1);
 }

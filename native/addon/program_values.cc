@@ -16,7 +16,7 @@ namespace {
 
 constexpr int64_t kMaxString = (1 << 29) - 24;
 constexpr size_t kAtLeast = 1024;
-constexpr size_t kMostDigits = 10;
+constexpr size_t kMaxNumberDigits = 10;
 // clear() frees larger buffers.
 constexpr size_t kKept = 1 << 20;
 // Arrays up to this length are made in one call. Its arguments fit the stack that ServerCall guarantees.
@@ -267,8 +267,8 @@ bool ProgramStrings::add_array(napi_env env, napi_value value) {
 }
 
 void ProgramStrings::add_digits(int32_t n) {
-  char* at = reserve(kMostDigits);
-  added(static_cast<size_t>(std::to_chars(at, at + kMostDigits, n).ptr - at));
+  char* at = reserve(kMaxNumberDigits);
+  added(static_cast<size_t>(std::to_chars(at, at + kMaxNumberDigits, n).ptr - at));
 }
 
 std::span<const Slice> ProgramStrings::all() {

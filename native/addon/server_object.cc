@@ -68,7 +68,7 @@ ServerObject::~ServerObject() {
   reactor_.reset();
   poller_.reset();
   watchdog_.reset();
-  kept_.rehearsal.reset();
+  kept_.dry_run.reset();
   engine_.reset();
 }
 
@@ -278,7 +278,7 @@ Napi::Value ServerObject::stop(const Napi::CallbackInfo& info) {
     offsets_.Reset();
     reply_constants_.reset();
     if (crash_subject() == &engine_->core) set_crash_subject(nullptr);
-    kept_.rehearsal.reset();
+    kept_.dry_run.reset();
     engine_.reset();
     kept_.cluster_lock.release();
     kept_.emergency_log.set_file("");

@@ -133,7 +133,7 @@ bool ServerObject::check_argument_size(Call& call) {
   const size_t needed = is_handler ? bytes * kHandlerCopies + words * kBytesPerWord +
                                          call.argv.size() * kBytesPerHandlerArgument
                                    : bytes + call.argv.size() * kBytesPerArgument;
-  if (needed < ScriptWatchdog::kUncheckedBytes || call.must_obey()) return true;
+  if (needed < ScriptWatchdog::kUncheckedBytes || call.is_replay()) return true;
   if (words <= kMaxWords && watchdog_->has_room(needed)) return true;
   call.reply().error("ERR not enough memory for the arguments in the JavaScript heap");
   return false;

@@ -24,7 +24,7 @@ const char* or_null(const std::string& s) { return s.empty() ? nullptr : s.c_str
 // The first error in the queue is the root cause.
 std::string reason() { return tls_error(ERR_peek_error()); }
 
-int give_password(char* into, int size, int /*writing*/, void* data) {
+int password_callback(char* into, int size, int /*writing*/, void* data) {
   const auto& password = *static_cast<const std::string*>(data);
   if (password.size() > static_cast<size_t>(size)) return -1;
   memcpy(into, password.data(), password.size());
@@ -164,7 +164,7 @@ TlsContexts::Context TlsContexts::create(const TlsOptions& options, const TlsOpt
   SSL_CTX_ctrl(ctx, kCtrlReadAhead, 1, nullptr);
   SSL_CTX_set_default_read_buffer_len(ctx, kReadBuffer);
   SSL_CTX_set_verify(ctx, kVerifyPeer | kVerifyFailIfNoPeerCert, nullptr);
-  SSL_CTX_set_default_passwd_cb(ctx, give_password);
+  SSL_CTX_set_default_passwd_cb(ctx, password_callback);
   if (std::string why = load_identity(ctx, identity); !why.empty()) return failed(std::move(why));
   const bool authorities = !options.ca_file.empty() || !options.ca_directory.empty();
   if (authorities &&

@@ -163,16 +163,16 @@ Transport::Handshake TlsTransport::shake_hands() {
   drained_ = starved_ = false;
   clear_stale_errors();
   const int result = SSL_do_handshake(ssl_);
-  const bool goes_on = result != 1 && starved_;
-  if (result != 1 && !goes_on) fail();
+  const bool in_progress = result != 1 && starved_;
+  if (result != 1 && !in_progress) fail();
   // Also after a failure, to send the alert.
   if (!push() && errno != EAGAIN && end_ == End::kNo) fail();
   if (end_ == End::kFailed) {
     errno = EPROTO;
     return Handshake::kFailed;
   }
-  established_ = !goes_on;
-  return goes_on ? Handshake::kGoesOn : Handshake::kDone;
+  established_ = !in_progress;
+  return in_progress ? Handshake::kGoesOn : Handshake::kDone;
 }
 
 ssize_t TlsTransport::receive(const iovec* parts, int count) {
@@ -226,25 +226,25 @@ ssize_t TlsTransport::send(const iovec* parts, int count) {
   }
   Scratch& scratch = TlsTransport::scratch();
   size_t taken = 0, held = 0;
-  bool well = end_ != End::kFailed;
-  for (int i = 0; i < count && well && taken < kBatch; i++) {
+  bool succeeded = end_ != End::kFailed;
+  for (int i = 0; i < count && succeeded && taken < kBatch; i++) {
     const auto* p = static_cast<const char*>(parts[i].iov_base);
-    for (size_t left = parts[i].iov_len; left > 0 && well && taken < kBatch;) {
+    for (size_t left = parts[i].iov_len; left > 0 && succeeded && taken < kBatch;) {
       const size_t n = std::min(left, kRecord - held);
       if (held == 0 && (n == kRecord || i + 1 == count)) {
-        well = encrypt(p, n);
+        succeeded = encrypt(p, n);
       } else {
         memcpy(scratch.plain + held, p, n);
         held += n;
-        if (held == kRecord) well = encrypt(scratch.plain, std::exchange(held, 0));
+        if (held == kRecord) succeeded = encrypt(scratch.plain, std::exchange(held, 0));
       }
       p += n;
       left -= n;
       taken += n;
     }
   }
-  if (well && held > 0) well = encrypt(scratch.plain, held);
-  if (!well) {
+  if (succeeded && held > 0) succeeded = encrypt(scratch.plain, held);
+  if (!succeeded) {
     scratch.written = 0;
     errno = EPROTO;
     return -1;

@@ -29,7 +29,7 @@ static_assert(!GivesWritableEntries<Database>);
 template <class K>
 constexpr bool has_public_mutator() {
   return requires(K & ks, Database & db, KeyRef k) { ks.find_or_prepare(db, k, nullptr); }
-  || requires(K & ks, Database & db, KeyRef k) { ks.add(db, k, EntryRoom(), nullptr); }
+  || requires(K & ks, Database & db, KeyRef k) { ks.add(db, k, EntryInsertPoint(), nullptr); }
   || requires(K & ks, Database & db, KeyRef k) { ks.load(db, k, nullptr); }
   || requires(K & ks, Database & db, KeyRef k) { ks.replace(db, k, EntrySlot(), nullptr); }
   || requires(K & ks, Database & db, KeyRef k) { ks.remove(db, k, false); }

@@ -69,7 +69,7 @@ TEST(an_orphan_moves_from_used_memory_to_the_budget_and_then_to_disk) {
   {
     const StringPin pin(StrRef(StrBuf::copy_of(text)).get(), memory.get());
     CHECK_EQ(mem_used(), before);
-    CHECK(memory->used() > text.size() && memory->needs_relief());
+    CHECK(memory->used() > text.size() && memory->should_spill());
     while (StringPin::spill_orphan(memory.get())) {
     }
     CHECK(memory->used() < text.size() / 100);

@@ -149,7 +149,7 @@ export class DataFiles {
   shutDown(): void {
     const { aof, config, native, rdb } = this.#deps;
     const saved = config.bool('appendonly')
-      ? aof.hasBase && aof.figures.writeOk
+      ? aof.hasBase && aof.stats.writeOk
       : rdb.isCurrent && !this.#rdbRenamed;
     this.update();
     if (this.#trusted) this.#durability = cleanShutdown(config, false);

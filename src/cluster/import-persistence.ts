@@ -31,7 +31,7 @@ function syncAof({ config, native, aof }: PersistenceDependencies): DiskState {
   if (!config.bool('appendonly')) return 'done';
   if (!aof.hasBase) return 'failed';
   const written = config.choice('appendfsync') === 'no' ? native.aof.flush() : native.aof.sync();
-  return written && aof.figures.writeOk ? 'done' : 'failed';
+  return written && aof.stats.writeOk ? 'done' : 'failed';
 }
 
 /** Waits for a save that begins after this call. A cancelled one is started again. */

@@ -34,8 +34,8 @@ export function configResetStatCommand({ server }: CommandCall): Reply {
   server.native.stats.reset();
   server.programs.scripts.evicted = 0;
   server.cluster?.bus.resetStats();
-  server.rdb.resetFigures();
-  server.aof.resetFigures();
-  server.replication.primarySide.figures = { full: 0, partialOk: 0, partialFailed: 0 };
+  server.rdb.resetStats();
+  server.aof.resetStats();
+  server.replication.primarySide.stats = { full: 0, partialOk: 0, partialFailed: 0 };
   return OK;
 }

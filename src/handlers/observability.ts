@@ -16,7 +16,7 @@ import { parseDouble, parseInteger } from '../config/numbers.js';
 import { pour } from '../observability/art.js';
 import { infoText } from '../observability/info.js';
 import { latencyGraph, latencyReport } from '../observability/latency.js';
-import { memoryFigures, memoryReport } from '../observability/memory.js';
+import { memoryReport, readMemoryStats } from '../observability/memory.js';
 import { notApplicable } from '../observability/not-applicable.js';
 import type { CommandCall } from './context.js';
 
@@ -183,7 +183,7 @@ export function latencyHistogram({ server, client }: CommandCall, args: string[]
 
 /** MEMORY STATS */
 export function memoryStats({ server }: CommandCall): Reply {
-  const m = memoryFigures(server);
+  const m = readMemoryStats(server);
   const entries: (readonly [Reply, Reply])[] = [
     ['peak.allocated', m.peak],
     ['total.allocated', m.used],
@@ -232,7 +232,7 @@ export function memoryStats({ server }: CommandCall): Reply {
 
 /** MEMORY DOCTOR */
 export function memoryDoctor({ server }: CommandCall): Reply {
-  return new Verbatim('txt', memoryReport(memoryFigures(server)));
+  return new Verbatim('txt', memoryReport(readMemoryStats(server)));
 }
 
 /** MEMORY MALLOC-STATS: Valkey prints jemalloc's own report here, and this sentence for any other allocator. */

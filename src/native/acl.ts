@@ -13,9 +13,9 @@ export interface CompiledSelector {
   allKeys: boolean;
   allChannels: boolean;
   allDatabases: boolean;
-  /** By Command.id: 1 if it is allowed. */
+  /** Indexed by Command.id: 1 if the command is allowed. */
   commands: Uint8Array;
-  /** Command.id with the first arguments that it is allowed with. */
+  /** Commands that are allowed only with one of the listed first arguments, by Command.id. */
   firstArguments: readonly [Int, readonly string[]][];
   /** access: 1 read, 2 write, 3 both. */
   keys: readonly CompiledKeyPattern[];
@@ -26,7 +26,7 @@ export interface CompiledSelector {
 export interface CompiledUser {
   name: string;
   enabled: boolean;
-  /** Any password is right. */
+  /** Any password is accepted. */
   nopass: boolean;
   /** SHA-256 in hexadecimal. */
   passwords: readonly string[];

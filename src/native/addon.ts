@@ -54,8 +54,8 @@ export interface NativeCallbacks {
     joined: string,
   ): string | undefined;
   /**
-   * Runs a program that a client has called. Its keys, and then its other arguments, are in `joined` and `offsets`.
-   * number: as it was declared; -1: EVAL's, whose source and number of keys come before the first key.
+   * Runs a script or function. Its keys, and then its other arguments, are in `joined` and `offsets`.
+   * `number` is the ID given to `scripts.declare`, or -1 for EVAL, whose source and key count precede the keys.
    */
   program(
     number: number,
@@ -70,7 +70,7 @@ export interface NativeCallbacks {
   /** 0 debug, 1 verbose, 2 notice, 3 warning. */
   log(level: number, message: string): void;
   event(event: NativeEvent): void;
-  /** Filled before every upcall and program. */
+  /** The end offset of each argument in `joined`. Filled before each call of `upcall` or `program`. */
   offsets: Int32Array;
 }
 
@@ -106,7 +106,7 @@ export interface NativeServer extends ServerBindings {
 
 export interface Addon extends FilesBinding, ImportBinding, ProcessBinding {
   NativeServer: new (options: NativeOptions, callbacks: NativeCallbacks) => NativeServer;
-  /** Bytes (latin1) as text, and back (native/core/base/text.h). */
+  /** Converts between latin1 byte strings and text (native/core/base/text.h). */
   textOf(bytes: string): string;
   bytesOf(text: string): string;
 }

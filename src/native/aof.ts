@@ -4,10 +4,10 @@ import type { Int, Setter, Uint64 } from './types.js';
 export interface AofWriterState {
   /** Bytes in the file being written. */
   size: number;
-  /** Bytes that are not in it yet. */
+  /** Bytes queued but not yet written. */
   waiting: number;
   pendingSyncs: number;
-  /** Writes that waited in vain for a sync to end. */
+  /** Writes that went ahead after timing out on a running fsync. */
   delayedSyncs: number;
   /** errno of the failed write or fsync that is still unresolved, or 0. */
   error: number;
@@ -24,7 +24,7 @@ export interface AofLoadStep {
   status: AofLoadStatus;
   /** How much of the file has been read. */
   offset: number;
-  /** With any status but `more`: what of the file is whole commands and transactions. */
+  /** The end of the last complete command or transaction. Not set while the status is `more`. */
   validUpTo: number;
   /** The file ends within MULTI. */
   inTransaction: boolean;

@@ -2,15 +2,15 @@
 import type { SlotImportRecord } from './rdb.js';
 import type { Int, Utf8 } from './types.js';
 
-/** native/core/state/cluster_map.h. Nodes are numbers; four endpoints each, plain and TLS, over IPv4 and IPv6. */
+/** native/core/state/cluster_map.h. Nodes are indices. Each has four endpoints: plain and TLS, over IPv4 and IPv6. */
 export interface ClusterMapState {
   myself: number;
   /** Our primary, or `myself` on a primary; -1 if unknown. */
   primary: number;
   up: boolean;
-  /** By slot; -1: nobody. */
+  /** Indexed by slot; -1 if unassigned. */
   owners: Int16Array;
-  /** Slot and node, in turns. */
+  /** Flattened pairs of slot and node. */
   migrating: readonly Int[];
   importing: readonly Int[];
   endpoints: readonly Utf8[];
@@ -26,7 +26,7 @@ export interface ClusterBinding {
   setMap(map: ClusterMapState): void;
   /** The core's monotonic clock in ms. */
   clockMs(): number;
-  /** native/core/state/write_lease.h. Times are of clockMs(); -1 is unlimited. */
+  /** native/core/state/write_lease.h. Times are on the clockMs() clock; -1 is unlimited. */
   setWriteLease(writesUntil: number, repliesUntil: number): void;
   /** Counts over all databases. */
   countKeys(slot: Int): number;

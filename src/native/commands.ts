@@ -13,25 +13,25 @@ export interface CommandsBinding {
 /** A command as the native dispatcher loads it. */
 export interface NativeCommand {
   readonly id: Int;
-  /** The name to look it up by; empty if it has been renamed away. */
+  /** The lookup name; empty if rename-command has disabled the command. */
   readonly name: Utf8;
   readonly fullName: string;
-  /** -1 for a command that is no subcommand. */
+  /** -1 for a top-level command. */
   readonly parentId: number;
   readonly arity: number;
   readonly flags: number;
   readonly categories: number;
-  /** The C++ handler; empty if the command is handled in TypeScript (or is a container, which nobody can call). */
+  /** The name of the C++ handler; empty for TypeScript commands and for containers of subcommands. */
   readonly symbol: string;
   readonly firstKey: number;
   readonly lastKey: number;
   readonly keyStep: number;
-  /** See NativeHandler.element: 0 if there is none, -1 in a command that is not one of collections. */
+  /** See NativeHandler.element: 0 if there is none, -1 if the command does not operate on a collection. */
   readonly element: number;
   /** KEY_SPEC_INTS numbers for each key spec, see encodeKeySpec. */
   readonly keySpecs: readonly number[];
-  /** Where key specs do not tell all keys: an index of GET_KEYS_NAMES. */
+  /** An index into GET_KEYS_NAMES, for commands whose key specs are incomplete. */
   readonly keyRule: number;
-  /** An index of DB_ARGS_NAMES. */
+  /** An index into DB_ARGS_NAMES. */
   readonly dbArgs: number;
 }

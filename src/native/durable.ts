@@ -1,7 +1,7 @@
 /** The commit offset of `durable-replication`: native/core/engine/committer.h. */
 import type { ClientId, Double, Setter, Uint64 } from './types.js';
 
-export interface CommitFigures {
+export interface CommitStats {
   /** The replication offset at which the last write ends. */
   lastWrite: number;
   committed: number;
@@ -16,7 +16,7 @@ export interface CommitFigures {
 }
 
 export interface DurableBinding {
-  figures(): CommitFigures;
+  figures(): CommitStats;
   setEnabled(enabled: boolean): void;
   /** Commits nothing until require(), and then only after the required replicas have acknowledged the log. */
   suspend(): void;

@@ -1,7 +1,7 @@
 /** File operations that need no server. */
 import type { Int } from './types.js';
 
-/** Figures of the values of one type in one database; sizes in bytes. */
+/** Statistics of the values of one type in one database; sizes in bytes. */
 export interface RdbProfile {
   readonly keys: number;
   readonly expires: number;
@@ -22,10 +22,10 @@ export interface RdbProfile {
 /** @cpp RdbCheck::Verdict */
 export type RdbVerdict = 'sound' | 'bad' | 'broken';
 
-/** What the check of an RDB file has found: native/core/persist/rdb_check.h. */
+/** The result of checking an RDB file: native/core/persist/rdb_check.h. */
 export interface RdbFindings {
   readonly verdict: RdbVerdict;
-  /** Lines, one character per byte. */
+  /** The report, as latin1 lines. */
   readonly text: string;
   readonly offset: number;
   readonly strangeVersion: boolean;

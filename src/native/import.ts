@@ -17,7 +17,7 @@ export interface DataRecord {
 export interface RdbChunk {
   records: DataRecord[];
   done: boolean;
-  /** The pushed bytes hold more: call resumeRdb() before the next push. */
+  /** More records remain in the pushed bytes: call resumeRdb() before the next push. */
   more: boolean;
   /** Empty unless the RDB is damaged. */
   error: string;

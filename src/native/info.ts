@@ -1,4 +1,4 @@
-/** The sections of INFO that mostly show native counters. Each method returns lines; its arguments are what only TypeScript knows. */
+/** The sections of INFO that mostly show native counters. Each method returns lines; its arguments are values that TypeScript tracks. */
 import type { Double, Uint64 } from './types.js';
 
 export interface InfoBinding {

@@ -1,9 +1,9 @@
-/** How strings cross the border with the core in numbers: as one, since every crossing costs more than cutting them out again. */
+/** Arguments cross the native boundary joined into one string, because slicing it is cheaper than one N-API call per argument. */
 
 /** Strings `from` up to, not including, `to` of `joined`; string i ends at `ends[i]`. */
 export function cut(joined: string, ends: Int32Array, from: number, to: number): string[] {
   let at = from === 0 ? 0 : ends[from - 1]!;
-  // Most often there is one, and an array that need not grow.
+  // Fast path for the common case: a single string needs no growing array.
   if (to === from + 1) return [joined.slice(at, ends[from])];
   const strings: string[] = [];
   for (let i = from; i < to; i++) {
@@ -30,10 +30,10 @@ export function cutDetached(joined: string, ends: Int32Array, from: number, to: 
   return strings.map((text) => (2 * text.length < joined.length ? detach(text) : text));
 }
 
-/** Up to so many arguments apply() reads an array by its indices, and calls none of its methods. */
+/** Up to this many arguments, apply() indexes the array directly and does not use its iterator. */
 export const ARGUMENTS_IN_PLACE = 5;
 
-/** Calls a native function. V8 enters those much faster where it sees how many arguments they get. */
+/** Calls a native function. V8 does that much faster when the call site has a fixed argument count. */
 export function apply<Argument, Result>(
   native: (...args: Argument[]) => Result,
   args: readonly Argument[],

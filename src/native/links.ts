@@ -3,10 +3,10 @@ import type { ClientId, Int, Uint64 } from './types.js';
 
 /** native/core/net/outbound_link.h */
 export interface LinkTarget {
-  /** Numeric; tried in this order. */
+  /** IP addresses, tried in order. */
   addresses: readonly string[];
   port: number;
-  /** Numeric address to come from; '': any. */
+  /** The local IP address to bind; '' for any. */
   source: string;
   mptcp: boolean;
   /** Seconds; 0: none. */

@@ -1,6 +1,6 @@
 /**
  * The one place that loads the addon. `node-gyp-build` looks, from the package's root, for `build/Release`
- * (a checkout, or a machine no prebuilt file fits) and then for `prebuilds/<platform>-<arch>`.
+ * (a local build) and then for `prebuilds/<platform>-<arch>`.
  */
 import { createRequire } from 'node:module';
 import { packageRoot } from '../base/package-root.js';

@@ -7,8 +7,8 @@ export interface MemoryExcess {
   bytes: number;
 }
 
-/** Bytes, unless it says otherwise. Ratios compare figures that were sampled at the same time. */
-export interface MemoryFigures {
+/** Sizes are in bytes. Ratios compare values that were sampled at the same time. */
+export interface MemoryStats {
   used: number;
   peak: number;
   /** Percent of the peak that is in use. */
@@ -16,19 +16,19 @@ export interface MemoryFigures {
   startup: number;
   clientsNormal: number;
   clientsReplica: number;
-  /** Of connections with the sources of slots that come, and with the targets of those that go. */
+  /** Buffers of slot import and export connections. */
   slotImports: number;
   slotExports: number;
-  /** Of what is kept of the stream of changes: for partial synchronisations, and in all. */
+  /** The replication log: the part kept for partial resyncs, and the total. */
   backlog: number;
   replicationBuffers: number;
-  /** Of it, what has come from our primary and waits for a data set to be loaded. */
+  /** The part of that total that was received from the primary and is buffered until the RDB has loaded. */
   pendingStream: number;
   aofBuffer: number;
   /** Node holds these buffers, so they are not part of `used` or `overhead`. */
   clusterLinks: number;
   tables: number;
-  /** The arrays that resizes are leaving behind. */
+  /** The old bucket arrays of tables that are being rehashed. */
   tablesRehashing: number;
   /** Number of tables being resized. */
   rehashing: number;
@@ -57,8 +57,8 @@ export interface DatabaseOverhead {
 }
 
 export interface MemoryBinding {
-  /** Computed as in Valkey. The arguments are the two figures that only TypeScript knows. Visits no idle client. */
-  figures(pendingStream: Uint64, clusterLinks: Uint64): MemoryFigures;
+  /** Computed as in Valkey. The arguments are sizes that TypeScript tracks. Visits no idle client. */
+  figures(pendingStream: Uint64, clusterLinks: Uint64): MemoryStats;
   /** Lists database 0 and the others that have tables. */
   databases(): DatabaseOverhead[];
   /** Returns unused memory to the system, and reports the bytes. With activedefrag, also starts a pass. */

@@ -2,7 +2,7 @@
 import type { ClientId, Int, Setter, Uint64 } from './types.js';
 
 export interface SaveFailure {
-  /** What could not be done, by the name it has in Valkey's log; `open` for opening the file. */
+  /** The failed operation, as Valkey's log names it; `open` for opening the file. */
   operation: string;
   /** The text of errno. */
   error: string;
@@ -12,21 +12,21 @@ export interface LoadOptions {
   /** Remove all data once the file's version is accepted, on the background thread if `emptyLazily`. */
   empty: boolean;
   emptyLazily: boolean;
-  /** Keys of the file replace those of the same name; otherwise there must be none. */
+  /** Keys in the file replace existing keys. Without this, a duplicate key is an error. */
   merge: boolean;
   /** Load expired keys too: the commands that follow depend on them. */
   aofBase: boolean;
   /** Propagate a deletion for each expired key that is skipped. */
   propagate: boolean;
-  /** It came from our primary. */
+  /** The file was received from the primary. */
   fromPrimary: boolean;
-  /** Do not return before it is done. */
+  /** Load synchronously. */
   now: boolean;
 }
 
 /**
- * `incompatible`: nothing was changed. `failed`: part of it is loaded. `unsupported`: the same, because of valid data that
- * cannot be held. `unreadable` and `exit`: the same, and the process has to end unless a primary sent the file.
+ * After `incompatible` the dataset is unchanged; after any other failure it is partly loaded. `unsupported` means valid data
+ * that Kvasir cannot store. After `unreadable` or `exit` the process must end, unless a primary sent the file.
  * @cpp RdbLoadResult
  */
 export type LoadResult = 'ok' | 'incompatible' | 'failed' | 'unsupported' | 'unreadable' | 'exit';
@@ -37,14 +37,14 @@ export interface OpenFailure {
 }
 
 /** The current load, or the last one. */
-export interface LoadFigures {
+export interface LoadStats {
   active: boolean;
   /** Unix time. */
   startTime: number;
-  /** 0: not known. */
+  /** 0 if unknown. */
   totalBytes: number;
   loadedBytes: number;
-  /** Memory that the writer of the file had in use; 0: not known. */
+  /** used_memory of the server that wrote the file; 0 if unknown. */
   usedMemory: number;
   keysLoaded: number;
   keysExpired: number;
@@ -65,40 +65,40 @@ export interface SignalLine {
   after: string;
 }
 
-/** Slots that another node is sending here (native/core/persist/load_types.h). */
+/** A slot import in progress (native/core/persist/load_types.h). */
 export interface SlotImportRecord {
   name: string;
-  /** The first and the last of each range. */
+  /** The first and the last slot of each range. */
   slots: readonly Int[];
 }
 
 export interface SaveFileOptions {
-  /** It is the base of an append-only file. */
+  /** The file is an AOF base. */
   aofBase: boolean;
-  /** It will be read again soon: it may stay in the page cache. */
+  /** Keep the file in the page cache, because it will be read soon. */
   keepCache: boolean;
-  /** It is brought to disk as it grows. */
+  /** Sync the file periodically while writing it. */
   incrementalFsync: boolean;
-  /** The path (latin1) of the file whose place it takes when it is complete and on disk. */
+  /** The path (latin1) to rename the file to, once it is complete and synced. */
   installAs?: string;
-  /** Where the thread that writes it runs; undefined: where the main thread does. */
+  /** CPU affinity of the writer thread; by default that of the main thread. */
   cpus?: Int[] | undefined;
-  /** As the commands that make the data set, not as an RDB file. */
+  /** Write commands (AOF format) instead of RDB. */
   commands: boolean;
-  /** Of saveNow: SIGINT meanwhile removes the file, writes this line (Latin1, the time in between) and ends the process. */
+  /** saveNow only: on SIGINT, remove the file, log this line (latin1, with the time between its parts) and exit. */
   interrupt?: SignalLine | undefined;
-  /** Of RDB. */
+  /** The RDB version. */
   version?: number;
-  /** Even with rdbchecksum. */
+  /** Omit the checksum even if rdbchecksum is on. */
   skipChecksum?: boolean;
   withoutData?: boolean;
   withoutFunctions?: boolean;
   replicationId?: string;
   replicationOffset?: number;
   streamDb?: Int;
-  /** Of RDB and of commands. */
+  /** Recorded in both formats. */
   slotImports?: readonly SlotImportRecord[];
-  /** Of RDB: slots that are moved by hand (native/core/persist/load_types.h). */
+  /** RDB only: slots in a key-by-key migration (native/core/persist/load_types.h). */
   openSlots?: string;
 }
 
@@ -124,5 +124,5 @@ export interface RdbBinding {
   setSavesFailed: Setter<boolean, 'core.settings.saves_failed'>;
   /** Undefined: the load continues between turns, and `loaded` reports its end. */
   load(path: string, how: LoadOptions): LoadResult | OpenFailure | undefined;
-  loading(): LoadFigures;
+  loading(): LoadStats;
 }

@@ -14,15 +14,15 @@ export type ReplicaStage =
 /** @cpp PauseReason */
 export type PauseReason = 'failover' | 'shutdown' | 'client';
 
-export interface ReplicaFigures {
+export interface ReplicaInfo {
   id: number;
   stage: ReplicaStage;
   /** Its listening port; 0 if not announced. */
   port: number;
   address: string;
-  /** In the cluster; '': it did not say. */
+  /** Its cluster node ID; '' if not announced. */
   nodeId: string;
-  /** 0xMMmmpp; 0: it did not say. */
+  /** 0xMMmmpp; 0 if not announced. */
   version: number;
   rdbClientId: number;
   ackOffset: number;
@@ -38,13 +38,13 @@ export interface ReplicaFigures {
   silentFor: number;
   /** Seconds for which output has waited while the replica neither read nor sent anything. */
   stuckFor: number;
-  /** Bytes of the stream that wait for it. */
+  /** Bytes of the replication log not yet sent to it. */
   behind: number;
   initialOffset: number;
   eof: boolean;
   psync2: boolean;
   dualChannel: boolean;
-  /** Its connection checks integrity: the data set that is sent there needs no checksum. */
+  /** Its connection verifies integrity, so the RDB needs no checksum. */
   skipChecksum: boolean;
   rdbOnly: boolean;
   rdbChannel: boolean;
@@ -53,20 +53,20 @@ export interface ReplicaFigures {
   withoutData: boolean;
   withoutFunctions: boolean;
   oldProtocol: boolean;
-  /** It has replies that are not sent. */
+  /** It has unsent replies. */
   pendingOutput: boolean;
 }
 
 /** The replication log: native/core/state/replication.h. */
-export interface HistoryFigures {
+export interface ReplicationLogState {
   recording: boolean;
   offset: number;
-  /** The backlog has the `length` bytes behind this offset. */
+  /** The backlog holds the `length` bytes after this offset. */
   firstOffset: number;
   length: number;
   /** Bytes of the log that a reader still needs. */
   held: number;
-  /** -1: the stream names it before the next command. */
+  /** The selected database; -1 if a SELECT will precede the next command. */
   streamDb: number;
   /** Commands from the primary that could not be applied. */
   failedCommands: number;
@@ -75,10 +75,10 @@ export interface HistoryFigures {
 }
 
 export interface ReplicationBinding {
-  state(): HistoryFigures;
-  replicas(): ReplicaFigures[];
+  state(): ReplicationLogState;
+  replicas(): ReplicaInfo[];
   /** Also works for a client that has only sent REPLCONF so far. */
-  describe(client: ClientId): ReplicaFigures | undefined;
+  describe(client: ClientId): ReplicaInfo | undefined;
   recordFrom(offset: number): void;
   stopRecording(): void;
   setOffset(offset: number): void;
@@ -120,5 +120,5 @@ export interface ReplicationBinding {
   append(argv: readonly string[]): void;
   requestAcks(): void;
   /** Whether every acknowledgement emits `replica-ack`. */
-  reportAcks: Setter<boolean, 'core.replication.tells_acks'>;
+  reportAcks: Setter<boolean, 'core.replication.reports_acks'>;
 }

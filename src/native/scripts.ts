@@ -63,13 +63,13 @@ export interface ScriptsBinding {
 }
 
 /**
- * Text, bytes, or a number, which crosses the border for a fraction of what a string costs. As a command's name it is that word of
- * JsHost.words; behind it one from 0 up to 2^31 - 1 is its digits, and -1 - n is what the program was called with: the nth of its keys
- * and arguments, from 0.
+ * Text, bytes, or a number, which is much cheaper to pass than a string. In the command's position a number is an index into
+ * JsHost.words. Elsewhere, 0 to 2^31 - 1 stands for its decimal digits, and -1 - n for the script's own nth key or argument,
+ * counted from 0.
  */
 export type CommandArgument = string | Uint8Array | number;
 
-/** A reply as it is sent: bytes. An error that a command of the program has had already begins with "!", and is counted once. */
+/** A reply in RESP. An error passed on from one of the script's commands begins with "!", so that it is not counted twice. */
 export interface EncodedReply {
   readonly encoded: string;
 }
@@ -79,17 +79,17 @@ export type ProgramReply = string | Buffer | number | EncodedReply;
 
 export type ProgramKind = 'script' | 'function';
 
-/** Strings are bytes, a character each (latin1), or text: as the program's language has them. Lua gets a Buffer for a huge string. */
+/** Strings are latin1 bytes for Lua and text for JavaScript. Lua gets a Buffer for a huge string. */
 export type ReplyValue =
   | string // a bulk string
   | number // an integer
-  | null // nothing, in either protocol
+  | null // null, in either protocol
   | boolean // RESP3
   | ReplyValue[]
   | { readonly ok: string } // a status, such as OK
   | { readonly err: string } // an error, beginning with its code: "WRONGTYPE Operation ..."
-  | { readonly double: number } // these are RESP3's
-  | { readonly map: ReplyValue[] } // keys and values in turns
+  | { readonly double: number } // RESP3 from here on
+  | { readonly map: ReplyValue[] } // alternating keys and values
   | { readonly set: ReplyValue[] }
   | { readonly bigNumber: string }
   | { readonly verbatim: string; readonly format: string };

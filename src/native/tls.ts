@@ -1,6 +1,6 @@
 /** TLS configuration. */
 
-/** Files by name, latin1 bytes; '': none. */
+/** File names and the key's password, as latin1 bytes; '' for none. */
 export interface TlsIdentity {
   certificate: string;
   key: string;

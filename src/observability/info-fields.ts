@@ -13,7 +13,7 @@ import { BUILD, KVASIR_VERSION, REDIS_VERSION, RELEASE_STAGE, VALKEY_VERSION } f
 import { BUILT_IN_MODULES } from '../commands/modules.js';
 import { formatDouble } from '../config/numbers.js';
 import { openAddon } from '../native/addon.js';
-import type { LoadFigures } from '../native/rdb.js';
+import type { LoadStats } from '../native/rdb.js';
 import type { NativeStats } from '../native/stats.js';
 import { cached, formatFields, humanBytes, ratio, twoDecimals } from './format.js';
 import type { ObservedServer } from './source.js';
@@ -170,9 +170,9 @@ function persistenceFields(
   { aof, cluster, config, native, rdb }: ObservedServer,
   stats: NativeStats,
 ): string {
-  const figure = aof.figures;
+  const aofStats = aof.stats;
   const load = native.rdb.loading();
-  const saves = rdb.figures;
+  const saves = rdb.stats;
   const exporting = cluster?.migrations.jobs.some(({ state }) => state === 'snapshotting');
   let fields = cached`\
 loading:${load.active ? 1 : 0}\r
@@ -195,15 +195,15 @@ rdb_saves:${saves.saves}\r
 rdb_last_cow_size:${stats.rdb_last_cow_size}\r
 rdb_last_load_keys_expired:${load.keysExpired}\r
 rdb_last_load_keys_loaded:${load.keysLoaded}\r
-aof_enabled:${figure.enabled ? 1 : 0}\r
-aof_rewrite_in_progress:${figure.rewriting ? 1 : 0}\r
-aof_rewrite_scheduled:${figure.scheduled ? 1 : 0}\r
-aof_last_rewrite_time_sec:${figure.lastRewriteSeconds}\r
-aof_current_rewrite_time_sec:${figure.currentRewriteSeconds}\r
-aof_last_bgrewrite_status:${figure.lastRewriteOk ? 'ok' : 'err'}\r
-aof_rewrites:${figure.rewrites}\r
-aof_rewrites_consecutive_failures:${figure.failures}\r
-aof_last_write_status:${figure.writeOk ? 'ok' : 'err'}\r
+aof_enabled:${aofStats.enabled ? 1 : 0}\r
+aof_rewrite_in_progress:${aofStats.rewriting ? 1 : 0}\r
+aof_rewrite_scheduled:${aofStats.scheduled ? 1 : 0}\r
+aof_last_rewrite_time_sec:${aofStats.lastRewriteSeconds}\r
+aof_current_rewrite_time_sec:${aofStats.currentRewriteSeconds}\r
+aof_last_bgrewrite_status:${aofStats.lastRewriteOk ? 'ok' : 'err'}\r
+aof_rewrites:${aofStats.rewrites}\r
+aof_rewrites_consecutive_failures:${aofStats.failures}\r
+aof_last_write_status:${aofStats.writeOk ? 'ok' : 'err'}\r
 aof_last_cow_size:${stats.aof_last_cow_size}\r
 module_fork_in_progress:0\r
 module_fork_last_cow_size:0\r
@@ -211,12 +211,12 @@ slot_migration_fork_in_progress:${exporting ? 1 : 0}\r
 `;
   if (config.bool('appendonly')) {
     fields += `\
-aof_current_size:${figure.currentSize}\r
-aof_base_size:${figure.baseSize}\r
-aof_pending_rewrite:${figure.scheduled ? 1 : 0}\r
-aof_buffer_length:${figure.bufferLength}\r
-aof_pending_bio_fsync:${figure.pendingSyncs}\r
-aof_delayed_fsync:${figure.delayedSyncs}\r
+aof_current_size:${aofStats.currentSize}\r
+aof_base_size:${aofStats.baseSize}\r
+aof_pending_rewrite:${aofStats.scheduled ? 1 : 0}\r
+aof_buffer_length:${aofStats.bufferLength}\r
+aof_pending_bio_fsync:${aofStats.pendingSyncs}\r
+aof_delayed_fsync:${aofStats.delayedSyncs}\r
 `;
   }
   if (load.active || load.aside) fields += loadingFields(load);
@@ -224,7 +224,7 @@ aof_delayed_fsync:${figure.delayedSyncs}\r
 }
 
 /** Progress is measured against the file's size or, if that is unknown, the used memory that the file records. */
-function loadingFields(load: LoadFigures): string {
+function loadingFields(load: LoadStats): string {
   let percent = 0;
   let remaining = 1;
   const all = load.totalBytes !== 0 ? load.totalBytes : load.usedMemory;
@@ -249,8 +249,8 @@ loading_eta_seconds:${eta}\r
 }
 
 function statsFields({ native, rdb, replication, programs }: ObservedServer): string {
-  const { lastStartUs, walks } = rdb.figures;
-  const { full, partialOk, partialFailed } = replication.primarySide.figures;
+  const { lastStartUs, walks } = rdb.stats;
+  const { full, partialOk, partialFailed } = replication.primarySide.stats;
   return native.info.stats(full, partialOk, partialFailed, programs.scripts.evicted, lastStartUs, walks);
 }
 

@@ -1,9 +1,9 @@
 /** The memory figures of MEMORY STATS, and the report of MEMORY DOCTOR. */
-import type { MemoryFigures } from '../native/memory.js';
+import type { MemoryStats } from '../native/memory.js';
 import { bulletList, humanBytes } from './format.js';
 import type { ObservedServer } from './source.js';
 
-export function memoryFigures({ native, replication, cluster }: ObservedServer): MemoryFigures {
+export function readMemoryStats({ native, replication, cluster }: ObservedServer): MemoryStats {
   return native.memory.figures(replication.replicaSide.buffered, cluster?.linkMemory ?? 0);
 }
 
@@ -13,8 +13,8 @@ const MB = 1024 * 1024;
 const RUNTIME_ALLOWANCE = 128 * MB;
 
 /** MEMORY DOCTOR: names each overhead that exceeds both 10 MB and a fifth of the memory in use. */
-export function memoryReport(figures: MemoryFigures): string {
-  const { used, peak, rss, allocatorFragmentation, allocatorRss, rssOverhead } = figures;
+export function memoryReport(stats: MemoryStats): string {
+  const { used, peak, rss, allocatorFragmentation, allocatorRss, rssOverhead } = stats;
   const overheads: [bytes: number, explanation: string][] = [
     [
       allocatorFragmentation.bytes,
@@ -28,10 +28,10 @@ export function memoryReport(figures: MemoryFigures): string {
         "program that embeds the server use such memory, and 'maxmemory' does not limit it.",
     ],
     [
-      figures.clientsNormal,
+      stats.clientsNormal,
       "is in client buffers. Find the clients by tot-mem in CLIENT LIST, and set 'maxmemory-clients' to limit them.",
     ],
-    [figures.clientsReplica, 'is in replica buffers. Find the replicas that lag by omem in CLIENT LIST.'],
+    [stats.clientsReplica, 'is in replica buffers. Find the replicas that lag by omem in CLIENT LIST.'],
   ];
   const findings = overheads
     .filter(([bytes]) => bytes > Math.max(10 * MB, used / 5))

@@ -10,8 +10,8 @@ import type { Programs } from '../scripting/programs.js';
 export interface ObservedServer {
   readonly config: Config;
   readonly native: NativeServer;
-  readonly aof: Pick<AppendOnlyFile, 'figures'>;
-  readonly rdb: Pick<Rdb, 'figures'>;
+  readonly aof: Pick<AppendOnlyFile, 'stats'>;
+  readonly rdb: Pick<Rdb, 'stats'>;
   /** 40 hexadecimal digits, new at every start. */
   readonly runId: string;
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;

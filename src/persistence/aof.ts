@@ -55,7 +55,7 @@ export interface AofDependencies {
 }
 
 /** The AOF's fields of INFO persistence. */
-export interface AofFigures {
+export interface AofStats {
   readonly enabled: boolean;
   readonly rewriting: boolean;
   readonly scheduled: boolean;
@@ -100,7 +100,7 @@ export class AppendOnlyFile {
     });
   }
 
-  get figures(): AofFigures {
+  get stats(): AofStats {
     const writer = this.#deps.native.aof.state();
     return {
       enabled: this.#state.mode !== 'off',
@@ -121,7 +121,7 @@ export class AppendOnlyFile {
   }
 
   /** CONFIG RESETSTAT */
-  resetFigures(): void {
+  resetStats(): void {
     this.#rewrites = 0;
   }
 

@@ -38,7 +38,7 @@ export interface RdbDependencies extends RdbLoaderDependencies {
 }
 
 /** Statistics for INFO persistence. Times are in seconds, or -1. */
-export interface SaveFigures {
+export interface SaveStats {
   readonly running: boolean;
   readonly lastSave: number;
   /** Saves started. */
@@ -187,7 +187,7 @@ export class Rdb {
     return this.#running?.target === 'disk';
   }
 
-  get figures(): SaveFigures {
+  get stats(): SaveStats {
     const { began, lastOk, lastSeconds } = this.#state;
     const { jobs } = this.#deps;
     return {
@@ -203,7 +203,7 @@ export class Rdb {
   }
 
   /** CONFIG RESETSTAT */
-  resetFigures(): void {
+  resetStats(): void {
     this.#saves = 0;
     this.#deps.jobs.started = 0;
     this.#deps.jobs.lastStartUs = 0;

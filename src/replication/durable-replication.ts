@@ -5,7 +5,7 @@ import type { InfoField } from '../base/info-field.js';
 import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import type { ReplicaFigures } from '../native/replication.js';
+import type { ReplicaInfo } from '../native/replication.js';
 import { InSyncSet } from './in-sync-set.js';
 import { replicaName } from './primary-side.js';
 
@@ -20,7 +20,7 @@ export interface DurableStatus {
   readonly inSyncReplicas: number;
   /** On a replica of a cluster. */
   readonly inSync: boolean | null;
-  isInSync(replica: ReplicaFigures): boolean;
+  isInSync(replica: ReplicaInfo): boolean;
 }
 
 interface DurableDependencies {
@@ -33,10 +33,7 @@ interface DurableDependencies {
 }
 
 /** A replica is known by its address, which it keeps when it reconnects. Behind a NAT several can have the same one. */
-function assignKeys(
-  replicas: readonly ReplicaFigures[],
-  old: ReadonlyMap<number, string>,
-): Map<number, string> {
+function assignKeys(replicas: readonly ReplicaInfo[], old: ReadonlyMap<number, string>): Map<number, string> {
   const keys = new Map([...old].filter(([client]) => replicas.some(({ id }) => id === client)));
   for (const replica of replicas) {
     if (keys.has(replica.id)) continue;
@@ -159,19 +156,19 @@ export class DurableReplication {
 
   infoFields(status: DurableStatus | null): InfoField[] {
     if (status === null) return [['durable_replication', 'off']];
-    const figures = this.#deps.native.durable.figures();
+    const stats = this.#deps.native.durable.figures();
     const fields: InfoField[] = [['durable_replication', status.mode]];
     if (status.reason !== null) fields.push(['durable_reason', status.reason]);
     if (!this.#following()) fields.push(['durable_in_sync_replicas', status.inSyncReplicas]);
     if (status.inSync !== null) fields.push(['durable_in_sync', status.inSync ? 1 : 0]);
     fields.push(
-      ['durable_commit_offset', Math.max(0, figures.committed)],
-      ['durable_held_clients', figures.heldClients],
-      ['durable_held_bytes', figures.heldBytes],
-      ['durable_waits', figures.released],
-      ['durable_wait_usec', figures.waitUs],
-      ['durable_recent_wait_usec', Math.round(figures.recentWaitUs)],
-      ['durable_closed_clients', figures.abandoned],
+      ['durable_commit_offset', Math.max(0, stats.committed)],
+      ['durable_held_clients', stats.heldClients],
+      ['durable_held_bytes', stats.heldBytes],
+      ['durable_waits', stats.released],
+      ['durable_wait_usec', stats.waitUs],
+      ['durable_recent_wait_usec', Math.round(stats.recentWaitUs)],
+      ['durable_closed_clients', stats.abandoned],
     );
     return fields;
   }

@@ -4,14 +4,14 @@ import { monotonicMs } from '../base/clock.js';
 import type { InfoField } from '../base/info-field.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
-import type { ReplicaFigures } from '../native/replication.js';
+import type { ReplicaInfo } from '../native/replication.js';
 import type { DurableReplication, DurableStatus } from './durable-replication.js';
 import type { History } from './history.js';
 import type { PrimarySide } from './primary-side.js';
 import type { ReplicaSide, ReplicaStatus } from './replica-side.js';
 
 /** The names of stages in INFO. Replicas in other stages are not listed. */
-export const STAGE_NAMES: Partial<Record<ReplicaFigures['stage'], string>> = {
+export const STAGE_NAMES: Partial<Record<ReplicaInfo['stage'], string>> = {
   'wait-save': 'wait_bgsave',
   saving: 'wait_bgsave',
   sending: 'send_bulk',
@@ -66,12 +66,12 @@ export function replicationInfo(
 }
 
 /** Seconds since an online replica's last ACK. */
-export function lagOf({ stage, ackAge }: ReplicaFigures): number {
+export function lagOf({ stage, ackAge }: ReplicaInfo): number {
   return stage === 'online' ? ackAge : 0;
 }
 
 /** The value of a `slaveN` field, or none if the replica is not listed. */
-function describeReplica(r: ReplicaFigures, durable: DurableStatus | null): string[] {
+function describeReplica(r: ReplicaInfo, durable: DurableStatus | null): string[] {
   const state = STAGE_NAMES[r.stage];
   if (state === undefined) return [];
   const type = r.rdbChannel ? 'rdb-channel' : r.stage === 'loads-apart' ? 'main-channel' : 'replica';

@@ -6,7 +6,7 @@ import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { SaveFailure, SaveFileOptions } from '../native/rdb.js';
-import type { ReplicaFigures } from '../native/replication.js';
+import type { ReplicaInfo } from '../native/replication.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { SnapshotJob } from '../persistence/snapshot-jobs.js';
 import { AckWaits } from './ack-waits.js';
@@ -70,7 +70,7 @@ export class PrimarySide {
   #idleSince = monotonicMs();
   // Starts at 1, so that the first PING comes after a full period.
   #ticks = 1;
-  figures: SyncStats = { full: 0, partialOk: 0, partialFailed: 0 };
+  stats: SyncStats = { full: 0, partialOk: 0, partialFailed: 0 };
   /** The path of a file that was saved only for replicas (rdb-del-sync-files). */
   #syncFile: string | null = null;
   /** See #runDebugPause(). */
@@ -88,7 +88,7 @@ export class PrimarySide {
     });
   }
 
-  get replicas(): readonly ReplicaFigures[] {
+  get replicas(): readonly ReplicaInfo[] {
     return this.#deps.native.replication.replicas();
   }
 
@@ -116,10 +116,10 @@ export class PrimarySide {
     log.notice(`Replica ${name} asks for synchronization`);
     if (wanted !== null) {
       if (this.#tryPartialSync(client, link, name, wanted)) {
-        this.figures.partialOk++;
+        this.stats.partialOk++;
         return;
       }
-      if (wanted.id[0] !== '?') this.figures.partialFailed++;
+      if (wanted.id[0] !== '?') this.stats.partialFailed++;
       // The main channel could not continue from the ID of #snapshotId().
       if (link.dualChannel && !native.replication.state().diverged) {
         log.notice(
@@ -130,7 +130,7 @@ export class PrimarySide {
         return;
       }
     }
-    this.figures.full++;
+    this.stats.full++;
     native.replication.attach(client, wanted === null);
     this.#createBacklog();
     const requirements: SyncRequirements = {
@@ -160,7 +160,7 @@ export class PrimarySide {
   }
 
   /** Returns false if the replica needs a full sync. */
-  #tryPartialSync(client: number, link: ReplicaFigures, name: string, wanted: PsyncRequest): boolean {
+  #tryPartialSync(client: number, link: ReplicaInfo, name: string, wanted: PsyncRequest): boolean {
     const { native, history, log } = this.#deps;
     const follows = seekBacklog(this.#deps, client, name, wanted);
     if (follows === null) return false;
@@ -242,7 +242,7 @@ export class PrimarySide {
     this.#deps.native.replication.ping();
   }
 
-  #closeIfTimedOut(replica: ReplicaFigures, replicas: readonly ReplicaFigures[]): void {
+  #closeIfTimedOut(replica: ReplicaInfo, replicas: readonly ReplicaInfo[]): void {
     const { native, config, log } = this.#deps;
     const timeout = config.int('repl-timeout');
     const disconnect = (kind: string) => {
@@ -478,7 +478,7 @@ export class PrimarySide {
 }
 
 /** The replica's name in log lines. */
-export function replicaName({ address, port, id }: ReplicaFigures): string {
+export function replicaName({ address, port, id }: ReplicaInfo): string {
   if (address === '') return `client id #${id}`;
   const host = address.includes(':') ? `[${address}]` : address;
   return port === 0 ? `${host}:<unknown-replica-port>` : `${host}:${port}`;

@@ -161,7 +161,7 @@ export class RdbReceiver {
     const { rdb, log, config, aof } = this.#deps;
     const attempt = this.#attempt;
     await this.#awaitLoad(rdb.loader.load({ empty: true, fromPrimary: true }), true);
-    const persistent = aof.figures.enabled || config.bool('appendonly') || config.value('save').length > 0;
+    const persistent = aof.stats.enabled || config.bool('appendonly') || config.value('save').length > 0;
     if (attempt !== this.#attempt || persistent || !config.bool('rdb-del-sync-files')) return;
     log.notice('Removing the RDB file obtained from the primary. This replica has persistence disabled');
     rdb.removeReceived();

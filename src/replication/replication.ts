@@ -9,7 +9,7 @@ import { ErrorReply, NO_REPLY, type Reply, Status } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ReplicationFields } from '../native/rdb.js';
-import type { ReplicaFigures } from '../native/replication.js';
+import type { ReplicaInfo } from '../native/replication.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import { replyOf } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
@@ -265,7 +265,7 @@ export class Replication {
     };
   }
 
-  #logLaggingReplicas(lagging: readonly ReplicaFigures[]): void {
+  #logLaggingReplicas(lagging: readonly ReplicaInfo[]): void {
     const { log } = this.#deps;
     const all = this.primarySide.copies.length;
     for (const replica of lagging) {

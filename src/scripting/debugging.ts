@@ -70,9 +70,9 @@ export class Debugging {
 
   #run(clientId: number, source: string, keys: string[], args: string[], resp: RespVersion): ProgramReply {
     const { native, log } = this.world;
-    const isRehearsal = this.#modes.get(clientId) === 'yes';
+    const isDryRun = this.#modes.get(clientId) === 'yes';
     this.#modes.delete(clientId);
-    if (isRehearsal && !native.debugger.beginRehearsal()) {
+    if (isDryRun && !native.debugger.beginRehearsal()) {
       const why =
         'Changes cannot be rolled back during a save or a slot migration. Try again later, or use SCRIPT DEBUG SYNC.';
       return { encoded: `-ERR ${why}\r\n` };
@@ -80,9 +80,9 @@ export class Debugging {
     log.write('notice', 'Valkey debugging eval session started');
     const connection = new DebugConnection(native, clientId, this.execution.tick);
     try {
-      return this.#debug(connection, isRehearsal, source, keys, args, resp);
+      return this.#debug(connection, isDryRun, source, keys, args, resp);
     } finally {
-      if (isRehearsal) native.debugger.undoRehearsal();
+      if (isDryRun) native.debugger.undoRehearsal();
       connection.close();
       log.write('notice', 'Valkey debugging eval session ended');
     }
@@ -90,7 +90,7 @@ export class Debugging {
 
   #debug(
     connection: DebugConnection,
-    isRehearsal: boolean,
+    isDryRun: boolean,
     source: string,
     keys: string[],
     args: string[],
@@ -103,7 +103,7 @@ export class Debugging {
         return lua.resp;
       },
       call: (argv: readonly string[]): ReplyValue =>
-        isRehearsal && isIrreversible(this.world.commands.resolve(argv))
+        isDryRun && isIrreversible(this.world.commands.resolve(argv))
           ? { err: `ERR ${argv[0]} cannot be rolled back. Use SCRIPT DEBUG SYNC.` }
           : this.calls.call(...argv),
       evaluate: (code: string) => lua.evaluate(code),
@@ -113,7 +113,7 @@ export class Debugging {
       ...this.calls,
       call: session.call,
       replicateTo: (whom) => {
-        if (!isRehearsal) this.calls.replicateTo(whom);
+        if (!isDryRun) this.calls.replicateTo(whom);
       },
     };
     // A separate engine, so that other scripts do not pay for debugging.

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Config, findParameter } from '../../src/config/config.js';
 import type { LatencyRow } from '../../src/native/latency.js';
-import type { MemoryFigures } from '../../src/native/memory.js';
+import type { MemoryStats } from '../../src/native/memory.js';
 import { pour } from '../../src/observability/art.js';
 import { cached, humanBytes } from '../../src/observability/format.js';
 import { latencyGraph, latencyReport } from '../../src/observability/latency.js';
@@ -88,7 +88,7 @@ describe('LATENCY DOCTOR', () => {
 
 test('MEMORY DOCTOR', () => {
   const calm = { ratio: 1, bytes: 0 };
-  const figures = {
+  const stats = {
     used: 100e6,
     peak: 110e6,
     rss: 160e6,
@@ -97,13 +97,13 @@ test('MEMORY DOCTOR', () => {
     allocatorFragmentation: calm,
     allocatorRss: calm,
     rssOverhead: calm,
-  } as MemoryFigures;
+  } as MemoryStats;
   const excess = { ratio: 2, bytes: 100 * 2 ** 20 };
-  expect(memoryReport(figures)).toContain('No significant overhead');
-  expect(memoryReport({ ...figures, rssOverhead: excess })).toContain('No significant overhead');
-  expect(memoryReport({ ...figures, allocatorFragmentation: excess })).toContain('- 100.00M is free space');
-  expect(memoryReport({ ...figures, allocatorRss: excess })).toContain('MEMORY PURGE');
-  expect(memoryReport({ ...figures, clientsNormal: 50e6 })).toContain('client buffers');
+  expect(memoryReport(stats)).toContain('No significant overhead');
+  expect(memoryReport({ ...stats, rssOverhead: excess })).toContain('No significant overhead');
+  expect(memoryReport({ ...stats, allocatorFragmentation: excess })).toContain('- 100.00M is free space');
+  expect(memoryReport({ ...stats, allocatorRss: excess })).toContain('MEMORY PURGE');
+  expect(memoryReport({ ...stats, clientsNormal: 50e6 })).toContain('client buffers');
 });
 
 test('the LOLWUT picture has the requested size and depends only on the random source', () => {

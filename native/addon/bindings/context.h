@@ -47,7 +47,7 @@ struct Utf8 {
 struct BindingState {
   TlsContexts tls;
   std::unique_ptr<AofLoader> aof_loader;  // while a file is being loaded
-  std::unique_ptr<Rehearsal> rehearsal;   // while a debugged script's changes are to be undone
+  std::unique_ptr<Rehearsal> dry_run;     // while a debugged script's changes are to be undone
   FileLock cluster_lock;
   AofLock aof_lock;
   EmergencyLog emergency_log;

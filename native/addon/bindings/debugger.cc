@@ -66,12 +66,12 @@ void DebuggerBinding::close_after_reply(uint64_t client) {
 }
 
 bool DebuggerBinding::begin_rehearsal() {
-  kept.rehearsal = Rehearsal::begin(&core.keyspace);
-  if (kept.rehearsal == nullptr) return false;
+  kept.dry_run = Rehearsal::begin(&core.keyspace);
+  if (kept.dry_run == nullptr) return false;
   engine.scripts.replicate_to(kToNobody);
   return true;
 }
 
-void DebuggerBinding::undo_rehearsal() { kept.rehearsal.reset(); }
+void DebuggerBinding::undo_rehearsal() { kept.dry_run.reset(); }
 
 }  // namespace kvasir::js

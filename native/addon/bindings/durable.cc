@@ -3,7 +3,7 @@
 
 namespace kvasir::js {
 
-CommitFigures DurableBinding::figures() {
+CommitStats DurableBinding::figures() {
   const HeldReplies::Stats& stats = engine.held.stats;
   return {.last_write = core.commits.last_write(core.replication.offset()),
           .committed = core.commits.committed(),
@@ -36,7 +36,7 @@ Number DurableBinding::mark_written() {
 void DurableBinding::set_copy_id(uint64_t id) {
   if (id == engine.committer.copy_id) return;
   engine.committer.copy_id = id;
-  core.replication.owes_ack = core.replica;
+  core.replication.ack_due = core.replica;
   reactor.poller().wake();
 }
 

@@ -534,7 +534,7 @@ CrashKind from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const CommitFigures& value) {
+Napi::Value to_js(Napi::Env env, const CommitStats& value) {
   return make_object(env, "("
     "_last_write,"
     "_committed,"
@@ -636,7 +636,7 @@ Napi::Value to_js(Napi::Env env, const MemoryExcess& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const MemoryFigures& value) {
+Napi::Value to_js(Napi::Env env, const MemoryStats& value) {
   return make_object(env, "("
     "_used,"
     "_peak,"
@@ -871,7 +871,7 @@ LoadOptions from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const LoadFigures& value) {
+Napi::Value to_js(Napi::Env env, const LoadStats& value) {
   return make_object(env, "("
     "_active,"
     "_start_time,"
@@ -947,7 +947,7 @@ ListenerKind from_js(const Napi::Value& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const HistoryFigures& value) {
+Napi::Value to_js(Napi::Env env, const ReplicationLogState& value) {
   return make_object(env, "("
     "_recording,"
     "_offset,"
@@ -993,7 +993,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaStage& value) {
 }
 
 template <>
-Napi::Value to_js(Napi::Env env, const ReplicaFigures& value) {
+Napi::Value to_js(Napi::Env env, const ReplicaInfo& value) {
   return make_object(env, "("
     "_id,"
     "_stage,"

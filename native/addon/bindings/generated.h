@@ -180,7 +180,7 @@ struct DebuggerBinding : BindingContext {
   void undo_rehearsal();
 };
 
-struct CommitFigures {
+struct CommitStats {
   Number last_write;
   Number committed;
   Number held_clients;
@@ -192,7 +192,7 @@ struct CommitFigures {
 };
 
 struct DurableBinding : BindingContext {
-  CommitFigures figures();
+  CommitStats figures();
   void set_enabled(bool enabled);
   void suspend();
   void require(const std::vector<uint64_t>& replicas, int64_t copies);
@@ -273,7 +273,7 @@ struct MemoryExcess {
   Number bytes;
 };
 
-struct MemoryFigures {
+struct MemoryStats {
   Number used;
   Number peak;
   Number peak_percent;
@@ -312,7 +312,7 @@ struct DatabaseOverhead {
 };
 
 struct MemoryBinding : BindingContext {
-  MemoryFigures figures(uint64_t pending_stream, uint64_t cluster_links);
+  MemoryStats figures(uint64_t pending_stream, uint64_t cluster_links);
   std::vector<DatabaseOverhead> databases();
   Number purge();
 };
@@ -493,7 +493,7 @@ struct LoadOptions {
   bool now;
 };
 
-struct LoadFigures {
+struct LoadStats {
   bool active;
   Number start_time;
   Number total_bytes;
@@ -516,7 +516,7 @@ struct RdbBinding : BindingContext {
   void mark_saved(uint64_t changes);
   void set_saves_failed(bool value) { assign(core.settings.saves_failed, value); }
   std::optional<std::variant<RdbLoadResult, OpenFailure>> load(const std::string& path, const LoadOptions& how);
-  LoadFigures loading();
+  LoadStats loading();
 };
 
 struct ListenResult {
@@ -539,7 +539,7 @@ struct ReactorBinding : BindingContext {
   void drop_connections();
 };
 
-struct HistoryFigures {
+struct ReplicationLogState {
   bool recording;
   Number offset;
   Number first_offset;
@@ -550,7 +550,7 @@ struct HistoryFigures {
   bool diverged;
 };
 
-struct ReplicaFigures {
+struct ReplicaInfo {
   Number id;
   ReplicaStage stage;
   Number port;
@@ -581,9 +581,9 @@ struct ReplicaFigures {
 };
 
 struct ReplicationBinding : BindingContext {
-  HistoryFigures state();
-  std::vector<ReplicaFigures> replicas();
-  std::optional<ReplicaFigures> describe(uint64_t client);
+  ReplicationLogState state();
+  std::vector<ReplicaInfo> replicas();
+  std::optional<ReplicaInfo> describe(uint64_t client);
   void record_from(int64_t offset);
   void stop_recording();
   void set_offset(int64_t offset);
@@ -609,7 +609,7 @@ struct ReplicationBinding : BindingContext {
   void reject_blocked_clients();
   void append(const std::vector<std::string>& argv);
   void request_acks();
-  void report_acks(bool value) { assign(core.replication.tells_acks, value); }
+  void report_acks(bool value) { assign(core.replication.reports_acks, value); }
 };
 
 enum class ProgramKind : uint8_t { kScript, kFunction };

@@ -60,11 +60,11 @@ bool LinksBinding::receive_and_load(int id, const PushedLoadOptions& options, ui
 
 void LinksBinding::cancel_load() { engine.loading.cancel(); }
 
-std::vector<std::string> LinksBinding::loaded_libraries() { return engine.loading.libraries_aside(); }
+std::vector<std::string> LinksBinding::loaded_libraries() { return engine.loading.staged_libraries(); }
 
-void LinksBinding::swap_in_loaded() { engine.loading.take_aside(); }
+void LinksBinding::swap_in_loaded() { engine.loading.swap_in_staged(); }
 
-void LinksBinding::discard_loaded() { engine.loading.drop_aside(); }
+void LinksBinding::discard_loaded() { engine.loading.discard_staged(); }
 
 void LinksBinding::clear_dataset(bool lazily) {
   KeyspaceLoader(core.keyspace).clear(lazily);

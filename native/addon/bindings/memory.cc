@@ -15,7 +15,7 @@ size_t child_bytes(const dict::Usage& usage) { return usage.children * sizeof(di
 
 struct TableMemory {
   size_t keys = 0, key_overhead = 0, expiry_overhead = 0;
-  size_t arrays = 0, leaving = 0, rehashing = 0;
+  size_t arrays = 0, rehashing_bytes = 0, rehashing = 0;
 
   void add(const Database& db) {
     const TableUsage& usage = db.table_usage();
@@ -25,7 +25,7 @@ struct TableMemory {
     key_overhead += key_arrays + child_bytes(usage.keys) + db.size() * sizeof(Entry);
     expiry_overhead += array_bytes(usage.expires) + child_bytes(usage.expires);
     arrays += key_arrays + array_bytes(usage.expires);
-    leaving += usage.keys.rehashing_bytes + usage.expires.rehashing_bytes;
+    rehashing_bytes += usage.keys.rehashing_bytes + usage.expires.rehashing_bytes;
     rehashing += usage.keys.rehashing + usage.expires.rehashing;
   }
 };
@@ -40,7 +40,7 @@ MemoryExcess excess_of(size_t outer, size_t inner) {
 
 }  // namespace
 
-MemoryFigures MemoryBinding::figures(uint64_t pending_stream, uint64_t cluster_links) {
+MemoryStats MemoryBinding::figures(uint64_t pending_stream, uint64_t cluster_links) {
   const size_t used = engine.load.note_used();
   const size_t startup = kept.startup_memory;
   const LoadSamples::Memory& sample = engine.load.memory();
@@ -78,7 +78,7 @@ MemoryFigures MemoryBinding::figures(uint64_t pending_stream, uint64_t cluster_l
           .aof_buffer = aof_buffer,
           .cluster_links = cluster_links,
           .tables = all.arrays,
-          .tables_rehashing = all.leaving,
+          .tables_rehashing = all.rehashing_bytes,
           .rehashing = all.rehashing,
           .overhead = overhead,
           .dataset = dataset,

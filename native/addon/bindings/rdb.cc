@@ -34,7 +34,7 @@ FileWriter::Options file_options(const Core& core, const SaveFileOptions& how) {
   FileWriter::Options options;
   options.compress = !how.commands && core.settings.rdb_compression;
   options.checksum = !how.commands && core.settings.rdb_checksum && !how.skip_checksum.value_or(false);
-  options.sync_as_it_goes = how.incremental_fsync;
+  options.incremental_fsync = how.incremental_fsync;
   options.memory = &core.keyspace.snapshot_memory();
   options.keep_cache = how.keep_cache;
   if (how.install_as) options.install_as = *how.install_as;
@@ -165,7 +165,7 @@ std::optional<std::variant<RdbLoadResult, OpenFailure>> RdbBinding::load(const s
   return std::nullopt;
 }
 
-LoadFigures RdbBinding::loading() {
+LoadStats RdbBinding::loading() {
   const LoadProgress& p = engine.loading.progress();
   const RdbReplication& r = engine.loading.replication();
   return {.active = core.loading,
@@ -175,7 +175,7 @@ LoadFigures RdbBinding::loading() {
           .used_memory = p.used_memory,
           .keys_loaded = p.keys_loaded,
           .keys_expired = p.keys_expired,
-          .aside = core.loading_aside,
+          .aside = core.async_loading,
           .replication_id = r.id,
           .replication_offset = r.offset,
           .stream_db = r.stream_db,

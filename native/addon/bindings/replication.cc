@@ -13,7 +13,7 @@ namespace kvasir::js {
 
 namespace {
 
-ReplicaFigures describe_replica(const Client& c) {
+ReplicaInfo describe_replica(const Client& c) {
   const ReplicaLink none;
   const ReplicaLink& link = c.replica == nullptr ? none : *c.replica;
   return {.id = c.id,
@@ -47,7 +47,7 @@ ReplicaFigures describe_replica(const Client& c) {
 
 }  // namespace
 
-HistoryFigures ReplicationBinding::state() {
+ReplicationLogState ReplicationBinding::state() {
   const Replication& r = core.replication;
   // A replica forwards its primary's bytes, so its log is in the database that the primary selected.
   const int db = r.primary != nullptr ? r.missing_db.value_or(r.primary->db) : engine.stream.database();
@@ -61,13 +61,13 @@ HistoryFigures ReplicationBinding::state() {
           .diverged = r.diverged_at.has_value()};
 }
 
-std::vector<ReplicaFigures> ReplicationBinding::replicas() {
-  std::vector<ReplicaFigures> list;
+std::vector<ReplicaInfo> ReplicationBinding::replicas() {
+  std::vector<ReplicaInfo> list;
   for (const Client* c : core.replication.replicas()) list.push_back(describe_replica(*c));
   return list;
 }
 
-std::optional<ReplicaFigures> ReplicationBinding::describe(uint64_t client) {
+std::optional<ReplicaInfo> ReplicationBinding::describe(uint64_t client) {
   Connection* c = reactor.connections().find(client);
   if (c == nullptr) return std::nullopt;
   return describe_replica(*c);
@@ -232,7 +232,7 @@ void ReplicationBinding::unpause(const PauseReason& reason) {
 void ReplicationBinding::reject_blocked_clients() { engine.waits.reject_for_demotion(); }
 
 void ReplicationBinding::append(const std::vector<std::string>& argv) {
-  engine.propagator.tell_replicas(std::vector<Slice>(argv.begin(), argv.end()));
+  engine.propagator.send_to_replicas(std::vector<Slice>(argv.begin(), argv.end()));
   reactor.poller().wake();
 }
 

@@ -49,7 +49,7 @@ void ScriptsBinding::forget(const ProgramKind& kind, const std::string& name) {
   names_of(engine, kind).forget(name);
 }
 
-void ScriptsBinding::set_resp(int64_t version) { engine.scripts.speak(static_cast<uint8_t>(version)); }
+void ScriptsBinding::set_resp(int64_t version) { engine.scripts.set_resp(static_cast<uint8_t>(version)); }
 
 void ScriptsBinding::replicate_to(int64_t targets) {
   engine.scripts.replicate_to(static_cast<uint8_t>(targets));
@@ -61,7 +61,7 @@ std::optional<bool> ScriptsBinding::may_run(const std::vector<std::string>& argv
 
 ScriptState ScriptsBinding::state() {
   const Client* caller = engine.scripts.caller();
-  return {.written = engine.scripts.has_written() && kept.rehearsal == nullptr,
+  return {.written = engine.scripts.has_written() && kept.dry_run == nullptr,
           .from_primary = caller != nullptr && caller->client_class() == ClientClass::kPrimary};
 }
 

@@ -6,8 +6,8 @@ namespace kvasir::js {
 namespace {
 
 Access to_access(CommandAccess access) {
-  if (access == CommandAccess::kYes) return Access::kAnybody;
-  return access == CommandAccess::kLocal ? Access::kLocal : Access::kNobody;
+  if (access == CommandAccess::kYes) return Access::kAll;
+  return access == CommandAccess::kLocal ? Access::kLocal : Access::kNone;
 }
 
 }  // namespace

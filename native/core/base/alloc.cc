@@ -46,8 +46,8 @@ static_assert(kClasses <= kClassMask);
 constexpr unsigned kCollectBatch = 4096;  // objects per call of mem_collect: about 50 us
 constexpr unsigned kStepBatch = 256;      // objects per step of a time slice
 constexpr uint64_t kUpkeepUs = 1'000'000;
-constexpr uint64_t kQuietUs = 5000;          // idle after this long without commands
-constexpr uint64_t kPatienceUs = 5'000'000;  // interval between collapses under load
+constexpr uint64_t kQuietUs = 5000;                  // idle after this long without commands
+constexpr uint64_t kCollapseIntervalUs = 5'000'000;  // interval between collapses under load
 constexpr uint32_t kNone = SlabArena::kNone;
 constexpr size_t kSlabSize = SlabArena::kSlabSize;
 using Release = SlabArena::Release;
@@ -131,7 +131,7 @@ struct Arena {
 };
 
 std::atomic<uint64_t> worked_us{0};
-bool nobody_waits(uint64_t now_us) {
+bool is_quiet(uint64_t now_us) {
   const uint64_t worked = worked_us.load(std::memory_order_relaxed);
   return now_us > worked + kQuietUs;
 }
@@ -555,10 +555,10 @@ void mem_upkeep(uint64_t now_us) {
     full_chunks.store(a.chunks.upkeep() || a.large.has_chunk_to_collapse(), std::memory_order_relaxed);
   }
   if (!full_chunks.load(std::memory_order_relaxed)) return;
-  const bool idle = nobody_waits(now_us);
+  const bool idle = is_quiet(now_us);
   if (!idle) {
     uint64_t next = 0;
-    next_collapse_us.compare_exchange_strong(next, now_us + kPatienceUs);
+    next_collapse_us.compare_exchange_strong(next, now_us + kCollapseIntervalUs);
     if (next == 0 || now_us < next) return;
   }
   if (collapsing.exchange(true)) return;
@@ -567,9 +567,9 @@ void mem_upkeep(uint64_t now_us) {
     bool more = true;
     do {
       more = a.chunks.collapse_next() || a.large.collapse_next();
-    } while (more && idle && nobody_waits(mono_us()));
+    } while (more && idle && is_quiet(mono_us()));
     full_chunks.store(more, std::memory_order_relaxed);
-    next_collapse_us.store(more ? mono_us() + kPatienceUs : 0, std::memory_order_relaxed);
+    next_collapse_us.store(more ? mono_us() + kCollapseIntervalUs : 0, std::memory_order_relaxed);
     collapsing.store(false);
   });
 }

@@ -75,9 +75,9 @@ uint64_t rate_of_counter() {
   asm("mrs %0, cntfrq_el0" : "=r"(hertz));
   return static_cast<uint64_t>((static_cast<unsigned __int128>(1000000000u) << 32) / hertz);
 #else
-  constexpr uint64_t kLongEnough = 2000000;
+  constexpr uint64_t kMinCalibrationNs = 2000000;
   Sample now = sample();
-  while (now.ns - start.ns < kLongEnough) now = sample();
+  while (now.ns - start.ns < kMinCalibrationNs) now = sample();
   return static_cast<uint64_t>((static_cast<unsigned __int128>(now.ns - start.ns) << 32) /
                                (now.count - start.count));
 #endif

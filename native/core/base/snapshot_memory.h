@@ -58,7 +58,7 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   [[nodiscard]] bool buffer_fits(size_t size) const { return used() + size <= limit_ / 2; }
   [[nodiscard]] size_t read_ahead_limit() const { return limit_ / 4; }
   // True if the limit is exceeded and spilling can help.
-  [[nodiscard]] bool needs_relief() const { return used() > limit_ && can_spill(); }
+  [[nodiscard]] bool should_spill() const { return used() > limit_ && can_spill(); }
 
   // Empty: nothing is ever spilled.
   void set_directory(std::string directory);

@@ -167,7 +167,7 @@ void StrBuf::release_to_pins() {
   const size_t due = std::min(source.orphan.bytes(), kMaxSpillShare);
   lock.unlock();
   // One loop iteration can replace any number of strings, so the writer spills twice its own share.
-  for (size_t done = 0; done < 2 * due && memory->needs_relief(); done += kSpillStep) {
+  for (size_t done = 0; done < 2 * due && memory->should_spill(); done += kSpillStep) {
     if (!StringPin::spill_orphan(memory.get())) break;
   }
 }

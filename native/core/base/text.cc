@@ -9,7 +9,7 @@ namespace {
 
 constexpr char16_t kEscaped = 0xDC00;  // plus the byte
 
-bool follows(uint8_t byte) { return (byte & 0xC0) == 0x80; }
+bool is_continuation(uint8_t byte) { return (byte & 0xC0) == 0x80; }
 
 struct Character {
   uint32_t code;
@@ -26,7 +26,7 @@ Character read_character(const uint8_t* p, size_t left) {
   if (left < size) return kNone;
   uint32_t code = first & (0xFFU >> (size + 1));
   for (size_t i = 1; i < size; i++) {
-    if (!follows(p[i])) return kNone;
+    if (!is_continuation(p[i])) return kNone;
     code = code << 6 | (p[i] & 0x3FU);
   }
   if (size == 3 && (code < 0x800 || (code >= 0xD800 && code < 0xE000))) return kNone;

@@ -54,7 +54,7 @@ const OptionRule* find_rule(Slice word) {
 bool option_conflicts(const Call& call, const OptionRule& rule, const SetOptions& earlier) {
   const uint32_t conflicts = earlier.flags & rule.excluded_by;
   // Redis accepts XX or another IFEQ after IFEQ, and propagates them.
-  return conflicts != 0 && !(conflicts == kOptIfeq && call.must_obey());
+  return conflicts != 0 && !(conflicts == kOptIfeq && call.is_replay());
 }
 
 }  // namespace

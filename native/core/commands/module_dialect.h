@@ -15,7 +15,7 @@ inline bool wants_redis_shapes(const Call& call) {
 // Whether the command has already run on another server or comes from the AOF. An importer relays its
 // source's commands as a client.
 inline bool is_replayed(const Call& call) {
-  return call.must_obey() || (call.client.flags.import_source && call.ks().import_mode);
+  return call.is_replay() || (call.client.flags.import_source && call.ks().import_mode);
 }
 
 }  // namespace kvasir

@@ -754,7 +754,7 @@ class Dict {
       table_[0] = table;
       exp_[0] = static_cast<uint8_t>(exp);
       count_arrays(1);
-      dict::table_settled(table, size_t{1} << exp);
+      dict::table_rehash_done(table, size_t{1} << exp);
       return true;
     }
     count_arrays(-1);
@@ -828,7 +828,7 @@ class Dict {
     exp_[0] = std::exchange(exp_[1], 0);
     count_arrays(1);
     cursor_ = 0;
-    if (table_[0] != nullptr) dict::table_settled(table_[0], size_t{1} << exp_[0]);
+    if (table_[0] != nullptr) dict::table_rehash_done(table_[0], size_t{1} << exp_[0]);
   }
 
   // Adds the arrays to the usage totals (sign 1), or removes them before a change (sign -1).

@@ -13,13 +13,13 @@ class ScanAhead {
   // Starts at `cursor`; 0 is the beginning.
   ScanAhead(D* dict, uint64_t cursor)
       : dict_(*dict), cursor_(cursor), buckets_at_(cursor), elems_at_(cursor) {
-    for (unsigned i = 0; i < kBucketsAhead && more_buckets_; i++) send_for_bucket();
+    for (unsigned i = 0; i < kBucketsAhead && more_buckets_; i++) prefetch_next_bucket();
     for (unsigned i = 0; i < kElemsAhead && more_elems_; i++) more_elems_ = on(&elems_at_);
   }
   // Runs one scan step. Returns the next cursor, 0 at the end.
   template <class F>
   uint64_t step(F&& emit) {
-    if (more_buckets_) send_for_bucket();
+    if (more_buckets_) prefetch_next_bucket();
     if (more_elems_ && (more_elems_ = on(&elems_at_))) dict_.prefetch_scan_elems(elems_at_);
     cursor_ = dict_.scan(cursor_, emit);
     return cursor_;
@@ -35,7 +35,7 @@ class ScanAhead {
     *cursor = dict_.scan_next(*cursor);
     return *cursor != 0;
   }
-  void send_for_bucket() {
+  void prefetch_next_bucket() {
     more_buckets_ = on(&buckets_at_);
     if (more_buckets_) dict_.prefetch_scan_bucket(buckets_at_);
   }

@@ -22,7 +22,9 @@ static_assert(kDiscardBytes == alloc_detail::kHugePage, "an array is collapsed a
 
 // Objects above the slabs are aligned to 16 bytes only. Such an array takes one line more, and the address of
 // the allocation is kept in the word before it.
-constexpr bool aligned_by_hand(size_t bytes) { return bytes > kMaxSlabObject && bytes < kMapThreshold; }
+constexpr bool needs_manual_alignment(size_t bytes) {
+  return bytes > kMaxSlabObject && bytes < kMapThreshold;
+}
 
 // A rehash frees one array's children while allocating those of the next size, so adjacent sizes use
 // different slab sets (mem_alloc_line).
@@ -51,7 +53,7 @@ Bucket* table_try_alloc(size_t buckets) {
   DCHECK(std::has_single_bit(buckets));
   const size_t bytes = buckets * sizeof(Bucket);
   if (bytes >= kMapThreshold) return map_table(bytes);
-  if (!aligned_by_hand(bytes)) {
+  if (!needs_manual_alignment(bytes)) {
     void* p = mem_try_alloc(bytes);
     return p == nullptr ? nullptr : static_cast<Bucket*>(memset(p, 0, bytes));
   }
@@ -69,7 +71,7 @@ void table_free(Bucket* table, size_t buckets) {
     MemoryAccount::current().mapped_tables.fetch_sub(bytes, std::memory_order_relaxed);
     mem_return_lines(second_lines(static_cast<unsigned>(std::countr_zero(buckets))));
   } else {
-    mem_free(aligned_by_hand(bytes) ? reinterpret_cast<void**>(table)[-1] : table);
+    mem_free(needs_manual_alignment(bytes) ? reinterpret_cast<void**>(table)[-1] : table);
   }
 }
 
@@ -79,7 +81,7 @@ void table_discard(Bucket* table, size_t buckets, size_t first, size_t count) {
   madvise(table + first, count * sizeof(Bucket), MADV_DONTNEED);
 }
 
-void table_settled(Bucket* table, size_t buckets) {
+void table_rehash_done(Bucket* table, size_t buckets) {
   const size_t bytes = buckets * sizeof(Bucket);
   if (bytes < kDiscardBytes || !mem_huge_pages()) return;
   madvise(table, bytes, MADV_HUGEPAGE);
@@ -94,7 +96,7 @@ void table_settled(Bucket* table, size_t buckets) {
 
 size_t table_bytes(size_t buckets) {
   const size_t bytes = buckets * sizeof(Bucket);
-  return aligned_by_hand(bytes) ? bytes + kLine : bytes;
+  return needs_manual_alignment(bytes) ? bytes + kLine : bytes;
 }
 
 size_t table_mapped_bytes() { return MemoryAccount::current().mapped_tables.load(std::memory_order_relaxed); }

@@ -26,7 +26,7 @@ void table_discard(Bucket* table, size_t buckets, size_t first, size_t count);
 // Call when a rehash has finished filling the array: the background thread then collapses it into huge pages.
 // Enabling them earlier would make a first touch zero 2 MiB at once, which can take 5 ms in a virtual
 // machine.
-void table_settled(Bucket* table, size_t buckets);
+void table_rehash_done(Bucket* table, size_t buckets);
 // Bytes that table_try_alloc(buckets) occupies.
 size_t table_bytes(size_t buckets);
 // Bytes of all mapped arrays of the server. mem_used() does not see them: used_memory is the sum of the two.

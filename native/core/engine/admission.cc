@@ -83,16 +83,17 @@ Admission::Admission(Engine* engine) : engine_(*engine), core_(engine->core) {}
   return c.user != nullptr && c.user->restricted && !c.flags.primary && refuse_by_acl(c, p);
 }
 
-[[gnu::always_inline]] inline bool Admission::refuse_by_state(Client& c, const Pending& p, uint64_t flags) {
+[[gnu::always_inline]] inline bool Admission::refuse_in_current_state(Client& c, const Pending& p,
+                                                                      uint64_t flags) {
   const Command& cmd = *p.command;
-  if (c.flags.pubsub && c.reply.resp == 2 && !cmd.subscriber_may) [[unlikely]] {
+  if (c.flags.pubsub && c.reply.resp == 2 && !cmd.allowed_while_subscribed) [[unlikely]] {
     return reject(
         c, p,
         "ERR Can't execute '" + cmd.fullname +
             "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
   }
   if (core_.loading && !is_permitted(c, cmd, flags, kCmdLoading)) return reject(c, p, kLoadingError);
-  if (core_.loading_aside && (flags & kCmdNoAsyncLoading) != 0) return reject(c, p, kLoadingError);
+  if (core_.async_loading && (flags & kCmdNoAsyncLoading) != 0) return reject(c, p, kLoadingError);
   if (core_.busy != nullptr && (flags & kCmdAllowBusy) == 0) return reject(c, p, core_.busy);
   if ((c.flags.monitor || c.flags.replica) && (flags & (kCmdWrite | kCmdReadonly | kCmdMayReplicate)) != 0)
       [[unlikely]] {
@@ -152,7 +153,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     reject(c, p, "OOM command not allowed when used memory > 'maxmemory'.");
     return Verdict::kRefused;
   }
-  if (disk_failed() && refuse_by_disk(c, p, flags)) [[unlikely]]
+  if (disk_failed() && refuse_on_disk_error(c, p, flags)) [[unlikely]]
     return Verdict::kRefused;
   if (writes && !core_.enough_good_replicas()) [[unlikely]] {
     reject(c, p, "NOREPLICAS Not enough good replicas to write.");
@@ -160,7 +161,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   }
   if (core_.replica && from_client && refuse_on_replica(c, p, flags)) [[unlikely]]
     return Verdict::kRefused;
-  if (refuse_by_state(c, p, flags)) return Verdict::kRefused;
+  if (refuse_in_current_state(c, p, flags)) return Verdict::kRefused;
   if (core_.pauses.scope() != PauseScope::kNone && is_paused(c, flags)) [[unlikely]]
     return postpone_for_pause();
   if (gates_writes_ && from_client && waits_at_gate(c, p, flags)) [[unlikely]]
@@ -192,7 +193,7 @@ void Admission::refuse_unknown(Client& c, const Pending& p) {
 bool Admission::refuse_protected(Client& c, const Pending& p) {
   const bool debug = p.command->parent == nullptr;
   const Access access = debug ? core_.settings.debug_command : core_.settings.module_command;
-  if (access == Access::kAnybody || (access == Access::kLocal && c.peer_is_loopback())) return false;
+  if (access == Access::kAll || (access == Access::kLocal && c.peer_is_loopback())) return false;
   const std::string container = debug ? "DEBUG" : "MODULE";
   const std::string setting = debug ? "enable-debug-command" : "enable-module-command";
   return reject(
@@ -219,7 +220,7 @@ bool Admission::refuse_other_slot(Client& c, const Pending& p) {
   return true;
 }
 
-bool Admission::refuse_by_disk(Client& c, const Pending& p, uint64_t flags) {
+bool Admission::refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags) {
   const bool ping = p.command->fullname == "ping";
   if ((flags & kCmdWrite) == 0 && !ping) return false;
   // A replica still serves reads, so its clients' PING succeeds.
@@ -314,12 +315,12 @@ std::string Admission::disk_error() const {
 }
 
 Verdict Admission::postpone_for_pause() {
-  // The pause may begin and end between two calls of pause_loosened().
+  // The pause may begin and end between two calls of refresh_pauses().
   pause_scope_ = std::max(pause_scope_, core_.pauses.scope());
   return Verdict::kPostponed;
 }
 
-bool Admission::pause_loosened() {
+bool Admission::refresh_pauses() {
   core_.update_pauses();
   const PauseScope before = pause_scope_;
   pause_scope_ = core_.pauses.scope();

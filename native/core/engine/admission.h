@@ -32,7 +32,7 @@ class Admission {
   [[nodiscard]] bool disk_failed() const;
   [[nodiscard]] std::string disk_error() const;
   // Expires pauses and updates the write gates. True if postponed requests should be retried.
-  bool pause_loosened();
+  bool refresh_pauses();
   // A slot export has begun, and may postpone writes from now on.
   void export_begun() { gates_writes_ = true; }
 
@@ -43,9 +43,9 @@ class Admission {
   bool refuse_protected(Client& c, const Pending& p);
   bool refuse_by_acl(Client& c, const Pending& p);
   bool refuse_other_slot(Client& c, const Pending& p);
-  bool refuse_by_disk(Client& c, const Pending& p, uint64_t flags);
+  bool refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags);
   bool refuse_on_replica(Client& c, const Pending& p, uint64_t flags);
-  bool refuse_by_state(Client& c, const Pending& p, uint64_t flags);
+  bool refuse_in_current_state(Client& c, const Pending& p, uint64_t flags);
   void refuse_unknown(Client& c, const Pending& p);
   Verdict postpone_for_pause();
   [[nodiscard]] bool is_paused(const Client& c, uint64_t flags) const;
@@ -59,7 +59,7 @@ class Admission {
 
   Engine& engine_;
   Core& core_;
-  PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last pause_loosened()
+  PauseScope pause_scope_ = PauseScope::kNone;  // the strictest seen since the last refresh_pauses()
   bool gates_writes_ = false;                   // a slot export or the replication throttle may be active
 };
 

@@ -54,7 +54,7 @@ bool Background::run_long_command() {
   const uint64_t until_us = mono_us() + kFieldExpirySliceUs;
   for (int db = 0; db < ks.databases(); db++) {
     for (bool looked = true; looked && mono_us() < until_us;)
-      ks.expire_fields(ks.db(db), Keyspace::kMostFields, &looked);
+      ks.expire_fields(ks.db(db), Keyspace::kMaxFields, &looked);
   }
   return more;
 }
@@ -93,11 +93,11 @@ bool Background::between_turns() {
   return expire_cycle_.unfinished() || more;
 }
 
-bool Background::at_rest() const {
-  return !flushed_ && engine_.loading.at_rest() && !engine_.saves.any() && !snapshot_upkeep_.unfinished() &&
+bool Background::is_idle() const {
+  return !flushed_ && engine_.loading.is_idle() && !engine_.saves.any() && !snapshot_upkeep_.unfinished() &&
          !engine_.sweeper.any() && !engine_.exports.any() && !engine_.eviction.running() &&
          !core_.waiting.any_ready() && !expire_cycle_.wants_time() && !engine_.defrag.is_due(core_.mono_us) &&
-         !engine_.wants_turn() && engine_.sliced.at_rest();
+         !engine_.wants_turn() && engine_.sliced.is_idle();
 }
 
 }  // namespace kvasir

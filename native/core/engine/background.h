@@ -21,7 +21,7 @@ class Background {
   // The slice at the end of a turn. True: there is more, and the loop should turn again soon.
   bool between_turns();
   // There is no work and no message to send.
-  [[nodiscard]] bool at_rest() const;
+  [[nodiscard]] bool is_idle() const;
   // Reports a flush to the control plane between turns: a load, which flushes, runs on a fiber that must not
   // enter JavaScript.
   void report_flush() { flushed_ = true; }

@@ -15,7 +15,7 @@ void Committer::set_enabled(bool enabled) {
   core_.commits.enabled = enabled;
   core_.commits.primary_announces = false;
   core_.commits.announcement_requested = !enabled;
-  core_.replication.owes_ack = core_.replica;
+  core_.replication.ack_due = core_.replica;
   core_.commits.restart(core_.replication.offset());
   suspend();
   engine_.held.release();
@@ -66,7 +66,7 @@ void Committer::run() {
   engine_.held.release();
   if (core_.replica) {
     request_announcement();
-    if (core_.replication.owes_ack) engine_.primary_stream.acknowledge();
+    if (core_.replication.ack_due) engine_.primary_stream.acknowledge();
   } else if (core_.commits.announcement_requested) {
     announce_commit();
   }
@@ -85,13 +85,13 @@ void Committer::commit_acknowledged() {
     must_poll |= !link.acks_every_write && link.ack_offset < last_write;
   }
   core_.commits.commit(offset);
-  if (must_poll && std::exchange(polled_, last_write) != last_write) engine_.propagator.ask_for_acks();
+  if (must_poll && std::exchange(polled_, last_write) != last_write) engine_.propagator.request_acks();
 }
 
 // The argument of REPLCONF GETACK carries the announcement, because other servers ignore it.
 void Committer::announce(Slice value) {
   const Slice argv[] = {{"REPLCONF", 8}, {"GETACK", 6}, value};
-  engine_.propagator.tell_replicas(argv);
+  engine_.propagator.send_to_replicas(argv);
 }
 
 void Committer::announce_commit() {
@@ -131,7 +131,7 @@ bool Committer::has_unrequested_wait() const {
 void Committer::request_announcement() {
   if (has_unrequested_wait()) {
     core_.commits.awaited = core_.commits.last_write(core_.replication.offset());
-    core_.replication.owes_ack = true;
+    core_.replication.ack_due = true;
   }
   core_.commits.announcement_requested = false;
 }

@@ -114,8 +114,8 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   if (c.transaction != nullptr && !p.command->ends_transaction) {
     queue(c, p);
   } else {
-    if (core_.commits.enabled && HeldReplies::shows_data(*p.command)) [[unlikely]]
-      c.flags.saw_data = true;
+    if (core_.commits.enabled && HeldReplies::exposes_data(*p.command)) [[unlikely]]
+      c.flags.exposes_data = true;
     changed = run(c, p, origin, verdict == Verdict::kAdmittedOutOfMemory);
     if (c.waiting()) return {Executed::kBlocked, changed};
   }

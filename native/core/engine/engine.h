@@ -76,10 +76,10 @@ class Engine final : public Executor, private AofListener {
   // All commands of a turn have run: adds the messages that are sent once a turn.
   void commands_done() {
     if (core.tracking.to_broadcast()) core.tracking.broadcast();
-    if (core.replication.wants_acks) propagator.ask_for_acks();
+    if (core.replication.wants_acks) propagator.request_acks();
     // Committer::run() does both after the AOF write.
     if (!core.commits.enabled) {
-      if (core.replication.owes_ack) primary_stream.acknowledge();
+      if (core.replication.ack_due) primary_stream.acknowledge();
       if (core.commits.announcement_requested) committer.announce_off();
     }
     if (core.replication.recording()) core.replication.trim();

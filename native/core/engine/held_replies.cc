@@ -23,7 +23,7 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 
 }  // namespace
 
-bool HeldReplies::shows_data(const Command& command) {
+bool HeldReplies::exposes_data(const Command& command) {
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   const std::string& name = command.fullname;
   // Sentinel publishes and pings on the same connection, and would treat a held reply as a failure.
@@ -42,7 +42,7 @@ void HeldReplies::examine(Client& c) {
   std::vector<HeldOutput::Part>& parts = c.held.parts;
   const uint64_t begin = std::max(c.held.examined, c.net_out);
   c.held.examined = output_end(c);
-  if (core_.holds_replies() && c.flags.saw_data && !replicates(c) && begin < c.held.examined) {
+  if (core_.holds_replies() && c.flags.exposes_data && !replicates(c) && begin < c.held.examined) {
     const int64_t offset =
         core_.busy != nullptr ? kUnresolved : commits.last_write(core_.replication.offset());
     if (offset > (parts.empty() ? commits.committed() : parts.back().offset)) {
@@ -51,7 +51,7 @@ void HeldReplies::examine(Client& c) {
       has_unresolved_ |= offset == kUnresolved;
     }
   }
-  c.flags.saw_data = false;
+  c.flags.exposes_data = false;
   if (!parts.empty()) bytes_ += c.held.examined - begin;
 }
 
@@ -104,20 +104,20 @@ bool HeldReplies::has_uncommitted(const Client& c) const {
 
 template <class Predicate>
 void HeldReplies::abandon_if(const char* reason, const Predicate& matches) {
-  std::vector<Client*> doomed;
+  std::vector<Client*> to_close;
   for (const auto& [id, c] : core_.clients) {
     // The reply of the running command may not be written yet.
     const bool running = core_.execution != nullptr && &core_.execution->client == c;
     const bool unexamined =
-        c->flags.saw_data && (running || output_end(*c) > std::max(c->held.examined, c->net_out));
+        c->flags.exposes_data && (running || output_end(*c) > std::max(c->held.examined, c->net_out));
     const bool uncommitted = unexamined || c->blocked == Blocked::kSlices || !c->held.parts.empty();
-    if (!replicates(*c) && uncommitted && matches(*c)) doomed.push_back(c);
+    if (!replicates(*c) && uncommitted && matches(*c)) to_close.push_back(c);
   }
-  if (doomed.empty()) return;
-  core_.log(LogLevel::kWarning, "Closing %zu client(s) whose replies are not committed: %s.", doomed.size(),
+  if (to_close.empty()) return;
+  core_.log(LogLevel::kWarning, "Closing %zu client(s) whose replies are not committed: %s.", to_close.size(),
             reason);
-  stats.abandoned += doomed.size();
-  for (Client* c : doomed) core_.hooks->close(*c);
+  stats.abandoned += to_close.size();
+  for (Client* c : to_close) core_.hooks->close(*c);
 }
 
 void HeldReplies::abandon_all(const char* reason) {

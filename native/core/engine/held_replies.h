@@ -21,7 +21,7 @@ class HeldReplies {
   explicit HeldReplies(Core* core) : core_(*core) {}
 
   // Whether this command's reply can expose data.
-  static bool shows_data(const Command& command);
+  static bool exposes_data(const Command& command);
 
   // Replies are being held, or will be after a write.
   [[nodiscard]] bool in_use() const { return core_.commits.enabled || !clients_.empty(); }

@@ -56,7 +56,7 @@ bool conflicts_with_migration(const Core& core, const Command& command, const Re
 
 // False after a failover, a load or the loss of the slot: the keys are no longer ours to delete.
 bool owns_migrating_keys(const Core& core, int slot) {
-  if (core.replica != core.migration->on_replica || core.loading || core.loading_aside) return false;
+  if (core.replica != core.migration->on_replica || core.loading || core.async_loading) return false;
   const ClusterMap& map = core.cluster;
   return !core.keyspace.clustered() || map.owner(slot) == map.state().myself || map.importing(slot);
 }

@@ -30,6 +30,6 @@ void KeyspaceSignals::propagate_field_delete(Database& db, Slice key, std::span<
   engine_.propagator.record_field_delete(db.id(), key, fields, key_gone, lazy);
 }
 
-void KeyspaceSignals::expiry_took(int64_t us) { engine_.latency_sample("expire-del", us); }
+void KeyspaceSignals::record_expiry_latency(int64_t us) { engine_.latency_sample("expire-del", us); }
 
 }  // namespace kvasir

@@ -16,7 +16,7 @@ class KeyspaceSignals final : public Signals {
 
   void notify(uint32_t klass, const char* event, Slice key, int db) override;
   void propagate_delete(Database& db, Slice key, bool lazy) override;
-  void expiry_took(int64_t us) override;
+  void record_expiry_latency(int64_t us) override;
   void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
                               bool lazy) override;
   void flushed(int db) override;

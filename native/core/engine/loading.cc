@@ -21,10 +21,10 @@ constexpr uint64_t kSliceUs = 10000;
 // Shorter slices while clients are served during the load.
 constexpr uint64_t kServingSliceUs = 1000;
 // Buffered input is moved on every push, so the buffer is kept small.
-constexpr size_t kEnough = 512 * 1024;
+constexpr size_t kMaxBufferedBytes = 512 * 1024;
 
 // A keyspace that is loaded aside sends no events.
-Signals unheard;
+Signals muted_signals;
 
 }  // namespace
 
@@ -83,7 +83,7 @@ void Loading::note(uint64_t bytes) {
 void Loading::end() {
   announced_ = false;
   if (aside_ == nullptr) engine_.core.watched.loaded();
-  engine_.core.loading = engine_.core.keyspace.loading = engine_.core.loading_aside = false;
+  engine_.core.loading = engine_.core.keyspace.loading = engine_.core.async_loading = false;
 }
 
 // ------------------------------------------------------------------ pushed
@@ -93,16 +93,16 @@ void Loading::begin_pushed(const Pushed& how) {
   Keyspace* into = &core.keyspace;
   std::vector<std::string>* libraries = &core.libraries;
   if (how.aside) {
-    aside_ = std::make_unique<Keyspace>(into->databases(), into->clustered(), &unheard);
+    aside_ = std::make_unique<Keyspace>(into->databases(), into->clustered(), &muted_signals);
     // Copies the state from which new entries are initialized.
     aside_->loading = aside_->is_replica = true;
     aside_->now_ms = into->now_ms;
     aside_->lru_clock = into->lru_clock;
     aside_->lfu_clock = into->lfu_clock;
     aside_->lfu = into->lfu;
-    libraries_aside_.clear();
+    staged_libraries_.clear();
     into = aside_.get();
-    libraries = &libraries_aside_;
+    libraries = &staged_libraries_;
   }
   loader_ =
       std::make_unique<RdbLoader>(into, &core.settings.encodings, libraries, with_settings(how.options));
@@ -112,13 +112,13 @@ void Loading::begin_pushed(const Pushed& how) {
   pushed_ = expects_pushes_ = starving_ = true;
   if (how.serving) {
     core.loading = core.keyspace.loading = false;
-    core.loading_aside = true;
+    core.async_loading = true;
   }
 }
 
 // A starving loader needs the rest of an element, however large, so it gets no backpressure.
 bool Loading::has_enough() const {
-  return loader_ != nullptr && !loader_->starving() && loader_->source().buffered() >= kEnough;
+  return loader_ != nullptr && !loader_->starving() && loader_->source().buffered() >= kMaxBufferedBytes;
 }
 
 void Loading::push(Slice bytes) {
@@ -158,19 +158,19 @@ void Loading::cancel() {
   end();
 }
 
-void Loading::take_aside() {
+void Loading::swap_in_staged() {
   Core& core = engine_.core;
   KeyspaceLoader(core.keyspace).exchange(*aside_);
   core.watched.loaded();
-  core.libraries.swap(libraries_aside_);
-  drop_aside();
+  core.libraries.swap(staged_libraries_);
+  discard_staged();
 }
 
-void Loading::drop_aside() {
+void Loading::discard_staged() {
   if (aside_ == nullptr) return;
   aside_->flush(-1, true);
   aside_.reset();
-  libraries_aside_.clear();
+  staged_libraries_.clear();
 }
 
 // ------------------------------------------------------------------ slices
@@ -206,7 +206,7 @@ bool Loading::run() {
   if (loader_ != nullptr) {
     const uint64_t now = mono_us();
     if (now < due_us() || starving_) return false;
-    if (step(now + (engine_.core.loading_aside ? kServingSliceUs : kSliceUs))) {
+    if (step(now + (engine_.core.async_loading ? kServingSliceUs : kSliceUs))) {
       return due_us() == 0 && !starving_;
     }
   }

@@ -30,7 +30,7 @@ class Loading {
   int begin(const std::string& path, RdbLoadOptions options);
   [[nodiscard]] bool active() const { return loader_ != nullptr || expects_pushes_; }
   // run() has nothing to do.
-  [[nodiscard]] bool at_rest() const { return !active() && !pushed_; }
+  [[nodiscard]] bool is_idle() const { return !active() && !pushed_; }
 
   // Options for a load that is fed by push(). `total` is its size in bytes, or 0 if unknown.
   struct Pushed {
@@ -49,11 +49,11 @@ class Loading {
   void push_end(bool complete);
   // Aborts the load without notifying the control plane.
   void cancel();
-  // take_aside() swaps in the keyspace that was loaded aside, and frees the old data in the background.
-  // drop_aside() discards it instead.
-  void take_aside();
-  [[nodiscard]] const std::vector<std::string>& libraries_aside() const { return libraries_aside_; }
-  void drop_aside();
+  // swap_in_staged() swaps in the keyspace that was loaded aside, and frees the old data in the background.
+  // discard_staged() discards it instead.
+  void swap_in_staged();
+  [[nodiscard]] const std::vector<std::string>& staged_libraries() const { return staged_libraries_; }
+  void discard_staged();
 
   // Runs this turn's slice. True: the loop should turn again soon. Emits LoadedEvent when the load ends.
   bool run();
@@ -101,7 +101,7 @@ class Loading {
   bool starving_ = false;        // the loader ran out of input, and none has arrived since
   bool pushed_ = false;
   std::unique_ptr<Keyspace> aside_;
-  std::vector<std::string> libraries_aside_;
+  std::vector<std::string> staged_libraries_;
   uint64_t before_ = 0;  // total size of the files before the current one
 };
 

@@ -32,7 +32,7 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
   if (core_.commits.enabled) {
     const Replication& replication = core_.replication;
     if (!changed) core_.commits.skip(replication.offset_of(begin), replication.offset());
-    core_.replication.owes_ack = true;
+    core_.replication.ack_due = true;
   }
   transaction_.clear();
   if (transaction_.capacity() > kKeptTransactionBytes) std::string().swap(transaction_);
@@ -72,11 +72,11 @@ void PrimaryStream::failed(const Pending& p) {
 
 void PrimaryStream::reset() {
   std::string().swap(transaction_);
-  core_.replication.owes_ack = false;
+  core_.replication.ack_due = false;
 }
 
 void PrimaryStream::acknowledge() {
-  core_.replication.owes_ack = false;
+  core_.replication.ack_due = false;
   Client* primary = core_.replication.primary;
   if (primary == nullptr || primary->flags.close_asap) return;
   std::string text;

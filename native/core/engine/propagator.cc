@@ -177,7 +177,7 @@ bool Propagator::failing_over() const {
   return core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
 }
 
-void Propagator::tell_replicas(std::span<const Slice> argv) {
+void Propagator::send_to_replicas(std::span<const Slice> argv) {
   const int64_t begin = core_.replication.offset();
   append(-1, argv, kToReplicas);
   core_.commits.skip(begin, core_.replication.offset());
@@ -186,14 +186,14 @@ void Propagator::tell_replicas(std::span<const Slice> argv) {
 void Propagator::ping_replicas() {
   if (failing_over()) return;
   static const Slice kPing[] = {{"PING", 4}};
-  tell_replicas(kPing);
+  send_to_replicas(kPing);
 }
 
-void Propagator::ask_for_acks() {
+void Propagator::request_acks() {
   core_.replication.wants_acks = false;
   if (core_.replication.replicas().empty() || failing_over()) return;
   static const Slice kGetAck[] = {{"REPLCONF", 8}, {"GETACK", 6}, {"*", 1}};
-  tell_replicas(kGetAck);
+  send_to_replicas(kGetAck);
 }
 
 void Propagator::note_time() {

@@ -41,9 +41,9 @@ class Propagator {
 
   // Commands for replicas alone. PING and GETACK are omitted while a failover has paused writes, because the
   // replica waits for exactly the offset of the pause.
-  void tell_replicas(std::span<const Slice> argv);
+  void send_to_replicas(std::span<const Slice> argv);
   void ping_replicas();
-  void ask_for_acks();
+  void request_acks();
   [[nodiscard]] bool failing_over() const;
 
   // The persist phase of a turn. False: the AOF's durability guarantee is broken, so no reply may be sent.

@@ -62,10 +62,10 @@ class MovingKeysOf {
     if (first_.data == nullptr) first_ = key;
     if (!(key == first_)) found_.several = true;
     if (!look_up_) return;
-    constexpr uint32_t kLook =
+    constexpr uint32_t kPeekFlags =
         Keyspace::kNoTouch | Keyspace::kNoStats | Keyspace::kNoNotify | Keyspace::kNoExpire;
     Keyspace& ks = core_.keyspace;
-    (ks.lookup_read(ks.db(db_), ks.ref(key), kLook) == nullptr ? found_.missing : found_.present) = true;
+    (ks.lookup_read(ks.db(db_), ks.ref(key), kPeekFlags) == nullptr ? found_.missing : found_.present) = true;
   }
   // COPY source destination [DB n] [REPLACE]
   [[nodiscard]] bool leaves_database(std::span<const Slice> argv) const {
@@ -174,11 +174,11 @@ void apply_cluster_state(Engine& engine, ClusterMap::State state) {
   const ClusterMap& map = core.cluster;
   core.hot_keys.forget_slots([&](int slot) { return !map.in_shard(slot); });
   // Redirects clients that are blocked on keys now served elsewhere, since they would wait forever.
-  std::vector<std::pair<Client*, std::string>> away;
+  std::vector<std::pair<Client*, std::string>> redirected;
   for (const auto& [id, c] : core.clients) {
     if (c->blocked != Blocked::kKeys || c->waits->places.empty()) continue;
     if (!map.up()) {
-      away.emplace_back(c, kDown);
+      redirected.emplace_back(c, kDown);
       continue;
     }
     // All of its keys are in one slot.
@@ -187,10 +187,10 @@ void apply_cluster_state(Engine& engine, ClusterMap::State state) {
     const bool reads =
         c->flags.readonly && c->last_command != nullptr && (c->last_command->flags & kCmdWrite) == 0;
     if (owner == map.state().myself || map.importing(slot) || (reads && map.in_shard(slot))) continue;
-    away.emplace_back(
+    redirected.emplace_back(
         c, owner == ClusterMap::kNobody ? kUnbound : to_node("MOVED", slot, map.endpoints(owner), *c));
   }
-  for (const auto& [c, error] : away) engine.waits.reject(*c, error);
+  for (const auto& [c, error] : redirected) engine.waits.reject(*c, error);
   core.pubsub.leave_shard_channels(
       [&](Slice channel) { return !map.in_shard(static_cast<int>(key_slot(channel))); });
   // Finishes sweeping the slots that are ours again, or the sweep would delete their new keys too.

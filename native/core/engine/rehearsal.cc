@@ -12,7 +12,7 @@ std::unique_ptr<Rehearsal> Rehearsal::begin(Keyspace* ks) {
 
 Rehearsal::Rehearsal(Keyspace* ks) : ks_(*ks), walk_(ks->start_walk(this)) {
   if (walk_ == nullptr) return;
-  signals_ = ks_.tell(this);
+  signals_ = ks_.exchange_signals(this);
   ks_.observers.set_muted(true);
   interest_notify_ = std::exchange(ks_.interest_notify, kNotifyNew);
   dirty_ = ks_.dirty();
@@ -30,7 +30,7 @@ Rehearsal::~Rehearsal() {
     key.changed_uncounted();
     kept.copy->set_lru(kept.access);
   }
-  ks_.tell(signals_);
+  ks_.exchange_signals(signals_);
   ks_.observers.set_muted(false);
   ks_.interest_notify = interest_notify_;
   if (ks_.dirty() > dirty_) ks_.forget_changes(ks_.dirty() - dirty_);

@@ -107,25 +107,25 @@ uint32_t Scripts::flags_of(const Command& command, std::span<const Slice> argv) 
 }
 
 uint64_t Scripts::command_flags(const Command& command, std::span<const Slice> argv) const {
-  const uint32_t said = flags_of(command, argv);
-  if ((said & kProgramSilent) != 0) return command.flags;
+  const uint32_t declared = flags_of(command, argv);
+  if ((declared & kProgramSilent) != 0) return command.flags;
   uint64_t flags = command.flags & ~(kCmdStale | kCmdDenyoom | kCmdWrite | kCmdMayReplicate);
-  if ((said & kProgramNoWrites) == 0) flags |= kCmdWrite;
-  if ((said & (kProgramAllowOom | kProgramNoWrites)) == 0) flags |= kCmdDenyoom;
-  if ((said & kProgramAllowStale) != 0) flags |= kCmdStale;
+  if ((declared & kProgramNoWrites) == 0) flags |= kCmdWrite;
+  if ((declared & (kProgramAllowOom | kProgramNoWrites)) == 0) flags |= kCmdDenyoom;
+  if ((declared & kProgramAllowStale) != 0) flags |= kCmdStale;
   return flags;
 }
 
 // The error that prevents a script from starting, or empty. It matters for scripts with declared flags and
 // inside transactions; Admission has made similar checks on client requests, through command_flags().
-std::string Scripts::not_now(const Execution& execution) const {
+std::string Scripts::state_error(const Execution& execution) const {
   const Core& core = engine_.core;
   const bool silent = (flags_ & kProgramSilent) != 0;
-  const bool obeying = execution.is_replay();
+  const bool replaying = execution.is_replay();
   if (!silent && (flags_ & kProgramNoCluster) != 0 && core.keyspace.clustered()) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
-  if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !obeying &&
+  if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !replaying &&
       (flags_ & kProgramAllowStale) == 0) {
     return silent ? "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
                   : "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and "
@@ -134,11 +134,11 @@ std::string Scripts::not_now(const Execution& execution) const {
   if (silent) return {};
   if ((flags_ & kProgramNoWrites) == 0) {
     if (read_only_) return "ERR Can not execute a script with write flag using *_ro command.";
-    if (core.replica && core.keyspace.replica_read_only && !obeying) {
+    if (core.replica && core.keyspace.replica_read_only && !replaying) {
       return "READONLY Can not run script with write flag on readonly replica";
     }
   }
-  if (execution.out_of_memory && !obeying && (flags_ & (kProgramAllowOom | kProgramNoWrites)) == 0) {
+  if (execution.out_of_memory && !replaying && (flags_ & (kProgramAllowOom | kProgramNoWrites)) == 0) {
     return "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
   }
   return {};
@@ -168,7 +168,7 @@ std::optional<ProgramCall> Scripts::begin(const Call& call) {
   if (by_name && program == nullptr) return refuse(call, "NOSCRIPT No matching script.");
   flags_ = by_name ? program->flags : flags_of(call.command, call.argv);
   read_only_ = (call.command.flags & kCmdReadonly) != 0;
-  const std::string error = not_now(call.execution);
+  const std::string error = state_error(call.execution);
   if (!error.empty()) return refuse(call, error);
   if ((flags_ & kProgramSilent) == 0 && (flags_ & kProgramNoWrites) != 0) read_only_ = true;
   execution_ = &call.execution;
@@ -224,12 +224,12 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
   if ((cmd->flags & kCmdNoscript) != 0 && !allow_all_commands) {
     return "ERR This Valkey command is not allowed from script";
   }
-  const bool obeying = execution_->is_replay();
-  if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !obeying &&
+  const bool replaying = execution_->is_replay();
+  if (core.replica && !core.primary_alive && !core.settings.replica_serve_stale_data && !replaying &&
       (cmd->flags & kCmdStale) == 0) {
     return "ERR Can not execute the command on a stale replica";
   }
-  if (!obeying && execution_->client.user != nullptr && execution_->client.user->restricted) [[unlikely]] {
+  if (!replaying && execution_->client.user != nullptr && execution_->client.user->restricted) [[unlikely]] {
     Core& mutable_core = engine_.core;
     const AclVerdict verdict = check_acl(core, execution_->client.user, *cmd, argv, runner_->client.db);
     if (!verdict.allowed()) {
@@ -237,7 +237,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     }
   }
   if (read_only_ && (cmd->flags & (kCmdWrite | kCmdMayReplicate)) != 0) return kReadOnly;
-  if ((cmd->flags & kCmdWrite) != 0 && !obeying) {
+  if ((cmd->flags & kCmdWrite) != 0 && !replaying) {
     if (core.replica && core.keyspace.replica_read_only) {
       return "READONLY You can't write against a read only replica.";
     }
@@ -246,7 +246,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     if (!written_ && !core.enough_good_replicas()) return "NOREPLICAS Not enough good replicas to write.";
   }
   // Likewise, exceeding maxmemory is better than aborting a script halfway.
-  if (execution_->out_of_memory && !written_ && !obeying && (cmd->flags & kCmdDenyoom) != 0 &&
+  if (execution_->out_of_memory && !written_ && !replaying && (cmd->flags & kCmdDenyoom) != 0 &&
       (flags_ & kProgramAllowOom) == 0) {
     return "OOM command not allowed when used memory > 'maxmemory'.";
   }

@@ -86,7 +86,7 @@ class Scripts {
   // Whether ACLs let the caller run a command; nullopt if the command is unknown.
   [[nodiscard]] std::optional<bool> may_run(std::span<const Slice> argv) const;
   // Sets the RESP version (2 or 3) of the replies that the script receives.
-  void speak(uint8_t resp) { runner_->client.reply.resp = resp; }
+  void set_resp(uint8_t resp) { runner_->client.reply.resp = resp; }
   // Sets the propagation targets (ReplicateTo) of the script's later effects.
   void replicate_to(uint8_t targets) {
     if (running()) execution_->targets = targets;
@@ -99,7 +99,7 @@ class Scripts {
  private:
   [[nodiscard]] const DeclaredProgram* find(const Command& command, Slice name) const;
   [[nodiscard]] uint32_t flags_of(const Command& command, std::span<const Slice> argv) const;
-  [[nodiscard]] std::string not_now(const Execution& execution) const;
+  [[nodiscard]] std::string state_error(const Execution& execution) const;
   [[nodiscard]] std::string refusal(const Pending& p, std::span<const Slice> argv);
   [[nodiscard]] std::string redirect_error(const Pending& p);
 

@@ -48,7 +48,7 @@ Slicing SlicedCommands::request(const Call& call) {
   // The primary's link cannot wait in the queue, and needs no reply.
   if (call.execution.origin == Origin::kPrimary) return job_ == nullptr ? Slicing::kSliced : Slicing::kWhole;
   if (call.execution.origin != Origin::kClient || !call.may_block()) return Slicing::kWhole;
-  if (&c == granted_ || at_rest()) return Slicing::kSliced;
+  if (&c == granted_ || is_idle()) return Slicing::kSliced;
   queue_.push_back(&c);
   c.sliced.queued = true;
   c.blocked = Blocked::kSlices;
@@ -114,7 +114,7 @@ bool SlicedCommands::released() {
 }
 
 bool SlicedCommands::run() {
-  if (at_rest()) return false;
+  if (is_idle()) return false;
   if (gate_ == Gate::kResumed) gate_ = Gate::kOpen;
   if (job_ != nullptr && !job_->fiber.done()) {
     const uint64_t now = mono_us();
@@ -167,7 +167,7 @@ void SlicedCommands::deliver_reply() {
   Client& c = *job_->client;
   c.sliced.reply_memory = 0;
   c.out.splice(job_->out);
-  if (core_.commits.enabled) c.flags.saw_data = true;
+  if (core_.commits.enabled) c.flags.exposes_data = true;
   // The tracking table may have dropped the key meanwhile.
   const SavedRequest* const request = c.blocked_in();
   if (c.tracking != nullptr && request != nullptr && (c.last_command->flags & kCmdReadonly) != 0)

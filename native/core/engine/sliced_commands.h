@@ -39,7 +39,7 @@ class SlicedCommands final : private KeyHolder {
   void start_queued();
   // Continues a deletion at once, because memory is short. False: none is running.
   bool continue_deletion();
-  [[nodiscard]] bool at_rest() const { return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen; }
+  [[nodiscard]] bool is_idle() const { return job_ == nullptr && queue_.empty() && gate_ == Gate::kOpen; }
   // The client is being closed. Its command goes on without a reply.
   void forget(Client& c);
 

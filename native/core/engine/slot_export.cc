@@ -19,14 +19,14 @@ constexpr uint64_t kExportSliceUs = 1000;
 constexpr size_t kChunkBytes = 64 << 10;
 constexpr uint64_t kFreeUs = 5000;  // how long the gate stays open between closing attempts
 // The gate reopens once this many bytes may be written, or after kLongestHoldUs at the latest.
-constexpr uint64_t kLeastAllowance = 16 << 10;
-constexpr uint64_t kShareOfRoom = 64;
-constexpr std::string_view kPlaceWord = "kvasir-at";  // src/cluster/migration/job.ts, PLACE
+constexpr uint64_t kMinAllowance = 16 << 10;
+constexpr uint64_t kAllowanceDivisor = 64;
+constexpr std::string_view kProbeCapability = "kvasir-at";  // src/cluster/migration/job.ts, PLACE
 
-uint64_t free_below(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
+uint64_t headroom(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
 // Makes the walks deliver the keys of a command, which an export's target needs before the command.
-void hand_over_keys(Core& core, int db, std::span<const Slice> argv) {
+void deliver_command_keys(Core& core, int db, std::span<const Slice> argv) {
   const Command* command = core.table.find(argv[0]);
   if (command == nullptr || command->single_key()) return;
   std::vector<KeyAccess> keys;
@@ -52,7 +52,7 @@ struct SlotExports::Job {
   size_t sealed = 0;
   uint64_t chunks_needed = 0;
   // Change bytes sent minus snapshot bytes sent, clamped. Used to share the bandwidth equally.
-  int64_t lead = 0;
+  int64_t balance = 0;
   bool exhausted = false;   // the walk has nothing more
   bool unreadable = false;  // a part of the snapshot is lost
   uint64_t began_us = 0;
@@ -61,27 +61,27 @@ struct SlotExports::Job {
   int db = -1;               // database selected at the end of the queue
 
   // Offsets, counted in bytes appended to the client's output.
-  uint64_t given = 0;
-  uint64_t snapshot_end = 0;  // end of the last snapshot block
-  uint64_t asked = 0;         // offset in the last progress probe
-  uint64_t given_asking = 0;  // `given` just after that probe
-  uint64_t applied = 0;       // the target has applied everything up to here
-  bool answers = false;       // the target answers probes, so it runs Kvasir
+  uint64_t sent = 0;
+  uint64_t snapshot_end = 0;      // end of the last snapshot block
+  uint64_t probe_offset = 0;      // offset in the last progress probe
+  uint64_t sent_after_probe = 0;  // `sent` just after that probe
+  uint64_t applied = 0;           // the target has applied everything up to here
+  bool answers_probes = false;    // the target answers probes, so it runs Kvasir
 
   bool gate = false;     // writes are postponed
   bool closing = false;  // held to drain the backlog for the write pause
   bool closed = false;   // held until end()
-  bool awaiting = false;
+  bool awaiting_drain = false;
   int64_t limit = 0;  // of await_low()
   // The target's last observed progress, and when it last advanced.
   uint64_t reached = 0, reached_us = 0;
   uint64_t hold_until_us = 0, free_until_us = 0;
   uint64_t close_us = SlotExports::kShortestCloseUs;  // length of the next closing hold
   uint64_t written = 0;                               // bytes of changes
-  uint64_t may = UINT64_MAX;                          // value of `written` at which writers are held
-  uint64_t least = 0;                                 // lower bound of `may`
-  // `written` and got() when the target last caught up, or when await_low() was called.
-  uint64_t written_then = 0, got_then = 0;
+  uint64_t write_limit = UINT64_MAX;                  // value of `written` at which writers are held
+  uint64_t min_write_limit = 0;                       // lower bound of `write_limit`
+  // `written` and progress() when the target last caught up, or when await_low() was called.
+  uint64_t baseline_written = 0, baseline_progress = 0;
 
   // The piece that the next change belongs to.
   std::string& piece() {
@@ -95,24 +95,24 @@ struct SlotExports::Job {
     piece().append(bytes.data, bytes.size);
     queued += bytes.size;
   }
-  void begin_race() {
-    written_then = written;
-    got_then = got();
+  void reset_baseline() {
+    baseline_written = written;
+    baseline_progress = progress();
   }
-  void give(Slice bytes) {
+  void emit_bytes(Slice bytes) {
     client->out.add_copy(bytes);
     client->output_added();
-    given += bytes.size;
+    sent += bytes.size;
   }
-  void give_piece() {
-    give(queue.front());
+  void send_piece() {
+    emit_bytes(queue.front());
     queued -= queue.front().size();
     queue.pop_front();
     if (sealed > 0) sealed--;
-    if (answers && given - asked >= kAskEvery) ask();
+    if (answers_probes && sent - probe_offset >= kProbeIntervalBytes) send_probe();
   }
-  void give_queued() {
-    while (!queue.empty() && client->out.bytes() < kMostWaiting) give_piece();
+  void send_queued() {
+    while (!queue.empty() && client->out.bytes() < kMaxWaitingBytes) send_piece();
   }
   // Whether the target has been given all the keys that the next piece depends on.
   bool piece_is_ready() {
@@ -128,38 +128,38 @@ struct SlotExports::Job {
     snapshot.reset();
   }
   void count(int64_t bytes) {
-    constexpr auto kMost = static_cast<int64_t>(kMostWaiting);
-    lead = std::clamp(lead + bytes, -kMost, kMost);
+    constexpr auto kMaxBalance = static_cast<int64_t>(kMaxWaitingBytes);
+    balance = std::clamp(balance + bytes, -kMaxBalance, kMaxBalance);
   }
   // Whether to send a change rather than snapshot data next. Each gets half of the bandwidth.
   [[nodiscard]] bool change_is_next(bool walk_waits) const {
-    return !queue.empty() && (lead <= 0 || walk_waits);
+    return !queue.empty() && (balance <= 0 || walk_waits);
   }
-  void ask() {
-    asked = given;
+  void send_probe() {
+    probe_offset = sent;
     std::string bytes;
     AofCommands out(&bytes);
-    const std::string place = std::to_string(asked);
+    const std::string offset = std::to_string(probe_offset);
     out.begin(5);
     for (const Slice word :
-         {Slice("CLUSTER"), Slice("SYNCSLOTS"), Slice("CAPA"), Slice(kPlaceWord), Slice(place)})
+         {Slice("CLUSTER"), Slice("SYNCSLOTS"), Slice("CAPA"), Slice(kProbeCapability), Slice(offset)})
       out.arg(word);
-    give(bytes);
-    given_asking = given;
+    emit_bytes(bytes);
+    sent_after_probe = sent;
   }
   // The target's progress: the offset that it confirmed, or else the bytes written to the socket.
-  [[nodiscard]] uint64_t got() const { return answers ? applied : given - client->out.bytes(); }
-  // Whether the target has made progress within kStandstillUs.
-  bool moves(uint64_t now_us) {
-    const uint64_t place = got();
-    if (place != reached || reached_us == 0) {
-      reached = place;
+  [[nodiscard]] uint64_t progress() const { return answers_probes ? applied : sent - client->out.bytes(); }
+  // Whether the target has made progress within kStallUs.
+  bool is_advancing(uint64_t now_us) {
+    const uint64_t offset = progress();
+    if (offset != reached || reached_us == 0) {
+      reached = offset;
       reached_us = now_us;
     }
-    return now_us - reached_us < SlotExports::kStandstillUs;
+    return now_us - reached_us < SlotExports::kStallUs;
   }
   // The target's backlog in bytes.
-  [[nodiscard]] uint64_t ahead() const { return given + queued - got(); }
+  [[nodiscard]] uint64_t backlog() const { return sent + queued - progress(); }
 };
 
 SlotExports::SlotExports(Engine* engine) : engine_(*engine) {}
@@ -198,24 +198,24 @@ void SlotExports::send(Client* client, Slice bytes) {
   } else {
     job->append(bytes);
     // Sends at once: the loop may not turn again soon, and writers may be waiting for this message's effect.
-    if (job->walk == nullptr) job->give_queued();
+    if (job->walk == nullptr) job->send_queued();
   }
 }
 
-void SlotExports::applied(const Client* client, uint64_t place) {
+void SlotExports::applied(const Client* client, uint64_t offset) {
   Job* const job = find(client);
-  if (job == nullptr || place > job->asked || place < job->applied) return;
-  job->answers = true;
-  job->applied = place;
+  if (job == nullptr || offset > job->probe_offset || offset < job->applied) return;
+  job->answers_probes = true;
+  job->applied = offset;
 }
 
 void SlotExports::await_low(Client* client, int64_t limit) {
   Job* const job = find(client);
   if (job == nullptr) return;
-  job->awaiting = true;
+  job->awaiting_drain = true;
   job->reached_us = 0;
   job->limit = limit;
-  job->begin_race();
+  job->reset_baseline();
 }
 
 void SlotExports::close_gate(Client* client) {
@@ -250,7 +250,7 @@ void SlotExports::remove(Job* job) {
 uint64_t SlotExports::remaining(const Client& client) const {
   const Job* const job = find(&client);
   if (job == nullptr) return client.out.bytes();
-  return std::min<uint64_t>(client.out.bytes(), job->given - job->snapshot_end) + job->queued;
+  return std::min<uint64_t>(client.out.bytes(), job->sent - job->snapshot_end) + job->queued;
 }
 
 uint64_t SlotExports::memory() const {
@@ -270,7 +270,7 @@ void SlotExports::changed(int db, int slot, std::span<const Slice> argv) {
   for (const auto& job : jobs_) {
     if (job->client == nullptr || !job->slots.test(static_cast<size_t>(slot))) continue;
     // The walk has already delivered the keys that the command changed, but maybe not those it only read.
-    if (job->walk != nullptr) hand_over_keys(engine_.core, db, argv);
+    if (job->walk != nullptr) deliver_command_keys(engine_.core, db, argv);
     std::string& bytes = job->piece();
     const size_t before = bytes.size();
     AofCommands out(&bytes);
@@ -282,7 +282,7 @@ void SlotExports::changed(int db, int slot, std::span<const Slice> argv) {
     job->queued += size;
     job->written += size;
     // Closes the gate now, so that it applies to the remaining requests of this turn.
-    if (job->written >= job->may && !job->gate) hold(*job, mono_us());
+    if (job->written >= job->write_limit && !job->gate) hold(*job, mono_us());
   }
 }
 
@@ -298,13 +298,13 @@ uint64_t SlotExports::ceiling() const {
 }
 
 uint64_t SlotExports::room(const Job& job) const {
-  const uint64_t most = ceiling();
-  const uint64_t first = std::min(kMostQueued, most / 4);
+  const uint64_t max_bytes = ceiling();
+  const uint64_t first = std::min(kMostQueued, max_bytes / 4);
   double done = 1;
   if (job.walk != nullptr && job.keys > 0)
     done = std::min(1.0, static_cast<double>(job.walk->delivered()) / static_cast<double>(job.keys));
-  const uint64_t now = first + static_cast<uint64_t>(static_cast<double>(most - first) * done);
-  return free_below(now, remaining(*job.client));
+  const uint64_t now = first + static_cast<uint64_t>(static_cast<double>(max_bytes - first) * done);
+  return headroom(now, remaining(*job.client));
 }
 
 void SlotExports::set_gate(Job& job, bool closed) {
@@ -330,8 +330,8 @@ bool SlotExports::send_snapshot_block(Job& job) {
   Slice block;
   if (!job.snapshot->read(&block)) return abort_unreadable(job, errno);
   if (block.empty()) return true;
-  job.snapshot_end = job.given + block.size;
-  job.give(block);
+  job.snapshot_end = job.sent + block.size;
+  job.emit_bytes(block);
   job.count(-static_cast<int64_t>(block.size));
   return true;
 }
@@ -343,7 +343,7 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
   const bool change_is_next = !snapshot.inside_chunk() && job.change_is_next(delayed);
   if (change_is_next && job.piece_is_ready()) {
     job.count(static_cast<int64_t>(job.queue.front().size()));
-    job.give_piece();
+    job.send_piece();
   } else if (snapshot.readable()) {
     return send_snapshot_block(job);
   } else if (change_is_next) {
@@ -358,8 +358,8 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
   } else {
     job.end_snapshot();
     // The answer shows whether the target reports its progress, before it asks for the pause at the mark.
-    job.ask();
-    job.give(job.mark);
+    job.send_probe();
+    job.emit_bytes(job.mark);
     engine_.core.hooks->emit(ExportSnapshotDoneEvent{job.id});
   }
   return true;
@@ -370,32 +370,32 @@ bool SlotExports::step(Job& job, uint64_t until_us) {
   if (c.flags.close_asap) return false;
   while (job.walk != nullptr) {
     // The loop runs again when the socket takes more.
-    if (c.out.bytes() >= kMostWaiting || !step_snapshot(job, until_us)) return false;
+    if (c.out.bytes() >= kMaxWaitingBytes || !step_snapshot(job, until_us)) return false;
     if (mono_us() >= until_us) return true;
   }
-  job.give_queued();
-  if (job.awaiting && job.answers && job.asked == job.applied && job.given > job.given_asking &&
-      job.queue.empty()) {
-    job.ask();
+  job.send_queued();
+  if (job.awaiting_drain && job.answers_probes && job.probe_offset == job.applied &&
+      job.sent > job.sent_after_probe && job.queue.empty()) {
+    job.send_probe();
   }
   return false;
 }
 
-void SlotExports::look_at_rest(Job& job, uint64_t now_us) {
+void SlotExports::update_gate(Job& job, uint64_t now_us) {
   if (job.closed) return;
-  const bool ending = job.awaiting && job.walk == nullptr;
-  const bool racing = ending && job.moves(now_us);
+  const bool ending = job.awaiting_drain && job.walk == nullptr;
+  const bool catching_up = ending && job.is_advancing(now_us);
   if (ending) {
-    const uint64_t rest = remaining(*job.client);
-    const uint64_t ahead = job.ahead();
+    const uint64_t unsent = remaining(*job.client);
+    const uint64_t backlog = job.backlog();
     const uint64_t limit = job.limit < 0 ? UINT64_MAX : static_cast<uint64_t>(job.limit);
-    if (rest <= limit && ahead <= std::max(limit, kCloseEnough)) {
-      job.awaiting = false;
-      engine_.core.hooks->emit(ExportDrainedEvent{job.client->id, static_cast<uint64_t>(rest)});
+    if (unsent <= limit && backlog <= std::max(limit, kCloseEnough)) {
+      job.awaiting_drain = false;
+      engine_.core.hooks->emit(ExportDrainedEvent{job.client->id, static_cast<uint64_t>(unsent)});
       return;
     }
-    if (racing && ahead <= kCloseEnough) {
-      job.begin_race();
+    if (catching_up && backlog <= kCloseEnough) {
+      job.reset_baseline();
       if (!job.gate && now_us >= job.free_until_us) {
         job.closing = true;
         hold(job, now_us, job.close_us);
@@ -409,19 +409,20 @@ void SlotExports::look_at_rest(Job& job, uint64_t now_us) {
     job.free_until_us = now_us + kFreeUs;
     set_gate(job, false);
   }
-  job.may = racing
-                ? job.written_then + kCloseEnough / 2 + (std::max(job.got(), job.got_then) - job.got_then) / 2
-                : job.written + room(job);
-  job.may = std::max(job.may, job.least);
+  job.write_limit = catching_up
+                        ? job.baseline_written + kCloseEnough / 2 +
+                              (std::max(job.progress(), job.baseline_progress) - job.baseline_progress) / 2
+                        : job.written + room(job);
+  job.write_limit = std::max(job.write_limit, job.min_write_limit);
   if (!job.gate) {
-    if (job.written >= job.may) hold(job, now_us);
-  } else if (job.may >= job.written + kLeastAllowance) {
+    if (job.written >= job.write_limit) hold(job, now_us);
+  } else if (job.write_limit >= job.written + kMinAllowance) {
     set_gate(job, false);
   } else if (now_us >= job.hold_until_us) {
     // Lets some writes through. The target may be busy with one large key, or stalled.
-    const uint64_t free = free_below(ceiling(), remaining(*job.client));
-    job.least = job.written + std::max(kLeastAllowance, free / kShareOfRoom);
-    job.may = job.least;
+    const uint64_t free = headroom(ceiling(), remaining(*job.client));
+    job.min_write_limit = job.written + std::max(kMinAllowance, free / kAllowanceDivisor);
+    job.write_limit = job.min_write_limit;
     set_gate(job, false);
   }
 }
@@ -436,7 +437,7 @@ bool SlotExports::run() {
     if (job->client == nullptr) continue;
     const uint64_t now = mono_us();
     if (step(*job, now + each)) more = true;
-    look_at_rest(*job, now);
+    update_gate(*job, now);
     if (job->unreadable) failed.push_back(job->client);
   }
   for (Client* client : failed) {
@@ -455,7 +456,7 @@ uint64_t SlotExports::due_us() const {
       at = job->walk_due_us;
     } else if (job->gate) {
       at = job->hold_until_us;
-    } else if (job->awaiting || job->queued > 0) {
+    } else if (job->awaiting_drain || job->queued > 0) {
       at = job->free_until_us;
     }
     if (at != 0 && (due == 0 || at < due)) due = at;

@@ -44,7 +44,7 @@ struct Client;
 class SlotExports {
  public:
   // Maximum bytes in the client's output buffer; the rest stays queued here.
-  static constexpr size_t kMostWaiting = 1 << 20;
+  static constexpr size_t kMaxWaitingBytes = 1 << 20;
   // Limits on queued changes at the start and at the end of the walk. The second is capped at three quarters
   // of the replicas' output buffer limit.
   static constexpr uint64_t kMostQueued = 32 << 20;
@@ -52,9 +52,9 @@ class SlotExports {
   // A backlog this small is sent and applied within a few milliseconds, so the gate starts closing.
   static constexpr uint64_t kCloseEnough = 256 << 10;
   // A target that makes no progress for this long counts as stalled.
-  static constexpr uint64_t kStandstillUs = 250000;
+  static constexpr uint64_t kStallUs = 250000;
   // Bytes between progress probes.
-  static constexpr uint64_t kAskEvery = 64 << 10;
+  static constexpr uint64_t kProbeIntervalBytes = 64 << 10;
   static constexpr uint64_t kLongestHoldUs = 30000;
   // The first hold in the closing state. It is short because the held writers must also wait for the
   // handover. Each attempt that fails to drain the backlog lengthens the next.
@@ -70,8 +70,8 @@ class SlotExports {
   int begin(Client* client, const std::vector<int>& slots, std::string mark);
   // Sends bytes after everything that is queued, or at once if the client has no export yet.
   void send(Client* client, Slice bytes);
-  // The target has answered a progress probe: it has applied everything up to offset `place`.
-  void applied(const Client* client, uint64_t place);
+  // The target has answered a progress probe: it has applied everything up to offset `offset`.
+  void applied(const Client* client, uint64_t offset);
   // Prepares for the write pause. Emits ExportDrainedEvent once, when at most `limit` bytes are unsent and
   // the target's known backlog is at most max(limit, kCloseEnough). A negative limit accepts any backlog.
   void await_low(Client* client, int64_t limit);
@@ -113,7 +113,7 @@ class SlotExports {
   bool step_snapshot(Job& job, uint64_t until_us);
   bool send_snapshot_block(Job& job);
   bool abort_unreadable(Job& job, int error);
-  void look_at_rest(Job& job, uint64_t now_us);
+  void update_gate(Job& job, uint64_t now_us);
   void hold(Job& job, uint64_t now_us, uint64_t us = kLongestHoldUs);
   [[nodiscard]] uint64_t ceiling() const;
   // How many more bytes of changes may be queued.

@@ -38,7 +38,7 @@ using EntryDict = Dict<EntryTraits>;
 // Where an entry is stored; valid until the next change of its dict.
 using EntrySlot = EntryDict::Slot;
 // Where an entry will be stored.
-using EntryRoom = EntryDict::InsertPoint;
+using EntryInsertPoint = EntryDict::InsertPoint;
 
 // A key with its precomputed hash and slot.
 struct KeyRef {
@@ -122,7 +122,8 @@ class Database {
   }
   // One scan step over the slots [first, last], with the guarantees of Dict::scan. Outside cluster mode both
   // are 0. In cluster mode the cursor's lowest 14 bits are the slot, as in CLUSTERSCAN.
-  // skip_sparse: skips dicts that are under 1 % full, and reports them through take_sparse() to be shrunk.
+  // skip_sparse: skips dicts that are under 1 % full, and reports them through take_sparse_slots() to be
+  // shrunk.
   template <class F>
   uint64_t scan(KeyIndex i, uint64_t cursor, int first, int last, bool skip_sparse, F&& emit) {
     int s = 0;
@@ -141,7 +142,7 @@ class Database {
       const EntryDict& dict = d->dict(i);
       if (!skip_sparse || dict.size() * 100 >= (dict.buckets(0) + dict.buckets(1)) * dict::kSlots) {
         next = dict.scan(cursor, emit);
-      } else if (sparse_.size() < kMostSparse) {
+      } else if (sparse_.size() < kMaxSparseSlots) {
         sparse_.push_back(s);
       }
     }
@@ -153,7 +154,7 @@ class Database {
     return next << kSlotBits | static_cast<uint64_t>(s);
   }
   // The slots that scan() has skipped as sparse since the last call, some more than once.
-  std::vector<int> take_sparse() { return std::exchange(sparse_, {}); }
+  std::vector<int> take_sparse_slots() { return std::exchange(sparse_, {}); }
   void prefetch_bucket(const KeyRef& k) const {
     if (const SlotDicts* d = slot(k.slot)) d->keys.prefetch_bucket(k.hash);
   }
@@ -239,10 +240,10 @@ class Database {
     if (clustered_) inserted(KeyIndex::kAll, k.slot);
   }
   // Finds the entry, or the position for insert_at(), in one probe.
-  [[nodiscard]] EntrySlot find_or_prepare(const KeyRef& k, EntryRoom* room) {
+  [[nodiscard]] EntrySlot find_or_prepare(const KeyRef& k, EntryInsertPoint* room) {
     return slot_for_insert(k.slot).keys.find_or_prepare(k.key, k.hash, room);
   }
-  void insert_at(const KeyRef& k, const EntryRoom& room, Entry* e) {
+  void insert_at(const KeyRef& k, const EntryInsertPoint& room, Entry* e) {
     SlotDicts& d = *mutable_slot(k.slot);
     e->set_walk_bits(d.walk_bits);
     d.keys.insert_at(room, e);
@@ -294,7 +295,7 @@ class Database {
   std::vector<std::unique_ptr<SlotDicts>> slots_;
   std::vector<uint64_t> taken_[2];
   std::vector<uint64_t> hidden_;  // a bit for every slot that is hidden
-  static constexpr size_t kMostSparse = 1024;
+  static constexpr size_t kMaxSparseSlots = 1024;
   std::vector<int> sparse_;
   std::array<size_t, kMaxTypes> collections_ = {};
 

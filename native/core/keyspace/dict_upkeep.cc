@@ -12,7 +12,7 @@ namespace {
 constexpr int kSlotsPerRun = 4096, kSlotsPerIdleRun = 256;
 }  // namespace
 
-bool DictUpkeep::tend(Database& db, int slot, bool rehash, uint64_t end) {
+bool DictUpkeep::maintain(Database& db, int slot, bool rehash, uint64_t end) {
   SlotDicts* d = db.mutable_slot(slot);
   if (d == nullptr) return true;
   for (const KeyIndex i : {KeyIndex::kAll, KeyIndex::kExpiring}) {
@@ -32,14 +32,14 @@ void DictUpkeep::run(bool rehash, int64_t hz) {
     const TableUsage& usage = ks_.db(i).table_usage();
     if (rehash && usage.keys.rehashing + usage.expires.rehashing > 0) slots = kSlotsPerRun;
     // Slots that are not reached here will be reported again by the next expiry scan.
-    for (const int slot : ks_.db(i).take_sparse()) {
-      if (!tend(ks_.db(i), slot, rehash, end)) return;
+    for (const int slot : ks_.db(i).take_sparse_slots()) {
+      if (!maintain(ks_.db(i), slot, rehash, end)) return;
     }
   }
   const int all = ks_.databases() * ks_.db(0).slot_count();
   for (int n = std::min(slots, all); n > 0; n--) {
     // The next run resumes at an unfinished slot.
-    if (!tend(ks_.db(db_), slot_, rehash, end)) return;
+    if (!maintain(ks_.db(db_), slot_, rehash, end)) return;
     if (++slot_ < ks_.db(db_).slot_count() && ks_.db(db_).table_usage().keys.dicts > 0) continue;
     slot_ = 0;
     db_ = (db_ + 1) % ks_.databases();

@@ -17,7 +17,7 @@ class DictUpkeep {
 
  private:
   // Returns false if time ran out.
-  static bool tend(Database& db, int slot, bool rehash, uint64_t end);
+  static bool maintain(Database& db, int slot, bool rehash, uint64_t end);
 
   Keyspace& ks_;
   // Where the next run resumes.

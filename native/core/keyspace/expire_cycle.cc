@@ -44,8 +44,8 @@ void ExpireCycle::start(bool all_databases, uint64_t budget_us) {
   active_ = true;
   budget_us_ = budget_us;
   databases_left_ = ks_.databases();
-  databases_to_do_ = all_databases ? ks_.databases() : std::min(kDatabasesPerCycle, ks_.databases());
-  sampled_ = expired_ = hashes_looked_at_ = hashes_due_ = 0;
+  database_quota_ = all_databases ? ks_.databases() : std::min(kDatabasesPerCycle, ks_.databases());
+  sampled_ = expired_ = hashes_sampled_ = hashes_due_ = 0;
   fields_first_ = !fields_first_;
 }
 
@@ -80,7 +80,7 @@ void ExpireCycle::finish(End end) {
     *percent = now * 0.05 + *percent * 0.95;
   };
   average(&ks_.stats.expired_stale_perc, expired_, sampled_);
-  average(&ks_.stats.hashes_stale_perc, hashes_due_, hashes_looked_at_);
+  average(&ks_.stats.hashes_stale_perc, hashes_due_, hashes_sampled_);
 }
 
 ExpireCycle::End ExpireCycle::run(uint64_t limit_us) {
@@ -100,7 +100,7 @@ ExpireCycle::End ExpireCycle::run_fields(uint64_t start, uint64_t limit_us) {
     do {
       if (ks_.expire_fields(db, fields_per_step, &looked) > 0) hashes_due_++;
       if (!looked) break;
-      hashes_looked_at_++;
+      hashes_sampled_++;
     } while (clock_() - start < limit_us);
     if (looked) return End::kTimeLimit;  // the next slice goes on with this database
     next_fields_db_ = (next_fields_db_ + 1) % ks_.databases();
@@ -115,14 +115,14 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
   const int last_slot = ks_.clustered() ? Database::kSlots - 1 : 0;
   uint64_t steps = 0;
 
-  while (databases_left_ > 0 && databases_to_do_ > 0) {
+  while (databases_left_ > 0 && database_quota_ > 0) {
     Database& db = ks_.db(next_db_);
     int64_t ttl_sum = 0;
     int64_t ttl_samples = 0;
     uint64_t ttl_steps = 0;
     bool again = db.expires_size() != 0;
     if (again) {
-      databases_to_do_--;
+      database_quota_--;
     } else {
       db.avg_ttl_ms = 0;
     }
@@ -167,7 +167,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
         ttl_steps = 0;
       }
       if (check && again && clock_() - start >= limit_us) {
-        databases_to_do_++;  // the next slice goes on with this database
+        database_quota_++;  // the next slice goes on with this database
         return End::kTimeLimit;
       }
     }

@@ -13,7 +13,7 @@
 namespace kvasir {
 
 namespace {
-constexpr int64_t kHiddenPutOffMs = 500;
+constexpr int64_t kHiddenRetryMs = 500;
 }  // namespace
 
 void Keyspace::file(Database& db, int slot, Entry* e) {
@@ -24,7 +24,7 @@ void Keyspace::file(Database& db, int slot, Entry* e) {
   db.count_dated_hash(slot, true);
 }
 
-void Keyspace::unfile(Database& db, int slot, Entry* e) {
+void Keyspace::unindex_hash(Database& db, int slot, Entry* e) {
   const Collection c = e->collection();
   const int64_t filed_ms = hash_filed_ms(c);
   if (filed_ms == kNoExpiry) return;
@@ -33,11 +33,11 @@ void Keyspace::unfile(Database& db, int slot, Entry* e) {
   db.count_dated_hash(slot, false);
 }
 
-void Keyspace::refile(Database& db, int slot, Entry* e) {
+void Keyspace::reindex_hash(Database& db, int slot, Entry* e) {
   const Collection c = e->collection();
   const int64_t filed_ms = hash_filed_ms(c);
   if (!hash_has_deadlines(c)) {
-    if (filed_ms != kNoExpiry) unfile(db, slot, e);
+    if (filed_ms != kNoExpiry) unindex_hash(db, slot, e);
   } else if (filed_ms == kNoExpiry) {
     file(db, slot, e);
   } else if (const int64_t earliest = hash_earliest_deadline(c); earliest < filed_ms) {
@@ -54,7 +54,7 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   const std::string key = e->key().str();
   const KeyRef k = ref(key);
   if (db.hidden(k.slot) || hold_.covers(e)) {
-    hash_set_filed_ms(e->collection(), hold_.covers(e) ? now_ms : now_ms + kHiddenPutOffMs);
+    hash_set_filed_ms(e->collection(), hold_.covers(e) ? now_ms : now_ms + kHiddenRetryMs);
     db.hash_deadlines_.add(e);
     return 0;
   }
@@ -64,14 +64,14 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
   hash_set_filed_ms(c, kNoExpiry);
   db.count_dated_hash(k.slot, false);
 
-  std::array<HashField*, kMostFields> due;
+  std::array<HashField*, kMaxFields> due;
   const size_t n = hash_take_due(&c, now_ms, due.data(), std::min(max, due.size()));
   e->set_collection(c);
   const bool emptied = hash_size(c) == 0;
   if (!emptied) file(db, k.slot, e);
   if (n == 0) return 0;
 
-  std::array<Slice, kMostFields> names;
+  std::array<Slice, kMaxFields> names;
   for (size_t i = 0; i < n; i++) names[i] = due[i]->field();
   stats.expired_fields += n;
   signals_->propagate_field_delete(db, key, {names.data(), n}, emptied, lazyfree_expire);

@@ -59,7 +59,7 @@ void KeyWriter::store_collection() {
   if ((pending_ & kStore) == 0) return;
   pending_ &= ~kStore;
   entry_->set_collection(collection_);
-  if (Keyspace::may_be_filed(*entry_)) ks_.refile(db_, key_.slot, entry_);
+  if (Keyspace::may_be_indexed(*entry_)) ks_.reindex_hash(db_, key_.slot, entry_);
 }
 
 void KeyWriter::queue_event(uint32_t event_class, const char* event) {
@@ -81,7 +81,7 @@ void KeyWriter::finish_pending() {
     }
   }
   const uint8_t pending = std::exchange(pending_, 0);
-  if ((pending & kInform) != 0) ks_.modified(db_, key_.key, (pending & kByServer) == 0);
+  if ((pending & kNotifyObservers) != 0) ks_.modified(db_, key_.key, (pending & kByServer) == 0);
   if ((pending & kWake) != 0 && exists()) ks_.ready(db_, key_.key, entry_->type());
   if ((pending & kEvents) != 0) {
     for (size_t i = 0; i < event_count_; i++)

@@ -158,7 +158,14 @@ class KeyWriter {
   }
 
  private:
-  enum Pending : uint8_t { kStore = 1, kEmptied = 2, kInform = 4, kWake = 8, kEvents = 16, kByServer = 32 };
+  enum Pending : uint8_t {
+    kStore = 1,
+    kEmptied = 2,
+    kNotifyObservers = 4,
+    kWake = 8,
+    kEvents = 16,
+    kByServer = 32
+  };
   struct QueuedEvent {
     uint32_t event_class;
     const char* name;
@@ -172,7 +179,7 @@ class KeyWriter {
   void queue_event(uint32_t event_class, const char* event);
   void finish_pending();
   void inform_observers() {
-    if (ks_.observers.any(kObserveChanges)) pending_ |= kInform;
+    if (ks_.observers.any(kObserveChanges)) pending_ |= kNotifyObservers;
   }
 
   // Checked builds only.
@@ -197,7 +204,7 @@ class KeyWriter {
   uint64_t version_ = 0;
   uint8_t pending_ = 0;
   EntrySlot slot_;
-  EntryRoom room_;
+  EntryInsertPoint room_;
   // The rest is initialized on first use, to keep SET cheap.
   Collection collection_;  // with kStore
   uint8_t event_count_;    // with kEvents

@@ -45,14 +45,14 @@ void Keyspace::delete_expired(Database& db, const KeyRef& k) {
   const KeyRef own(key, k.hash, k.slot);
   const uint64_t began_us = time_expiry ? mono_us() : 0;
   remove(db, own, lazyfree_expire);
-  if (time_expiry) signals_->expiry_took(static_cast<int64_t>(mono_us() - began_us));
+  if (time_expiry) signals_->record_expiry_latency(static_cast<int64_t>(mono_us() - began_us));
   stats.expired++;
   notify(kNotifyExpired, "expired", key, db);
   modified(db, key, false);
   signals_->propagate_delete(db, key, lazyfree_expire);
 }
 
-void Keyspace::add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* e) {
+void Keyspace::add(Database& db, const KeyRef& k, const EntryInsertPoint& room, Entry* e) {
   table_version_++;
   init_access(e);
   db.insert_at(k, room, e);
@@ -62,7 +62,7 @@ void Keyspace::add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* 
     db.insert_expiring(k, e);
     if (is_replica) remember_replica_key(db, *e);
   }
-  if (may_be_filed(*e)) file(db, k.slot, e);
+  if (may_be_indexed(*e)) file(db, k.slot, e);
   if (e->type() != Type::kString) {
     db.count_collection(e->type(), true);
     ready(db, k.key, e->type());
@@ -72,13 +72,13 @@ void Keyspace::add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* 
 
 bool Keyspace::load(Database& db, const KeyRef& k, Entry* e) {
   DCHECK(open_writers_.empty());
-  EntryRoom room;
+  EntryInsertPoint room;
   if (db.find_or_prepare(k, &room)) return false;
   init_access(e);
   db.insert_at(k, room, e);
   db.count_collection(e->type(), true);
   if (e->expire_ms() != kNoExpiry) db.insert_expiring(k, e);
-  if (may_be_filed(*e)) file(db, k.slot, e);
+  if (may_be_indexed(*e)) file(db, k.slot, e);
   return true;
 }
 
@@ -90,8 +90,8 @@ void Keyspace::replace(Database& db, const KeyRef& k, EntrySlot slot, Entry* e) 
   const bool had = old->has_expiry_slot() && old->expire_ms() != kNoExpiry;
   const bool has = e->has_expiry_slot() && e->expire_ms() != kNoExpiry;
   slot.set(e);
-  if (may_be_filed(*old)) unfile(db, k.slot, old);
-  if (may_be_filed(*e)) file(db, k.slot, e);
+  if (may_be_indexed(*old)) unindex_hash(db, k.slot, old);
+  if (may_be_indexed(*e)) file(db, k.slot, e);
   if (has && is_replica) remember_replica_key(db, *e);
   if (had && has) {
     db.find_slot(k, KeyIndex::kExpiring).set(e);
@@ -118,7 +118,7 @@ Entry* Keyspace::take(Database& db, const KeyRef& k, const EntrySlot& slot) {
   table_version_++;
   Entry* e = db.erase_at(k, slot);
   db.count_collection(e->type(), false);
-  if (may_be_filed(*e)) unfile(db, k.slot, e);
+  if (may_be_indexed(*e)) unindex_hash(db, k.slot, e);
   if (e->has_expiry_slot() && e->expire_ms() != kNoExpiry)
     db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
   gone(db, k.key);
@@ -151,8 +151,8 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
   Entry* fresh = e->rebuild(e->key(), expire_ms);
   fresh->set_walk_bits(e->walk_bits());
   slot.set(fresh);
-  if (may_be_filed(*e)) {
-    unfile(db, k.slot, e);
+  if (may_be_indexed(*e)) {
+    unindex_hash(db, k.slot, e);
     file(db, k.slot, fresh);
   }
   Entry::free_shell(e);
@@ -163,7 +163,7 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
 void Keyspace::store_held_target(const Collection& c) {
   auto* const e = const_cast<Entry*>(hold_.target);
   e->set_collection(c);
-  if (may_be_filed(*e)) refile(*hold_.target_db, ref(e->key()).slot, e);
+  if (may_be_indexed(*e)) reindex_hash(*hold_.target_db, ref(e->key()).slot, e);
 }
 
 void Keyspace::remember_replica_key(const Database& db, const Entry& e) {

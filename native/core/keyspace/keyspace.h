@@ -65,7 +65,7 @@ class Signals {
   virtual void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
                                       bool lazy) {}
   // The time that deleting an expired key took; only while time_expiry is set.
-  virtual void expiry_took(int64_t us) {}
+  virtual void record_expiry_latency(int64_t us) {}
   // A database is about to be emptied; -1: all.
   virtual void flushed(int db) {}
 };
@@ -147,10 +147,10 @@ class Keyspace : public AccessContext {
   void forget_changes(uint64_t count) { dirty_ -= std::min(dirty_, count); }
 
   // --- deadlines of fields (field_expiry.cc) ---
-  // Removes up to `max` (at most kMostFields) expired fields from the next hash in the database's index, with
+  // Removes up to `max` (at most kMaxFields) expired fields from the next hash in the database's index, with
   // events and propagation. Returns their number; *looked is false if no hash was due.
   size_t expire_fields(Database& db, size_t max, bool* looked);
-  static constexpr size_t kMostFields = 1024;
+  static constexpr size_t kMaxFields = 1024;
 
   // Cluster mode: the number of keys in a hash slot, over all databases.
   [[nodiscard]] size_t keys_in_slot(int slot) const {
@@ -193,7 +193,7 @@ class Keyspace : public AccessContext {
   [[nodiscard]] SnapshotMemory& snapshot_memory() const { return snapshots_.memory(); }
 
   // Replaces the receiver of signals, and returns the previous one.
-  Signals* tell(Signals* signals) { return std::exchange(signals_, signals); }
+  Signals* exchange_signals(Signals* signals) { return std::exchange(signals_, signals); }
 
   // FLUSHDB, or FLUSHALL for -1. Counts a change for each key and returns their number. `async`: they are
   // freed in the background.
@@ -264,7 +264,7 @@ class Keyspace : public AccessContext {
   }
 
   // Finds a key for writing. If it is missing, *room is its place until the table changes.
-  EntrySlot find_or_prepare(Database& db, const KeyRef& k, EntryRoom* room) {
+  EntrySlot find_or_prepare(Database& db, const KeyRef& k, EntryInsertPoint* room) {
     table_version_++;
     EntrySlot slot = db.find_or_prepare(k, room);
     if (!slot) return slot;
@@ -278,7 +278,7 @@ class Keyspace : public AccessContext {
     return slot;
   }
   // Inserts a missing key and indexes its deadline. Takes e.
-  void add(Database& db, const KeyRef& k, const EntryRoom& room, Entry* e);
+  void add(Database& db, const KeyRef& k, const EntryInsertPoint& room, Entry* e);
   // add() without events. False: the key exists, and e is still the caller's.
   bool load(Database& db, const KeyRef& k, Entry* e);
   // Replaces the entry at slot by e, which inherits its access data, and frees the old one.
@@ -318,11 +318,11 @@ class Keyspace : public AccessContext {
       Snapshots::hand_over(*db.slot(k.slot), e);
   }
   // Updates the index of hashes with expiring fields after an edit of e.
-  void refile(Database& db, int slot, Entry* e);
+  void reindex_hash(Database& db, int slot, Entry* e);
   void file(Database& db, int slot, Entry* e);
   // Takes it out of the index if it is in it.
-  void unfile(Database& db, int slot, Entry* e);
-  static bool may_be_filed(const Entry& e) {
+  void unindex_hash(Database& db, int slot, Entry* e);
+  static bool may_be_indexed(const Entry& e) {
     return e.type() == Type::kHash && e.encoding() != Encoding::kPackedListpack;
   }
   [[gnu::noinline]] const Entry* lookup_read_slow(Database& db, const KeyRef& k, EntrySlot slot,
@@ -340,7 +340,8 @@ class Keyspace : public AccessContext {
   bool clustered_;
   Signals* signals_;
   uint64_t dirty_ = 0;
-  // Increases whenever entries may have moved within a table, which invalidates an EntrySlot or EntryRoom.
+  // Increases whenever entries may have moved within a table, which invalidates an EntrySlot or
+  // EntryInsertPoint.
   uint64_t table_version_ = 1;
   std::vector<const KeyWriter*> open_writers_;  // checked builds only
 };

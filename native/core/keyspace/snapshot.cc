@@ -259,7 +259,7 @@ bool Snapshots::maintain(uint64_t until_us) {
 }
 
 bool Snapshots::maintain_once(uint64_t until_us) {
-  const bool over_budget = memory().needs_relief();
+  const bool over_budget = memory().should_spill();
   if (over_budget && StringPin::spill_orphan(&memory())) return true;
   for (SnapshotWalk* walk : walks_) {
     if (!walk->holds_flushed()) continue;

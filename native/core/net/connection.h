@@ -90,7 +90,7 @@ class Connection final : public Client, public Pollable {
 
   static constexpr uint8_t kShapeRepeats = 2;  // requests of one shape before the next is guessed
   // See RequestReader::read_shaped().
-  [[nodiscard]] bool guesses_shape() const { return shape_seen >= kShapeRepeats && shape_holdoff == 0; }
+  [[nodiscard]] bool predicts_shape() const { return shape_seen >= kShapeRepeats && shape_holdoff == 0; }
   // The poller does not report input that is already in `buffered` or inside the TLS transport.
   [[nodiscard]] bool may_have_buffered_input() const {
     return !buffered.empty() || socket.transport() != nullptr;
@@ -116,25 +116,25 @@ class Connection final : public Client, public Pollable {
   bool writing = false;       // waits for the socket to become writable
   bool flush_queued = false;  // see ReplyWriter::queue_flush()
   bool closing = false;       // see ConnectionTable::close()
-  bool has_rest = false;      // unparsed input is left for later in this turn
+  bool has_unparsed = false;  // unparsed input is left for later in this turn
   bool touched = false;       // see ConnectionTable::touch()
   // Set from the time that a request blocks or is postponed until all saved requests have run.
   bool suspended : 1 = false;
-  bool departed : 1 = false;    // its input ended while it was suspended; see net/read_ahead.h
-  bool input_deferred = false;  // ReadAhead left input or EOF in the socket
-  bool read_eof = false;        // ReadAhead has buffered all input
-  bool retry_write = false;     // see ReplyWriter::on_writable()
-  bool handshaking = false;     // TLS
-  bool unread = false;          // see SocketEvents::mark_unread()
-  bool throttled = false;       // see SocketEvents::throttle()
-  bool ended = false;           // EOF follows the unread input
-  bool expects_big = false;     // the last request had an argument with a buffer of its own
-  Shape shape;                  // of the last request with a long last argument
-  uint8_t shape_seen = 0;       // consecutive requests with that shape
-  uint8_t shape_holdoff = 0;    // reads left without a guess, after a wrong one
-  uint64_t read_turn = 0;       // the turn of the last read
-  uint32_t turn_bytes = 0;      // size of the last read
-  uint32_t turn_requests = 0;   // requests of the last read that have not run
+  bool half_closed : 1 = false;  // its input ended while it was suspended; see net/read_ahead.h
+  bool input_deferred = false;   // ReadAhead left input or EOF in the socket
+  bool read_eof = false;         // ReadAhead has buffered all input
+  bool retry_write = false;      // see ReplyWriter::on_writable()
+  bool handshaking = false;      // TLS
+  bool unread = false;           // see SocketEvents::mark_unread()
+  bool throttled = false;        // see SocketEvents::throttle()
+  bool ended = false;            // EOF follows the unread input
+  bool expects_big = false;      // the last request had an argument with a buffer of its own
+  Shape shape;                   // of the last request with a long last argument
+  uint8_t shape_seen = 0;        // consecutive requests with that shape
+  uint8_t shape_holdoff = 0;     // reads left without a guess, after a wrong one
+  uint64_t read_turn = 0;        // the turn of the last read
+  uint32_t turn_bytes = 0;       // size of the last read
+  uint32_t turn_requests = 0;    // requests of the last read that have not run
 
   // See net/io_threads.h. The main thread must not use a socket or parser that is lent to an I/O thread.
   std::shared_ptr<IoChannel> channel;  // set while either is lent

@@ -50,10 +50,10 @@ void refuse(Socket& socket, const char* why) {
 // nodes.conf exits. Bus links need theirs again whenever they reconnect. The kernel hands out the lowest free
 // number, so it is enough to keep clients from the highest ones.
 bool is_reserved_descriptor(int fd, size_t cluster_nodes) {
-  constexpr rlim_t kForFiles = 32, kPerNode = 2;
+  constexpr rlim_t kFileDescriptors = 32, kPerNode = 2;
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
-  const rlim_t reserved = std::min<rlim_t>(kForFiles + kPerNode * cluster_nodes, limit.rlim_cur / 4);
+  const rlim_t reserved = std::min<rlim_t>(kFileDescriptors + kPerNode * cluster_nodes, limit.rlim_cur / 4);
   return static_cast<rlim_t>(fd) >= limit.rlim_cur - reserved;
 }
 

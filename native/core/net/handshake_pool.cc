@@ -150,10 +150,10 @@ void HandshakePool::collect(const std::function<void(Connection&, Transport::Han
     Connection* const c = job->connection.get();
     const uint64_t id = job->id;
     const Transport::Handshake result = job->result;
-    const bool goes_on = c != nullptr && result == Transport::Handshake::kGoesOn;
-    const bool again = goes_on && job->more_input;
+    const bool in_progress = c != nullptr && result == Transport::Handshake::kGoesOn;
+    const bool again = in_progress && job->more_input;
     if (c != nullptr) c->socket.wrap(std::move(job->transport));
-    if (!goes_on) jobs_.erase(id);
+    if (!in_progress) jobs_.erase(id);
     if (c != nullptr) stepped(*c, result);
     if (again) advance(*c);
   }

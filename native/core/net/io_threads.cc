@@ -85,8 +85,8 @@ bool IoThreads::may_lend(const Connection& c) const {
   // The parser's limits for a client that has not authenticated change from one request to the next.
   const bool authenticated = flags.authenticated || !core_.settings.auth_required;
   const bool replicates = c.replica != nullptr || c.is_replication_source() || flags.slot_export;
-  return authenticated && !replicates && !c.suspended && !c.departed && !c.writing && !c.closing &&
-         !c.handshaking && !c.has_rest && c.buffered_bytes == 0 && !flags.close_after_reply &&
+  return authenticated && !replicates && !c.suspended && !c.half_closed && !c.writing && !c.closing &&
+         !c.handshaking && !c.has_unparsed && c.buffered_bytes == 0 && !flags.close_after_reply &&
          !flags.debugs_scripts && !held_.throttles(c);
 }
 

@@ -8,7 +8,7 @@ namespace kvasir {
 
 namespace {
 
-FileWriter::Options as_it_is() {
+FileWriter::Options raw_file_options() {
   FileWriter::Options options;
   options.compress = false;
   options.checksum = false;
@@ -20,7 +20,7 @@ FileWriter::Options as_it_is() {
 
 // ------------------------------------------------------------------ a file
 
-FileSink::FileSink(int fd) : writer_(fd, as_it_is()) {}
+FileSink::FileSink(int fd) : writer_(fd, raw_file_options()) {}
 
 void FileSink::take(Slice bytes) {
   if (chunk_ == nullptr) chunk_ = writer_.take_chunk();

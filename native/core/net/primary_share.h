@@ -23,13 +23,13 @@ class PrimaryShare {
     const uint64_t others_us = now_us - (factor_ > 1 ? ended_us_ : turn_began_us);
     return now_us + std::max(others_us, std::min(others_us * factor_, kMaxStretchedUs));
   }
-  void still_behind(uint64_t now_us) {
+  void note_lag(uint64_t now_us) {
     factor_ = std::min(2 * factor_, kMaxFactor);
     ended_us_ = now_us;
   }
   // A long command holds a key that the primary needs. The wait counts as time that went to others.
   void postponed(uint64_t turn_began_us) {
-    if (factor_ == 1) still_behind(turn_began_us);
+    if (factor_ == 1) note_lag(turn_began_us);
   }
   void caught_up() { factor_ = 1; }
 

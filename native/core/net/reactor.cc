@@ -104,7 +104,7 @@ void Reactor::collect_handshakes() {
 }
 
 void Reactor::resume_waiting_clients() {
-  if (engine_->admission.pause_loosened()) runner_.resume_postponed();
+  if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   if (engine_->core.migration != nullptr && !turn_.halted) {
     if (migrate_links_.run()) poller_->wake();
     if (finish_migration(*engine_)) runner_.resume_postponed();
@@ -132,7 +132,7 @@ void Reactor::catch_up_with_primary() {
     if (!reader_.read_again(*primary)) return primary_share_.caught_up();
     run_queued();
   } while (mono_us() < until_us);
-  primary_share_.still_behind(mono_us());
+  primary_share_.note_lag(mono_us());
 }
 
 // Runs the queued requests and, if they need an fsync, those that arrive meanwhile.
@@ -216,7 +216,7 @@ void Reactor::finish_turn() {
   const bool poll = stats_.active() && !io_threads_.active();
   poller_->allow_busy_poll(poll ? static_cast<uint32_t>(engine_->core.settings.busy_poll_us) : 0);
   stats_.end_turn();
-  if (engine_->admission.pause_loosened()) runner_.resume_postponed();
+  if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   if (cron_due()) run_cron();
   wake_for_deadlines();
   io_threads_.submit();
@@ -315,7 +315,7 @@ void Reactor::run_cron() {
   engine_->background.cron(cron_hz_);
   engine_->load.cron(core.counters, cron_hz_);
   core.client_peaks.advance(core.mono_s);
-  if (engine_->admission.pause_loosened()) runner_.resume_postponed();
+  if (engine_->admission.refresh_pauses()) runner_.resume_postponed();
   io_threads_.cron();
   client_cron_.run(cron_hz_);
   if (core.commits.enabled) {
@@ -330,7 +330,7 @@ void Reactor::run_cron() {
   }
   if (core.tracking.clients() > 0) core.tracking.limit_keys();
   // The cron may have started background work.
-  if (!engine_->background.at_rest()) poller_->wake();
+  if (!engine_->background.is_idle()) poller_->wake();
   // Writes the deletions of expired keys and runs a due fsync.
   if (engine_->aof.active()) persist();
   stats_.count_cron(mono_us() - began);

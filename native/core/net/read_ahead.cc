@@ -24,7 +24,7 @@ bool waits_for_keys_or_replicas(const Connection& c) {
 
 }  // namespace
 
-bool takes_data(const Command& command) {
+bool consumes_data(const Command& command) {
   static const std::unordered_set<std::string_view> kNonBlocking{
       "getdel",    "hgetdel", "lmove",      "lmovem", "lmpop", "lpop",    "rpop",
       "rpoplpush", "spop",    "xautoclaim", "xclaim", "zmpop", "zpopmax", "zpopmin"};
@@ -43,7 +43,7 @@ void ReadAhead::read(Connection& c) {
   const size_t limit = buffer_limit(c);
   fill(c, std::min(limit, c.buffered_bytes + kReadAheadPerTurn));
   if (c.closing) return;
-  if (c.departed && waits_for_keys_or_replicas(c)) {
+  if (c.half_closed && waits_for_keys_or_replicas(c)) {
     abandon_wait(c);
   } else if (c.input_deferred && !c.read_eof && c.buffered_bytes < limit) {
     events_.mark_unread(c);
@@ -52,7 +52,7 @@ void ReadAhead::read(Connection& c) {
 
 void ReadAhead::probe(Connection& c) {
   DCHECK(c.suspended);
-  if (c.departed || buffer_limit(c) == 0) return;
+  if (c.half_closed || buffer_limit(c) == 0) return;
   fill(c, kMaxProbeBytes + (c.resumed != nullptr ? c.buffered_bytes : 0));
 }
 
@@ -93,7 +93,7 @@ void ReadAhead::fill(Connection& c, size_t limit) {
     connections_.close(c);
     return;
   }
-  c.departed = true;
+  c.half_closed = true;
   c.input_deferred = true;
 }
 

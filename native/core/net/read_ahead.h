@@ -5,11 +5,11 @@
 // counts against client-query-buffer-limit and maxmemory-clients.
 //
 // A reset or a TLS error closes the connection. After EOF the peer may have gone or may still read, and the
-// server cannot tell which. The client is then *departed*:
+// server cannot tell which. The client is then *half-closed*:
 //
 //   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
 //   - a task or a postponement ends in its own time;
-//   - the requests that arrived run in order, except those that take data (see takes_data()).
+//   - the requests that arrived run in order, except those that take data (see consumes_data()).
 #pragma once
 
 #include "net/connection_table.h"
@@ -41,6 +41,6 @@ class ReadAhead {
 
 // Whether the command pops or claims data for its caller, so that the data is lost or stranded if nobody
 // reads the reply.
-bool takes_data(const Command& command);
+bool consumes_data(const Command& command);
 
 }  // namespace kvasir

@@ -86,7 +86,7 @@ void RequestReader::read(Connection& c) {
     read_pending(c);
     return;
   }
-  if (c.guesses_shape()) {
+  if (c.predicts_shape()) {
     read_shaped(c);
     return;
   }
@@ -321,13 +321,13 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
     if (p == end && *begin == '*' && c.turn_requests == 1) record_shape(c, item.pending.request);
     if (!limits.authenticated) {
       // The limits depend on what this request does (AUTH): the rest is parsed after it ran.
-      c.has_rest = p < end;
+      c.has_unparsed = p < end;
       break;
     }
   }
   if (p < end) {
     c.parser.keep(p, static_cast<size_t>(end - p));
-    if (!c.has_rest) {
+    if (!c.has_unparsed) {
       // Lets the parser allocate the final buffer of a big argument.
       parse_rest(c);
     }
@@ -338,7 +338,7 @@ void RequestReader::parse_rest(Connection& c) {
   Core& core = engine_->core;
   const RequestParser::Limits limits = limits_of(core, c);
   const Command* hint = c.last_command;
-  c.has_rest = false;
+  c.has_unparsed = false;
   compacting_.push_back(c.handle);
   while (true) {
     QueuedRequest& item = queue_.emplace_back(c);
@@ -359,7 +359,7 @@ void RequestReader::parse_rest(Connection& c) {
       record_shape(c, item.pending.request);
     }
     if (!limits.authenticated) {
-      c.has_rest = c.parser.pending().size > 0;
+      c.has_unparsed = c.parser.pending().size > 0;
       break;
     }
   }

@@ -43,11 +43,11 @@ void advance_reply_skip(Connection& c) {
 }
 
 // Inside MULTI a command is only queued, so EXEC stands for all of them.
-bool request_takes_data(const Connection& c, const Pending& p) {
+bool request_consumes_data(const Connection& c, const Pending& p) {
   if (p.command == nullptr) return false;
-  if (c.transaction == nullptr) return takes_data(*p.command);
+  if (c.transaction == nullptr) return consumes_data(*p.command);
   return p.command->fullname == "exec" && std::ranges::any_of(c.transaction->queue, [](const auto& queued) {
-           return takes_data(*queued.command);
+           return consumes_data(*queued.command);
          });
 }
 
@@ -167,7 +167,7 @@ void RequestRunner::run(QueuedRequest& item) {
   } else if (c != nullptr && item.state == State::kProtocolError) {
     // The error follows the replies to the saved requests. Parsing the rest again finds it again.
     if (c->suspended) {
-      c->has_rest = true;
+      c->has_unparsed = true;
     } else if (!c->flags.close_after_reply) {
       report_protocol_error(*c);
     }
@@ -188,12 +188,12 @@ bool RequestRunner::begin_request(Connection& c, Pending& p) {
 void RequestRunner::execute(Connection& c, Pending& p) {
   if (c.turn_requests > 0) c.turn_requests--;
   if (!begin_request(c, p)) return;
-  if (c.suspended || c.departed) [[unlikely]] {
+  if (c.suspended || c.half_closed) [[unlikely]] {
     if (c.suspended) {
       c.saved.emplace_back(p.request);
       return;
     }
-    if (refuse_if_departed(c, p)) return;
+    if (reject_if_half_closed(c, p)) return;
   }
   const Executed how = engine_->dispatcher.execute(c, p);
   if (how != Executed::kDone) [[unlikely]] {
@@ -201,13 +201,13 @@ void RequestRunner::execute(Connection& c, Pending& p) {
     return;
   }
   finish_request(c, p);
-  if (c.has_rest && !c.closing) [[unlikely]]
+  if (c.has_unparsed && !c.closing) [[unlikely]]
     reader_.parse_rest(c);
 }
 
-// A departed client may have gone, so it takes no data. Returns true if the request has been answered.
-bool RequestRunner::refuse_if_departed(Connection& c, Pending& p) {
-  if (!c.departed || !request_takes_data(c, p)) return false;
+// A half-closed client may be gone, so it consumes no data. Returns true if the request has been answered.
+bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
+  if (!c.half_closed || !request_consumes_data(c, p)) return false;
   if (c.transaction != nullptr) {
     c.transaction->refused = true;
     return false;
@@ -287,19 +287,19 @@ void RequestRunner::suspend(Connection& c, Pending& p, Executed how) {
     for (const auto& [i, value] : c.waits->new_args) c.saved.front().set_arg(i, value);
   }
   // The poller is edge-triggered and will not repeat these events.
-  if (c.ended || c.departed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
+  if (c.ended || c.half_closed || c.input_deferred || c.socket.ended()) events_.mark_unread(c);
 }
 
 // Runs the first saved request.
 void RequestRunner::run_saved(Connection& c) {
   CHECK(c.suspended && !c.saved.empty());
   Pending p = reader_.take_saved(c);
-  if (request_takes_data(c, p)) read_ahead_.probe(c);
+  if (request_consumes_data(c, p)) read_ahead_.probe(c);
   if (c.closing) {
     p.request.release_buffers();
     return;
   }
-  if (begin_request(c, p) && !refuse_if_departed(c, p)) {
+  if (begin_request(c, p) && !reject_if_half_closed(c, p)) {
     const Executed how = engine_->dispatcher.execute(c, p);
     if (how != Executed::kDone) {
       suspend(c, p, how);
@@ -319,7 +319,7 @@ void RequestRunner::run_resumed(Connection& c) {
     return;
   }
   end_suspension(c);
-  if (c.has_rest) reader_.parse_rest(c);
+  if (c.has_unparsed) reader_.parse_rest(c);
 }
 
 void RequestRunner::rerun(Connection& c) {
@@ -341,7 +341,7 @@ void RequestRunner::unblocked(Connection& c) {
 void RequestRunner::resume(Connection& c) {
   if (c.closing) return;
   c.blocked = Blocked::kNo;
-  if (!c.saved.empty() || c.has_rest) {
+  if (!c.saved.empty() || c.has_unparsed) {
     reader_.queue_resume(c);
   } else {
     end_suspension(c);

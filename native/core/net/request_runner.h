@@ -49,7 +49,7 @@ class RequestRunner {
   void execute(Connection& c, Pending& p);
   void run_resumed(Connection& c);
   void run_saved(Connection& c);
-  bool refuse_if_departed(Connection& c, Pending& p);
+  bool reject_if_half_closed(Connection& c, Pending& p);
   void finish_request(Connection& c, Pending& p);
   void report_protocol_error(Connection& c);
   void suspend(Connection& c, Pending& p, Executed how);

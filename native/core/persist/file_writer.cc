@@ -17,14 +17,15 @@ namespace {
 
 // How much may be dirty in the page cache: bounds what the final sync has to wait for.
 constexpr uint64_t kSyncEvery = 4 * 1024 * 1024;
-constexpr size_t kMostSpare = 4;
+constexpr size_t kMaxSpareChunks = 4;
 
 }  // namespace
 
 FileWriter::FileWriter(int fd, Options options)
     : options_(std::move(options)),
-      read_ahead_(options_.memory == nullptr ? kMostWaiting
-                                             : std::min(kMostWaiting, options_.memory->read_ahead_limit())),
+      read_ahead_(options_.memory == nullptr
+                      ? kMaxWaitingBytes
+                      : std::min(kMaxWaitingBytes, options_.memory->read_ahead_limit())),
       fd_(fd),
       coder_(options_.compress, options_.checksum, [this](Slice bytes) { return write_bytes(bytes); }) {
   thread_ = std::thread([this] { run(); });
@@ -73,8 +74,8 @@ void FileWriter::push(std::unique_ptr<Chunk> chunk) {
 
 bool FileWriter::crowded() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  was_crowded_ = full();
-  return was_crowded_;
+  was_backlogged_ = full();
+  return was_backlogged_;
 }
 
 void FileWriter::wait_for_room() {
@@ -121,13 +122,13 @@ void FileWriter::run() {
     {
       const std::lock_guard<std::mutex> lock(mutex_);
       waiting_bytes_ -= size;
-      if (reusable && spare_.size() < kMostSpare) spare_.push_back(std::move(chunk));
+      if (reusable && spare_.size() < kMaxSpareChunks) spare_.push_back(std::move(chunk));
       if (!written) {
         waiting_.clear();
         waiting_bytes_ = 0;
       }
-      room = was_crowded_ && !full();
-      if (room) was_crowded_ = false;
+      room = was_backlogged_ && !full();
+      if (room) was_backlogged_ = false;
       progress_.notify_all();
     }
     if (room && options_.notify) options_.notify();
@@ -159,7 +160,8 @@ bool FileWriter::write_bytes(Slice bytes) {
     if (n <= 0) return false;
     bytes = {bytes.data + n, bytes.size - static_cast<size_t>(n)};
     written_.fetch_add(static_cast<uint64_t>(n), std::memory_order_relaxed);
-    if (options_.sync_as_it_goes && !options_.to_pipe && written() - synced_ >= kSyncEvery && !write_back()) {
+    if (options_.incremental_fsync && !options_.to_pipe && written() - synced_ >= kSyncEvery &&
+        !write_back()) {
       return fail("sync_file_range");
     }
   }
@@ -194,7 +196,7 @@ void FileWriter::close_file() {
 void FileWriter::install() {
   // Freeing a large replaced file is slow. Holding it open defers that to close(), outside the lock.
   const int old = ::open(options_.install_as.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-  const bool ok = take_place();
+  const bool ok = rename_into_place();
   if (old >= 0) ::close(old);
   if (!ok) return;
   const size_t slash = options_.install_as.rfind('/');
@@ -207,7 +209,7 @@ void FileWriter::install() {
 }
 
 // Renames under the lock, so that an earlier abandon() always leaves the old file in place.
-bool FileWriter::take_place() {
+bool FileWriter::rename_into_place() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (abandoned_) return false;
   if (::rename(options_.path.c_str(), options_.install_as.c_str()) == 0) return true;

@@ -27,15 +27,15 @@ namespace kvasir {
 class FileWriter {
  public:
   // Upper bound on the queue size at which the writer counts as full.
-  static constexpr size_t kMostWaiting = 8 * 1024 * 1024;
+  static constexpr size_t kMaxWaitingBytes = 8 * 1024 * 1024;
 
   struct Options {
     bool compress = true;
     bool checksum = true;
-    bool sync_as_it_goes = true;  // rdb-save-incremental-fsync
-    bool to_pipe = false;         // not a regular file: nothing to sync
-    bool keep_cache = false;      // keep the data in the page cache, as it will be read soon
-    std::vector<int> cpus;        // CPU affinity of the thread; empty: the owner's
+    bool incremental_fsync = true;  // rdb-save-incremental-fsync
+    bool to_pipe = false;           // not a regular file: nothing to sync
+    bool keep_cache = false;        // keep the data in the page cache, as it will be read soon
+    std::vector<int> cpus;          // CPU affinity of the thread; empty: the owner's
     // After the sync, the written file (`path`) is renamed to `install_as`. If that is empty, the owner does
     // the rename.
     std::string path, install_as;
@@ -89,7 +89,7 @@ class FileWriter {
   bool write_back();
   void close_file();
   void install();
-  bool take_place();
+  bool rename_into_place();
 
   const Options options_;
   const size_t read_ahead_;
@@ -103,7 +103,7 @@ class FileWriter {
   std::deque<std::unique_ptr<Chunk>> waiting_;
   std::vector<std::unique_ptr<Chunk>> spare_;
   std::atomic<size_t> waiting_bytes_{0};
-  bool ending_ = false, abandoned_ = false, was_crowded_ = false;
+  bool ending_ = false, abandoned_ = false, was_backlogged_ = false;
   Error error_;
   std::atomic<uint64_t> written_{0};
   std::atomic<bool> done_{false};

@@ -32,17 +32,17 @@ void RdbCheck::report_unsupported(RdbRecord::Kind kind, const std::string& messa
   constexpr uint64_t kMaxListed = 1000;
   if (records_ != nullptr) return record(kind, message);
   // Valkey's own versions get the verdict of valkey-check-rdb, which accepts module data.
-  if (is_redis_version(version()) && unsupported_++ < kMaxListed) say(message);
+  if (is_redis_version(version()) && unsupported_++ < kMaxListed) add_line(message);
 }
 
-void RdbCheck::say(const std::string& what) {
+void RdbCheck::add_line(const std::string& what) {
   if (records_ != nullptr) return;
   text_.append("[offset ").append(std::to_string(offset())).append("] ").append(what).append("\n");
 }
 
 RdbCheck::Verdict RdbCheck::fail(const std::string& error) {
   for (const std::string& line :
-       rdb_error_lines({offset(), doing_, has_key_ ? &key_ : nullptr, type_, version()}, error)) {
+       rdb_error_lines({offset(), activity_, has_key_ ? &key_ : nullptr, type_, version()}, error)) {
     text_.append(line).append("\n");
   }
   return Verdict::kBad;
@@ -66,12 +66,12 @@ RdbCheck::Verdict RdbCheck::run() {
       (version() > kLastForeignVersion && redis)) {
     return fail("Can't handle RDB format version " + std::to_string(version()));
   }
-  if (strange_version()) {
-    say((version() > kRdbVersion ? "Future" : "Foreign") + (" RDB version " + std::to_string(version())) +
-        " detected");
+  if (unknown_version()) {
+    add_line((version() > kRdbVersion ? "Future" : "Foreign") +
+             (" RDB version " + std::to_string(version())) + " detected");
   }
   for (;;) {
-    doing_ = "read-type";
+    activity_ = "read-type";
     uint8_t type;
     if (!source_.byte(&type)) return stop();
     switch (read_part(type)) {
@@ -89,20 +89,20 @@ RdbCheck::Verdict RdbCheck::run() {
 
 RdbCheck::Verdict RdbCheck::check_sum() {
   if (version() < 5) return source_.finish() ? Verdict::kSound : stop();
-  doing_ = "check-sum";
+  activity_ = "check-sum";
   const uint64_t expected = source_.checksum();
   uint64_t stored;
   if (!source_.le64(&stored) || !source_.finish()) return stop();
   if (source_.has_frame_checksum()) {
-    say("Logical RDB CRC64 skipped for streaming-compressed input");
+    add_line("Logical RDB CRC64 skipped for streaming-compressed input");
   } else if (stored != 0 && stored != expected) {
     return fail("RDB CRC error");
   } else {
-    say(stored == 0 ? "RDB file was saved with checksum disabled: no check performed." : "Checksum OK");
+    add_line(stored == 0 ? "RDB file was saved with checksum disabled: no check performed." : "Checksum OK");
   }
   if (unsupported_ == 0) return Verdict::kSound;
-  say("The file is intact but cannot be loaded. Unsupported items: " + std::to_string(unsupported_) +
-      ". 'kvasir import --skip-unsupported' copies the rest.");
+  add_line("The file is intact but cannot be loaded. Unsupported items: " + std::to_string(unsupported_) +
+           ". 'kvasir import --skip-unsupported' copies the rest.");
   return Verdict::kBad;
 }
 
@@ -135,35 +135,35 @@ RdbCheck::Step RdbCheck::read_opcode(RdbOpcode code) {
   switch (code) {
     case RdbOpcode::kDeadline:
     case RdbOpcode::kDeadlineMs:
-      doing_ = "read-expire";
+      activity_ = "read-expire";
       return done(rdb_read_deadline(in, code, &expire_ms_));
     case RdbOpcode::kFrequency:
       return done(in.byte(&count));
     case RdbOpcode::kIdle:
       return done(in.length(&n));
     case RdbOpcode::kSelect:
-      doing_ = "read-len";
+      activity_ = "read-len";
       if (!in.length(&db_)) return Step::kShort;
-      say("Selecting DB ID " + std::to_string(db_));
-      if (db_ < kMostDatabases && db_ >= profiles_.size()) profiles_.resize(db_ + 1);
+      add_line("Selecting DB ID " + std::to_string(db_));
+      if (db_ < kMaxDatabases && db_ >= profiles_.size()) profiles_.resize(db_ + 1);
       return Step::kNext;
     case RdbOpcode::kResize:
-      doing_ = "read-len";
+      activity_ = "read-len";
       return done(in.length(&n) && in.length(&second));
     case RdbOpcode::kSlotInfo:
       return done(in.length(&n) && in.length(&second) && in.length(&third));
     case RdbOpcode::kSlotImport:
       return read_slot_import();
     case RdbOpcode::kField:
-      doing_ = "read-aux";
+      activity_ = "read-aux";
       return read_field();
     case RdbOpcode::kModuleAux:
-      doing_ = "read-module-aux";
+      activity_ = "read-module-aux";
       return read_module_field();
     case RdbOpcode::kFunctionPreRelease:
       return failed("Pre-release function format not supported " + std::to_string(version()));
     case RdbOpcode::kFunction:
-      doing_ = "read-functions";
+      activity_ = "read-functions";
       if (!in.string(&bytes, &scratch_)) {
         return in.refused() ? Step::kShort : failed("Failed loading library, Failed loading library payload");
       }
@@ -188,7 +188,7 @@ RdbCheck::Step RdbCheck::read_field() {
   if (equals_nocase(name, "repl-stream-db")) record(RdbRecord::Kind::kStreamDb, bytes.str());
   // Printed as C strings: each ends at its first NUL.
   const std::string value = bytes.str();
-  say(std::string("AUX FIELD ") + name.c_str() + " = '" + value.c_str() + "'");
+  add_line(std::string("AUX FIELD ") + name.c_str() + " = '" + value.c_str() + "'");
   return Step::kNext;
 }
 
@@ -210,7 +210,7 @@ RdbCheck::Step RdbCheck::read_module_field() {
   uint64_t id, kind, when;
   if (!source_.length(&id) || !source_.length(&kind) || !source_.length(&when)) return Step::kShort;
   if (kind != static_cast<uint64_t>(RdbModulePart::kUnsigned)) return failed("bad when_opcode");
-  say("MODULE AUX for: " + rdb_module_name(id));
+  add_line("MODULE AUX for: " + rdb_module_name(id));
   report_unsupported(RdbRecord::Kind::kUnsupportedData, rdb_module_aux_message(id));
   return rdb_skip_module_parts(source_) ? Step::kNext : Step::kShort;
 }
@@ -218,14 +218,14 @@ RdbCheck::Step RdbCheck::read_module_field() {
 RdbCheck::Step RdbCheck::read_entry(uint8_t type) {
   type_ = type;
   Slice bytes;
-  doing_ = "read-key";
+  activity_ = "read-key";
   if (!source_.string(&bytes, &scratch_) || bytes.size > std::numeric_limits<uint32_t>::max()) {
     return Step::kShort;
   }
   key_ = bytes.str();
   has_key_ = true;
   counts_.keys++;
-  doing_ = "read-object-value";
+  activity_ = "read-object-value";
   if (type == kRdbModulePreRelease) {
     source_.refuse("Pre-release module format not supported");
     return Step::kShort;
@@ -261,7 +261,7 @@ RdbCheck::Step RdbCheck::read_entry(uint8_t type) {
 }
 
 void RdbCheck::note(const Entry* e) {
-  if (!profiled_ || db_ >= kMostDatabases) return;
+  if (!profiled_ || db_ >= kMaxDatabases) return;
   Profiles& profiles = profiles_[db_];
   if (e == nullptr) {
     profiles[kModuleRow].add_opaque(key_.size(), expire_ms_, now_ms_);

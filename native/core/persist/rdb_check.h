@@ -55,7 +55,7 @@ class RdbCheck final : private RdbSource::Pacer {
   [[nodiscard]] uint64_t offset() const { return source_.offset(); }
   [[nodiscard]] int version() const { return source_.version; }
   // The version loads only with rdb-version-check relaxed.
-  [[nodiscard]] bool strange_version() const { return is_unknown_version(version()); }
+  [[nodiscard]] bool unknown_version() const { return is_unknown_version(version()); }
 
   struct Counts {
     uint64_t keys = 0, expires = 0, expired = 0, functions = 0, scripts = 0;
@@ -65,14 +65,14 @@ class RdbCheck final : private RdbSource::Pacer {
   static constexpr size_t kModuleRow = 5;
   // A row for each of Valkey's types. Any further type is counted in kModuleRow.
   using Profiles = std::array<RdbProfile, static_cast<size_t>(Type::kStream) + 1>;
-  // Indexed by database, with at least one element. Databases from kMostDatabases on are omitted.
+  // Indexed by database, with at least one element. Databases from kMaxDatabases on are omitted.
   [[nodiscard]] const std::deque<Profiles>& profiles() const { return profiles_; }
 
  private:
-  static constexpr uint64_t kMostDatabases = 1 << 14;
+  static constexpr uint64_t kMaxDatabases = 1 << 14;
 
   bool pause(bool /*starving*/) override { return true; }
-  void say(const std::string& what);
+  void add_line(const std::string& what);
   // Reports the error and returns kBad.
   Verdict fail(const std::string& error);
   // Reports a failed read.
@@ -109,7 +109,7 @@ class RdbCheck final : private RdbSource::Pacer {
   uint64_t db_ = 0;
   int64_t expire_ms_ = kNoExpiry;
   std::string key_, scratch_;
-  const char* doing_ = "start";
+  const char* activity_ = "start";
   int type_ = -1;         // RDB type of the current value; -1 between values
   bool has_key_ = false;  // key_ is its key
 };

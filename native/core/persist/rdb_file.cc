@@ -59,11 +59,11 @@ void rdb_write_header(RdbWriter& out, const RdbHeader& header) {
 }
 
 bool open_slots_valid(Slice text) {
-  constexpr size_t kMostDigits = 5;
+  constexpr size_t kMaxNumberDigits = 5;
   while (!text.empty()) {
     size_t digits = 0;
     unsigned slot = 0;
-    while (digits < std::min(text.size, kMostDigits) && text[digits] >= '0' && text[digits] <= '9') {
+    while (digits < std::min(text.size, kMaxNumberDigits) && text[digits] >= '0' && text[digits] <= '9') {
       slot = slot * 10 + static_cast<unsigned>(text[digits++] - '0');
     }
     const size_t one = digits + 1 + kRdbIdDigits + 1;
@@ -140,7 +140,7 @@ std::vector<std::string> rdb_error_lines(const RdbPlace& place, const std::strin
   std::vector<std::string> lines = {
       "--- RDB ERROR DETECTED ---",
       "[offset " + std::to_string(place.offset) + "] " + error,
-      std::string("[additional info] While doing: ") + place.doing,
+      std::string("[additional info] While doing: ") + place.activity,
   };
   // The key is printed as a C string: it ends at the first NUL.
   if (place.key != nullptr) {

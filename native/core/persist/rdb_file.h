@@ -109,7 +109,7 @@ const char* rdb_signature_error(Slice magic);
 // A reader's position in a file, for error reports.
 struct RdbPlace {
   uint64_t offset;
-  const char* doing;
+  const char* activity;
   const std::string* key;  // nullptr: no key is being read, or user data is hidden
   int type;                // of the value that is being read; -1: none is
   int version;

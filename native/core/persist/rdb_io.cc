@@ -18,7 +18,7 @@ constexpr uint8_t k6Bit = 0x00, k14Bit = 0x40, k32Bit = 0x80, k64Bit = 0x81, kCo
 constexpr uint8_t kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3;
 constexpr size_t kShortInteger = 11;      // digits of an int32 with its sign
 constexpr size_t kWorthCompressing = 20;  // shorter strings never gain
-constexpr size_t kLeastGain = 4;
+constexpr size_t kMinCompressionGain = 4;
 // LZF expands three bytes to at most 264. A larger declared size is invalid and must not be allocated.
 constexpr uint64_t kMaxExpansion = 264;
 constexpr const char* kBadLzf = "Invalid LZF compressed string";
@@ -62,7 +62,7 @@ void RdbWriter::string(Slice s) {
       bytes(s);
       return next_chunk_if_full();
     }
-    std::string packed(s.size - kLeastGain, '\0');
+    std::string packed(s.size - kMinCompressionGain, '\0');
     const size_t n = lzf_compress(s, packed.data(), packed.size());
     if (n > 0) return packed_string({packed.data(), n}, s.size);
   }
@@ -212,7 +212,7 @@ bool RdbInput::string(size_t longest, Slice* out, std::string* scratch, StrRef* 
 // The declared length is untrusted, so the buffer grows only as data arrives.
 bool RdbInput::plain_buffer(uint64_t n, StrRef* buffer) {
   constexpr uint64_t kAtOnce = 64 << 20;
-  if (n > most_left() || n > StrBuf::kMaxCapacity) return false;
+  if (n > max_remaining() || n > StrBuf::kMaxCapacity) return false;
   StrRef b(StrBuf::try_create(0, std::min(n, kAtOnce)));
   if (!b) return false;
   for (uint64_t have = 0; have < n;) {

@@ -112,11 +112,11 @@ class RdbInput {
   // Bytes still in the window.
   [[nodiscard]] size_t left() const { return static_cast<size_t>(end_ - at_); }
   // Upper bound on the remaining input.
-  [[nodiscard]] virtual uint64_t most_left() const { return left(); }
+  [[nodiscard]] virtual uint64_t max_remaining() const { return left(); }
   // Caps an untrusted element count at what the remaining input can hold, for preallocation. Each element
   // takes at least `least_bytes`.
-  [[nodiscard]] uint64_t believed(uint64_t claimed, uint64_t least_bytes) const {
-    return std::min(claimed, likely_left() / least_bytes);
+  [[nodiscard]] uint64_t plausible_count(uint64_t claimed, uint64_t least_bytes) const {
+    return std::min(claimed, estimated_remaining() / least_bytes);
   }
 
   // Marks the input as corrupt. Only the first reason is kept. Returns false.
@@ -154,7 +154,7 @@ class RdbInput {
   // Makes at least n bytes available in the window, or returns false.
   virtual bool refill(size_t /*n*/) { return false; }
   // Estimate of the remaining input.
-  [[nodiscard]] virtual uint64_t likely_left() const { return left(); }
+  [[nodiscard]] virtual uint64_t estimated_remaining() const { return left(); }
   const char* at_;
   const char* end_;
 

@@ -23,7 +23,7 @@ namespace kvasir {
 namespace {
 
 // Minimum size of an entry in a file: type, key and value.
-constexpr uint64_t kLeastEntry = 3;
+constexpr uint64_t kMinEntryBytes = 3;
 // Maximum number of empty keys that are logged.
 constexpr uint64_t kEmptyKeysNamed = 10;
 
@@ -104,7 +104,7 @@ void RdbLoader::log(LogLevel level, const char* format, ...) {
 void RdbLoader::describe(const char* error) {
   const std::string* key = type_ >= 0 && !options_.hide_user_data ? &key_ : nullptr;
   for (std::string& line :
-       rdb_error_lines({source_->offset(), doing_, key, type_, source_->version}, error)) {
+       rdb_error_lines({source_->offset(), activity_, key, type_, source_->version}, error)) {
     lines_.push_back({LogLevel::kWarning, std::move(line)});
   }
   log(LogLevel::kWarning, "[info] %" PRIu64 " keys read", keys_read_);
@@ -159,7 +159,7 @@ RdbLoadResult RdbLoader::load() {
   }
   db_ = &ks_.db(0);
   for (;;) {
-    doing_ = "read-type";
+    activity_ = "read-type";
     type_ = -1;
     uint8_t type;
     if (!source_->byte(&type)) return short_read();
@@ -178,7 +178,7 @@ RdbLoadResult RdbLoader::load() {
 
 RdbLoadResult RdbLoader::check_sum() {
   if (source_->version >= 5) {
-    doing_ = "check-sum";
+    activity_ = "check-sum";
     const uint64_t expected = source_->checksum();
     uint64_t stored;
     if (!source_->le64(&stored)) return short_read();
@@ -244,7 +244,7 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
   switch (code) {
     case RdbOpcode::kDeadline:
     case RdbOpcode::kDeadlineMs:
-      doing_ = "read-expire";
+      activity_ = "read-expire";
       return done(rdb_read_deadline(in, code, &attributes_.expire_ms));
     case RdbOpcode::kFrequency: {
       uint8_t count;
@@ -257,7 +257,7 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
       attributes_.idle_s = static_cast<int64_t>(std::min<uint64_t>(n, std::numeric_limits<int64_t>::max()));
       return Step::kNext;
     case RdbOpcode::kSelect:
-      doing_ = "read-len";
+      activity_ = "read-len";
       if (!in.length(&n)) return Step::kShort;
       if (n >= static_cast<uint64_t>(ks_.databases())) {
         if (options_.from_primary) {
@@ -275,7 +275,7 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
       db_ = &ks_.db(static_cast<int>(n));
       return Step::kNext;
     case RdbOpcode::kResize:
-      doing_ = "read-len";
+      activity_ = "read-len";
       if (!in.length(&keys) || !in.length(&expires)) return Step::kShort;
       room_keys_ = keys;
       room_expires_ = expires;
@@ -286,15 +286,15 @@ RdbLoader::Step RdbLoader::read_opcode(RdbOpcode code) {
     case RdbOpcode::kSlotImport:
       return done(read_slot_import());
     case RdbOpcode::kField:
-      doing_ = "read-aux";
+      activity_ = "read-aux";
       return read_field();
     case RdbOpcode::kModuleAux:
-      doing_ = "read-module-aux";
+      activity_ = "read-module-aux";
       return refuse_module_field();
     case RdbOpcode::kFunctionPreRelease:
       return end_with(report("Pre-release function format not supported.", true));
     case RdbOpcode::kFunction:
-      doing_ = "read-functions";
+      activity_ = "read-functions";
       return read_library();
     case RdbOpcode::kEnd:
       return Step::kEnd;
@@ -416,8 +416,8 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
     // NOLINTNEXTLINE(cert-err34-c): these are only size hints, and are capped below
     if (sscanf(text, "%i,%" SCNu64 ",%" SCNu64, &slot, &keys, &expires) < 3) return false;
     if (ks_.clustered() && slot >= 0 && slot < Database::kSlots) {
-      db_->reserve(KeyIndex::kAll, slot, source_->believed(keys, kLeastEntry));
-      db_->reserve(KeyIndex::kExpiring, slot, source_->believed(expires, kLeastEntry));
+      db_->reserve(KeyIndex::kAll, slot, source_->plausible_count(keys, kMinEntryBytes));
+      db_->reserve(KeyIndex::kExpiring, slot, source_->plausible_count(expires, kMinEntryBytes));
     }
   } else if (is(kOpenSlotsField)) {
     // Slot states in a local file are stale; only the primary's apply.
@@ -433,8 +433,8 @@ bool RdbLoader::note_field(Slice name, const std::string& value) {
 void RdbLoader::make_room() {
   // In cluster mode the "slot-info" fields give the sizes per slot.
   if (!ks_.clustered()) {
-    db_->reserve(KeyIndex::kAll, 0, source_->believed(room_keys_, kLeastEntry));
-    db_->reserve(KeyIndex::kExpiring, 0, source_->believed(room_expires_, kLeastEntry));
+    db_->reserve(KeyIndex::kAll, 0, source_->plausible_count(room_keys_, kMinEntryBytes));
+    db_->reserve(KeyIndex::kExpiring, 0, source_->plausible_count(room_expires_, kMinEntryBytes));
   }
   room_keys_ = room_expires_ = 0;
 }
@@ -454,10 +454,10 @@ RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
   RdbSource& in = *source_;
   if (room_keys_ != 0 || room_expires_ != 0) make_room();
   Slice name;
-  doing_ = "read-key";
+  activity_ = "read-key";
   if (!in.string(&name, &scratch_) || name.size > std::numeric_limits<uint32_t>::max()) return Step::kShort;
   key_.assign(name.data, name.size);
-  doing_ = "read-object-value";
+  activity_ = "read-object-value";
   type_ = type;
   keys_read_++;
   if (!rdb_type_known(type, in.version) && !rdb_is_newer_type(type, in.version)) return refuse_value(type);
@@ -489,7 +489,7 @@ RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
 
 bool RdbLoader::drop_due_fields(Entry* e) {
   if (e->type() != Type::kHash || !hash_has_deadlines(e->collection())) return true;
-  std::array<HashField*, Keyspace::kMostFields> due;
+  std::array<HashField*, Keyspace::kMaxFields> due;
   Collection c = e->collection();
   while (const size_t n = hash_take_due(&c, began_ms_, due.data(), due.size())) {
     e->set_collection(c);

@@ -129,7 +129,7 @@ class RdbLoader final : private RdbSource::Pacer {
   uint64_t empty_keys_ = 0, emptied_hashes_ = 0, keys_with_metadata_ = 0;
   std::string key_, name_, scratch_;
   // For error reports: the current phase, and the RDB type of the current key (-1 between keys).
-  const char* doing_ = "start";
+  const char* activity_ = "start";
   int type_ = -1;
   uint64_t keys_read_ = 0;
 };

@@ -48,7 +48,7 @@ class ModuleReader {
   ModuleReader(RdbInput& in, unsigned version) : in_(in), version_(version) {}
 
   [[nodiscard]] unsigned version() const { return version_; }
-  // For refuse() and most_left().
+  // For refuse() and max_remaining().
   [[nodiscard]] RdbInput& input() const { return in_; }
 
   // Gives the kind of the next part without consuming it.

@@ -12,7 +12,7 @@ RdbPieces::RdbPieces(RdbRecords* records, bool compress, SnapshotMemory* memory)
 }
 
 RdbPieces::~RdbPieces() {
-  if (!ended_) records_.given_up(this);
+  if (!ended_) records_.on_abandoned(this);
 }
 
 void RdbPieces::begin(const Entry& e, size_t elements) {

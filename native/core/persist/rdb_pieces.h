@@ -27,7 +27,7 @@ class RdbRecords {
   // A record is complete; `rest` are its chunks that have not been put.
   virtual void ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) = 0;
   // The record was abandoned before its end.
-  virtual void given_up(const RdbPieces* record) = 0;
+  virtual void on_abandoned(const RdbPieces* record) = 0;
 };
 
 class RdbPieces final : public CollectionSink, private ChunkSink {

@@ -27,13 +27,13 @@ void RdbProfile::note_key(size_t bytes, int64_t expire_ms, int64_t now_ms) {
 void RdbProfile::note_count(uint64_t n) {
   elements += n;
   most_elements = std::max(most_elements, n);
-  if (n <= kMostCounted) counts_.record(static_cast<int64_t>(n));
+  if (n <= kMaxElementCount) counts_.record(static_cast<int64_t>(n));
 }
 
 void RdbProfile::note_element(uint64_t bytes) {
   element_bytes += bytes;
   longest_element = std::max(longest_element, bytes);
-  if (bytes <= kMostMeasured) sizes_.record(static_cast<int64_t>(bytes));
+  if (bytes <= kMaxElementSize) sizes_.record(static_cast<int64_t>(bytes));
 }
 
 void RdbProfile::note_elements(const Entry& e) {

@@ -29,15 +29,15 @@ class RdbProfile {
 
  private:
   // Three significant digits: the ranges of HdrHistogram that reach 200 thousand elements and 1 MB.
-  static constexpr int64_t kMostCounted = (1 << 18) - 1, kMostMeasured = (1 << 21) - 1;
+  static constexpr int64_t kMaxElementCount = (1 << 18) - 1, kMaxElementSize = (1 << 21) - 1;
 
   void note_key(size_t bytes, int64_t expire_ms, int64_t now_ms);
   void note_count(uint64_t n);
   void note_element(uint64_t bytes);
   void note_elements(const Entry& e);
 
-  LogHistogram<10, 0, kMostCounted> counts_;
-  LogHistogram<10, 0, kMostMeasured> sizes_;
+  LogHistogram<10, 0, kMaxElementCount> counts_;
+  LogHistogram<10, 0, kMaxElementSize> sizes_;
 };
 
 }  // namespace kvasir

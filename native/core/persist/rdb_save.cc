@@ -64,7 +64,7 @@ void RdbFileTarget::go_first() {
 
 void RdbFileTarget::ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) {
   if (record != pieces_.front()) {
-    given_up(record);
+    on_abandoned(record);
     if (!chunk_->empty()) next();
     db_ = slot_ = -1;
     rest.back()->park();
@@ -77,7 +77,7 @@ void RdbFileTarget::ended(const RdbPieces* record, std::vector<std::unique_ptr<C
   if (!pieces_.empty()) go_first();
 }
 
-void RdbFileTarget::given_up(const RdbPieces* record) {
+void RdbFileTarget::on_abandoned(const RdbPieces* record) {
   // It is nearly always the first or the last.
   if (record == pieces_.front()) return pieces_.pop_front();
   pieces_.erase(std::prev(std::find(pieces_.rbegin(), pieces_.rend(), record).base()));

@@ -57,7 +57,7 @@ class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private Rd
   void put(std::unique_ptr<Chunk> full) override;
   std::unique_ptr<Chunk> take_chunk() override { return writer_.take_chunk(); }
   void ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) override;
-  void given_up(const RdbPieces* record) override;
+  void on_abandoned(const RdbPieces* record) override;
   RdbWriter out() { return {this, writer_.compresses()}; }
   [[nodiscard]] RdbEntryOptions options_of(const Entry& e) const;
   void select(RdbWriter& to, int db);

@@ -30,15 +30,15 @@ RdbSource::RdbSource(Pacer* pacer, int fd, uint64_t size)
 
 RdbSource::~RdbSource() { free(data_); }
 
-uint64_t RdbSource::most_left() const {
+uint64_t RdbSource::max_remaining() const {
   if (size_ == kUnknown || compressed_) return std::numeric_limits<uint64_t>::max();
   return left() + (size_ > fetched_ ? size_ - fetched_ : 0);
 }
 
-uint64_t RdbSource::likely_left() const {
-  constexpr uint64_t kUnseen = 1 << 20;
-  if (compressed_) return std::max<uint64_t>(left(), compressed_->likely_left());
-  return size_ == kUnknown ? std::max<uint64_t>(left(), kUnseen) : most_left();
+uint64_t RdbSource::estimated_remaining() const {
+  constexpr uint64_t kUnknownSizeEstimate = 1 << 20;
+  if (compressed_) return std::max<uint64_t>(left(), compressed_->estimated_remaining());
+  return size_ == kUnknown ? std::max<uint64_t>(left(), kUnknownSizeEstimate) : max_remaining();
 }
 
 void RdbSource::note_read() {
@@ -53,7 +53,7 @@ uint64_t RdbSource::checksum() {
 }
 
 // Drops the consumed bytes from the window.
-void RdbSource::forget_read() {
+void RdbSource::drop_consumed() {
   if (data_ == nullptr) return;
   note_read();
   const size_t rest = left();
@@ -66,7 +66,7 @@ void RdbSource::forget_read() {
 
 // Makes room for n bytes after the unread ones.
 bool RdbSource::make_room(size_t n) {
-  forget_read();
+  drop_consumed();
   const size_t have = left();
   const size_t want = have + n;
   // Reallocate to grow, or to shrink once a huge string has been consumed.
@@ -161,7 +161,7 @@ bool RdbSource::more() {
 }
 
 bool RdbSource::refill(size_t n) {
-  if (n > most_left()) return false;
+  if (n > max_remaining()) return false;
   while (left() < n) {
     if (!more()) return false;
   }
@@ -169,7 +169,7 @@ bool RdbSource::refill(size_t n) {
 }
 
 bool RdbSource::read_into(char* to, size_t n) {
-  if (n > most_left()) return false;
+  if (n > max_remaining()) return false;
   while (n > 0) {
     const size_t here = std::min(n, left());
     memcpy(to, at_, here);

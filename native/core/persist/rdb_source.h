@@ -54,7 +54,7 @@ class RdbSource final : public RdbInput {
     return compressed_ ? compressed_->offset() : window_offset_ + static_cast<uint64_t>(at_ - data_);
   }
   [[nodiscard]] uint64_t size() const { return size_; }
-  [[nodiscard]] uint64_t most_left() const override;
+  [[nodiscard]] uint64_t max_remaining() const override;
   bool read_into(char* to, size_t n) override;
   // Bytes received but not yet consumed.
   [[nodiscard]] size_t buffered() const { return left() + (compressed_ ? compressed_->left() : 0); }
@@ -63,10 +63,10 @@ class RdbSource final : public RdbInput {
 
  protected:
   bool refill(size_t n) override;
-  [[nodiscard]] uint64_t likely_left() const override;
+  [[nodiscard]] uint64_t estimated_remaining() const override;
 
  private:
-  void forget_read();
+  void drop_consumed();
   bool make_room(size_t n);
   bool append(Slice bytes);
   void begin_frame(std::unique_ptr<FrameDecoder> decoder);

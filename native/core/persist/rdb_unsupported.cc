@@ -79,13 +79,13 @@ bool rdb_skip_array(RdbInput& in) {
 }
 
 bool rdb_skip_key_metadata(RdbInput& in) {
-  constexpr uint8_t kDispensable = 1;
+  constexpr uint8_t kOptionalFlag = 1;
   uint64_t classes;
   if (!in.length(&classes)) return false;
   for (; classes > 0; classes--) {
     Slice spec;
     if (!in.bytes(4, &spec)) return false;
-    if ((spec[0] & kDispensable) == 0) {
+    if ((spec[0] & kOptionalFlag) == 0) {
       in.set_unsupported("module metadata", "Remove it with the module's commands on the source");
     }
     if (!rdb_skip_module_parts(in)) return false;

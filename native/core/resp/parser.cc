@@ -10,12 +10,12 @@ namespace kvasir {
 
 namespace {
 
-constexpr size_t kMinBuffer = 20 * 1024;     // fits a 16 KB read after a short remainder
-constexpr size_t kBusyBuffer = 36 * 1024;    // for a connection that sends big arguments
-constexpr size_t kMaxSpare = 4096;           // trim() ignores less unused space than this
-constexpr size_t kModestBuffer = 32 * 1024;  // a busy connection may always keep this much
-constexpr size_t kLargeBuffer = 256 * 1024;  // a larger buffer is freed once it is empty
-constexpr size_t kFastArgs = 1024;           // more arguments than this go through the resumable path
+constexpr size_t kMinBuffer = 20 * 1024;        // fits a 16 KB read after a short remainder
+constexpr size_t kBusyBuffer = 36 * 1024;       // for a connection that sends big arguments
+constexpr size_t kMaxSpare = 4096;              // trim() ignores less unused space than this
+constexpr size_t kKeptBufferBytes = 32 * 1024;  // a busy connection may always keep this much
+constexpr size_t kLargeBuffer = 256 * 1024;     // a larger buffer is freed once it is empty
+constexpr size_t kFastArgs = 1024;              // more arguments than this go through the resumable path
 
 // Parses the length between '*' or '$' and the CR, with a fast path for one to three digits.
 inline bool parse_length(const char* p, const char* cr, int64_t* v) {
@@ -549,7 +549,7 @@ void RequestParser::trim(bool idle) {
     size_t want = cap_;
     if (idle) {
       want = size_;
-    } else if (cap_ > kModestBuffer && cap_ / 2 > peak_) {
+    } else if (cap_ > kKeptBufferBytes && cap_ / 2 > peak_) {
       want = std::max({peak_, size_, size_t{1024}});
     }
     if (want == 0) {

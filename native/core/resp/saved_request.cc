@@ -14,7 +14,7 @@ namespace {
 
 // A longer argument gets its own buffer, so that a request which is postponed repeatedly is not copied each
 // time.
-constexpr size_t kMostPacked = 1024;
+constexpr size_t kMaxPackedArgBytes = 1024;
 
 }  // namespace
 
@@ -38,7 +38,7 @@ void SavedRequest::copy(const Request& r) {
   bool any = false;
   size_t total = r.argc * sizeof(Slice);
   for (uint32_t i = 0; i < r.argc; i++) {
-    if (own(i) != nullptr || r.argv[i].size > kMostPacked) {
+    if (own(i) != nullptr || r.argv[i].size > kMaxPackedArgBytes) {
       any = true;
     } else {
       total += r.argv[i].size;
@@ -55,7 +55,7 @@ void SavedRequest::copy(const Request& r) {
   for (uint32_t i = 0; i < r.argc; i++) {
     const Slice arg = r.argv[i];
     StrBuf* buffer = own(i);
-    if (buffer == nullptr && arg.size > kMostPacked) buffer = StrBuf::copy_of(arg);
+    if (buffer == nullptr && arg.size > kMaxPackedArgBytes) buffer = StrBuf::copy_of(arg);
     if (any) request_.bufs[i] = buffer;
     if (buffer != nullptr) {
       request_.argv[i] = buffer->slice();

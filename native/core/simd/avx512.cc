@@ -137,18 +137,18 @@ KVASIR_TARGET inline __m512i high_shifts() { return _mm512_set1_epi64(0x28221c16
 
 KVASIR_TARGET void hll_merge(uint8_t* raw, const uint8_t* const* dense, size_t n) {
   // Blocks that stay in vector registers during one pass over all sources.
-  constexpr size_t kTogether = 8;
+  constexpr size_t kBlocksPerPass = 8;
   const __m512i shifts = high_shifts();
   const __m512i six_bits = _mm512_set1_epi8(63);
-  for (size_t at = 0; at <= kLastBlock; at += kTogether * 48, raw += kTogether * 64) {
-    __m512i r[kTogether];
-    for (size_t i = 0; i < kTogether; i++) r[i] = _mm512_slli_epi16(load(raw + i * 64), 2);
+  for (size_t at = 0; at <= kLastBlock; at += kBlocksPerPass * 48, raw += kBlocksPerPass * 64) {
+    __m512i r[kBlocksPerPass];
+    for (size_t i = 0; i < kBlocksPerPass; i++) r[i] = _mm512_slli_epi16(load(raw + i * 64), 2);
     for (size_t s = 0; s < n; s++) {
-      for (size_t i = 0; i < kTogether; i++) {
+      for (size_t i = 0; i < kBlocksPerPass; i++) {
         r[i] = _mm512_max_epu8(r[i], unpack_unmasked(load_block(dense[s], at + i * 48), shifts));
       }
     }
-    for (size_t i = 0; i < kTogether; i++) {
+    for (size_t i = 0; i < kBlocksPerPass; i++) {
       store(raw + i * 64, _mm512_and_si512(_mm512_srli_epi16(r[i], 2), six_bits));
     }
   }

@@ -50,7 +50,7 @@ class Check {
   Check(const Core& core, const Command& command, std::span<const Slice> argv, int db)
       : core_(core), command_(command), argv_(argv), db_(db) {}
 
-  AclVerdict against(const Selector& s) {
+  AclVerdict check_selector(const Selector& s) {
     AclVerdict verdict;
     if (!s.all_databases) verdict = check_databases(s);
     if (verdict.allowed() && !s.all_commands && !may_call(s)) return {Denied::kCommand, 0};
@@ -208,7 +208,7 @@ std::string lacks_command(const User& user, const Command& command) {
 
 // Closes the clients for which ends(client) is true. The running client gets its reply first.
 template <class F>
-void end_clients(Core& core, F ends) {
+void disconnect_clients(Core& core, F ends) {
   std::vector<Client*> ended;
   for (const auto& [id, c] : core.clients) {
     if (ends(*c)) ended.push_back(c);
@@ -226,7 +226,7 @@ void end_clients(Core& core, F ends) {
 }
 
 // Whether the change removes any of the user's channel permissions.
-bool channels_lost(const User& before, const User& now, std::vector<AclPattern>* left) {
+bool revokes_channels(const User& before, const User& now, std::vector<AclPattern>* left) {
   for (const Selector& s : now.selectors) {
     if (s.all_channels) return false;
     left->insert(left->end(), s.channels.begin(), s.channels.end());
@@ -238,7 +238,7 @@ bool channels_lost(const User& before, const User& now, std::vector<AclPattern>*
   });
 }
 
-bool listens_without_right(const Client& c, const std::vector<AclPattern>& allowed) {
+bool has_denied_subscription(const Client& c, const std::vector<AclPattern>& allowed) {
   if (c.subscriptions == nullptr) return false;
   const auto without_right = [&](TopicKind kind) {
     const auto& topics = c.subscriptions->of(kind);
@@ -262,7 +262,7 @@ AclVerdict check_selectors(const Core& core, const User& user, const Command& co
   // Reports the denial of the selector that came closest to allowing the request.
   AclVerdict worst{Denied::kDatabase, 0};
   for (const Selector& s : user.selectors) {
-    const AclVerdict verdict = check.against(s);
+    const AclVerdict verdict = check.check_selector(s);
     if (verdict.allowed()) return verdict;
     if (verdict.denied > worst.denied || (verdict.denied == worst.denied && verdict.arg > worst.arg)) {
       worst = verdict;
@@ -279,7 +279,7 @@ bool may_read_all_keys(const Core& core, const User* user, const Command& comman
     const bool all = s.all_keys || std::any_of(s.keys.begin(), s.keys.end(), [](const KeyPermission& p) {
                        return (p.access & KeyPermission::kRead) != 0 && p.pattern.text() == "*";
                      });
-    return all && check.against(s).allowed();
+    return all && check.check_selector(s).allowed();
   });
 }
 
@@ -343,8 +343,9 @@ void Users::set(Core& core, User user) {
   std::vector<AclPattern> left;
   if (at == nullptr) {
     at = std::make_unique<User>(std::move(user));
-  } else if (channels_lost(*at, user, &left)) {
-    end_clients(core, [&](const Client& c) { return c.user == at.get() && listens_without_right(c, left); });
+  } else if (revokes_channels(*at, user, &left)) {
+    disconnect_clients(
+        core, [&](const Client& c) { return c.user == at.get() && has_denied_subscription(c, left); });
     *at = std::move(user);
   } else {
     *at = std::move(user);
@@ -355,7 +356,7 @@ void Users::set(Core& core, User user) {
 bool Users::remove(Core& core, Slice name) {
   const auto it = by_name_.find(name.view());
   if (it == by_name_.end()) return false;
-  end_clients(core, [&](Client& c) {
+  disconnect_clients(core, [&](Client& c) {
     if (c.user != it->second.get()) return false;
     // The client falls back to the default user.
     c.user = standard_;

@@ -78,7 +78,7 @@ struct Selector {
     return false;
   }
   // The fast path for most requests: a single key that is allowed, and no channels or databases to check.
-  [[nodiscard]] bool plainly_allows(const Command& command, std::span<const Slice> argv) const {
+  [[nodiscard]] bool allows_fast(const Command& command, std::span<const Slice> argv) const {
     const auto at = static_cast<size_t>(command.first_key);
     return command.lone_key_flags != 0 && at < argv.size() && all_databases &&
            (all_commands || has_bit(command)) && (all_keys || may_access(argv[at], command.lone_key_flags)) &&
@@ -124,7 +124,7 @@ struct AclVerdict {
   [[nodiscard]] bool allowed() const { return denied == Denied::kNothing; }
 };
 
-// The slow path of check_acl(), for restricted users whose first selector does not pass plainly_allows().
+// The slow path of check_acl(), for restricted users whose first selector does not pass allows_fast().
 AclVerdict check_selectors(const Core& core, const User& user, const Command& command,
                            std::span<const Slice> argv, int db);
 
@@ -132,8 +132,7 @@ AclVerdict check_selectors(const Core& core, const User& user, const Command& co
 // arguments, which only server.acl_check_cmd() lets through, the verdict is about the command's name alone.
 inline AclVerdict check_acl(const Core& core, const User* user, const Command& command,
                             std::span<const Slice> argv, int db) {
-  if (user == nullptr || !user->restricted || user->selectors.front().plainly_allows(command, argv))
-    return {};
+  if (user == nullptr || !user->restricted || user->selectors.front().allows_fast(command, argv)) return {};
   return check_selectors(core, *user, command, argv, db);
 }
 

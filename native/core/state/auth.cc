@@ -8,7 +8,7 @@ namespace kvasir {
 namespace {
 
 // Constant time: timing reveals neither the password nor which of the user's passwords matched.
-bool knows_password(const User& user, Slice password) {
+bool password_matches(const User& user, Slice password) {
   const auto given = Sha256::of(password);
   bool known = false;
   for (const auto& digest : user.passwords) {
@@ -29,7 +29,7 @@ void set_user(Client& c, User* user, bool authenticated) {
 
 bool authenticate(Core& core, Client& c, Slice name, Slice password) {
   User* user = core.users.find(name);
-  if (user == nullptr || !user->enabled || !(user->nopass || knows_password(*user, password))) {
+  if (user == nullptr || !user->enabled || !(user->nopass || password_matches(*user, password))) {
     acl_auth_denied(core, c, name, c.argv[0]);
     return false;
   }

@@ -78,7 +78,7 @@ struct ClientFlags {
   bool http_service : 1;
   bool protected_from_eviction : 1;
   bool protocol_error : 1;  // it sent a malformed request
-  bool saw_data : 1;        // its new output exposes data (engine/held_replies.h)
+  bool exposes_data : 1;    // its new output exposes data (engine/held_replies.h)
 };
 
 struct Client {
@@ -162,8 +162,8 @@ struct Client {
   [[nodiscard]] bool waiting() const { return blocked != Blocked::kNo && blocked != Blocked::kPostponed; }
   // Up to this many unsent bytes do not count against client-output-buffer-limit, as in Valkey.
   static constexpr size_t kExemptOutput = size_t{16} * 1024;
-  // Memory of the replies that counts against that limit. `everything` drops the exemption.
-  [[nodiscard]] size_t limited_output(bool everything = false) const;
+  // Memory of the replies that counts against that limit. `ignore_exemption` drops the exemption.
+  [[nodiscard]] size_t limited_output(bool ignore_exemption = false) const;
   // Bytes of the replication log that a replica has yet to be sent. Replicas share that memory.
   [[nodiscard]] size_t unsent_log() const;
   // Bytes of the arguments that it executes or waits to execute (argv-mem).

@@ -11,7 +11,7 @@ namespace kvasir {
 
 namespace {
 // A lower limit would evict every client, even one that tries to raise it.
-constexpr size_t kLeastLimit = size_t{128} * 1024;
+constexpr size_t kMinClientMemoryLimit = size_t{128} * 1024;
 
 ClientGroup group_of(const Client& c) {
   if (c.flags.primary) return ClientGroup::kPrimary;
@@ -23,10 +23,10 @@ ClientGroup group_of(const Client& c) {
 
 size_t client_memory_limit(int64_t maxmemory_clients, int64_t maxmemory) {
   if (maxmemory_clients == 0) return 0;
-  if (maxmemory_clients > 0) return std::max(static_cast<size_t>(maxmemory_clients), kLeastLimit);
+  if (maxmemory_clients > 0) return std::max(static_cast<size_t>(maxmemory_clients), kMinClientMemoryLimit);
   if (maxmemory <= 0) return std::numeric_limits<size_t>::max();
   const double share = static_cast<double>(maxmemory) * -static_cast<double>(maxmemory_clients) / 100;
-  return std::max(static_cast<size_t>(share), kLeastLimit);
+  return std::max(static_cast<size_t>(share), kMinClientMemoryLimit);
 }
 
 void ClientMemory::update(Client& c) {

@@ -41,7 +41,8 @@ void CommandTable::insert(Command* c) {
 Command* CommandTable::add(std::unique_ptr<Command> c) {
   Command* p = c.get();
   p->ends_transaction = std::find(kNotQueued.begin(), kNotQueued.end(), p->fullname) != kNotQueued.end();
-  p->subscriber_may = std::find(kSubscriber.begin(), kSubscriber.end(), p->fullname) != kSubscriber.end();
+  p->allowed_while_subscribed =
+      std::find(kSubscriber.begin(), kSubscriber.end(), p->fullname) != kSubscriber.end();
   p->channel_args = channel_args(p->fullname);
   p->lone_key_flags = lone_key_flags(*p);
   for (size_t s = 0; s < p->key_specs.size(); s += KeySpecView::kInts) {

@@ -98,7 +98,7 @@ struct alignas(64) Command {
   // Runs at once between MULTI and EXEC instead of being queued (EXEC, DISCARD, MULTI, WATCH, QUIT, RESET).
   bool ends_transaction = false;
   // Allowed for a RESP2 subscriber (the subscribe and unsubscribe commands, PING, QUIT, RESET).
-  bool subscriber_may = false;
+  bool allowed_while_subscribed = false;
 
   // INFO commandstats, latencystats
   alignas(64) uint64_t calls = 0, nsec = 0, rejected = 0, failed = 0;

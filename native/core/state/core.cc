@@ -9,9 +9,9 @@ namespace kvasir {
 Client::Client(uint64_t client_id, ReplyArena* arena) : id(client_id), reply(&out, arena) { flags = {}; }
 Client::~Client() = default;
 
-size_t Client::limited_output(bool everything) const {
+size_t Client::limited_output(bool ignore_exemption) const {
   const size_t n = out.bytes() + sliced.reply_memory;
-  if (n == 0 || (n <= kExemptOutput && !everything)) return 0;
+  if (n == 0 || (n <= kExemptOutput && !ignore_exemption)) return 0;
   // Replies are kept in blocks of at least that size.
   return std::max(kExemptOutput, out.memory() + out.turn_bytes() + out.ref_bytes() + sliced.reply_memory);
 }

@@ -52,7 +52,7 @@
 namespace kvasir {
 
 // Who may run a protected command (DEBUG, MODULE): no client, any client, or local clients only.
-enum class Access : uint8_t { kNobody, kAnybody, kLocal };
+enum class Access : uint8_t { kNone, kAll, kLocal };
 
 struct OutputLimit {
   uint64_t hard_bytes = 0;  // 0: none
@@ -129,8 +129,8 @@ struct Settings {
   LogLevel loglevel = LogLevel::kNotice;  // messages below are not even formatted
   // Decided by the control plane: whether a client must authenticate, and who may run protected commands.
   bool auth_required = false;
-  Access debug_command = Access::kNobody;
-  Access module_command = Access::kNobody;
+  Access debug_command = Access::kNone;
+  Access module_command = Access::kNone;
   bool import_mode = false;
   // DEBUG: no output is exempt from client-output-buffer-limit.
   bool enforce_reply_list = false;
@@ -315,7 +315,7 @@ class Core {
   MigrateTransport* migrate_transport = nullptr;
 
   bool loading = false;
-  bool loading_aside = false;  // loading into a separate keyspace while clients use the old one
+  bool async_loading = false;  // loading into a separate keyspace while clients use the old one
   Replication replication;
   bool replica = false;         // this server is a replica
   bool primary_alive = false;   // it is connected to its primary and in sync
@@ -373,7 +373,7 @@ inline KeyRef Call::key(int i) const {
   if (i == command.first_key && first_hash != 0) return {k, first_hash, slot};
   return {k, hash_bytes(k), slot};
 }
-inline bool Call::goes_on() const {
+inline bool Call::within_output_limit() const {
   if (client.flags.close_asap) return false;
   const uint64_t most =
       core.settings.output_limits[static_cast<size_t>(client.client_class()) % 3].hard_bytes;

@@ -10,7 +10,7 @@ namespace kvasir {
 SuspendedExecution::SuspendedExecution(Core* core)
     : core_(*core), execution_(std::exchange(core->execution, nullptr)), access_(core->keyspace.access()) {
   core_.keyspace.access() = {};
-  core_.pushes.set_aside(&pushes_);
+  core_.pushes.suspend(&pushes_);
   core_.update_clock();
 }
 

@@ -70,7 +70,7 @@ class SuspendedExecution {
   Core& core_;
   Execution* const execution_;
   const AccessContext access_;
-  Pushes::Aside pushes_;
+  Pushes::Suspended pushes_;
 };
 
 struct Call {
@@ -101,7 +101,7 @@ struct Call {
     return bufs == nullptr || bufs[i] == nullptr ? nullptr : bufs[i]->retain();
   }
   // The command must succeed as it did at its origin: no local limit applies.
-  [[nodiscard]] bool must_obey() const { return execution.origin != Origin::kClient; }
+  [[nodiscard]] bool is_replay() const { return execution.origin != Origin::kClient; }
   // Whether the command's effects have a reader. If not, a handler need not prepare a rewritten form.
   [[nodiscard]] bool propagating() const { return has_readers; }
   Propagation& propagation() const { return effects; }
@@ -118,7 +118,7 @@ struct Call {
   void start_task() const;
 
   // Asked between the elements of an unbounded reply: false when the client is over its output limit.
-  [[nodiscard]] inline bool goes_on() const;
+  [[nodiscard]] inline bool within_output_limit() const;
 
   // Common replies.
   void wrong_type() const {

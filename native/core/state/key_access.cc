@@ -15,7 +15,7 @@ using Keys = std::vector<KeyAccess>;
 constexpr uint32_t kRead = kKeyReads | kKeyAccess;
 constexpr uint32_t kReadUpdate = kKeyReadsAndWrites | kKeyAccess | kKeyUpdate;
 constexpr uint32_t kOverwrite = kKeyOverwrites | kKeyUpdate;
-constexpr uint32_t kMoveAway = kKeyReadsAndWrites | kKeyAccess | kKeyDelete;
+constexpr uint32_t kMoveSource = kKeyReadsAndWrites | kKeyAccess | kKeyDelete;
 
 // Parses like C's atoi: trailing characters are ignored, and no digits yield 0.
 int number_at_begin(Slice arg) { return static_cast<int>(strtoll(arg.str().c_str(), nullptr, 10)); }
@@ -109,7 +109,7 @@ void keys_by_rule(const Command& command, std::span<const Slice> argv, Keys* out
     case KeyRule::kGeoradius:
       return add_option_keys(command, argv, kOverwrite, out);
     case KeyRule::kMigrate:
-      return add_option_keys(command, argv, kMoveAway, out);
+      return add_option_keys(command, argv, kMoveSource, out);
     case KeyRule::kXread:
       return add_option_keys(command, argv, kRead, out);
     case KeyRule::kCountAt1:

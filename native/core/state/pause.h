@@ -18,7 +18,7 @@ class Pauses {
   // Pauses until end_ms (monotonic clock). Replaces the scope of an earlier pause with the same reason, but
   // can only extend its end.
   void pause(PauseReason reason, int64_t end_ms, PauseScope scope) {
-    One& one = at(reason);
+    Pause& one = at(reason);
     one.scope = scope;
     if (end_ms > one.end_ms) one.end_ms = end_ms;
     refresh();
@@ -29,7 +29,7 @@ class Pauses {
   }
   // Removes the expired pauses.
   void update(int64_t now_ms) {
-    for (One& one : by_reason_) {
+    for (Pause& one : by_reason_) {
       if (one.end_ms <= now_ms) one = {};
     }
     refresh();
@@ -43,7 +43,7 @@ class Pauses {
   // The earliest end of an active pause; 0: there is none.
   [[nodiscard]] int64_t next_end_ms() const {
     int64_t next = 0;
-    for (const One& one : by_reason_) {
+    for (const Pause& one : by_reason_) {
       if (one.scope != PauseScope::kNone && (next == 0 || one.end_ms < next)) next = one.end_ms;
     }
     return next;
@@ -56,7 +56,7 @@ class Pauses {
     const char* name = "none";
     *left_ms = 0;
     for (size_t i = 0; i < kPauseReasons; i++) {
-      const One& one = by_reason_[i];
+      const Pause& one = by_reason_[i];
       if (one.scope == PauseScope::kNone || one.scope < scope_ || one.end_ms - now_ms <= *left_ms) continue;
       *left_ms = one.end_ms - now_ms;
       name = kNames[i];
@@ -65,18 +65,18 @@ class Pauses {
   }
 
  private:
-  struct One {
+  struct Pause {
     int64_t end_ms = 0;
     PauseScope scope = PauseScope::kNone;
   };
   void refresh() {
     scope_ = PauseScope::kNone;
-    for (const One& one : by_reason_) {
+    for (const Pause& one : by_reason_) {
       if (one.scope > scope_) scope_ = one.scope;
     }
   }
-  One& at(PauseReason reason) { return by_reason_[static_cast<size_t>(reason)]; }
-  std::array<One, kPauseReasons> by_reason_{};
+  Pause& at(PauseReason reason) { return by_reason_[static_cast<size_t>(reason)]; }
+  std::array<Pause, kPauseReasons> by_reason_{};
   PauseScope scope_ = PauseScope::kNone;
 };
 

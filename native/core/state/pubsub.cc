@@ -53,11 +53,11 @@ bool PubSub::subscribe(Client* c, TopicKind kind, Slice name) {
 bool PubSub::unsubscribe(Client* c, TopicKind kind, Slice name) {
   Topic* const t = find(kind, name);
   if (t == nullptr || c->subscriptions == nullptr) return false;
-  auto& mine = c->subscriptions->topics[static_cast<size_t>(kind)];
-  const auto it = mine.find(t);
-  if (it == mine.end()) return false;
+  auto& subscribed = c->subscriptions->topics[static_cast<size_t>(kind)];
+  const auto it = subscribed.find(t);
+  if (it == subscribed.end()) return false;
   const size_t at = it->second;
-  mine.erase(it);
+  subscribed.erase(it);
   if (c->subscriptions->total() == 0) clients_--;
   remove(c, kind, t, at);
   return true;

@@ -82,7 +82,7 @@ void Pushes::send(Client& c, const PushFrame& f) {
 void Pushes::send_now(Client& c, const PushFrame& f) {
   if (c.flags.close_asap || c.flags.close_after_reply) return;
   f.add_to(c.out);
-  c.flags.saw_data = true;
+  c.flags.exposes_data = true;
   c.output_added();
   if (current_ != nullptr && c.out.bytes() > kLongOutput) {
     lagging_.push_back(&c);
@@ -90,13 +90,13 @@ void Pushes::send_now(Client& c, const PushFrame& f) {
   }
 }
 
-void Pushes::set_aside(Aside* to) {
+void Pushes::suspend(Suspended* to) {
   to->current = std::exchange(current_, nullptr);
   to->deferred.splice(deferred_);
   to->unfinished = std::exchange(unfinished, false);
 }
 
-void Pushes::take_back(Aside* from) {
+void Pushes::take_back(Suspended* from) {
   current_ = from->current;
   deferred_.splice(from->deferred);
   unfinished = from->unfinished || !lagging_.empty();
@@ -108,7 +108,7 @@ void Pushes::end(std::vector<Client*>* lagging) {
       deferred_.clear();
     } else {
       current_->out.splice(deferred_);
-      current_->flags.saw_data = true;
+      current_->flags.exposes_data = true;
       current_->output_added();
       if (current_->out.bytes() > kLongOutput) lagging_.push_back(current_);
     }

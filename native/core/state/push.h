@@ -77,13 +77,13 @@ class Pushes {
   void send_now(Client& c, const PushFrame& f);
 
   // The saved state of a suspended command, while other clients run.
-  struct Aside {
+  struct Suspended {
     Client* current = nullptr;
     Output deferred;
     bool unfinished = false;
   };
-  void set_aside(Aside* to);
-  void take_back(Aside* from);
+  void suspend(Suspended* to);
+  void take_back(Suspended* from);
 
   // end() must be called when the running command ends.
   bool unfinished = false;

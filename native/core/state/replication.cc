@@ -19,7 +19,7 @@ void Replication::record_from(int64_t offset) {
 
 void Replication::stop_recording() {
   if (!recording()) return;
-  resting_offset_ = offset();
+  stopped_offset_ = offset();
   places.clear();
   backlog_.reset();
 }

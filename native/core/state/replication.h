@@ -35,7 +35,7 @@ struct WaitsForReplicas {
 class Replication {
  public:
   explicit Replication(ReplicationLog* stream) : stream_(stream) {}
-  bool tells_acks = false;  // report every ACK to the control plane
+  bool reports_acks = false;  // report every ACK to the control plane
   Replication(const Replication&) = delete;
   Replication& operator=(const Replication&) = delete;
 
@@ -43,7 +43,7 @@ class Replication {
   [[nodiscard]] bool recording() const { return backlog_ != nullptr; }
   // The replication offset.
   [[nodiscard]] int64_t offset() const {
-    return recording() ? base_ + static_cast<int64_t>(stream_->offset()) : resting_offset_;
+    return recording() ? base_ + static_cast<int64_t>(stream_->offset()) : stopped_offset_;
   }
   // Starts an empty backlog at replication offset `offset`.
   void record_from(int64_t offset);
@@ -52,10 +52,10 @@ class Replication {
   // Adds `bytes` to the offsets of everything recorded.
   void shift(int64_t bytes) { base_ += bytes; }
   // Sets the offset while there is no backlog.
-  void set_offset(int64_t offset) { resting_offset_ = offset; }
+  void set_offset(int64_t offset) { stopped_offset_ = offset; }
   // Called for each command that is appended to the log.
   void count_command() {
-    if (!recording()) resting_offset_++;
+    if (!recording()) stopped_offset_++;
   }
   // repl-backlog-size. More is kept while a replica still needs it.
   uint64_t backlog_size = 10 << 20;
@@ -120,13 +120,13 @@ class Replication {
   // A waiting client needs REPLCONF GETACK to be sent.
   bool wants_acks = false;
   // The primary has sent REPLCONF GETACK.
-  bool owes_ack = false;
+  bool ack_due = false;
 
  private:
   ReplicationLog* stream_;
   std::unique_ptr<ReplicationLog::Reader> backlog_;
   int64_t base_ = 0;
-  int64_t resting_offset_ = 0;
+  int64_t stopped_offset_ = 0;
   std::vector<Client*> replicas_;
   std::vector<Client*> waiting_;
   size_t timed_ = 0;

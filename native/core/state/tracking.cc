@@ -33,7 +33,9 @@ void append_bulk(std::string* out, Slice s) {
 }
 
 // "All keys are invalid" is a null in the tracking client's protocol, even if the message is redirected.
-Slice everything(const Client& c) { return c.reply.resp == 2 ? Slice("$-1\r\n", 5) : Slice("_\r\n", 3); }
+Slice invalidate_all_payload(const Client& c) {
+  return c.reply.resp == 2 ? Slice("$-1\r\n", 5) : Slice("_\r\n", 3);
+}
 
 auto place_of(std::vector<Client*>& clients, const Client* c) {
   return std::lower_bound(clients.begin(), clients.end(), c->id,
@@ -63,7 +65,7 @@ void Tracking::enable(Client* c, const TrackingOptions& options, std::span<const
   t.options = options;
   t.broken_redirect = false;
   trackers_.emplace(c->id, c);
-  former_.erase(c->id);
+  former_trackers_.erase(c->id);
   set_observing(true);
   if (!options.bcast) return;
   const Slice every;
@@ -93,15 +95,15 @@ void Tracking::disable(Client* c) {
   c->tracking.reset();
   c->flags.tracking = false;
   trackers_.erase(c->id);
-  former_.insert(c->id);
+  former_trackers_.insert(c->id);
   update_interest();
 }
 
 void Tracking::forget(Client* c) {
   disable(c);
-  if (former_.erase(c->id) == 0) return;
+  if (former_trackers_.erase(c->id) == 0) return;
   // No client is left that the table refers to.
-  if (trackers_.empty() && former_.empty()) drop_table();
+  if (trackers_.empty() && former_trackers_.empty()) drop_table();
   update_interest();
 }
 
@@ -204,7 +206,7 @@ void Tracking::invalidate(Slice name) {
     // The client has switched to broadcasting mode since it read the key.
     if (c.tracking->options.bcast) continue;
     if (&c != pushes_->current()) {
-      tell(c, what);
+      send_invalidation(c, what);
     } else if (!c.tracking->options.noloop) {
       pending_.push_back({false, key.name});
       pushes_->unfinished = true;
@@ -212,12 +214,12 @@ void Tracking::invalidate(Slice name) {
   }
 }
 
-void Tracking::key_modified(Slice key, const Client* changer) {
+void Tracking::key_modified(Slice key, const Client* writer) {
   for (const auto& [length, count] : prefix_lengths_) {
     if (length > key.size) break;
     const auto it = prefixes_.find(std::string_view(key.data, length));
     if (it == prefixes_.end()) continue;
-    const uint64_t id = changer == nullptr ? 0 : changer->id;
+    const uint64_t id = writer == nullptr ? 0 : writer->id;
     const auto at = it->second.changed.find(key.view());
     if (at == it->second.changed.end()) {
       it->second.changed.emplace(key.str(), id);
@@ -236,8 +238,8 @@ void Tracking::flushed() {
       pending_.push_back({true, {}});
       pushes_->unfinished = true;
     } else {
-      Invalidation what(everything(*c));
-      tell(*c, what);
+      Invalidation what(invalidate_all_payload(*c));
+      send_invalidation(*c, what);
     }
   }
   drop_table();
@@ -261,7 +263,7 @@ void Tracking::limit_keys() {
 
 // ------------------------------------------------------------------ sending
 
-void Tracking::tell(Client& tracker, Invalidation& what) {
+void Tracking::send_invalidation(Client& tracker, Invalidation& what) {
   ClientTracking& t = *tracker.tracking;
   Client* to = &tracker;
   if (t.options.redirect != 0) {
@@ -302,13 +304,13 @@ void Tracking::send_pending() {
     if (c->tracking == nullptr || c->flags.close_asap) return;
     std::string array;
     if (p.all) {
-      array = everything(*c).str();
+      array = invalidate_all_payload(*c).str();
     } else {
       array = "*1\r\n";
       append_bulk(&array, p.key);
     }
     Invalidation what(array);
-    tell(*c, what);
+    send_invalidation(*c, what);
   }
 }
 
@@ -317,8 +319,8 @@ void Tracking::broadcast() {
   const auto array_of = [](const TrackedPrefix& p, uint64_t except) {
     std::string keys;
     size_t n = 0;
-    for (const auto& [key, changer] : p.changed) {
-      if (except != 0 && changer == except) continue;
+    for (const auto& [key, writer] : p.changed) {
+      if (except != 0 && writer == except) continue;
       append_bulk(&keys, key);
       n++;
     }
@@ -331,12 +333,12 @@ void Tracking::broadcast() {
     Invalidation what(all);
     for (Client* c : prefix->clients) {
       if (!c->tracking->options.noloop) {
-        tell(*c, what);
+        send_invalidation(*c, what);
         continue;
       }
       const std::string others = array_of(*prefix, c->id);
       Invalidation own(others);
-      if (!others.empty()) tell(*c, own);
+      if (!others.empty()) send_invalidation(*c, own);
     }
     prefix->changed.clear();
   }

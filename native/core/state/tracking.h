@@ -95,8 +95,8 @@ class Tracking final : private KeyObserver {
 
   // The client has read the keys of this request.
   void remember(Client& tracker, const Command& command, std::span<const Slice> argv);
-  // `changer` is the client whose command changed the key, or nullptr.
-  void key_modified(Slice key, const Client* changer);
+  // `writer` is the client whose command changed the key, or nullptr.
+  void key_modified(Slice key, const Client* writer);
   // A database is being flushed: conservatively invalidates all keys.
   void flushed();
   // Called after each of the client's commands, to end CLIENT CACHING unless a transaction is open.
@@ -144,7 +144,7 @@ class Tracking final : private KeyObserver {
     PushBody body;
     PushFrame push, message;
   };
-  void tell(Client& c, Invalidation& what);
+  void send_invalidation(Client& c, Invalidation& what);
   void invalidate(Slice key);
   void drop_table();
   void update_interest();
@@ -155,7 +155,7 @@ class Tracking final : private KeyObserver {
   const std::map<uint64_t, Client*>* clients_;
   Rng* rng_;
   std::map<uint64_t, Client*> trackers_;
-  std::unordered_set<uint64_t> former_;  // connected clients that tracked once and do not now
+  std::unordered_set<uint64_t> former_trackers_;  // connected clients that tracked once and do not now
   Table table_;
   std::vector<Key*> order_;  // the same keys, for choosing one at random
   size_t items_ = 0;

@@ -9,10 +9,10 @@
 //
 //   (I1) An element ahead of the cursor is unchanged and undelivered, unless it is in the walk's side set.
 //
-//   leaving(e)  before e is changed, moved or removed: if it is ahead of the cursor, delivers it now, or
-//               removes it from the side set if it is there.
-//   arrived(e)  after e was changed, moved or inserted: if it is ahead of the cursor, adds it to the
-//               side set.
+//   before_change(e)  e will be changed, moved or removed: if it is ahead of the cursor, delivers it now, or
+//                     removes it from the side set if it is there.
+//   after_change(e)   e was changed, moved or inserted: if it is ahead of the cursor, adds it to the side
+//                     set.
 //
 // So the cost of a write is proportional to the elements that it writes. The cursor order depends on the
 // type: Dict::scan() order in hash tables (types/table_walk.h), score order in sorted sets
@@ -131,12 +131,14 @@ class Walks {
 
   explicit operator bool() const { return first_ != nullptr; }
   template <class... A>
-  void leaving(const A&... element) const {
-    for (OpenWalk<W>* w = first_; w != nullptr; w = w->next_walk_) static_cast<W*>(w)->leaving(element...);
+  void before_change(const A&... element) const {
+    for (OpenWalk<W>* w = first_; w != nullptr; w = w->next_walk_)
+      static_cast<W*>(w)->before_change(element...);
   }
   template <class... A>
-  void arrived(const A&... element) const {
-    for (OpenWalk<W>* w = first_; w != nullptr; w = w->next_walk_) static_cast<W*>(w)->arrived(element...);
+  void after_change(const A&... element) const {
+    for (OpenWalk<W>* w = first_; w != nullptr; w = w->next_walk_)
+      static_cast<W*>(w)->after_change(element...);
   }
   // Runs every walk to its end now and closes it. For changes such as encoding conversions, which are O(n)
   // anyway.

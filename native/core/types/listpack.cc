@@ -318,9 +318,9 @@ Listpack::Pos Listpack::splice(Pos at, size_t old_size, const Encoded& e) {
   const auto* from = reinterpret_cast<const uint8_t*>(e.text.data);
   if (e.text.size > 0 && from >= p_ && from < p_ + bytes()) {
     const std::string copy = e.text.str();
-    Encoded apart = e;
-    apart.text = copy;
-    return splice(at, old_size, apart);
+    Encoded detached = e;
+    detached.text = copy;
+    return splice(at, old_size, detached);
   }
   resize_at(at, old_size, body + back_size(body));
   uint8_t* p = p_ + at;

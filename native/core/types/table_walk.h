@@ -26,12 +26,12 @@ class TableWalk final : public OpenWalk<TableWalk<Traits>> {
   TableWalk(Walks<TableWalk>* walks, Table* table)
       : OpenWalk<TableWalk>(walks, table->size()), table_(*table) {}
 
-  void leaving(Elem e, uint64_t hash) {
+  void before_change(Elem e, uint64_t hash) {
     if (Table::scan_passed(cursor_, hash)) return;
     if (!side_.empty() && side_.erase(Traits::key(e), hash) != Elem{}) return;
     deliver(e);
   }
-  void arrived(Elem e, uint64_t hash) {
+  void after_change(Elem e, uint64_t hash) {
     if (Table::scan_passed(cursor_, hash)) return;
     side_.insert_new(e, hash);
     this->retained_.set(side_.mem_bytes());
@@ -50,13 +50,13 @@ class TableWalk final : public OpenWalk<TableWalk<Traits>> {
         if (side_.empty() || side_.erase(key, hash) == Elem{}) deliver(e);
       });
       if (cursor_ == 0) this->expect_done();
-      if (n % kChainsPerLook == 0 && mono_us() >= until_us) break;
+      if (n % kChainsPerClockCheck == 0 && mono_us() >= until_us) break;
     }
     return this->left() > 0;
   }
 
  private:
-  static constexpr unsigned kChainsPerLook = 16;
+  static constexpr unsigned kChainsPerClockCheck = 16;
 
   void deliver(Elem e) { deliver_element(this->deliver_one(), e); }
 

@@ -39,9 +39,9 @@ void reply_slots(const Call& call, const std::vector<int>& slots) {
     reply.array(2);
     reply.integer(slot);
     // The metrics that cost time to collect are reported only while collection is enabled.
-    const size_t told = core.slot_stats.on() ? std::size(kMetrics) : 1;
-    reply.map(static_cast<int64_t>(told));
-    for (size_t i = 0; i < told; i++) {
+    const size_t metric_count = core.slot_stats.on() ? std::size(kMetrics) : 1;
+    reply.map(static_cast<int64_t>(metric_count));
+    for (size_t i = 0; i < metric_count; i++) {
       reply.bulk(kMetrics[i].first);
       reply.integer(static_cast<int64_t>(value_of(core, slot, kMetrics[i].second)));
     }

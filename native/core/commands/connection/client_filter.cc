@@ -13,7 +13,7 @@ namespace {
 constexpr const char* kFlagLetters = "OSMPxbtRBdcuAUreTIiEN";
 constexpr const char* kCapabilityLetters = "r";
 
-bool only_of(Slice s, const char* letters) {
+bool contains_only(Slice s, const char* letters) {
   for (const char c : s) {
     if (c == 0 || strchr(letters, c) == nullptr) return false;
   }
@@ -120,13 +120,13 @@ bool ClientFilter::parse_term(Call& call, Slice word, bool negative, int* at) {
     return t.user != nullptr;
   }
   if (equals_nocase(word, "flags")) {
-    if (only_of(value, kFlagLetters)) return text(&t.flags);
+    if (contains_only(value, kFlagLetters)) return text(&t.flags);
     reply.errorf("ERR Unknown flags found in the %s filter: %s", negative ? "NOT-FLAGS" : "provided",
                  value.str().c_str());
     return false;
   }
   if (equals_nocase(word, "capa")) {
-    if (only_of(value, kCapabilityLetters)) return text(&t.capa);
+    if (contains_only(value, kCapabilityLetters)) return text(&t.capa);
     reply.errorf("ERR Unknown capa found in the %s filter: %s", negative ? "NOT-CAPA" : "provided",
                  value.str().c_str());
     return false;

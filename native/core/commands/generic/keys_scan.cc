@@ -108,7 +108,7 @@ void keys_command(Call& call) {
     const SlotDicts* d = db.slot(s);
     if (d == nullptr || db.hidden(s)) continue;
     EntryDict::ConstIterator it(d->keys);
-    for (const Entry* e = it.next(); e != nullptr && call.goes_on(); e = it.next()) {
+    for (const Entry* e = it.next(); e != nullptr && call.within_output_limit(); e = it.next()) {
       if (ks.expired(*e) || (!all && !glob_match(pattern, e->key()))) continue;
       reply.bulk(e->key());
       n++;

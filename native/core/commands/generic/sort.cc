@@ -252,12 +252,12 @@ void Sort::weigh(Sortable* s, const SortValue& v) {
     if (!parse_double(text, &s->score)) numbers_ = false;
     return;
   }
-  const bool lasting = v.text.data == s->text.data || v.buffer != nullptr;
+  const bool is_stable = v.text.data == s->text.data || v.buffer != nullptr;
   if (o_.store != 0) {
-    s->weight = lasting ? v.text : texts_.keep(v.text);
+    s->weight = is_stable ? v.text : texts_.keep(v.text);
   } else if (call_.core.collation.by_bytes()) {
     const Slice text = up_to_nul(v.text);
-    s->weight = lasting ? text : texts_.keep(text);
+    s->weight = is_stable ? text : texts_.keep(text);
   } else {
     s->weight = texts_.keep_terminated(up_to_nul(v.text));
   }

@@ -19,12 +19,12 @@ const Words& words(TopicKind kind) {
 }
 
 // Confirmations are pushes: CLIENT REPLY OFF does not silence them.
-class Unmuted {
+class UnmuteScope {
  public:
-  explicit Unmuted(Reply& reply) : reply_(reply), was_(reply.muted) { reply.muted = false; }
-  ~Unmuted() { reply_.muted = was_; }
-  Unmuted(const Unmuted&) = delete;
-  Unmuted& operator=(const Unmuted&) = delete;
+  explicit UnmuteScope(Reply& reply) : reply_(reply), was_(reply.muted) { reply.muted = false; }
+  ~UnmuteScope() { reply_.muted = was_; }
+  UnmuteScope(const UnmuteScope&) = delete;
+  UnmuteScope& operator=(const UnmuteScope&) = delete;
 
  private:
   Reply& reply_;
@@ -51,7 +51,7 @@ void subscribe_command(Call& call) {
     call.reply().error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
     return;
   }
-  const Unmuted unmuted(call.reply());
+  const UnmuteScope unmuted(call.reply());
   for (int i = 1; i < call.argc(); i++) {
     const Slice name = call.arg(i);
     call.core.pubsub.subscribe(&call.client, kKind, name);
@@ -63,7 +63,7 @@ void subscribe_command(Call& call) {
 template <TopicKind kKind>
 void unsubscribe_command(Call& call) {
   Client& c = call.client;
-  const Unmuted unmuted(call.reply());
+  const UnmuteScope unmuted(call.reply());
   const Slice word = words(kKind).unsubscribe;
   std::vector<std::string> all;
   if (call.argc() == 1 && c.subscriptions != nullptr) {
@@ -79,7 +79,7 @@ void unsubscribe_command(Call& call) {
   if (c.subscriptions == nullptr || c.subscriptions->total() == 0) c.flags.pubsub = false;
 }
 
-void tell_other_nodes(const Call& call, bool sharded) {
+void publish_to_cluster(const Call& call, bool sharded) {
   call.core.hooks->emit(PublishEvent{call.arg(1), call.arg(2), sharded});
 }
 
@@ -98,7 +98,7 @@ void publish_command(Call& call) {
   }
   // In cluster mode the bus delivers the message to the other nodes, including our replicas.
   if (call.ks().clustered()) {
-    tell_other_nodes(call, kSharded);
+    publish_to_cluster(call, kSharded);
   } else if (call.propagating()) {
     call.propagation().force_to_replicas();
   }

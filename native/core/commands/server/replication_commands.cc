@@ -89,7 +89,7 @@ void note_durable_fields(const Call& call, int at) {
 
 // The argument of REPLCONF GETACK is `*`, the primary's commit offset, or `off`.
 void note_getack(Core& core, Slice argument) {
-  core.replication.owes_ack = true;
+  core.replication.ack_due = true;
   if (int64_t offset = 0; parse_i64(argument, &offset)) {
     core.commits.primary_announces = true;
     core.commits.commit(std::min(offset, core.replication.offset()));
@@ -112,7 +112,7 @@ void note_ack(const Call& call, int at) {
     call.core.hooks->emit(ReplicaSyncAckEvent{c.id});
   }
   note_durable_fields(call, at + (has_fack ? 4 : 2));
-  if (call.core.replication.tells_acks) call.core.hooks->emit(ReplicaAckEvent{});
+  if (call.core.replication.reports_acks) call.core.hooks->emit(ReplicaAckEvent{});
 }
 
 // Handles one option. Returns false to stop: an error was replied, or the option (ACK, GETACK) gets no reply.

@@ -41,7 +41,7 @@ void discard_command(Call& call) {
 
 // Rechecks the ACLs, which may have changed since the command was queued. Returns true after replying with an
 // error.
-bool refused_now(const Call& call, const Transaction::Queued& queued) {
+bool reject_if_acl_denies(const Call& call, const Transaction::Queued& queued) {
   const Client& c = call.client;
   const std::span<const Slice> argv = queued.request.args();
   const AclVerdict verdict = check_acl(call.core, c.user, *queued.command, argv, c.db);
@@ -67,10 +67,10 @@ bool exec_conditions_hold(const Call& call) {
     return false;
   };
   if (!has_valid_exec_conditions(call.argv)) return abort("invalid check condition syntax");
-  constexpr uint32_t kLook = Keyspace::kNoTouch | Keyspace::kNoStats | Keyspace::kNoNotify;
+  constexpr uint32_t kPeekFlags = Keyspace::kNoTouch | Keyspace::kNoStats | Keyspace::kNoNotify;
   for (int i = 1; i < call.argc();) {
     const bool compares = exec_condition_size(call.argv, static_cast<size_t>(i)) == 3;
-    const Entry* e = call.ks().lookup_read(call.db(), call.key(i + 1), kLook);
+    const Entry* e = call.ks().lookup_read(call.db(), call.key(i + 1), kPeekFlags);
     bool matches = e != nullptr;
     if (compares && matches) {
       if (e->type() != Type::kString)
@@ -116,7 +116,7 @@ void exec_command(Call& call) {
       call.reply().error("NOAUTH Authentication required.");
       continue;
     }
-    if (c.user != nullptr && c.user->restricted && refused_now(call, queued)) continue;
+    if (c.user != nullptr && c.user->restricted && reject_if_acl_denies(call, queued)) continue;
     call.core.executor->run_nested(c, {queued.request.view(), queued.command, queued.hash, queued.slot});
     queued.request.clear();
   }

@@ -184,10 +184,10 @@ bool add_redis_field(RdbInput& in, const EncodingLimits& limits, Slice field, Sl
 
 // A count, then time, field and value of each. Time 0 means no deadline, and time 1 means `earliest`.
 bool load_redis_table(RdbInput& in, uint64_t earliest, const EncodingLimits& limits, Collection* c) {
-  constexpr size_t kLeastBytes = 3;
+  constexpr size_t kMinElementBytes = 3;
   uint64_t n, time;
   if (!in.length(&n)) return false;
-  *c = hash_make_table(limits, in.believed(n, kLeastBytes));
+  *c = hash_make_table(limits, in.plausible_count(n, kMinElementBytes));
   std::string field, scratch;
   for (Slice bytes; n > 0; n--) {
     if (!in.length(&time) || !in.string(&bytes, &scratch)) return false;
@@ -243,8 +243,8 @@ RdbLoaded load(RdbInput& in, RdbType type, const EncodingLimits& limits, Collect
   if (n == 0) return RdbLoaded::kEmpty;
   const bool table = dated || n > static_cast<uint64_t>(limits.hash_max_listpack_entries);
   // The count is untrusted, so reserve no more than the remaining input can hold.
-  constexpr size_t kLeastBytes = 2;
-  *c = table ? hash_make_table(limits, in.believed(n, kLeastBytes)) : hash_make(limits, 0, 0);
+  constexpr size_t kMinElementBytes = 2;
+  *c = table ? hash_make_table(limits, in.plausible_count(n, kMinElementBytes)) : hash_make(limits, 0, 0);
   const RdbLoaded result = load_fields(in, n, dated, limits, c);
   if (result != RdbLoaded::kOk) kHashOps.destroy(*c);
   return result;
@@ -257,16 +257,16 @@ constexpr RdbType kRdbTypes[] = {RdbType::kHash,        RdbType::kHashZipmap,
 constexpr AofAddCommand kAddCommand = {"HMSET", 2};
 
 void write_hash(AofCommands& out, Slice key, CollectionView c) {
-  size_t lasting = hash_size(c);
+  size_t persistent_fields = hash_size(c);
   if (hash_has_deadlines(c)) {
     hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
       if (value.deadline == kNoExpiry) return;
-      lasting--;
+      persistent_fields--;
       aof_write_dated_field(out, key, field, value);
     });
   }
   char number[kInt64Chars + 1];
-  AofBatches batches(&out, kAddCommand, key, lasting);
+  AofBatches batches(&out, kAddCommand, key, persistent_fields);
   hash_for_each(c, {}, [&](const Slice& field, const HashValue& value) {
     if (value.deadline != kNoExpiry) return;
     batches.item();

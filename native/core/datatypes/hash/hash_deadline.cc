@@ -9,16 +9,16 @@
 
 namespace kvasir {
 
-FieldDated date_field(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
+FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions) {
   HashValue value;
-  if (!hash.get_field(field, &value)) return FieldDated::kAbsent;
-  if (!condition_holds(conditions, value.deadline, deadline)) return FieldDated::kConditionFailed;
+  if (!hash.get_field(field, &value)) return FieldExpireResult::kAbsent;
+  if (!condition_holds(conditions, value.deadline, deadline)) return FieldExpireResult::kConditionFailed;
   if (hash.clock().past(deadline)) {
     hash.remove_field(field);
-    return FieldDated::kExpired;
+    return FieldExpireResult::kExpired;
   }
   hash_redate(&hash.edit(), field, deadline);
-  return FieldDated::kDated;
+  return FieldExpireResult::kDeadlineSet;
 }
 
 FieldPersisted persist_field(HashWriter& hash, Slice field) {
@@ -32,7 +32,7 @@ FieldPersisted persist_field(HashWriter& hash, Slice field) {
 bool rerun_with_options_first(const Call& call, int words) {
   FieldList list;
   int64_t fields;
-  if (!call.must_obey() || !find_field_list(call, 2, &list) || !parse_i64(call.arg(list.token + 1), &fields))
+  if (!call.is_replay() || !find_field_list(call, 2, &list) || !parse_i64(call.arg(list.token + 1), &fields))
     return false;
   if (fields < 1 || fields > (call.argc() - list.first - 1) / words) return false;
   const int options = list.first + static_cast<int>(fields) * words;
@@ -66,8 +66,9 @@ void expire_hash_fields(const Call& call, TimeUnit unit, int64_t base_ms) {
   call.reply().array(call.argc() - list.first);
   ChangedFields changed(call);
   for (int i = list.first; i < call.argc(); i++) {
-    const FieldDated dated = date_field(hash, call.arg(i), deadline, conditions);
-    if (dated == FieldDated::kDated || dated == FieldDated::kExpired) changed.add(call.arg(i));
+    const FieldExpireResult dated = set_field_deadline(hash, call.arg(i), deadline, conditions);
+    if (dated == FieldExpireResult::kDeadlineSet || dated == FieldExpireResult::kExpired)
+      changed.add(call.arg(i));
     call.reply().integer(static_cast<int64_t>(dated));
   }
   if (changed.count() == 0) return;

@@ -6,10 +6,10 @@
 namespace kvasir {
 
 // The values are HEXPIRE's reply codes.
-enum class FieldDated : int8_t { kAbsent = -2, kConditionFailed = 0, kDated = 1, kExpired = 2 };
+enum class FieldExpireResult : int8_t { kAbsent = -2, kConditionFailed = 0, kDeadlineSet = 1, kExpired = 2 };
 // Sets a field's deadline, or deletes the field if the deadline has passed. `conditions`: see
 // condition_holds().
-FieldDated date_field(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions);
+FieldExpireResult set_field_deadline(HashWriter& hash, Slice field, int64_t deadline, uint32_t conditions);
 
 // The values are HPERSIST's reply codes.
 enum class FieldPersisted : int8_t { kAbsent = -2, kNoDeadline = -1, kPersisted = 1 };

@@ -40,7 +40,7 @@ class SetWithDeadline {
     // A number right after the key shows that the originating server read it as the keyword too.
     int64_t count;
     const bool after_key =
-        call_.must_obey() && !parse_i64(call_.arg(2), &count) && find_field_list(call_, 2, &list_);
+        call_.is_replay() && !parse_i64(call_.arg(2), &count) && find_field_list(call_, 2, &list_);
     if (!after_key && !find_field_list(call_, 0, &list_)) {
       call_.reply().error(kFieldCountMismatch);
       return false;
@@ -110,9 +110,9 @@ class SetWithDeadline {
 
   // Propagates HDELs before the command, in batches of the same size as the expiry cycle's.
   void propagate_expiry(const HashWriter& hash, const std::vector<Slice>& fields) {
-    for (size_t i = 0; i < fields.size(); i += Keyspace::kMostFields) {
+    for (size_t i = 0; i < fields.size(); i += Keyspace::kMaxFields) {
       std::vector<Slice> argv{"HDEL", call_.arg(1)};
-      const size_t end = std::min(fields.size(), i + Keyspace::kMostFields);
+      const size_t end = std::min(fields.size(), i + Keyspace::kMaxFields);
       for (size_t j = i; j < end; j++) argv.push_back(fields[j]);
       call_.propagation().before(call_.db().id(), argv);
     }
@@ -191,7 +191,7 @@ class GetWithDeadline {
       case Action::kNone:
         return false;
       case Action::kDate:
-        return date_field(hash, field, deadline_, 0) == FieldDated::kDated;
+        return set_field_deadline(hash, field, deadline_, 0) == FieldExpireResult::kDeadlineSet;
       case Action::kRemove:
         return hash.remove_field(field);
       case Action::kPersist:

@@ -108,7 +108,7 @@ void emit_at(const PackedHashView& hash, PackedHash::Pos at, FieldReply* out) {
 void emit_any(const Call& call, CollectionView c, size_t count, FieldReply* out) {
   if (c.encoding == Encoding::kHashtable) {
     FieldSampler sampler(call, c, false);
-    for (; count > 0 && call.goes_on(); count--) {
+    for (; count > 0 && call.within_output_limit(); count--) {
       const HashField* f = sampler.next();
       if (f == nullptr) return;
       out->emit(f);
@@ -117,7 +117,7 @@ void emit_any(const Call& call, CollectionView c, size_t count, FieldReply* out)
   }
   const PackedHashView hash(c.data);
   const std::vector<PackedHash::Pos> live = live_records(call, hash);
-  for (; count > 0 && !live.empty() && call.goes_on(); count--) {
+  for (; count > 0 && !live.empty() && call.within_output_limit(); count--) {
     emit_at(hash, live[call.core.rng.below(live.size())], out);
   }
 }

@@ -64,7 +64,8 @@ void arrinsert_command(Call& call) {
 
 // JSON.ARRPOP key [path [index]]
 void arrpop_command(Call& call) {
-  static constexpr Applies kToFilledArrays = {[](Value v) { return v.is_array() && v.count() > 0; }, nullptr};
+  static constexpr TargetType kToFilledArrays = {[](Value v) { return v.is_array() && v.count() > 0; },
+                                                 nullptr};
   int64_t index = -1;
   if (!check_max_args(call, 4) || !integer_arg(call, 3, &index)) return;
   KeyWriter key = write_key(call, 1);

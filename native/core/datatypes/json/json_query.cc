@@ -100,7 +100,7 @@ const char* Query::mismatch() const {
   }
 }
 
-bool Query::check_legacy(const Applies& applies) const {
+bool Query::check_legacy(const TargetType& applies) const {
   if (!path_.is_legacy()) return true;
   if (matches().empty()) return check_mismatch() && fail(call_, kNoSuchPath);
   return std::ranges::any_of(matches(), applies.to, &Match::value) || fail(call_, applies.error);

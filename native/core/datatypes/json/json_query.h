@@ -48,15 +48,15 @@ Budget budget_for(const Call& call, Value root);
 inline size_t max_reply_bytes(Value root) { return (size_t{64} << 20) + 8 * rough_size(root); }
 
 // The values that a command applies to, and its error for a legacy path that matches none of them.
-struct Applies {
+struct TargetType {
   bool (*to)(Value v);
   const char* error;
 };
-inline constexpr Applies kToAnyValue = {[](Value) { return true; }, nullptr};
-inline constexpr Applies kToArrays = {[](Value v) { return v.is_array(); },
-                                      "WRONGTYPE JSON element is not an array"};
-inline constexpr Applies kToStrings = {[](Value v) { return v.kind() == Kind::kString; },
-                                       "WRONGTYPE JSON element is not a string"};
+inline constexpr TargetType kToAnyValue = {[](Value) { return true; }, nullptr};
+inline constexpr TargetType kToArrays = {[](Value v) { return v.is_array(); },
+                                         "WRONGTYPE JSON element is not an array"};
+inline constexpr TargetType kToStrings = {[](Value v) { return v.kind() == Kind::kString; },
+                                          "WRONGTYPE JSON element is not a string"};
 
 class Query {
  public:
@@ -69,7 +69,7 @@ class Query {
   // NOLINTNEXTLINE(bugprone-unchecked-optional-access)
   [[nodiscard]] const Selection& selection() const { return *selection_; }
   [[nodiscard]] const std::vector<Match>& matches() const { return selection().matches(); }
-  [[nodiscard]] int64_t count(const Applies& applies) const {
+  [[nodiscard]] int64_t count(const TargetType& applies) const {
     return std::ranges::count_if(matches(), applies.to, &Match::value);
   }
   Budget& budget() { return budget_; }
@@ -84,19 +84,19 @@ class Query {
     return path_.is_legacy() && selection().miss() == Selection::Miss::kNotContainer;
   }
   // Requires of a legacy path that it matches a value that the command applies to.
-  [[nodiscard]] bool check_legacy(const Applies& applies) const;
+  [[nodiscard]] bool check_legacy(const TargetType& applies) const;
 
-  bool select_to_read(const Applies& applies) {
+  bool select_to_read(const TargetType& applies) {
     return select(Selection::Purpose::kRead) && check_legacy(applies);
   }
-  bool select_to_update(const Applies& applies) {
+  bool select_to_update(const TargetType& applies) {
     return select(Selection::Purpose::kUpdate) && check_mismatch() && check_legacy(applies);
   }
 
   // Calls reply_one(position in matches()) for each applicable match, in an array with null for the others.
   // For a legacy path, calls it only for the first or last one.
   template <class ReplyOne>
-  void reply(const Applies& applies, const ReplyOne& reply_one, bool legacy_takes_last = false) const {
+  void reply(const TargetType& applies, const ReplyOne& reply_one, bool legacy_takes_last = false) const {
     const size_t count = matches().size();
     if (!path_.is_legacy()) call_.reply().array(static_cast<int64_t>(count));
     for (size_t n = 0; n < count; n++) {
@@ -125,7 +125,7 @@ class Query {
     return order.size();
   }
   template <class EditOne>
-  size_t edit(Collection& document, const Applies& applies, const EditOne& edit_one) const {
+  size_t edit(Collection& document, const TargetType& applies, const EditOne& edit_one) const {
     return edit(
         document, [&](size_t i) { return applies.to(matches()[i].value); }, edit_one);
   }

@@ -8,8 +8,8 @@ namespace kvasir::json {
 
 namespace {
 
-constexpr Applies kToObjects = {[](Value v) { return v.is_object(); },
-                                "WRONGTYPE JSON element is not an object"};
+constexpr TargetType kToObjects = {[](Value v) { return v.is_object(); },
+                                   "WRONGTYPE JSON element is not an object"};
 
 void write_matches(Writer& out, const std::vector<Match>& matches, bool only_first) {
   if (only_first) return out.value(matches.front().value);
@@ -86,7 +86,7 @@ void json_mget_command(Call& call) {
   Budget budget;
   call.reply().array(static_cast<int64_t>(roots.size()));
   for (const Value root : roots) {
-    if (!call.goes_on()) return;
+    if (!call.within_output_limit()) return;
     if (!root) {
       call.reply().null();
       continue;
@@ -133,7 +133,7 @@ void type_command(Call& call) {
 }
 
 // Replies with a number for each match. `linear`: measuring visits the whole value.
-void reply_measures(const Call& call, int key_arg, const Applies& applies, size_t (*measure)(Value),
+void reply_measures(const Call& call, int key_arg, const TargetType& applies, size_t (*measure)(Value),
                     bool linear) {
   if (!check_max_args(call, key_arg + 2)) return;
   const Value root = read_document(call, key_arg);

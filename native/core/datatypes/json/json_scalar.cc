@@ -11,10 +11,10 @@ namespace kvasir::json {
 
 namespace {
 
-constexpr Applies kToNumbers = {[](Value v) { return v.is_numeric(); },
-                                "WRONGTYPE JSON element is not a number"};
-constexpr Applies kToBooleans = {[](Value v) { return v.kind() == Kind::kBoolean; },
-                                 "WRONGTYPE JSON element is not a bool"};
+constexpr TargetType kToNumbers = {[](Value v) { return v.is_numeric(); },
+                                   "WRONGTYPE JSON element is not a number"};
+constexpr TargetType kToBooleans = {[](Value v) { return v.kind() == Kind::kBoolean; },
+                                    "WRONGTYPE JSON element is not a bool"};
 
 // Exact if both numbers and the result are 64-bit integers. `real` is the value of `operand`. False on
 // overflow.

@@ -129,7 +129,7 @@ class MultiSet {
       if (!check(arg)) return;
     }
     for (auto& [name, plan] : plans_) {
-      if (plan.needs_rehearsal && !rehearse(plan)) return;
+      if (plan.needs_dry_run && !dry_run(plan)) return;
     }
     for (const int arg : accepted_) apply(arg);
     call_.reply().ok();
@@ -142,7 +142,7 @@ class MultiSet {
     int64_t growth = 0;
     // The effect of a later path depends on earlier ones in a way that `growth` does not bound closely
     // enough.
-    bool needs_rehearsal = false;
+    bool needs_dry_run = false;
     size_t budgeted_size = 0;  // of the document when it was last added to the budget
   };
 
@@ -167,9 +167,9 @@ class MultiSet {
     if (is_replayed(call_) && placement_error(query) != nullptr) return true;
     accept(arg, plan);
     if (repeated && (!query.path().is_definite() || nears_size_limit(query.root(), plan, arg)))
-      plan.needs_rehearsal = true;
+      plan.needs_dry_run = true;
     return check_places(call_, query) && value_arg(call_, arg + 2, &parsed) &&
-           (plan.needs_rehearsal || check_placement(call_, query, parsed, !repeated, &plan.growth));
+           (plan.needs_dry_run || check_placement(call_, query, parsed, !repeated, &plan.growth));
   }
 
   // Whether `growth`, which leaves out what later paths replace, may pass the limit with this definite path.
@@ -197,7 +197,7 @@ class MultiSet {
   }
 
   // Checks the limits by making the key's edits on a copy.
-  bool rehearse(Plan& plan) {
+  bool dry_run(Plan& plan) {
     plan.budgeted_size = 0;
     Owned copy(root_of(write_key(call_, plan.args[0]).view()));
     for (const int arg : plan.args) {

@@ -38,7 +38,7 @@ RdbLoaded load_intset(Slice image, const EncodingLimits& limits, Collection* c) 
 
 // Whether all members are distinct. Sets *plain to false if an integer is stored as text instead of in its
 // canonical integer encoding.
-bool all_differ(const ListpackView& lp, bool* plain) {
+bool all_distinct(const ListpackView& lp, bool* plain) {
   const Collection seen = set_make_big(std::min<size_t>(lp.size(), 1024));
   MemberDict& dict = set_dict(seen);
   bool differ = true;
@@ -62,7 +62,7 @@ RdbLoaded load_listpack(Slice image, const EncodingLimits& limits, Collection* c
   if (image.size == Listpack::kEmpty) return RdbLoaded::kEmpty;
   const ListpackView given(image.data);
   bool plain;
-  if (!all_differ(given, &plain)) return RdbLoaded::kCorrupt;
+  if (!all_distinct(given, &plain)) return RdbLoaded::kCorrupt;
   Listpack lp = plain ? Listpack::copy_of(image) : Listpack::make();
   char tmp[kInt64Chars + 1];
   for (Listpack::Pos at = given.first(); !plain && at != Listpack::kNone; at = given.next(at)) {
@@ -83,7 +83,7 @@ bool load_members(RdbInput& in, uint64_t members, const EncodingLimits& limits, 
     if (!set_add(c, limits, member)) return in.refuse("Duplicate set members detected");
     // Reserve room for the remaining members, but no more than the remaining input can hold.
     if (compact && c->encoding == Encoding::kHashtable) {
-      set_dict(*c).try_expand(static_cast<size_t>(in.believed(members - i, 1) + set_size(*c)));
+      set_dict(*c).try_expand(static_cast<size_t>(in.plausible_count(members - i, 1) + set_size(*c)));
     }
   }
   return true;
@@ -93,7 +93,7 @@ RdbLoaded load_table(RdbInput& in, const EncodingLimits& limits, Collection* c) 
   uint64_t members;
   if (!in.length(&members)) return RdbLoaded::kCorrupt;
   if (members == 0) return RdbLoaded::kEmpty;
-  *c = members > intset_limit(limits) ? set_make_big(static_cast<size_t>(in.believed(members, 1)))
+  *c = members > intset_limit(limits) ? set_make_big(static_cast<size_t>(in.plausible_count(members, 1)))
                                       : Collection{Encoding::kIntset, Intset::make().data()};
   if (load_members(in, members, limits, c)) return RdbLoaded::kOk;
   set_destroy(*c);

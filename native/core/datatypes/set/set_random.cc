@@ -79,7 +79,7 @@ void srandmember_command(Call& call) {
   if (count < 0) {
     // With repetition. Stops early if the client's output limit is reached.
     reply.array(-count);
-    for (; count < 0 && call.goes_on(); count++) set_random(c, call.core.rng, emit);
+    for (; count < 0 && call.within_output_limit(); count++) set_random(c, call.core.rng, emit);
     return;
   }
   const size_t size = set_size(c);

@@ -85,7 +85,7 @@ bool settle_limit(const Call& call, bool must_trim, TrimArguments* a) {
     error = "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy";
   } else if (must_trim && !trims) {
     error = "ERR syntax error, XTRIM must be called with a trimming strategy";
-  } else if (call.must_obey()) {
+  } else if (call.is_replay()) {
     // A replicated command specifies the exact trim, so no limit applies.
     a->rule.limit = 0;
   } else if (a->limited && !a->rule.whole_nodes) {
@@ -134,7 +134,7 @@ bool parse_add(const Call& call, AddArguments* a) {
       continue;
     }
     if (equals_nocase(word, "idmp") || equals_nocase(word, "idmpauto")) {
-      if (!call.must_obey()) {
+      if (!call.is_replay()) {
         call.reply().error(
             "ERR XADD with IDMP or IDMPAUTO is not supported. Use explicit entry IDs to reject duplicates.");
         return false;

@@ -28,9 +28,9 @@ bool parse_number(const Call& call, int arg, int64_t* n);
 
 // A fixed-size array that is stored inline when small, and on the heap otherwise.
 template <class T>
-class FewOrMany {
+class SmallArray {
  public:
-  explicit FewOrMany(size_t n) : size_(n) {
+  explicit SmallArray(size_t n) : size_(n) {
     if (n > few_.size()) many_.resize(n);
   }
   T& operator[](size_t i) { return data()[i]; }
@@ -43,7 +43,7 @@ class FewOrMany {
   std::array<T, 8> few_{};
   std::vector<T> many_;
 };
-using StreamIds = FewOrMany<StreamId>;
+using StreamIds = SmallArray<StreamId>;
 // The ids from argument `first` on, as many as `ids` holds.
 bool parse_stream_ids(const Call& call, int first, StreamIds* ids);
 

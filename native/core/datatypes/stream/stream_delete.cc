@@ -201,7 +201,7 @@ uint64_t trim_stream(const Call& call, KeyWriter& key, const StreamTrim& rule, R
   // XDEL raises max_deleted_id on our replicas, so it rises here too. On a Redis primary it does not.
   const StreamId max_deleted = s->max_deleted_id;
   for (const StreamId& id : plan.inner) s->erase(id);
-  if (call.must_obey()) s->max_deleted_id = max_deleted;
+  if (call.is_replay()) s->max_deleted_id = max_deleted;
   propagate_ids(call, {"XDEL", call.arg(1)}, plan.inner);
   return plan.leading + plan.inner.size();
 }

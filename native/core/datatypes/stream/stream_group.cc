@@ -395,7 +395,7 @@ void xclaim_command(Call& call) {
   const bool advanced = a.last_id > g->last_id;
   if (advanced) g->last_id = a.last_id;
   // The primary's clock may be ahead of ours.
-  if (a.delivered_ms < 0 || (a.delivered_ms > ks.now_ms && !call.must_obey())) a.delivered_ms = ks.now_ms;
+  if (a.delivered_ms < 0 || (a.delivered_ms > ks.now_ms && !call.is_replay())) a.delivered_ms = ks.now_ms;
   const Output::Mark head = call.reply().begin_aggregate();
   int64_t claimed = 0;
   uint64_t changes = 0;

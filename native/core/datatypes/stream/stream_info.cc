@@ -117,7 +117,7 @@ void reply_full(const Call& call, const Stream& s, int64_t count) {
 // ------------------------------------------------------------------ the commands
 
 // Looks up the stream, and replies with an error if the key is missing.
-FoundStream stream_to_show(const Call& call) {
+FoundStream require_stream(const Call& call) {
   const FoundStream s = read_stream(call, 2);
   if (!s && !s.wrong) call.reply().error("ERR no such key");
   return s;
@@ -125,7 +125,7 @@ FoundStream stream_to_show(const Call& call) {
 
 // XINFO STREAM key [FULL [COUNT n]]
 void stream_command(Call& call) {
-  const FoundStream s = stream_to_show(call);
+  const FoundStream s = require_stream(call);
   if (!s) return;
   if (call.argc() == 3) {
     call.reply().map(10);
@@ -145,7 +145,7 @@ void stream_command(Call& call) {
 }
 
 void groups_command(Call& call) {
-  const FoundStream s = stream_to_show(call);
+  const FoundStream s = require_stream(call);
   if (!s) return;
   call.reply().array(static_cast<int64_t>(s->group_count()));
   for (StreamGroups::Place p = s->first_group(); p; p.next()) {
@@ -160,7 +160,7 @@ void groups_command(Call& call) {
 }
 
 void consumers_command(Call& call) {
-  const FoundStream s = stream_to_show(call);
+  const FoundStream s = require_stream(call);
   if (!s) return;
   const StreamGroup* g = s->group(call.arg(3));
   if (g == nullptr) {

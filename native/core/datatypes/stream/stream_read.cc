@@ -39,7 +39,7 @@ struct StreamSource {
   StreamId after;                      // read entries with ids above this
   bool undelivered = false;            // ">": entries that the group has not delivered
 };
-using Sources = FewOrMany<StreamSource>;
+using Sources = SmallArray<StreamSource>;
 
 bool only_for_groups(const Call& call, const char* option) {
   call.reply().errorf("ERR The %s option is only supported by XREADGROUP. You called XREAD instead.", option);
@@ -99,7 +99,7 @@ bool parse_read(const Call& call, ReadArguments* a) {
   return true;
 }
 
-bool meaningless(const Call& call, char sign) {
+bool reject_special_id(const Call& call, char sign) {
   call.reply().errorf(
       "ERR The %c ID is meaningless in the context of XREADGROUP: you want to read the history of this "
       "consumer "
@@ -113,12 +113,12 @@ bool parse_position(const Call& call, const ReadArguments& a, int i, StreamSourc
   const int arg = a.id_arg(i);
   const Slice text = call.arg(arg);
   if (is_sign(text, '$')) {
-    if (a.group_command) return meaningless(call, '$');
+    if (a.group_command) return reject_special_id(call, '$');
     if (from->stream != nullptr) from->after = from->stream->last_id;
     return true;
   }
   if (is_sign(text, '+')) {
-    if (a.group_command) return meaningless(call, '+');
+    if (a.group_command) return reject_special_id(call, '+');
     if (from->stream == nullptr || from->stream->length == 0) return true;
     from->after = from->stream->last_id;
     if (from->after.decrement()) return true;
@@ -274,7 +274,7 @@ void deliver(const Call& call, const ReadArguments& a, KeyWriter& key, const Str
 }
 
 // Whether the source has anything to reply with. If so, for ">" it sets from->after to the group's last id.
-bool has_something(StreamSource* from) {
+bool has_entries_to_deliver(StreamSource* from) {
   if (from->group != nullptr && !from->undelivered) return true;
   const StreamId after = from->group != nullptr ? from->group->last_id : from->after;
   if (from->stream->length == 0 || from->stream->last_id <= after) return false;
@@ -300,7 +300,7 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     }
     call.ks().stats.hits++;
     if (from.group == nullptr) {
-      if (!has_something(&from)) continue;
+      if (!has_entries_to_deliver(&from)) continue;
       begin_stream(i);
       StreamId start = from.after;
       start.increment();
@@ -310,11 +310,11 @@ int serve(const Call& call, const ReadArguments& a, Sources* sources, Output::Ma
     KeyWriter key = write_key(call, a.key_arg(i), Lookup::kRaw);
     StreamGroup& g = *edit_group(key, call.arg(a.group_arg));
     const std::vector<StreamId> idle = find_idle_entries(call, a, from, g);
-    const bool something = has_something(&from) || !idle.empty();
-    const bool claims = something && from.undelivered && !a.acknowledged;
+    const bool has_entries = has_entries_to_deliver(&from) || !idle.empty();
+    const bool claims = has_entries && from.undelivered && !a.acknowledged;
     Consumer* c = seen_consumer(call, key, &g, call.arg(a.group_arg + 1), claims);
-    key.changed_metadata(something ? 1 : 0);
-    if (!something) continue;
+    key.changed_metadata(has_entries ? 1 : 0);
+    if (!has_entries) continue;
     begin_stream(i);
     if (from.undelivered) {
       deliver(call, a, key, from, g, c, idle);

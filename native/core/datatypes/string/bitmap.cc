@@ -20,7 +20,7 @@ bool parse_bit_offset(const Call& call, int arg, unsigned width, uint64_t* offse
   if (valid) {
     // A product beyond 64 bits wraps around, as it does in Valkey.
     if (units) v = static_cast<int64_t>(static_cast<uint64_t>(v) * width);
-    valid = v >= 0 && (call.must_obey() || (v >> 3) < call.core.settings.proto_max_bulk_len);
+    valid = v >= 0 && (call.is_replay() || (v >> 3) < call.core.settings.proto_max_bulk_len);
   }
   if (!valid) {
     call.reply().error("ERR bit offset is not an integer or out of range");

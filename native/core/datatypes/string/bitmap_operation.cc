@@ -64,7 +64,7 @@ void fold_piece(BitOp op, std::span<const BitopSource> sources, size_t from, siz
 }
 
 // DIFF, DIFF1 or ANDOR.
-void contrast_piece(BitOp op, std::span<const BitopSource> sources, size_t from, size_t n, uint8_t* out) {
+void diff_piece(BitOp op, std::span<const BitopSource> sources, size_t from, size_t n, uint8_t* out) {
   const simd::Kernels& k = simd::kernels();
   fold_piece(BitOp::kOr, sources.subspan(1), from, n, out);
   const Slice first = part_of(sources[0].bytes(), from, n);
@@ -98,7 +98,7 @@ void combine_bitmaps(BitOp op, const std::vector<BitopSource>& sources, uint8_t*
     } else if (op == BitOp::kOne) {
       exactly_one_piece(sources, from, n, out + from);
     } else if (op >= BitOp::kDiff) {
-      contrast_piece(op, sources, from, n, out + from);
+      diff_piece(op, sources, from, n, out + from);
     } else {
       fold_piece(op, sources, from, n, out + from);
     }

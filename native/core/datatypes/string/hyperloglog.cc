@@ -65,7 +65,7 @@ void pfadd_command(Call& call) {
 bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
   std::array<Slice, 16> waiting;  // dense ones, to be merged together
   size_t n = 0;
-  const bool fine = for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {
+  const bool valid = for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {
     const Entry* e = call.ks().lookup_read(call.db(), k);
     if (e == nullptr) return true;
     if (!check_hll(call, e)) return false;
@@ -81,7 +81,7 @@ bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
     return false;
   });
   hll::merge_dense(raw, {waiting.data(), n});
-  return fine;
+  return valid;
 }
 
 // The cache is part of the value, which must stay equal to the primary's, so this edit is temporary.
@@ -107,7 +107,7 @@ void pfcount_command(Call& call) {
   if (!check_hll(call, e)) return;
   uint64_t cardinality;
   const bool cached = hll::cached_cardinality(e->string_value(nullptr), &cardinality);
-  if (ks.is_replica && !call.must_obey()) {
+  if (ks.is_replica && !call.is_replay()) {
     if (!cached) {
       if (!hll::cardinality(e->string_value(nullptr), &cardinality)) return corrupt_hll(call);
       if (ks.replica_read_only) cache_on_replica(call, k, cardinality);

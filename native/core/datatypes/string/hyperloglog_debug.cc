@@ -78,9 +78,9 @@ void pfdebug_command(Call& call) {
 }
 
 // A HyperLogLog that is not stored in a key.
-class LooseHll : public hll::String {
+class DetachedHll : public hll::String {
  public:
-  explicit LooseHll(size_t n) { LooseHll::resize(n); }
+  explicit DetachedHll(size_t n) { DetachedHll::resize(n); }
   void resize(size_t n) override {
     bytes_.resize(n);
     data = bytes_.data();
@@ -112,8 +112,8 @@ bool test_registers(const Call& call) {
 
 // Checks that both encodings give the same estimate, and that it is within a few standard errors.
 bool test_estimates(const Call& call) {
-  LooseHll dense(hll::kEmptySize);
-  LooseHll sparse(hll::kEmptySize);
+  DetachedHll dense(hll::kEmptySize);
+  DetachedHll sparse(hll::kEmptySize);
   hll::write_empty(dense.data);
   hll::write_empty(sparse.data);
   hll::to_dense(dense);

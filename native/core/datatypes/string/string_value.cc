@@ -190,7 +190,7 @@ void delete_key(const Call& call, KeyWriter& key, bool lazy) {
 }
 
 bool check_string_size(const Call& call, int64_t size, size_t more) {
-  if (call.must_obey()) return true;
+  if (call.is_replay()) return true;
   int64_t total;
   if (__builtin_add_overflow(size, static_cast<int64_t>(more), &total) ||
       total > call.core.settings.proto_max_bulk_len) {

@@ -213,9 +213,9 @@ std::vector<Found> find_in(CollectionView c, Search* s) {
       ZsetCursor at(c, ranks.first);
       for (size_t n = ranks.size(); n > 0 && found.size() < enough; n--, at.next()) {
         const geo::Point p = geo::point_of(at.score());
-        double away = 0;
-        if (s->shape.contains(p, &away))
-          found.push_back({at.member(tmp).str(), p, away, at.score(), found.size()});
+        double distance_m = 0;
+        if (s->shape.contains(p, &distance_m))
+          found.push_back({at.member(tmp).str(), p, distance_m, at.score(), found.size()});
       }
     }
   }

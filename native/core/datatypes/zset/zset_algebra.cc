@@ -168,9 +168,9 @@ void subtract_sorted(std::vector<Source>* sources, ZsetBuilder* result) {
               [](const Source& a, const Source& b) { return a.size() > b.size(); });
     first.for_each([&](const Slice& member, double score) {
       double ignored;
-      const bool elsewhere = std::any_of(sources->begin() + 1, sources->end(),
-                                         [&](const Source& s) { return s.score_of(member, &ignored); });
-      if (!elsewhere) add(result, member, score);
+      const bool in_other_set = std::any_of(sources->begin() + 1, sources->end(),
+                                            [&](const Source& s) { return s.score_of(member, &ignored); });
+      if (!in_other_set) add(result, member, score);
       return true;
     });
     return;

@@ -14,7 +14,7 @@ namespace {
 
 // Redis accepts and propagates all that strtod reads, such as hexadecimal numbers.
 bool parse_replicated_float(const Call& call, Slice s, double* out) {
-  if (!call.must_obey() || s.empty()) return false;
+  if (!call.is_replay() || s.empty()) return false;
   const std::string text = s.str();
   char* end = nullptr;
   *out = strtod(text.c_str(), &end);

@@ -78,8 +78,8 @@ bool text_score(RdbInput& in, double* score) {
 std::optional<Collection> load_members(RdbInput& in, RdbType type, const EncodingLimits& limits,
                                        uint64_t count) {
   // The count is untrusted, so reserve no more than the remaining input can hold.
-  constexpr size_t kLeastBytes = 2;
-  ZsetBuilder members(in.believed(count, kLeastBytes));
+  constexpr size_t kMinElementBytes = 2;
+  ZsetBuilder members(in.plausible_count(count, kMinElementBytes));
   std::string scratch;
   for (; count > 0; count--) {
     Slice bytes;

@@ -46,7 +46,7 @@ void random_members(const Call& call, CollectionView c, int64_t count, bool scor
   if (count < 0) {
     size_t n = 0 - static_cast<uint64_t>(count);
     out.begin(n);
-    for (; n > 0 && call.goes_on(); n--) visit_random(call, c, size, emit);
+    for (; n > 0 && call.within_output_limit(); n--) visit_random(call, c, size, emit);
     return;
   }
   const size_t n = std::min(static_cast<size_t>(count), size);

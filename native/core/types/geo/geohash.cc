@@ -174,14 +174,14 @@ double distance(const Point& a, const Point& b) {
   return 2 * kEarthRadius * std::asin(std::sqrt(haversine));
 }
 
-bool Shape::contains(const Point& p, double* away) const {
+bool Shape::contains(const Point& p, double* distance_m) const {
   if (kind == kPolygon && !polygon_contains(vertices, p)) return false;
   if (kind == kRectangle) {
     const Point corner{centre.longitude, p.latitude};
     if (distance(centre, corner) > height * unit / 2 || distance(p, corner) > width * unit / 2) return false;
   }
-  *away = distance(centre, p);
-  return kind != kCircle || *away <= radius * unit;
+  *distance_m = distance(centre, p);
+  return kind != kCircle || *distance_m <= radius * unit;
 }
 
 Point centroid(const std::vector<Point>& points) {

@@ -41,7 +41,7 @@ struct Shape {
   std::vector<Point> vertices;
 
   // Whether p is inside. If so, sets *away to its distance from the centre.
-  bool contains(const Point& p, double* away) const;
+  bool contains(const Point& p, double* distance_m) const;
 };
 
 // The direction of the sum of the points' unit vectors.

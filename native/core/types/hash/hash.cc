@@ -180,7 +180,7 @@ HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, co
   if (!slot) {
     HashField* f = HashField::make(field, value, deadline);
     h.dict.insert_at(room, f);
-    h.walks.arrived(f, hash);
+    h.walks.after_change(f, hash);
     if (deadline != kNoExpiry) h.deadlines.add(f);
     return HashStored::kAdded;
   }
@@ -189,10 +189,10 @@ HashStored hash_set(Collection* c, const EncodingLimits& limits, Slice field, co
   const int64_t had = before->deadline();
   const bool past = clock.past(had);
   if (keep && !past) deadline = had;
-  h.walks.leaving(before, hash);
+  h.walks.before_change(before, hash);
   HashField* const f = HashField::assign(before, value, deadline);
   if (f != before) slot.set(f);
-  h.walks.arrived(f, hash);
+  h.walks.after_change(f, hash);
   reindex(h, before, had, f, deadline);
   return past ? HashStored::kRevived : HashStored::kUpdated;
 }
@@ -213,7 +213,7 @@ bool hash_remove(Collection* c, Slice field, const FieldClock& clock, uint64_t h
   HashField* const f = slot.get();
   const int64_t deadline = f->deadline();
   if (clock.hides(deadline)) return false;
-  h.walks.leaving(f, hash);
+  h.walks.before_change(f, hash);
   h.dict.erase_slot(slot);
   if (deadline != kNoExpiry) h.deadlines.remove(f, deadline);
   HashField::destroy(f);
@@ -235,10 +235,10 @@ void hash_redate(Collection* c, Slice field, int64_t deadline) {
   HashField* const before = slot.get();
   const int64_t had = before->deadline();
   if (had == deadline) return;
-  h.walks.leaving(before, hash);
+  h.walks.before_change(before, hash);
   HashField* const f = HashField::redate(before, deadline);
   if (f != before) slot.set(f);
-  h.walks.arrived(f, hash);
+  h.walks.after_change(f, hash);
   reindex(h, before, had, f, deadline);
 }
 
@@ -259,7 +259,7 @@ size_t hash_take_due(Collection* c, int64_t time, HashField** out, size_t max) {
   for (size_t i = 0; i < n; i++) {
     const Slice field = out[i]->field();
     const uint64_t hash = hash_bytes(field);
-    h.walks.leaving(out[i], hash);
+    h.walks.before_change(out[i], hash);
     h.dict.erase(field, hash);
   }
   return n;

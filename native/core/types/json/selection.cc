@@ -47,7 +47,7 @@ class Selection::Evaluator {
     for (; !segments.empty() && segments[0].is_definite(); segments = segments.subspan(1)) {
       const Child child = lookup(at.value, segments[0]);
       if (!child.value) {
-        const Miss miss = why_missing(at.value, segments[0]);
+        const Miss miss = miss_reason(at.value, segments[0]);
         if (!creates || segments.size() > 1 || miss != Miss::kNoMember) return miss;
         at.is_parent = true;
         break;
@@ -58,7 +58,7 @@ class Selection::Evaluator {
       out->push_back(at);
       return Miss::kNone;
     }
-    if (const Miss miss = why_missing(at.value, segments[0]); miss != Miss::kNone) return miss;
+    if (const Miss miss = miss_reason(at.value, segments[0]); miss != Miss::kNone) return miss;
     out->push_back(at);
     branch(segments, creates, out);
     return Miss::kNone;
@@ -98,7 +98,7 @@ class Selection::Evaluator {
   }
 
   // For a definite segment, assumes that it found nothing.
-  static Miss why_missing(Value v, const Segment& segment) {
+  static Miss miss_reason(Value v, const Segment& segment) {
     switch (segment.op == Op::kUnion ? segment.choices[0].op : segment.op) {
       case Op::kName:
         return !v.is_object() ? Miss::kNotObject : segment.is_definite() ? Miss::kNoMember : Miss::kNone;

@@ -6,7 +6,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr unsigned kNodesPerLook = 4;
+constexpr unsigned kNodesPerClockCheck = 4;
 
 }  // namespace
 
@@ -19,7 +19,7 @@ ListWalk::ListWalk(Quicklist* list) : OpenWalk(&list->walks, list->nodes()) {
   }
 }
 
-void ListWalk::leaving(const Quicklist::Node* n, bool* taken) {
+void ListWalk::before_change(const Quicklist::Node* n, bool* taken) {
   const auto found = places_.find(n);
   if (found == places_.end()) return;
   const size_t place = found->second;
@@ -67,7 +67,7 @@ void ListWalk::deliver(size_t place) {
 bool ListWalk::step(uint64_t until_us) {
   for (unsigned n = 1; left() > 0 && error() == 0; n++) {
     deliver(at_++);
-    if (n % kNodesPerLook == 0 && mono_us() >= until_us) break;
+    if (n % kNodesPerClockCheck == 0 && mono_us() >= until_us) break;
   }
   return left() > 0 && error() == 0;
 }

@@ -24,7 +24,7 @@ class ListWalk final : public OpenWalk<ListWalk> {
 
   // Before the elements of a node change or it is deleted. For a deletion, `taken` says whether a walk has
   // taken over the node's data.
-  void leaving(const Quicklist::Node* n, bool* taken = nullptr);
+  void before_change(const Quicklist::Node* n, bool* taken = nullptr);
   bool step(uint64_t until_us) override;
 
  private:

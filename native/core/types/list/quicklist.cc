@@ -143,7 +143,7 @@ size_t Quicklist::unpacked_bytes() const {
 void* Quicklist::dissolve(Quicklist* q, const ListNodeLimit& limit) {
   Node* n = q->head_;
   if (q->nodes_ != 1 || n->plain || n->size > limit.bytes || q->count_ > limit.count) return nullptr;
-  q->walks.leaving(n);
+  q->walks.before_change(n);
   q->walks.close();
   unpack(n);
   void* listpack = n->data;
@@ -266,7 +266,7 @@ void Quicklist::link(Node* beside, Node* n, bool after) {
 void Quicklist::unlink_and_free(Node* n) {
   if (defrag_next_ == n) defrag_next_ = n->next;
   bool taken = false;
-  walks.leaving(n, &taken);
+  walks.before_change(n, &taken);
   (n->prev == nullptr ? head_ : n->prev->next) = n->next;
   (n->next == nullptr ? tail_ : n->next->prev) = n->prev;
   nodes_--;
@@ -277,7 +277,7 @@ void Quicklist::unlink_and_free(Node* n) {
 }
 
 Listpack Quicklist::open(Node* n) {
-  walks.leaving(n);
+  walks.before_change(n);
   unpack(n);
   return Listpack(n->data);
 }
@@ -345,7 +345,7 @@ void Quicklist::push(ListEnd end, const ListValue& v, size_t packed_threshold) {
   const bool after = end == ListEnd::kTail;
   Node* const at = after ? tail_ : head_;
   if (room_in(at, v.text.size, packed_threshold)) [[likely]] {
-    walks.leaving(at);
+    walks.before_change(at);
     Listpack lp(at->data);
     // More pushes are likely, so over-allocate. The excess is released when the node is full.
     if (const size_t grown = at->size + v.text.size + kElementOverhead; grown > mem_usable(at->data)) {
@@ -525,7 +525,7 @@ size_t Quicklist::remove_in(Node* n, const ListpackNeedle& needle, size_t limit,
     if (n->compressed) release(open);
     return 0;
   }
-  walks.leaving(n);
+  walks.before_change(n);
   if (n->compressed) release(*n);
   n->data = open.data;
   n->compressed = false;

@@ -19,10 +19,10 @@ class PathHashWalk final : public OpenWalk<PathHashWalk> {
   PathHashWalk(Walks<PathHashWalk>* walks, const PathHash* value)
       : OpenWalk(walks, value->paths()), value_(*value) {}
 
-  void leaving(const PathHash::Place& place) {
+  void before_change(const PathHash::Place& place) {
     if (ahead(place)) deliver_unless_changed(place);
   }
-  void arrived(const PathHash::Place& place) {
+  void after_change(const PathHash::Place& place) {
     if (!ahead(place)) return;
     side_.insert_new(place.key(), hash_bytes(place.key()->bytes()));
     retained_.set(side_.mem_bytes());
@@ -103,22 +103,22 @@ bool PathHash::adopt(Slice path, const Collection& hash) {
   Member* const name = Member::make(path);
   bool inserted = false;
   const Place place = tree_.insert(name, hash, &inserted);
-  inserted ? arrived(place) : mem_free(name);
+  inserted ? after_change(place) : mem_free(name);
   return inserted;
 }
 
 void PathHash::erase(const Place& place) {
-  leaving(place);
+  before_change(place);
   drop(place);
 }
 
-void PathHash::leaving(const Place& place) {
-  walks_.leaving(place);
+void PathHash::before_change(const Place& place) {
+  walks_.before_change(place);
   fields_ -= hash_size(place.value());
 }
 
-void PathHash::arrived(const Place& place) {
-  walks_.arrived(place);
+void PathHash::after_change(const Place& place) {
+  walks_.after_change(place);
   fields_ += hash_size(place.value());
 }
 

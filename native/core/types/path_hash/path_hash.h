@@ -59,12 +59,12 @@ class PathHash {
   void edit(Slice path, const EncodingLimits& limits, const F& change) {
     Place place = find(path);
     if (place) {
-      leaving(place);
+      before_change(place);
     } else {
       place = tree_.insert(Member::make(path), hash_make(limits, 0, 0));
     }
     change(&tree_.mutable_value(place));
-    hash_size(place.value()) == 0 ? drop(place) : arrived(place);
+    hash_size(place.value()) == 0 ? drop(place) : after_change(place);
   }
   // Takes ownership of a non-empty hash. If the path exists, returns false and the caller keeps the hash.
   bool adopt(Slice path, const Collection& hash);
@@ -78,8 +78,8 @@ class PathHash {
 
  private:
   // Before and after a change of a path. In between, its fields are not counted.
-  void leaving(const Place& place);
-  void arrived(const Place& place);
+  void before_change(const Place& place);
+  void after_change(const Place& place);
   void drop(const Place& place);
 
   BTree<Order> tree_;

@@ -63,7 +63,7 @@ bool big_add(BigSet& set, Slice member, uint64_t hash) {
   if (set.find_or_prepare(member, hash, &room)) return false;
   Member* const m = Member::make(member);
   set.insert_at(room, m);
-  set.walks.arrived(m, hash);
+  set.walks.after_change(m, hash);
   return true;
 }
 
@@ -72,7 +72,7 @@ bool big_remove(BigSet& set, Slice member, uint64_t hash) {
   const MemberDict::Slot at = set.find_slot(member, hash);
   if (!at) return false;
   Member* const m = at.get();
-  set.walks.leaving(m, hash);
+  set.walks.before_change(m, hash);
   set.erase_slot(at);
   mem_free(m);
   return true;

@@ -41,7 +41,7 @@ SetBuilder::~SetBuilder() {
   if (set_.data != nullptr) set_destroy(set_);
 }
 
-SetItem SetBuilder::recognised(const SetItem& item) {
+SetItem SetBuilder::classify(const SetItem& item) {
   SetItem same = item;
   if (!item.is_int && item.text.size <= kInt64Chars && parse_i64(item.text, &same.number)) same.is_int = true;
   return same;
@@ -92,18 +92,18 @@ bool SetBuilder::settled() const {
 
 void SetBuilder::add(const SetItem& item) {
   if (settled()) return place(item);
-  const SetItem known = recognised(item);
+  const SetItem known = classify(item);
   grow(known);
   place(known);
 }
 
-void SetBuilder::put(const SetItem& item) { place(settled() ? item : recognised(item)); }
+void SetBuilder::put(const SetItem& item) { place(settled() ? item : classify(item)); }
 
 void SetBuilder::take(Member* m, uint64_t hash) {
   if (!settled()) {
     SetItem item;
     item.text = m->bytes();
-    const SetItem known = recognised(item);
+    const SetItem known = classify(item);
     grow(known);
     if (set_.encoding != Encoding::kHashtable) {
       place(known);
@@ -122,7 +122,7 @@ Collection SetBuilder::finish(bool prefer_intset) {
   if (prefer_intset && set_.encoding != Encoding::kIntset && shape_.only_integers() &&
       size() <= intset_limit(*limits_)) {
     set_for_each(set_, [this](const SetItem& item) {
-      integers_.push_back(recognised(item).number);
+      integers_.push_back(classify(item).number);
       return true;
     });
     set_destroy(set_);

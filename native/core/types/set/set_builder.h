@@ -43,7 +43,7 @@ class SetBuilder {
   void take(Member* m, uint64_t hash);
   // The two halves of add(). count() updates the encoding, and may be called for items that are never added;
   // put() inserts. settled() says that no further member can change the encoding.
-  void count(const SetItem& item) { grow(recognised(item)); }
+  void count(const SetItem& item) { grow(classify(item)); }
   void put(const SetItem& item);
   [[nodiscard]] bool settled() const;
   [[nodiscard]] size_t size() const;
@@ -53,7 +53,7 @@ class SetBuilder {
 
  private:
   // Converts the item to an integer if its text is one.
-  static SetItem recognised(const SetItem& item);
+  static SetItem classify(const SetItem& item);
   void grow(const SetItem& item);
   void place(const SetItem& item);
   void to_encoding(Encoding e);

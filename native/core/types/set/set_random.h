@@ -31,9 +31,9 @@ class Selection {
   size_t wanted_, left_;
 };
 
-// Scanning a whole table costs about as much as drawing 1/kPassOf of its members at random.
-inline constexpr size_t kPassOf = 64;
-inline bool rather_pass(size_t n, size_t size) { return n > size / kPassOf; }
+// Scanning a whole table costs about as much as drawing 1/kFullScanRatio of its members at random.
+inline constexpr size_t kFullScanRatio = 64;
+inline bool prefer_full_scan(size_t n, size_t size) { return n > size / kFullScanRatio; }
 
 // The addresses of the members drawn so far, in an open-addressing table.
 class Drawn {
@@ -65,7 +65,7 @@ inline SetItem item_of(const Member* m) {
 // Notifies open walks before a member is removed.
 inline void leave(const BigSet& set, Member* m) {
   if (set.walks) [[unlikely]]
-    set.walks.leaving(m, hash_bytes(m->bytes()));
+    set.walks.before_change(m, hash_bytes(m->bytes()));
 }
 
 }  // namespace set_random_detail
@@ -92,7 +92,7 @@ void set_sample(CollectionView c, Rng& rng, size_t n, F&& f) {
   const size_t size = set_size(c);
   CHECK(n <= size);
   if (n == 0) return;
-  if (c.encoding != Encoding::kHashtable || rather_pass(n, size)) {
+  if (c.encoding != Encoding::kHashtable || prefer_full_scan(n, size)) {
     Selection chosen(&rng, n, size);
     set_for_each(c, [&](const SetItem& item) {
       if (chosen.next()) f(item);
@@ -141,7 +141,7 @@ namespace set_random_detail {
 
 // Pops most of the members by building a new set from the rest, which may get a more compact encoding.
 template <class F>
-void pop_most(Collection* c, const EncodingLimits& limits, Rng& rng, size_t n, F&& f) {
+void pop_by_rebuilding(Collection* c, const EncodingLimits& limits, Rng& rng, size_t n, F&& f) {
   const size_t size = set_size(*c);
   Selection stays(&rng, size - n, size);
   const bool integers = c->encoding == Encoding::kIntset;
@@ -175,8 +175,8 @@ void set_pop(Collection* c, const EncodingLimits& limits, Rng& rng, size_t n, F&
   using namespace set_random_detail;
   const size_t size = set_size(*c);
   // From this ratio on Valkey builds a new set, which OBJECT ENCODING can reveal.
-  constexpr size_t kMostlyTaken = 5;
-  if ((size - n) * kMostlyTaken <= n) return pop_most(c, limits, rng, n, f);
+  constexpr size_t kRebuildRatio = 5;
+  if ((size - n) * kRebuildRatio <= n) return pop_by_rebuilding(c, limits, rng, n, f);
   if (n == 1) return set_pop(c, rng, f);
   Selection chosen(&rng, n, size);
   if (c->encoding == Encoding::kListpack) {
@@ -200,7 +200,7 @@ void set_pop(Collection* c, const EncodingLimits& limits, Rng& rng, size_t n, F&
       return false;
     });
     c->data = s.data();
-  } else if (rather_pass(n, size)) {
+  } else if (prefer_full_scan(n, size)) {
     BigSet& dict = set_dict(*c);
     MemberDict::Iterator it(dict);
     while (!chosen.done()) {

@@ -165,7 +165,7 @@ class BTree {
         return reinterpret_cast<Value*>(all_keys() + capacity) + first;
       }
     }
-    [[nodiscard]] unsigned room_behind() const { return capacity - first - count; }
+    [[nodiscard]] unsigned free_at_end() const { return capacity - first - count; }
 
    private:
     Key* all_keys() { return reinterpret_cast<Key*>(this + 1); }
@@ -270,7 +270,7 @@ class BTree {
   static void put(Leaf* leaf, unsigned at, const Key& key, const Value& value);
   static void put(Inner* node, unsigned at, const Key& key, void* child);
   Leaf* resize(Path* path, Leaf* leaf, unsigned capacity);
-  void link_behind(Leaf* leaf, Leaf* right);
+  void link_after(Leaf* leaf, Leaf* right);
   void unlink(Leaf* leaf);
   Place insert_at(Path* path, Leaf* leaf, unsigned at, const Key& key, const Value& value);
   void add_child(Path* path, unsigned level, const Key& key, void* child);
@@ -294,7 +294,7 @@ class BTree {
 template <class Traits>
 void BTree<Traits>::put(Leaf* leaf, unsigned at, const Key& key, const Value& value) {
   const unsigned count = leaf->count;
-  if (leaf->room_behind() > 0) {
+  if (leaf->free_at_end() > 0) {
     copy(leaf, at + 1, leaf, at, count - at);
   } else if (at == count) {
     // Move the window all the way to the front, so that later appends need no move.
@@ -340,7 +340,7 @@ typename BTree<Traits>::Leaf* BTree<Traits>::resize(Path* path, Leaf* leaf, unsi
 }
 
 template <class Traits>
-void BTree<Traits>::link_behind(Leaf* leaf, Leaf* right) {
+void BTree<Traits>::link_after(Leaf* leaf, Leaf* right) {
   right->next = leaf->next;
   right->prev = leaf;
   (right->next != nullptr ? right->next->prev : last_) = right;
@@ -387,7 +387,7 @@ typename BTree<Traits>::Place BTree<Traits>::insert_at(Path* path, Leaf* leaf, u
   const bool appends = at == leaf->count;
   const bool full =
       leaf->count == leaf->capacity ||
-      (appends && leaf->room_behind() == 0 && leaf->count > static_cast<unsigned>(leaf->capacity) * 3 / 4);
+      (appends && leaf->free_at_end() == 0 && leaf->count > static_cast<unsigned>(leaf->capacity) * 3 / 4);
   if (full && leaf->capacity < kLeafMax) {
     leaf = resize(path, leaf, std::min<unsigned>(leaf->capacity * 2U, kLeafMax));
   } else if (full) {
@@ -397,7 +397,7 @@ typename BTree<Traits>::Place BTree<Traits>::insert_at(Path* path, Leaf* leaf, u
     right->count = static_cast<uint16_t>(leaf->count - keep);
     copy(right, 0, leaf, keep, right->count);
     leaf->count = static_cast<uint16_t>(keep);
-    link_behind(leaf, right);
+    link_after(leaf, right);
     Leaf* target = leaf;
     if (at > keep || right->count == 0) {
       target = right;
@@ -436,7 +436,7 @@ typename BTree<Traits>::Place BTree<Traits>::insert(const Key& key, const Value&
     }
     return insert_at(&path, leaf, at, key, value);
   }
-  if (last_->room_behind() > 0) {
+  if (last_->free_at_end() > 0) {
     put(last_, last_->count, key, value);
     size_++;
     return last();
@@ -519,7 +519,7 @@ bool BTree<Traits>::merge_leaves(Path* path) {
   const unsigned sum = left->count + right->count;
   if (sum > kLeafMax * 3 / 4) return false;
   path->child[height_ - 1] = l;
-  if (left->room_behind() < right->count) left = resize(path, left, std::max(sum, kLeafLeast));
+  if (left->free_at_end() < right->count) left = resize(path, left, std::max(sum, kLeafLeast));
   copy(left, left->count, right, 0, right->count);
   left->count = static_cast<uint16_t>(sum);
   unlink(right);

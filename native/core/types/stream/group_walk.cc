@@ -8,7 +8,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr unsigned kEntriesPerLook = 64;
+constexpr unsigned kEntriesPerClockCheck = 64;
 
 }  // namespace
 
@@ -32,12 +32,12 @@ GroupWalk::~GroupWalk() {
   if (group_.removed && !group_.walks) StreamGroup::destroy(&group_);
 }
 
-void GroupWalk::leaving(const StreamId& id, const PendingEntry& entry) {
+void GroupWalk::before_change(const StreamId& id, const PendingEntry& entry) {
   if (ahead(id) && !side_.contains(id)) side_.emplace(id, image_of(entry));
   update_charge();
 }
 
-void GroupWalk::arrived(const StreamId& id) {
+void GroupWalk::after_change(const StreamId& id) {
   if (ahead(id)) side_.try_emplace(id);
   update_charge();
 }
@@ -78,7 +78,7 @@ bool GroupWalk::step_pending(uint64_t until_us) {
     }
     if (place && place.key() == cursor_) place.next();
     if (from_side) side_.erase(kept);
-    if (n % kEntriesPerLook == 0 && mono_us() >= until_us) return left() == 0;
+    if (n % kEntriesPerClockCheck == 0 && mono_us() >= until_us) return left() == 0;
   }
   return true;
 }
@@ -89,7 +89,7 @@ bool GroupWalk::step_consumers(uint64_t until_us) {
   while (owner_ < owners_.size()) {
     const Owner& owner = owners_[owner_];
     if (id_ == 0) sink().consumer(owner.name, owner.seen_ms, owner.active_ms, owner.pending.size());
-    for (size_t end = std::min(id_ + kEntriesPerLook, owner.pending.size()); id_ < end; id_++) {
+    for (size_t end = std::min(id_ + kEntriesPerClockCheck, owner.pending.size()); id_ < end; id_++) {
       sink().consumer_pending(owner.pending[id_]);
     }
     if (id_ == owner.pending.size()) {

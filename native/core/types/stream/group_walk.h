@@ -22,8 +22,8 @@ class GroupWalk final : public OpenWalk<GroupWalk> {
   ~GroupWalk() override;
 
   // Called before a pending entry changes or is removed, and after one is added.
-  void leaving(const StreamId& id, const PendingEntry& entry);
-  void arrived(const StreamId& id);
+  void before_change(const StreamId& id, const PendingEntry& entry);
+  void after_change(const StreamId& id);
   bool step(uint64_t until_us) override;
 
  private:

@@ -127,7 +127,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
   if (!place) {
     lp = StreamNode::make(data, capacity);
     if (nodes_.insert(id, lp)) {
-      walks.arrived(id);
+      walks.after_change(id);
     } else {
       // A node with this id exists: its entries were deleted and XSETID then lowered last_id.
       lp.destroy();
@@ -136,7 +136,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
     place = nodes_.at_or_before(id);
     node = StreamNode(lp, id);
   }
-  walks.leaving(place.id(), lp);
+  walks.before_change(place.id(), lp);
   node.append(&lp, id, data, std::min(most, kSlackUpTo), limits.stream_node_max_entries);
   nodes_.set(place, lp);
   length++;
@@ -148,7 +148,7 @@ bool Stream::append(const StreamId& id, std::span<const Slice> data, const Encod
 
 void Stream::free_node(const StreamNodes::Place& place) {
   Listpack lp = nodes_.mutable_listpack(place);
-  walks.leaving(place.id(), lp);
+  walks.before_change(place.id(), lp);
   nodes_.erase(place);
   lp.destroy();
   front_ = {};
@@ -172,7 +172,7 @@ bool Stream::erase(const StreamId& id) {
   if (node.live() == 1) {
     free_node(place);
   } else {
-    walks.leaving(place.id(), lp);
+    walks.before_change(place.id(), lp);
     mark_deleted(&node, &lp, e);
     StreamNode::set_counts(&lp, node.live() - 1, node.deleted() + 1);
     nodes_.set(place, lp);
@@ -206,7 +206,7 @@ void Stream::find_first() {
 
 uint64_t Stream::trim_node(const StreamNodes::Place& place, const StreamTrim& rule) {
   Listpack lp = nodes_.mutable_listpack(place);
-  walks.leaving(place.id(), lp);
+  walks.before_change(place.id(), lp);
   StreamNode node(lp, place.id());
   uint64_t gone = 0;
   // Trimming by id also ends at a deleted entry.

@@ -97,7 +97,7 @@ Consumer* StreamGroup::add_consumer(Slice name) {
 
 void StreamGroup::remove_consumer(Consumer* c) {
   for (PendingIds::Place p = c->pending.first(); p; p.next()) {
-    if (walks) walks.leaving(p.key(), pending_.find(p.key()).value());
+    if (walks) walks.before_change(p.key(), pending_.find(p.key()).value());
     if (has_delivery_order()) delivery_order_->erase(p.key());
     pending_.erase(p.key());
   }
@@ -110,9 +110,9 @@ PendingEntry& StreamGroup::assign(const StreamId& id, Consumer* c, bool* added) 
   PendingEntry& entry = pending_.mutable_value(pending_.insert(id, {0, 0, c}, &is_new));
   if (added != nullptr) *added = is_new;
   if (is_new) {
-    walks.arrived(id);
+    walks.after_change(id);
   } else {
-    walks.leaving(id, entry);
+    walks.before_change(id, entry);
     if (entry.consumer == c) return entry;
     writable(entry.consumer)->pending.erase(id);
     entry.consumer = c;
@@ -125,14 +125,14 @@ PendingEntry& StreamGroup::change(const StreamId& id) {
   const PendingEntries::Place place = pending_.find(id);
   CHECK(place);
   PendingEntry& entry = pending_.mutable_value(place);
-  walks.leaving(id, entry);
+  walks.before_change(id, entry);
   return entry;
 }
 
 bool StreamGroup::acknowledge(const StreamId& id) {
   const PendingEntries::Place p = pending_.find(id);
   if (!p) return false;
-  walks.leaving(id, p.value());
+  walks.before_change(id, p.value());
   writable(p.value().consumer)->pending.erase(id);
   if (has_delivery_order()) delivery_order_->erase(id);
   pending_.erase(id);

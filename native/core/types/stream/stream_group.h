@@ -30,16 +30,16 @@ struct PendingEntry {
     if (deliveries < INT64_MAX) deliveries++;
   }
 };
-struct Nothing {};
+struct Empty {};
 
 using PendingEntries = BTree<StreamIdTraits<PendingEntry>>;
-using PendingIds = BTree<StreamIdTraits<Nothing>>;
+using PendingIds = BTree<StreamIdTraits<Empty>>;
 
 // BTree traits for pointers to named objects. The name follows the object in the same allocation.
 template <class T>
 struct NamedTraits {
   using Key = const T*;
-  using Value = Nothing;
+  using Value = Empty;
   using Probe = Slice;
   static Slice probe(const T* t) { return t->name(); }
   static bool below(const T* t, const Slice& name) { return compare(t->name(), name) < 0; }

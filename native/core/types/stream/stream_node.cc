@@ -48,7 +48,7 @@ StreamEntry StreamNode::before(Pos end) const {
   return entry(at);
 }
 
-bool StreamNode::late(const StreamId& id) const {
+bool StreamNode::is_nearer_end(const StreamId& id) const {
   // A short node is not worth decoding its last entry.
   if (live_ + deleted_ < 8) return false;
   const StreamId end = last().id;
@@ -58,7 +58,7 @@ bool StreamNode::late(const StreamId& id) const {
 }
 
 StreamEntry StreamNode::at_or_after(const StreamId& id) const {
-  if (id > id_ && late(id)) {
+  if (id > id_ && is_nearer_end(id)) {
     StreamEntry found;
     for (StreamEntry e = last(); e; e = prev(e)) {
       if (e.deleted) continue;
@@ -73,7 +73,7 @@ StreamEntry StreamNode::at_or_after(const StreamId& id) const {
 }
 
 StreamEntry StreamNode::at_or_before(const StreamId& id) const {
-  if (!late(id)) {
+  if (!is_nearer_end(id)) {
     StreamEntry found;
     for (StreamEntry e = first(); e; e = next(e)) {
       if (e.deleted) continue;

@@ -108,7 +108,7 @@ class StreamNode {
     return lp_.skip(e.data, (e.same_fields ? e.fields : 2 * e.fields) + 1);
   }
   // Whether an id is nearer to the node's last entry than to its first.
-  [[nodiscard]] bool late(const StreamId& id) const;
+  [[nodiscard]] bool is_nearer_end(const StreamId& id) const;
 
   ListpackView lp_;
   StreamId id_;

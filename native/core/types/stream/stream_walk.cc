@@ -6,7 +6,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr unsigned kStreamNodesPerLook = 4;
+constexpr unsigned kStreamNodesPerClockCheck = 4;
 
 }  // namespace
 
@@ -23,12 +23,12 @@ void StreamWalk::charge_to(SnapshotMemory* memory) {
   for (const auto& group : groups_) group->charge_to(memory);
 }
 
-void StreamWalk::leaving(const StreamId& id, const ListpackView& lp) {
+void StreamWalk::before_change(const StreamId& id, const ListpackView& lp) {
   if (!ahead(id) || side_.contains(id)) return;
   side_.emplace(id, copy_node(lp.image()));
 }
 
-void StreamWalk::arrived(const StreamId& id) {
+void StreamWalk::after_change(const StreamId& id) {
   if (ahead(id)) side_.try_emplace(id);
 }
 
@@ -56,7 +56,7 @@ bool StreamWalk::step_nodes(uint64_t until_us) {
     }
     if (place && place.id() == cursor_) place.next();
     if (from_side) side_.erase(kept);
-    if (n % kStreamNodesPerLook == 0 && mono_us() >= until_us) return false;
+    if (n % kStreamNodesPerClockCheck == 0 && mono_us() >= until_us) return false;
   }
   return true;
 }

@@ -22,8 +22,8 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   explicit StreamWalk(Stream* stream);
 
   // Called before a node changes or is removed, and after one is added.
-  void leaving(const StreamId& id, const ListpackView& lp);
-  void arrived(const StreamId& id);
+  void before_change(const StreamId& id, const ListpackView& lp);
+  void after_change(const StreamId& id);
   void charge_to(SnapshotMemory* memory) override;
   bool step(uint64_t until_us) override;
 

@@ -347,7 +347,7 @@ void OrderedMembers::merge_leaves(Path* path) {
   drop_child(path, height_ - 1, l + 1);
 }
 
-void OrderedMembers::take_out(Path* path, Leaf* leaf, unsigned at, unsigned n) {
+void OrderedMembers::remove_from_leaf(Path* path, Leaf* leaf, unsigned at, unsigned n) {
   const unsigned behind = leaf->count - at - n;
   shift(leaf->scores(), at + n, at, behind);
   shift(leaf->members(), at + n, at, behind);
@@ -374,7 +374,7 @@ void OrderedMembers::remove(const ScoredMember* m) {
   Path path;
   unsigned at;
   Leaf* leaf = locate(&path, m, &at);
-  take_out(&path, leaf, at, 1);
+  remove_from_leaf(&path, leaf, at, 1);
 }
 
 void OrderedMembers::rescore(ScoredMember* m, double score) {
@@ -388,7 +388,7 @@ void OrderedMembers::rescore(ScoredMember* m, double score) {
     leaf->scores()[at] = m->score = score;
     return;
   }
-  take_out(&path, leaf, at, 1);
+  remove_from_leaf(&path, leaf, at, 1);
   m->score = score;
   insert(m);
 }

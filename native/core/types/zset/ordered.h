@@ -168,7 +168,7 @@ class OrderedMembers {
   // Finds the leaf and index of m, which must be in the tree.
   Leaf* locate(Path* path, const ScoredMember* m, unsigned* at) const;
   // Removes n members from a leaf, starting at `at`.
-  void take_out(Path* path, Leaf* leaf, unsigned at, unsigned n);
+  void remove_from_leaf(Path* path, Leaf* leaf, unsigned at, unsigned n);
   // Records a new smallest member for the child on the path at `level`.
   static void set_key(Path* path, unsigned level, double score, ScoredMember* m);
   static void put(Leaf* leaf, unsigned at, ScoredMember* m);
@@ -251,7 +251,7 @@ void OrderedMembers::remove_range(size_t first, size_t end, F&& gone) {
     const size_t n = std::min<size_t>(left, leaf->count - at);
     ScoredMember* part[kLeafMax];
     memcpy(part, leaf->members() + at, n * sizeof(ScoredMember*));
-    take_out(&path, leaf, static_cast<unsigned>(at), static_cast<unsigned>(n));
+    remove_from_leaf(&path, leaf, static_cast<unsigned>(at), static_cast<unsigned>(n));
     gone(std::span<ScoredMember* const>(part, n));
     left -= n;
   }

@@ -89,9 +89,9 @@ void big_insert(BigZset& z, Slice member, uint64_t hash, double score) {
 }
 
 void rescore(BigZset& z, ScoredMember* m, double score) {
-  z.walks.leaving(m);
+  z.walks.before_change(m);
   z.order.rescore(m, score);
-  z.walks.arrived(m);
+  z.walks.after_change(m);
 }
 
 void to_big(Collection* c, size_t members) {
@@ -259,7 +259,7 @@ ZaddResult zset_add(Collection* c, const EncodingLimits& limits, Slice member, u
   ScoredMember* m = ScoredMember::make(*score, member);
   z.dict.insert_at(room, m);
   z.order.insert(m);
-  z.walks.arrived(m);
+  z.walks.after_change(m);
   return ZaddResult::kAdded;
 }
 
@@ -275,7 +275,7 @@ bool zset_remove(Collection* c, Slice member, uint64_t hash) {
   BigZset& z = big(*c);
   ScoredMember* m = z.dict.erase(member, hash_bytes(member, hash));
   if (m == nullptr) return false;
-  z.walks.leaving(m);
+  z.walks.before_change(m);
   z.order.remove(m);
   mem_free(m);
   return true;
@@ -388,7 +388,7 @@ void zset_erase(Collection* c, RankInterval ranks) {
       z.dict.prefetch_bucket(hashes[i]);
     }
     for (size_t i = 0; i < gone.size(); i++) {
-      z.walks.leaving(gone[i]);
+      z.walks.before_change(gone[i]);
       z.dict.erase(gone[i]->bytes(), hashes[i]);
       mem_free(gone[i]);
     }

@@ -6,7 +6,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr unsigned kMembersPerLook = 64;
+constexpr unsigned kMembersPerClockCheck = 64;
 constexpr unsigned kMembersAhead = 8;
 
 }  // namespace
@@ -15,14 +15,14 @@ ZsetWalk::ZsetWalk(BigZset* set) : OpenWalk(&set->walks, set->order.size()), set
 
 void ZsetWalk::deliver(const ScoredMember* m) { deliver_one().scored(m->bytes(), m->score); }
 
-void ZsetWalk::leaving(const ScoredMember* m) {
+void ZsetWalk::before_change(const ScoredMember* m) {
   const Slice bytes = m->bytes();
   if (passed(m->score, bytes)) return;
   if (!side_.empty() && side_.erase(bytes, hash_bytes(bytes)) != nullptr) return;
   deliver(m);
 }
 
-void ZsetWalk::arrived(ScoredMember* m) {
+void ZsetWalk::after_change(ScoredMember* m) {
   const Slice bytes = m->bytes();
   if (passed(m->score, bytes)) return;
   side_.insert_new(m, hash_bytes(bytes));
@@ -46,7 +46,7 @@ bool ZsetWalk::step(uint64_t until_us) {
     const bool aside = !side_.empty() && side_.erase(bytes, hash_bytes(bytes)) != nullptr;
     if (!aside) deliver(m);
     if (left() == 0) return false;
-    if (n % kMembersPerLook == 0 && mono_us() >= until_us) break;
+    if (n % kMembersPerClockCheck == 0 && mono_us() >= until_us) break;
     at.prev();
     if (!at) expect_done();
   }

@@ -16,8 +16,8 @@ class ZsetWalk final : public OpenWalk<ZsetWalk> {
   explicit ZsetWalk(BigZset* set);
 
   // Called before a member is rescored or removed, and after one is added or rescored.
-  void leaving(const ScoredMember* m);
-  void arrived(ScoredMember* m);
+  void before_change(const ScoredMember* m);
+  void after_change(ScoredMember* m);
   bool step(uint64_t until_us) override;
 
  private:
