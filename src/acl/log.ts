@@ -19,9 +19,9 @@ export interface AclLogEntry extends Refusal {
 }
 
 /** How many of the latest entries a new event is compared with. */
-const COMPARED = 10;
+const MAX_COMPARED_ENTRIES = 10;
 /** The longest gap, in ms, between events that share an entry. */
-const GROUPED_WITHIN = 60_000;
+const GROUPING_WINDOW_MS = 60_000;
 
 export class AclLog {
   /** Latest first. */
@@ -32,12 +32,12 @@ export class AclLog {
   add(refusal: Refusal, now: number, length: number): void {
     const same = this.#entries.findIndex(
       (entry, i) =>
-        i < COMPARED &&
+        i < MAX_COMPARED_ENTRIES &&
         entry.reason === refusal.reason &&
         entry.context === refusal.context &&
         entry.object === refusal.object &&
         entry.username === refusal.username &&
-        Math.abs(now - entry.updated) <= GROUPED_WITHIN,
+        Math.abs(now - entry.updated) <= GROUPING_WINDOW_MS,
     );
     if (same < 0) {
       this.#entries.unshift({ ...refusal, id: this.#nextId++, count: 1, created: now, updated: now });

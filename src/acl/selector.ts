@@ -174,7 +174,7 @@ export class Selector {
     const category = (ACL_CATEGORY_NAMES as readonly string[]).indexOf(name.slice(1));
     if (category < 0) return 'unknown';
     for (const command of this.#context.commands.byCategory[category]!) this.#permit(command, allow);
-    this.#note(name, allow);
+    this.#recordRule(name, allow);
     return null;
   }
 
@@ -182,7 +182,7 @@ export class Selector {
     const command = this.#context.commands.declared(name);
     if (command === undefined) return 'unknown';
     this.#permit(command, allow);
-    this.#note(command.fullName, allow);
+    this.#recordRule(command.fullName, allow);
     return null;
   }
 
@@ -204,7 +204,7 @@ export class Selector {
     const allowed = this.#firstArguments.get(command.id) ?? [];
     if (!allowed.includes(part)) allowed.push(part);
     this.#firstArguments.set(command.id, allowed);
-    this.#note(name, true);
+    this.#recordRule(name, true);
     return null;
   }
 
@@ -218,10 +218,10 @@ export class Selector {
   }
 
   /** Records a rule, and drops the earlier rules for the same command or category, or for its subcommands. */
-  #note(name: string, allow: boolean): void {
+  #recordRule(name: string, allow: boolean): void {
     this.#rules = this.#rules.filter((rule) => {
-      const said = rule.slice(1);
-      return said !== name && !said.startsWith(`${name}|`);
+      const target = rule.slice(1);
+      return target !== name && !target.startsWith(`${name}|`);
     });
     this.#rules.push(`${allow ? '+' : '-'}${name}`);
   }

@@ -5,7 +5,7 @@ import { counted, formatSlots, type NodeState, shortId } from './node-state.js';
 import type { NodeLine } from './nodes-text.js';
 
 /** A node that was queried, with its CLUSTER NODES output. */
-export interface Witness extends NodeState {
+export interface QueriedNode extends NodeState {
   readonly lines: readonly NodeLine[];
   readonly slotsInDoubt?: number;
 }
@@ -27,7 +27,7 @@ export interface Findings {
 }
 
 export function findings(
-  members: readonly Witness[],
+  members: readonly QueriedNode[],
   absent: readonly (NodeState & { readonly reason: string })[],
 ): Findings {
   const errors: string[] = [];
@@ -51,7 +51,7 @@ function slotsText(slots: Iterable<number>): string {
   return `${counted(list.length, 'slot')}: ${formatSlots(list)}`;
 }
 
-function slotFindings(members: readonly Witness[]): Pick<Findings, 'open' | 'uncovered' | 'disputed'> {
+function slotFindings(members: readonly QueriedNode[]): Pick<Findings, 'open' | 'uncovered' | 'disputed'> {
   const open = new SlotSet();
   const uncovered = new SlotSet();
   const disputed = new SlotSet();
@@ -80,30 +80,30 @@ export function ownersText(lines: readonly NodeLine[]): string {
 export function joined(
   members: readonly { readonly id: string; readonly lines: readonly NodeLine[] }[],
 ): boolean {
-  const acquainted = members.every(({ lines }) =>
+  const allKnown = members.every(({ lines }) =>
     members.every(({ id }) => lines.some((line) => line.id === id)),
   );
-  return acquainted && agreed(members);
+  return allKnown && agreed(members);
 }
 
 export function agreed(members: readonly { readonly lines: readonly NodeLine[] }[]): boolean {
   return new Set(members.map(({ lines }) => ownersText(lines))).size <= 1;
 }
 
-function disagreement(members: readonly Witness[], errors: string[]): boolean {
-  const camps = new Map<string, string[]>();
+function disagreement(members: readonly QueriedNode[], errors: string[]): boolean {
+  const nodesByView = new Map<string, string[]>();
   for (const { name, lines } of members) {
     const text = ownersText(lines);
-    camps.set(text, [...(camps.get(text) ?? []), name]);
+    nodesByView.set(text, [...(nodesByView.get(text) ?? []), name]);
   }
-  if (camps.size <= 1) return true;
-  const told = [...camps.values()].map((names) => names.join(' ')).join(' | ');
-  errors.push(`nodes disagree on slot ownership; groups with the same view: ${told}`);
+  if (nodesByView.size <= 1) return true;
+  const descriptions = [...nodesByView.values()].map((names) => names.join(' ')).join(' | ');
+  errors.push(`nodes disagree on slot ownership; groups with the same view: ${descriptions}`);
   return false;
 }
 
 function warningsOf(
-  members: readonly Witness[],
+  members: readonly QueriedNode[],
   absent: readonly (NodeState & { readonly reason: string })[],
 ): string[] {
   const warnings = absent.map(({ name, replica, slots, reason }) => {
@@ -119,17 +119,17 @@ function warningsOf(
     }
   }
   for (const { id, name } of members) {
-    const strangers = members.filter(({ lines }) => !lines.some((line) => line.id === id));
-    if (strangers.length > 0) warnings.push(`${name} is not known to ${names(strangers)}`);
-    const accusers = members.filter(({ lines }) =>
+    const unawareMembers = members.filter(({ lines }) => !lines.some((line) => line.id === id));
+    if (unawareMembers.length > 0) warnings.push(`${name} is not known to ${names(unawareMembers)}`);
+    const reporters = members.filter(({ lines }) =>
       lines.some((line) => line.id === id && (line.flags.has('fail') || line.flags.has('fail?'))),
     );
-    if (accusers.length > 0)
-      warnings.push(`${name} is reachable, but marked as failing by ${names(accusers)}`);
+    if (reporters.length > 0)
+      warnings.push(`${name} is reachable, but marked as failing by ${names(reporters)}`);
   }
   return warnings;
 }
 
-function names(members: readonly Witness[]): string {
+function names(members: readonly QueriedNode[]): string {
   return members.map(({ name }) => name).join(' ');
 }

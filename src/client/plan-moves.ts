@@ -26,7 +26,7 @@ export interface Rebalance {
   readonly moves: readonly Move[];
 }
 
-export interface RebalanceWishes {
+export interface RebalanceGoals {
   /** By node ID. The default is 1, and 0 empties the node. */
   readonly weights: ReadonlyMap<string, number>;
   /** Also give slots to primaries that have none. */
@@ -35,16 +35,16 @@ export interface RebalanceWishes {
   readonly threshold: number;
 }
 
-export function rebalancePlan(primaries: readonly NodeState[], wishes: RebalanceWishes): Rebalance {
+export function rebalancePlan(primaries: readonly NodeState[], goals: RebalanceGoals): Rebalance {
   const involved = primaries
-    .filter(({ slots }) => wishes.useEmpty || slots.count > 0)
+    .filter(({ slots }) => goals.useEmpty || slots.count > 0)
     // Slots left over by rounding stay with the nodes that have the most.
     .sort((a, b) => b.slots.count - a.slots.count || (a.id < b.id ? -1 : 1));
-  const weights = involved.map(({ id }) => wishes.weights.get(id) ?? 1);
+  const weights = involved.map(({ id }) => goals.weights.get(id) ?? 1);
   const targets = shares(SLOTS, weights);
   const nodes = involved.map((node, i) => ({ node, weight: weights[i]!, target: targets[i]! }));
   const balanced =
-    weights.every((weight) => weight === 0) || !nodes.some((one) => isOff(one, wishes.threshold));
+    weights.every((weight) => weight === 0) || !nodes.some((one) => isOff(one, goals.threshold));
   return { nodes, moves: balanced ? [] : balancingMoves(nodes) };
 }
 
@@ -56,24 +56,24 @@ function isOff({ node: { slots }, target }: Balance, threshold: number): boolean
 
 /** Moves slots from the node with the largest surplus to the one with the largest deficit, until all are balanced. */
 function balancingMoves(nodes: readonly Balance[]): Move[] {
-  const givers = nodes
+  const donors = nodes
     .map(({ node, target }) => ({ node, left: [...node.slots], surplus: node.slots.count - target }))
     .filter(({ surplus }) => surplus > 0)
     .sort((a, b) => b.surplus - a.surplus);
-  const takers = nodes
+  const recipients = nodes
     .map(({ node, target }) => ({ node, missing: target - node.slots.count }))
     .filter(({ missing }) => missing > 0)
     .sort((a, b) => b.missing - a.missing);
   const moves: Move[] = [];
-  while (givers.length > 0 && takers.length > 0) {
-    const giver = givers[0]!;
-    const taker = takers[0]!;
-    const count = Math.min(giver.surplus, taker.missing);
-    moves.push({ from: giver.node, to: taker.node, slots: slotSet(giver.left.splice(0, count)) });
-    giver.surplus -= count;
-    taker.missing -= count;
-    if (giver.surplus === 0) givers.shift();
-    if (taker.missing === 0) takers.shift();
+  while (donors.length > 0 && recipients.length > 0) {
+    const donor = donors[0]!;
+    const recipient = recipients[0]!;
+    const count = Math.min(donor.surplus, recipient.missing);
+    moves.push({ from: donor.node, to: recipient.node, slots: slotSet(donor.left.splice(0, count)) });
+    donor.surplus -= count;
+    recipient.missing -= count;
+    if (donor.surplus === 0) donors.shift();
+    if (recipient.missing === 0) recipients.shift();
   }
   return moves;
 }

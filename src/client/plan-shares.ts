@@ -8,9 +8,9 @@ export function shares(total: number, weights: readonly number[]): number[] {
   const exact = weights.map((weight) => (total * weight) / sum);
   const parts = exact.map(Math.floor);
   const left = total - parts.reduce((a, b) => a + b, 0);
-  const byLoss = exact
+  const byRemainder = exact
     .map((_, i) => i)
     .sort((a, b) => exact[b]! - parts[b]! - (exact[a]! - parts[a]!) || a - b);
-  for (const i of byLoss.slice(0, left)) parts[i]!++;
+  for (const i of byRemainder.slice(0, left)) parts[i]!++;
   return parts;
 }

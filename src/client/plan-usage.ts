@@ -1,6 +1,6 @@
 /** Plans a rebalance by a measured cost per slot, such as keys, bytes or CPU time. */
 import { type Move, type NodeState, slotSet } from './node-state.js';
-import type { RebalanceWishes } from './plan-moves.js';
+import type { RebalanceGoals } from './plan-moves.js';
 
 export interface UsageBalance {
   readonly node: NodeState;
@@ -36,7 +36,7 @@ export function isOffTarget(balance: UsageBalance, threshold: number): boolean {
 export function usagePlan(
   primaries: readonly NodeState[],
   costs: ArrayLike<number>,
-  { weights, useEmpty, threshold }: RebalanceWishes,
+  { weights, useEmpty, threshold }: RebalanceGoals,
 ): UsagePlan {
   const involved = primaries
     .filter(({ slots }) => useEmpty || slots.count > 0)
@@ -52,12 +52,12 @@ export function usagePlan(
       slots: [...one.node.slots],
     }),
   );
-  const staying = bins.filter(({ weight }) => weight > 0);
-  if (staying.length > 0) {
-    for (const bin of bins.filter(({ weight }) => weight === 0)) drain(bin, staying, costs);
-    if (staying.some((bin) => isOffTarget(bin, threshold))) {
-      const tolerance = (Math.min(...staying.map(({ target }) => target)) * threshold) / 200;
-      while (narrowGap(staying, costs, tolerance));
+  const retained = bins.filter(({ weight }) => weight > 0);
+  if (retained.length > 0) {
+    for (const bin of bins.filter(({ weight }) => weight === 0)) drain(bin, retained, costs);
+    if (retained.some((bin) => isOffTarget(bin, threshold))) {
+      const tolerance = (Math.min(...retained.map(({ target }) => target)) * threshold) / 200;
+      while (narrowGap(retained, costs, tolerance));
     }
   }
   return { nodes: bins, moves: movesOf(bins) };
@@ -78,9 +78,9 @@ function transfer(from: Bin, to: Bin, slots: readonly number[], costs: ArrayLike
   to.after += cost;
 }
 
-function drain(from: Bin, staying: readonly Bin[], costs: ArrayLike<number>): void {
+function drain(from: Bin, retained: readonly Bin[], costs: ArrayLike<number>): void {
   while (from.slots.length > 0) {
-    const to = staying.reduce((best, bin) => (surplus(bin) < surplus(best) ? bin : best));
+    const to = retained.reduce((best, bin) => (surplus(bin) < surplus(best) ? bin : best));
     let room = -surplus(to);
     const end = from.slots.findIndex((slot, i) => {
       room -= costs[slot]!;
@@ -92,9 +92,9 @@ function drain(from: Bin, staying: readonly Bin[], costs: ArrayLike<number>): vo
 
 /** Makes one transfer that lowers the sum of the squared surpluses, so repeating it ends. False if there is none. */
 function narrowGap(bins: readonly Bin[], costs: ArrayLike<number>, tolerance: number): boolean {
-  const givers = [...bins].sort((a, b) => surplus(b) - surplus(a));
-  const to = givers.pop()!;
-  for (const from of givers) {
+  const donors = [...bins].sort((a, b) => surplus(b) - surplus(a));
+  const to = donors.pop()!;
+  for (const from of donors) {
     const gap = surplus(from) - surplus(to);
     // Costs are whole numbers. The margin keeps rounding errors from moving a slot back and forth.
     const limit = gap - 0.01;

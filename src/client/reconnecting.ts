@@ -55,15 +55,15 @@ export class ReconnectingConnection implements Requester {
   }
 
   async ask(args: Request, timeoutMs?: number): Promise<Value> {
-    return this.#unlessError(await this.request(args, timeoutMs));
+    return this.#throwIfError(await this.request(args, timeoutMs));
   }
 
   /** All requests go over the same connection. */
   async askAll(requests: readonly Request[]): Promise<Value[]> {
-    return (await this.#send(requests)).map((reply) => this.#unlessError(reply));
+    return (await this.#send(requests)).map((reply) => this.#throwIfError(reply));
   }
 
-  #unlessError(reply: Value): Value {
+  #throwIfError(reply: Value): Value {
     if (reply instanceof ReplyError) throw new NodeError(this.name, reply.message);
     return reply;
   }

@@ -76,11 +76,11 @@ export async function loadPerSlot(
   const read = async (): Promise<Float64Array> => {
     const usec = new Float64Array(SLOTS);
     const all = await Promise.all(primaries.map((primary) => slotStats(primary, 'cpu-usec')));
-    const lacking = primaries.filter((_, i) => all[i] === null).map(({ name }) => name);
-    if (lacking.length > 0) {
+    const withoutStats = primaries.filter((_, i) => all[i] === null).map(({ name }) => name);
+    if (withoutStats.length > 0) {
       throw new ToolError(
-        `CLUSTER SLOT-STATS reports no CPU time on ${lacking.join(' ')}. Turn it on with ` +
-          `"kvasir cluster call ${lacking[0]} config set cluster-slot-stats-enabled yes".`,
+        `CLUSTER SLOT-STATS reports no CPU time on ${withoutStats.join(' ')}. Turn it on with ` +
+          `"kvasir cluster call ${withoutStats[0]} config set cluster-slot-stats-enabled yes".`,
       );
     }
     for (const stats of all) for (const [slot, value] of stats!) usec[slot] = value;

@@ -19,7 +19,7 @@ export interface Member extends NodeState {
 }
 
 /** A node that other nodes list, but that does not answer. */
-export interface Absent extends NodeState {
+export interface AbsentNode extends NodeState {
   readonly reason: string;
 }
 
@@ -27,17 +27,17 @@ export class ClusterView {
   private constructor(
     /** The seed node comes first. */
     readonly members: readonly Member[],
-    readonly absent: readonly Absent[],
+    readonly absent: readonly AbsentNode[],
   ) {}
 
   /** @throws NodeError if the seed node cannot be queried */
   static async load(seed: Address, access: Access): Promise<ClusterView> {
     const first = await openMember(seed, access);
     const others = first.lines.filter(({ id, flags }) => id !== first.id && !flags.has('handshake'));
-    const met = await Promise.all(others.map((line) => meetMember(line, access)));
+    const opened = await Promise.all(others.map((line) => connectMember(line, access)));
     return new ClusterView(
-      [first, ...met.filter((one): one is Member => 'connection' in one)],
-      met.filter((one): one is Absent => 'reason' in one),
+      [first, ...opened.filter((one): one is Member => 'connection' in one)],
+      opened.filter((one): one is AbsentNode => 'reason' in one),
     );
   }
 
@@ -69,7 +69,7 @@ export class ClusterView {
     return this.members.filter(({ replica }) => !replica);
   }
 
-  get absentPrimaries(): Absent[] {
+  get absentPrimaries(): AbsentNode[] {
     return this.absent.filter(({ replica }) => !replica);
   }
 
@@ -84,7 +84,7 @@ export class ClusterView {
   }
 
   /** Finds a node by ID, unique ID prefix or host:port. @throws ToolError */
-  find(text: string): Member | Absent {
+  find(text: string): Member | AbsentNode {
     const all = [...this.members, ...this.absent];
     const named = this.#idAt(text);
     const found = all.filter(
@@ -142,7 +142,7 @@ export async function readMember(connection: Requester): Promise<Member> {
   return inDoubt === undefined ? member : { ...member, slotsInDoubt: Number(inDoubt) };
 }
 
-async function meetMember(line: NodeLine, access: Access): Promise<Member | Absent> {
+async function connectMember(line: NodeLine, access: Access): Promise<Member | AbsentNode> {
   const state = stateOf(line);
   if (line.address === null) return { ...state, reason: 'its address is not known' };
   try {

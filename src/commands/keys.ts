@@ -21,7 +21,7 @@ type GetKeys = (args: readonly string[]) => KeyReference[];
 const READ = KEY_FLAG.RO | KEY_FLAG.access;
 const READ_UPDATE = KEY_FLAG.RW | KEY_FLAG.access | KEY_FLAG.update;
 const OVERWRITE = KEY_FLAG.OW | KEY_FLAG.update;
-const MOVE_AWAY = KEY_FLAG.RW | KEY_FLAG.access | KEY_FLAG.delete;
+const MOVE_SOURCE = KEY_FLAG.RW | KEY_FLAG.access | KEY_FLAG.delete;
 
 /** Whether the command can have keys; `not_key` specs only route it to a slot. */
 export function hasKeys(command: Command): boolean {
@@ -225,7 +225,7 @@ function migrateKeys(args: readonly string[]): KeyReference[] {
     if (isWord(arg, 'auth')) i += 1;
     else if (isWord(arg, 'auth2')) i += 2;
   }
-  return Array.from({ length: count }, (_, i) => ({ position: first + i, flags: MOVE_AWAY }));
+  return Array.from({ length: count }, (_, i) => ({ position: first + i, flags: MOVE_SOURCE }));
 }
 
 /** The last of several STORE and STOREDIST options wins, as in GEORADIUS itself. */

@@ -18,7 +18,7 @@ import {
   token,
 } from './spec.js';
 
-const howMany = optional(
+const countArgument = optional(
   block('how-many', [
     oneof('selector', [integer('count', { token: 'COUNT' }), integer('exactly', { token: 'EXACTLY' })]),
     oneof('ordering', [token('OBO'), token('BULK')]),
@@ -59,7 +59,7 @@ export const listCommands = group('list', [
       oneof('wherefrom', [token('LEFT'), token('RIGHT')]),
       oneof('whereto', [token('LEFT'), token('RIGHT')]),
       double('timeout'),
-      howMany,
+      countArgument,
     ],
     handler: native('blmovem'),
   }),
@@ -193,7 +193,7 @@ export const listCommands = group('list', [
       key('destination', { spec: 1 }),
       oneof('wherefrom', [token('LEFT'), token('RIGHT')]),
       oneof('whereto', [token('LEFT'), token('RIGHT')]),
-      howMany,
+      countArgument,
     ],
     handler: native('lmovem'),
   }),

@@ -18,7 +18,7 @@ import {
   type Parsed,
   PROTECTED,
   SENSITIVE,
-  type Surroundings,
+  type ValidationContext,
   VOLATILE,
 } from './parameter.js';
 import {
@@ -62,28 +62,28 @@ export interface SetContext {
   local: boolean;
 }
 
-interface Known {
+interface ParameterEntry {
   /** The name as it was requested: the parameter's own name or its alias. */
   readonly name: string;
   readonly parameter: Parameter;
 }
 
-const known: ReadonlyMap<string, Known> = new Map(
+const known: ReadonlyMap<string, ParameterEntry> = new Map(
   parameters.flatMap((parameter: Parameter) =>
     [parameter.name, parameter.alias]
       .filter((name) => name !== null)
-      .map((name): [string, Known] => [name, { name, parameter }]),
+      .map((name): [string, ParameterEntry] => [name, { name, parameter }]),
   ),
 );
 
 /** The names and aliases that patterns match, in the order of CONFIG GET. */
 const listed = [...known.values()].filter(({ parameter }) => (parameter.flags & HIDDEN) === 0).sort(byName);
 
-function byName(a: Known, b: Known): number {
+function byName(a: ParameterEntry, b: ParameterEntry): number {
   return a.name < b.name ? -1 : 1;
 }
 
-function matching(bytes: string): readonly Known[] {
+function matching(bytes: string): readonly ParameterEntry[] {
   const pattern = cString(bytes);
   if (pattern === '*') return listed;
   if (hasWildcard(pattern))
@@ -93,8 +93,8 @@ function matching(bytes: string): readonly Known[] {
 }
 
 /** A name that several patterns match keeps its first spelling. */
-export function matchParameters(patterns: readonly string[]): Known[] {
-  const found = new Map<string, Known>();
+export function matchParameters(patterns: readonly string[]): ParameterEntry[] {
+  const found = new Map<string, ParameterEntry>();
   for (const pattern of new Set(patterns)) {
     for (const match of matching(pattern)) {
       const name = match.name.toLowerCase();
@@ -134,7 +134,7 @@ export function isSensitive(name: string): boolean {
   return ((findParameter(name)?.flags ?? 0) & SENSITIVE) !== 0;
 }
 
-export class Config implements Surroundings {
+export class Config implements ValidationContext {
   readonly directory: WorkingDirectory;
   readonly log: Log;
   /** Absolute path of the file the server was started with; null: none. Latin1 bytes. */
@@ -225,7 +225,7 @@ export class Config implements Surroundings {
 
   /** CONFIG SET. Returns the error reply without its leading '-', or null. */
   set(pairs: readonly (readonly [name: string, value: string])[], context: SetContext): string | null {
-    const targets: Known[] = [];
+    const targets: ParameterEntry[] = [];
     for (const [given] of pairs) {
       const target = known.get(asciiLower(given));
       if (target === undefined)
@@ -391,7 +391,7 @@ export class Config implements Surroundings {
     return !same || (parameter.flags & VOLATILE) !== 0;
   }
 
-  #restore(targets: readonly Known[], values: readonly Value[]): void {
+  #restore(targets: readonly ParameterEntry[], values: readonly Value[]): void {
     for (const [i, { name, parameter }] of targets.entries()) {
       const value = values[i];
       this.#values.set(parameter.name, value);

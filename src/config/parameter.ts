@@ -32,7 +32,7 @@ export const UINT64_MAX = (1n << 64n) - 1n;
 export type Verdict = string | null;
 
 /** What a validator may look at besides the value. */
-export interface Surroundings {
+export interface ValidationContext {
   titleVariables(title: string): Readonly<Record<string, string>>;
 }
 
@@ -70,7 +70,7 @@ export interface TextParameter<N extends string = string> extends Common<N> {
   readonly binary: boolean;
   /** Null: the empty string means "not set". */
   readonly default: string | null;
-  readonly valid: ((value: string, around: Surroundings) => Verdict) | null;
+  readonly valid: ((value: string, environment: ValidationContext) => Verdict) | null;
 }
 
 export type Unit = 'none' | 'memory' | 'memory-or-percent' | 'memory-or-negative' | 'octal';
@@ -175,7 +175,7 @@ export function flagSet<const N extends string, const V extends string>(
   return { type: 'flags', name, alias: extra.alias ?? null, flags, values, valid: extra.valid ?? null };
 }
 
-type TextExtra = Extra & { valid?: (value: string, around: Surroundings) => Verdict };
+type TextExtra = Extra & { valid?: (value: string, environment: ValidationContext) => Verdict };
 
 export function text<const N extends string>(
   name: N,

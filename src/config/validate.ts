@@ -2,7 +2,7 @@
 
 import { isIPv4, isIPv6 } from 'node:net';
 import { cString, trimBytes } from '../base/bytes.js';
-import type { Surroundings, Verdict } from './parameter.js';
+import type { ValidationContext, Verdict } from './parameter.js';
 
 const MAX_IP_LENGTH = 45;
 const MAX_HOST_LENGTH = 255;
@@ -107,7 +107,7 @@ export function expandTitle(template: string, variables: Readonly<Record<string,
   return trimBytes(out, ' ');
 }
 
-export function titleTemplate(value: string, around: Surroundings): Verdict {
-  const title = expandTitle(cString(value), around.titleVariables(''));
+export function titleTemplate(value: string, environment: ValidationContext): Verdict {
+  const title = expandTitle(cString(value), environment.titleVariables(''));
   return title === null || title === '' ? 'template format is invalid or contains unknown variables' : null;
 }

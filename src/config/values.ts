@@ -13,7 +13,7 @@ import type {
   ParseContext,
   Parsed,
   RewrittenLine,
-  Surroundings,
+  ValidationContext,
 } from './parameter.js';
 import { quote } from './quoting.js';
 
@@ -96,7 +96,7 @@ export function parseValue(
   parameter: Parameter,
   words: readonly string[],
   previous: Value,
-  context: ParseContext & Surroundings,
+  context: ParseContext & ValidationContext,
 ): Parsed<Value> {
   switch (parameter.type) {
     case 'bool': {

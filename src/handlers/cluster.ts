@@ -39,7 +39,7 @@ function answer(refusal: Refusal): Reply {
   return refusal === null ? OK : new ErrorReply(`ERR ${refusal}`);
 }
 
-function byWhom({ server, client }: CommandCall): string {
+function describeRequester({ server, client }: CommandCall): string {
   return server.native.reactor.describeClient(client.id);
 }
 
@@ -51,7 +51,7 @@ const migrateSlots: TsHandler = (call, args) => {
     call.server.native.commands.redact(i + 2);
   }
   const { cluster } = call.server;
-  return cluster === null ? DISABLED : migrationAnswer(cluster.migrations.migrate(args, byWhom(call)));
+  return cluster === null ? DISABLED : migrationAnswer(cluster.migrations.migrate(args, describeRequester(call)));
 };
 
 function endpointType({ server }: CommandCall): 'ip' | 'hostname' | 'unknown-endpoint' {
@@ -130,8 +130,8 @@ const setSlot = handler((cluster, call, args) => {
   if (refusal !== null) return answer(refusal);
   // The slot may look empty here while a replica has its keys.
   const { recovering, myself } = cluster.bus;
-  const givesAway = named && myself.slots.has(slot) && args[4] !== myself.id;
-  if (recovering && givesAway) return answer(RECOVERING);
+  const releasesSlot = named && myself.slots.has(slot) && args[4] !== myself.id;
+  if (recovering && releasesSlot) return answer(RECOVERING);
   let timeout = SETSLOT_TIMEOUT;
   for (let i = named ? 5 : 4; i < args.length; i++) {
     if (asciiLower(args[i]!) !== 'timeout') continue;
@@ -154,8 +154,8 @@ const setSlot = handler((cluster, call, args) => {
   return primarySide.acks.waitFor(replicas.length, timeout).then((all) => {
     if (!all) return new ErrorReply('NOREPLICAS Not enough good replicas to write.');
     // A full sync that began meanwhile has the change neither in its snapshot nor in the log that follows it.
-    const mayHaveMissed = primarySide.copies.some(({ id }) => !replicas.some((online) => online.id === id));
-    if (mayHaveMissed && cluster.bus.commands.checkSetSlot(slot, order, fromPrimary) === null)
+    const hasNewReplica = primarySide.copies.some(({ id }) => !replicas.some((online) => online.id === id));
+    if (hasNewReplica && cluster.bus.commands.checkSetSlot(slot, order, fromPrimary) === null)
       native.replication.append(args);
     return run();
   });
@@ -174,14 +174,14 @@ const meet = handler((cluster, call, args) => {
   if (bus <= 0n || bus > BigInt(HIGHEST_PORT)) {
     return new ErrorReply('ERR Cluster bus port number is out of range');
   }
-  return answer(cluster.order(({ commands }) => commands.meet(ip, Number(port), Number(bus), byWhom(call))));
+  return answer(cluster.order(({ commands }) => commands.meet(ip, Number(port), Number(bus), describeRequester(call))));
 });
 
 const replicate = handler((cluster, call, args) => {
   if (args.length > 4) return unknownSubcommand(args[1]!);
   if (args.length === 4) {
     if (asciiLower(args[2]!) !== 'no' || asciiLower(args[3]!) !== 'one') return unknownSubcommand(args[1]!);
-    return answer(cluster.order((bus) => bus.commands.replicateNoOne(byWhom(call))));
+    return answer(cluster.order((bus) => bus.commands.replicateNoOne(describeRequester(call))));
   }
   return answer(cluster.order((bus) => bus.commands.replicate(args[2]!)));
 });
@@ -204,14 +204,14 @@ const failover = handler((cluster, call, args) => {
   }
   // The primary addressed the command to another of its replicas.
   if (replica !== null && replica !== cluster.bus.myself.id) return OK;
-  return answer(cluster.order((bus) => bus.commands.failover(how, byWhom(call), fromPrimary)));
+  return answer(cluster.order((bus) => bus.commands.failover(how, describeRequester(call), fromPrimary)));
 });
 
 const reset = handler((cluster, call, args) => {
   if (args.length > 3) return unknownSubcommand(args[1]!);
   const word = asciiLower(args[2] ?? 'soft');
   if (word !== 'soft' && word !== 'hard') return SYNTAX_ERROR;
-  return answer(cluster.order((bus) => bus.commands.reset(word === 'hard', byWhom(call))));
+  return answer(cluster.order((bus) => bus.commands.reset(word === 'hard', describeRequester(call))));
 });
 
 const setConfigEpoch = handler((cluster, _call, args) => {
@@ -315,7 +315,7 @@ export const clusterHandlers = {
   'cluster|addslotsrange': slotRanges('addSlots', 'addslotsrange'),
   'cluster|bumpepoch': bumpEpoch,
   'cluster|cancelslotmigrations': handler(({ migrations }, call) =>
-    migrationAnswer(migrations.cancel(byWhom(call))),
+    migrationAnswer(migrations.cancel(describeRequester(call))),
   ),
   'cluster|count-failure-reports': countFailureReports,
   'cluster|delslots': slotList('delSlots'),
@@ -323,7 +323,7 @@ export const clusterHandlers = {
   'cluster|failover': failover,
   'cluster|flushslots': handler((cluster) => answer(cluster.order((bus) => bus.commands.flushSlots()))),
   'cluster|forget': handler((cluster, call, args) =>
-    answer(cluster.order((bus) => bus.commands.forget(args[2]!, byWhom(call)))),
+    answer(cluster.order((bus) => bus.commands.forget(args[2]!, describeRequester(call)))),
   ),
   'cluster|getslotmigrations': getSlotMigrations,
   'cluster|migrateslots': migrateSlots,

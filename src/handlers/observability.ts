@@ -13,7 +13,7 @@ import {
 import { REDIS_VERSION, VALKEY_VERSION } from '../base/version.js';
 import type { Command } from '../commands/registry.js';
 import { parseDouble, parseInteger } from '../config/numbers.js';
-import { pour } from '../observability/art.js';
+import { drawDrips } from '../observability/art.js';
 import { infoText } from '../observability/info.js';
 import { latencyGraph, latencyReport } from '../observability/latency.js';
 import { memoryReport, readMemoryStats } from '../observability/memory.js';
@@ -268,7 +268,7 @@ export function lolwut({ server }: CommandCall, args: string[]): Reply {
   const canvas = canvasOf(version, rest);
   if (canvas === null) return new Verbatim('txt', `${name} ver.${number}\n`);
   if (canvas instanceof ErrorReply) return canvas;
-  const picture = pour(canvas.columns, canvas.rows);
+  const picture = drawDrips(canvas.columns, canvas.rows);
   return new Verbatim(
     'txt',
     `${picture}\nThe mead of poetry, poured for you and nobody else. ${name} ver. ${number}\n`,

@@ -13,11 +13,11 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
   const [, host, portText] = args as [string, string, string];
   if (config.bool('cluster-enabled')) return new ErrorReply('ERR REPLICAOF not allowed in cluster mode.');
   if (replication.failingOver) return new ErrorReply('ERR REPLICAOF not allowed while failing over.');
-  const byWhom = () => `(user request from '${native.reactor.describeClient(client.id)}')`;
+  const describeRequester = () => `(user request from '${native.reactor.describeClient(client.id)}')`;
   if (asciiLower(host) === 'no' && asciiLower(portText) === 'one') {
     if (replication.following) {
       replicaSide.unfollow();
-      log.notice(`PRIMARY MODE enabled ${byWhom()}`);
+      log.notice(`PRIMARY MODE enabled ${describeRequester()}`);
     }
     return OK;
   }
@@ -37,6 +37,6 @@ export function replicaOf({ server, client }: CommandCall, args: string[]): Repl
     return new Status('OK Already connected to specified master');
   }
   replicaSide.follow(host, port);
-  log.notice(`REPLICAOF ${host}:${port} enabled ${byWhom()}`);
+  log.notice(`REPLICAOF ${host}:${port} enabled ${describeRequester()}`);
   return OK;
 }

@@ -19,7 +19,7 @@ function loading(fn: () => Reply): Reply {
   }
 }
 
-const killer =
+const killHandler =
   (kind: ProgramKind): TsHandler =>
   ({ server }) => {
     const refusal = server.programs.execution.kill(kind);
@@ -31,7 +31,7 @@ const syntaxError = (container: string, name: string): ErrorReply =>
 
 // ------------------------------------------------------------------ SCRIPT
 
-export const scriptKill = killer('script');
+export const scriptKill = killHandler('script');
 
 export const scriptLoad: TsHandler = ({ server }, args) =>
   loading(() => server.programs.scripts.load(args[2]!));
@@ -73,7 +73,7 @@ export const scriptDebug: TsHandler = ({ server, client }, args) => {
 /** Commands that change libraries are propagated verbatim to replicas and the AOF. */
 const propagate = ({ server }: CommandCall): void => server.native.cluster.propagateCommand();
 
-export const functionKill = killer('function');
+export const functionKill = killHandler('function');
 
 /** FUNCTION LOAD [REPLACE] code */
 export const functionLoad: TsHandler = (call, args) =>

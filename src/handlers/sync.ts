@@ -18,12 +18,12 @@ export function psync({ server, client }: CommandCall, args: string[]): Reply {
     return NOT_AN_INTEGER;
   }
   const failover = args.length > 3 && asciiLower(args[3]!) === 'failover';
-  return server.replication.synchronise(client.id, { id: args[1]!, offset: Number(offset), failover });
+  return server.replication.synchronize(client.id, { id: args[1]!, offset: Number(offset), failover });
 }
 
 export function sync({ server, client }: CommandCall): Reply {
   if (server.cluster?.refusesSyncs) return RECOVERING;
-  return server.replication.synchronise(client.id, null);
+  return server.replication.synchronize(client.id, null);
 }
 
 export function role({ server }: CommandCall): Reply {

@@ -13,9 +13,9 @@ const SMOOTHING_ROUNDS = 3;
  * `rows` lines of `columns` characters, each ended by a line feed.
  * @param random like Math.random
  */
-export function pour(columns: number, rows: number, random: () => number = Math.random): string {
+export function drawDrips(columns: number, rows: number, random: () => number = Math.random): string {
   let lengths = Array.from({ length: columns }, () => random() ** 2 * rows * 1.6);
-  for (let round = 0; round < SMOOTHING_ROUNDS; round++) lengths = lengths.map((_, i) => pulled(lengths, i));
+  for (let round = 0; round < SMOOTHING_ROUNDS; round++) lengths = lengths.map((_, i) => smoothedLength(lengths, i));
   const lines: string[] = [];
   for (let row = 0; row < rows; row++) {
     lines.push(lengths.map((length) => ink(row + 0.5, length, random)).join(''));
@@ -24,7 +24,7 @@ export function pour(columns: number, rows: number, random: () => number = Math.
 }
 
 /** Smooths a drip's length towards its neighbours, with more weight on the longer one. */
-function pulled(lengths: readonly number[], i: number): number {
+function smoothedLength(lengths: readonly number[], i: number): number {
   const own = lengths[i]!;
   const left = lengths[i - 1] ?? own;
   const right = lengths[i + 1] ?? own;

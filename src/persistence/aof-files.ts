@@ -28,7 +28,7 @@ import { openForCore } from '../native/descriptors.js';
 import { Manifest, ManifestError } from './aof-manifest.js';
 import { removeFile } from './replace-file.js';
 
-export interface AofPlace {
+export interface AofLocation {
   /** The parent of the AOF directory, absolute. */
   readonly root: () => string;
   readonly appenddirname: string;
@@ -46,10 +46,10 @@ export class AofFatal extends ServerError {
 export class AofInaccessible extends AofFatal {}
 
 export class AofFiles {
-  readonly #place: AofPlace;
+  readonly #place: AofLocation;
   readonly #log: Log;
 
-  constructor(place: AofPlace, log: Log) {
+  constructor(place: AofLocation, log: Log) {
     this.#place = place;
     this.#log = log;
   }

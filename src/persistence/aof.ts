@@ -41,7 +41,7 @@ export interface AofDependencies {
   /** A snapshot is being saved, so a rewrite has to wait. */
   readonly saving: () => boolean;
   /** The data set is partly loaded, or a script is partly executed. */
-  readonly midChange: () => boolean;
+  readonly isDatasetInconsistent: () => boolean;
   /** Starts writing a snapshot to a file. Null: it failed to start. Failures are logged. */
   readonly rewrite: (path: string, format: BaseFormat) => SnapshotJob | null;
   /** The same, blocking the event loop. */
@@ -336,9 +336,9 @@ export class AppendOnlyFile {
 
   /** Starts a rewrite that is due. */
   tick(): void {
-    const { config, native, saving, midChange } = this.#deps;
+    const { config, native, saving, isDatasetInconsistent } = this.#deps;
     const { mode, scheduled, rewriting } = this.#state;
-    if (rewriting || (mode === 'off' && !scheduled) || midChange()) return;
+    if (rewriting || (mode === 'off' && !scheduled) || isDatasetInconsistent()) return;
     this.#step({
       type: 'tick',
       saving: saving(),
@@ -483,8 +483,8 @@ export class AppendOnlyFile {
   }
 
   #rewriteNow(): boolean {
-    const { log, midChange, rewriteNow } = this.#deps;
-    if (midChange()) return false;
+    const { log, isDatasetInconsistent, rewriteNow } = this.#deps;
+    if (isDatasetInconsistent()) return false;
     log.warning('The AOF is incomplete. Rewriting it before exiting.');
     if (!this.#prepareRewrite()) return false;
     this.#step({ type: 'started' });

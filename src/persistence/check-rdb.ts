@@ -126,10 +126,10 @@ export function reportRdb(
   if (verdict === 'broken') return { verdict, end: offset };
   out(`[offset ${offset}] Check RDB returned error code ${verdict === 'sound' ? 0 : 1} (0 means success)\n`);
   if (verdict === 'sound') {
-    const praise = found.strangeVersion
+    const successLine = found.strangeVersion
       ? "\\o/ RDB looks OK, but loading requires config 'rdb-version-check relaxed'"
       : '\\o/ RDB looks OK! \\o/';
-    out(`[offset ${offset}] ${praise}\n`);
+    out(`[offset ${offset}] ${successLine}\n`);
     showFindings(found, options, io);
   }
   return { verdict, end: offset };

@@ -127,7 +127,7 @@ export class SnapshotJobs {
     const job = new Job(diskless ? 2 : 1);
     this.#running.set(id, job);
     if (diskless) this.#diskless = job;
-    this.#tellAof();
+    this.#updateAofSaving();
     job.onEnd(() => {
       this.#running.delete(id);
       if (diskless) {
@@ -136,13 +136,13 @@ export class SnapshotJobs {
         this.#native.replication.closeDatasetPipe();
       }
       this.#native.rdb.cancelSave(id);
-      this.#tellAof();
+      this.#updateAofSaving();
     });
     return job;
   }
 
   /** For no-appendfsync-on-rewrite. A diskless sync does not compete for the disk. */
-  #tellAof(): void {
+  #updateAofSaving(): void {
     this.#native.aof.setSaving([...this.#running.values()].some((job) => job !== this.#diskless));
   }
 }

@@ -76,7 +76,7 @@ export type PrimaryEffect =
   /** Starts the save, tells its replicas the offset, and positions them in the log. */
   | { type: 'save'; plan: SavePlan }
   /** Attaches `client` to the running save, at the log position of `like`. */
-  | { type: 'join'; client: number; like: number }
+  | { type: 'join'; client: number; copyFrom: number }
   /** Cancels the running save; `save-ended` follows. */
   | { type: 'abort' }
   | { type: 'send-file'; client: number }
@@ -148,12 +148,12 @@ class Step {
   #assignSave(client: number, busy: boolean): void {
     const replica = this.replicas.get(client)!;
     if (this.save?.target === 'disk') {
-      const like = this.#findCompatibleReplica(replica);
-      if (like === undefined) {
+      const copyFrom = this.#findCompatibleReplica(replica);
+      if (copyFrom === undefined) {
         this.#log("Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC");
         return;
       }
-      this.effects.push({ type: 'join', client, like });
+      this.effects.push({ type: 'join', client, copyFrom });
       this.#setStage(client, 'saving');
       this.#log('Waiting for end of BGSAVE for SYNC');
     } else if (this.save !== null) {
@@ -185,8 +185,8 @@ class Step {
     if (first === undefined) return;
     const group = waiting.filter(([, r]) => sameRequirements(r, first));
     const longest = Math.max(...group.map(([, r]) => now - r.since));
-    const enough = disklessMaxReplicas > 0 && group.length >= disklessMaxReplicas;
-    if (diskless && !enough && longest < disklessDelay) return;
+    const groupIsFull = disklessMaxReplicas > 0 && group.length >= disklessMaxReplicas;
+    if (diskless && !groupIsFull && longest < disklessDelay) return;
     this.#planSave(group.map(([id]) => id));
   }
 

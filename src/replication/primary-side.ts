@@ -108,7 +108,7 @@ export class PrimarySide {
    * Handles PSYNC, or SYNC if `wanted` is null, and sends the reply. `offset` is the first byte that the replica
    * lacks.
    */
-  synchronise(client: number, wanted: PsyncRequest | null): void {
+  synchronize(client: number, wanted: PsyncRequest | null): void {
     const { native, log, config } = this.#deps;
     const link = native.replication.describe(client);
     if (link === undefined) return;
@@ -326,7 +326,7 @@ export class PrimarySide {
         this.#startSave(effect.plan);
         break;
       case 'join': {
-        native.replication.feedLike(effect.client, effect.like);
+        native.replication.feedLike(effect.client, effect.copyFrom);
         this.#sendSyncHeader(effect.client);
         break;
       }

@@ -291,7 +291,7 @@ export class Replication {
   }
 
   /** PSYNC and SYNC. */
-  synchronise(client: number, wanted: SyncRequest | null): Reply {
+  synchronize(client: number, wanted: SyncRequest | null): Reply {
     const link = this.#deps.native.replication.describe(client);
     if (link === undefined || link.stage !== 'none') return NO_REPLY;
     if (wanted?.failover) {
@@ -304,7 +304,7 @@ export class Replication {
     if (link.pendingOutput) return new ErrorReply('ERR SYNC and PSYNC are invalid with pending output');
     if ((link.withoutData || link.withoutFunctions) && !link.eof)
       return new ErrorReply('ERR Filtered replica requires EOF capability');
-    this.primarySide.synchronise(client, wanted);
+    this.primarySide.synchronize(client, wanted);
     return NO_REPLY;
   }
 

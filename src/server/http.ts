@@ -25,7 +25,7 @@ const ADDRESS_MISSING = ['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT'];
 export async function startHttp(server: HttpDependencies): Promise<() => void> {
   const { config, log, tls } = server;
   const secure = config.bool('http-tls');
-  if (tls.ensure() !== undefined)
+  if (tls.ensureLoaded() !== undefined)
     throw new ServerError('ERR_KVASIR_CONFIG', 'Failed to configure TLS. Check logs for more info.');
   const service = new HttpService({
     ...createBackend(server),

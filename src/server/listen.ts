@@ -140,7 +140,7 @@ export async function openClusterBus(
  * @throws ServerError if a required address cannot be bound, or there is nothing to listen on.
  */
 export function openListeners(deps: ListenDependencies, ephemeralPort: boolean): ListenerKind[] {
-  if (deps.tls.ensure() !== undefined) {
+  if (deps.tls.ensureLoaded() !== undefined) {
     throw new ListenError('ERR_KVASIR_CONFIG', 'Failed to configure TLS. Check logs for more info.');
   }
   const kinds: ListenerKind[] = [];
@@ -173,6 +173,6 @@ function rebindOnChange(deps: ListenDependencies): void {
   const badPort = 'Unable to listen on this port. Check server logs.';
   const badAddress = 'Failed to bind to specified addresses.';
   config.onApply('port', () => rebind('tcp', badPort));
-  config.onApply('tls-port', () => tls.ensure() ?? rebind('tls', badPort));
+  config.onApply('tls-port', () => tls.ensureLoaded() ?? rebind('tls', badPort));
   config.onApply('bind', () => rebind('tcp', badAddress) ?? rebind('tls', badAddress));
 }

@@ -23,11 +23,11 @@ const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
  * The rate of the TypeScript cron while TypeScript is idle, if `hz` is higher. Code that runs so rarely is never in the CPU
  * caches, and ten rounds a second would show in every client's p99.
  */
-const CALM_HZ = 2;
+const IDLE_HZ = 2;
 /** TypeScript counts as idle after this long without a command or event to handle. */
-const CALM_AFTER_MS = 1000;
+const IDLE_AFTER_MS = 1000;
 /** The argument limit of a script or a TypeScript command. Memory is committed only for the most arguments seen so far. */
-const MOST_ARGUMENTS = 1024 * 1024;
+const MAX_ARGUMENTS = 1024 * 1024;
 /** Smaller replies are sent without checking the free heap. */
 const LARGE_REPLY = 4 * 1024 * 1024;
 const REPLY_TOO_LARGE = new ErrorReply('ERR not enough memory for the reply in the JavaScript heap');
@@ -57,14 +57,14 @@ export class Loop {
   readonly #handlers: readonly (TsHandler | undefined)[];
   /** By Command.id. */
   readonly #isRoutineQuery: readonly boolean[];
-  readonly #offsets = new Int32Array(MOST_ARGUMENTS);
+  readonly #offsets = new Int32Array(MAX_ARGUMENTS);
   #timer: NodeJS.Timeout | undefined;
   #hz = 10;
   /** The timer's current rate, in rounds per second. */
-  #rounds = 0;
-  /** stir() was called since the last round. */
-  #stirred = false;
-  #calmSince = 0;
+  #currentHz = 0;
+  /** markActive() was called since the last round. */
+  #hadActivity = false;
+  #idleSince = 0;
   /** The deferred reply of the last upcall. */
   #promised: Promise<string> | undefined;
 
@@ -84,13 +84,13 @@ export class Loop {
             cutDetached(joined, this.#offsets, 0, argc),
           ),
         program: (number, clientId, resp, keys, count, joined) => {
-          this.stir();
+          this.markActive();
           return options.context().programs.run(number, clientId, resp, keys, count, joined, this.#offsets);
         },
         task: (clientId, taskId) => this.#replyLater(clientId, taskId),
         log: (level, message) => options.log.write(LEVELS[level]!, Buffer.from(message, 'latin1')),
         event: (event) => {
-          this.stir();
+          this.markActive();
           options.onEvent(event);
         },
         offsets: this.#offsets,
@@ -109,7 +109,7 @@ export class Loop {
   /** Starts the reactor's cron and the TypeScript cron. */
   start(): void {
     this.native.reactor.cron(this.#hz);
-    this.#pace(this.#hz);
+    this.#setRate(this.#hz);
   }
 
   /** Runs one round of both crons now. */
@@ -119,20 +119,20 @@ export class Loop {
   }
 
   /** Runs a round as soon as the current turn is over. */
-  roundSoon(): void {
-    this.stir();
+  scheduleCron(): void {
+    this.markActive();
     setImmediate(this.#options.boundary.wrap('the cron', 'continue', () => this.#round()));
   }
 
   /** Records activity that the cron must follow up, and restores the full `hz` rate. */
-  stir(): void {
-    this.#stirred = true;
-    if (this.#timer !== undefined && this.#rounds !== this.#hz) this.#pace(this.#hz);
+  markActive(): void {
+    this.#hadActivity = true;
+    if (this.#timer !== undefined && this.#currentHz !== this.#hz) this.#setRate(this.#hz);
   }
 
-  #pace(rounds: number): void {
-    this.#rounds = rounds;
-    this.#calmSince = monotonicMs();
+  #setRate(rounds: number): void {
+    this.#currentHz = rounds;
+    this.#idleSince = monotonicMs();
     clearInterval(this.#timer);
     this.#timer = setInterval(
       this.#options.boundary.wrap('the cron', 'continue', () => this.#round()),
@@ -145,13 +145,13 @@ export class Loop {
   #round(): void {
     const changes = this.native.reactor.changes();
     if (changes === undefined) return;
-    const stirred = this.#stirred;
-    this.#stirred = false;
+    const stirred = this.#hadActivity;
+    this.#hadActivity = false;
     if (this.#options.onCron(changes) || stirred) {
-      this.#calmSince = monotonicMs();
-      if (this.#rounds !== this.#hz) this.#pace(this.#hz);
-    } else if (this.#rounds > CALM_HZ && monotonicMs() - this.#calmSince >= CALM_AFTER_MS) {
-      this.#pace(CALM_HZ);
+      this.#idleSince = monotonicMs();
+      if (this.#currentHz !== this.#hz) this.#setRate(this.#hz);
+    } else if (this.#currentHz > IDLE_HZ && monotonicMs() - this.#idleSince >= IDLE_AFTER_MS) {
+      this.#setRate(IDLE_HZ);
     }
   }
 
@@ -174,7 +174,7 @@ export class Loop {
   }
 
   #upcall(commandId: number, client: ClientContext, args: string[]): string | undefined {
-    if (!this.#isRoutineQuery[commandId]) this.stir();
+    if (!this.#isRoutineQuery[commandId]) this.markActive();
     const handler = this.#handlers[commandId];
     if (handler === undefined) {
       // Arity keeps containers from being called without a subcommand.

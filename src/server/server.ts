@@ -379,7 +379,7 @@ export class Server implements ServerContext {
       log,
       native,
       saving: () => this.rdb.saving,
-      midChange: () => this.loading || this.programs.execution.running !== null,
+      isDatasetInconsistent: () => this.loading || this.programs.execution.running !== null,
       rewrite: (path, format) => this.rdb.rewriteBase(path, format === 'aof'),
       rewriteNow: (path, format) => this.rdb.writeBase(path, format === 'aof'),
       loadRdb: (path, now) => this.rdb.loader.loadBase(path, now),
@@ -464,7 +464,7 @@ export class Server implements ServerContext {
     return new Shutdown({
       log: this.log,
       now: monotonicMs,
-      requestTick: () => this.#loop.roundSoon(),
+      requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
       drain: this.replication.drain,

@@ -106,7 +106,7 @@ export class Tls {
   }
 
   /** Loads the TLS configuration if it is needed and not loaded yet. Returns an error message, or undefined. */
-  ensure(): string | undefined {
+  ensureLoaded(): string | undefined {
     return this.#wanted && !this.#configured ? this.configure() : undefined;
   }
 
@@ -218,10 +218,10 @@ export class Tls {
     const words = protocols.toLowerCase().split(/\s+/);
     const versions = VERSIONS.filter((version) => words.includes(version.toLowerCase()));
     // Node takes the TLS 1.3 cipher suites and the older ciphers in one list.
-    const usual = DEFAULT_CIPHERS.split(':');
+    const defaultCiphers = DEFAULT_CIPHERS.split(':');
     const lists = [
-      ciphersuites || usual.filter((name) => name.startsWith('TLS_')).join(':'),
-      ciphers || usual.filter((name) => !name.startsWith('TLS_')).join(':'),
+      ciphersuites || defaultCiphers.filter((name) => name.startsWith('TLS_')).join(':'),
+      ciphers || defaultCiphers.filter((name) => !name.startsWith('TLS_')).join(':'),
     ];
     const side = ({ certificate, key, password }: TlsIdentity): SecureContextOptions => ({
       cert: readFileSync(toPath(certificate)),

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Log } from '../../src/base/log.js';
-import { takeSignals } from '../../src/cli/process/signals.js';
+import { installSignalHandlers } from '../../src/cli/process/signals.js';
 import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
 import { Config } from '../../src/config/config.js';
 import type { ShutdownFlags, ShutdownWord } from '../../src/config/shutdown-flags.js';
@@ -32,7 +32,7 @@ beforeEach(() => {
   );
 });
 
-let stirred = 0;
+let tickRequests = 0;
 
 /** A step that calls `run` and then allows the shutdown. */
 function step(run: (flags: ShutdownFlags, report: (status: string) => void) => void): ShutdownStep {
@@ -52,7 +52,7 @@ function shutdown(change: Partial<ShutdownHooks> = {}): Shutdown {
     onRequested: () => events.push('requested'),
     onStatus: (status) => events.push(`status ${status}`),
     now: () => now,
-    requestTick: () => void stirred++,
+    requestTick: () => void tickRequests++,
     isLoading: () => loading,
     timeoutMs: () => 10_000,
     drain: { inSync: () => true, begin: () => {}, cancel: () => {}, report: () => {} },
@@ -67,7 +67,7 @@ function signal(it: Shutdown, name: string): boolean {
   const config = new Config();
   config.assign('shutdown-on-sigint', 'nosave', 'now');
   config.assign('shutdown-on-sigterm', 'save');
-  takeSignals({ config, log, loading, shutdown: it }, () => events.push('exit 1'), target);
+  installSignalHandlers({ config, log, loading, shutdown: it }, () => events.push('exit 1'), target);
   return target.emit(name);
 }
 
@@ -78,11 +78,11 @@ describe('signals', () => {
   test('act in the next tick', () => {
     const it = shutdown();
     it.tick();
-    stirred = 0;
+    tickRequests = 0;
     expect(it.scheduled).toBe(false);
     signal(it, 'SIGTERM');
     expect(events).toEqual(['Received SIGTERM scheduling shutdown...']);
-    expect([it.scheduled, stirred]).toEqual([true, 1]);
+    expect([it.scheduled, tickRequests]).toEqual([true, 1]);
     it.tick();
     it.tick();
     expect(events.slice(1)).toEqual([...BEGIN, ...END]);

@@ -53,7 +53,7 @@ test('TypeScript ticks hz times a second while busy, and twice a second while id
   busy = false;
   roundsIn(2);
   expect(roundsIn(10)).toBe(20);
-  loop.stir();
+  loop.markActive();
   expect(roundsIn(0.1)).toBe(1);
 });
 

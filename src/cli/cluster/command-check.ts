@@ -20,9 +20,9 @@ export function runCheck(context: Context, seed: Address, searchMultipleOwners: 
     const { errors } = showFindings(context, view);
     const strays = searchMultipleOwners ? await showStraySlots(context, view) : [];
     const settingsMatch = await showSettings(context, view.members);
-    const notInForce = await showDurable(context, view);
-    for (const text of notInForce) context.report.error(text);
-    return errors.length === 0 && strays.length === 0 && settingsMatch && notInForce.length === 0;
+    const durabilityProblems = await showDurable(context, view);
+    for (const text of durabilityProblems) context.report.error(text);
+    return errors.length === 0 && strays.length === 0 && settingsMatch && durabilityProblems.length === 0;
   });
 }
 
@@ -42,12 +42,12 @@ export async function showNodes({ report }: Context, view: ClusterView): Promise
   const keys = await Promise.all(primaries.map(({ connection }) => totalKeys(connection)));
   for (const [i, { id, name, slots }] of primaries.entries()) {
     const replicas = view.replicasOf(id);
-    const figures = [
+    const summary = [
       counted(slots.count, 'slot'),
       counted(keys[i]!, 'key'),
       counted(replicas.length, 'replica'),
     ];
-    report.line(`${name} (${shortId(id)}): ${figures.join(', ')}`);
+    report.line(`${name} (${shortId(id)}): ${summary.join(', ')}`);
     report.line(`  id: ${id}`);
     if (slots.count > 0) report.line(`  slots: ${formatSlots(slots)}`);
     for (const replica of replicas) report.line(`  replica: ${replica.name} ${replica.id}`);
@@ -97,7 +97,7 @@ export async function showStraySlots({ report }: Context, view: ClusterView): Pr
 }
 
 /** Refuses to change a cluster that has errors. @throws ToolError */
-export function requireSound(context: Context, view: Pick<ClusterView, 'members' | 'absent'>): void {
+export function requireHealthy(context: Context, view: Pick<ClusterView, 'members' | 'absent'>): void {
   const { errors } = findings(view.members, view.absent);
   if (errors.length === 0) return;
   for (const text of errors) context.report.error(text);

@@ -10,7 +10,7 @@ import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
 import { waitForJoin, waitForReplicas, waitForService } from './waiting.js';
 
 /** Fewer primaries cannot elect a replica to replace a failed one. */
-export const FEWEST_FOR_FAILOVER = 3;
+export const MIN_PRIMARIES_FOR_FAILOVER = 3;
 
 /** Returns false if the operator declines, or the new cluster has errors. */
 export async function runCreate(
@@ -99,8 +99,8 @@ export function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
       report.line(`  replica: ${replica.node.name}`);
     }
   }
-  if (primaries.length < FEWEST_FOR_FAILOVER) {
-    report.warning(`Automatic failover needs at least ${FEWEST_FOR_FAILOVER} primaries.`);
+  if (primaries.length < MIN_PRIMARIES_FOR_FAILOVER) {
+    report.warning(`Automatic failover needs at least ${MIN_PRIMARIES_FOR_FAILOVER} primaries.`);
   }
   if (withPrimary > 0)
     report.warning(`On the same host as their primary: ${counted(withPrimary, 'replica')}.`);
@@ -136,13 +136,13 @@ export async function meet({ connection }: Member, to: Address, busPort: number)
 export async function requireJoined(context: Context, view: ClusterView): Promise<void> {
   if (await waitForJoin(context, view)) return;
   const { members } = await view.refresh();
-  const apart = members.flatMap(({ name, lines }) =>
+  const unjoined = members.flatMap(({ name, lines }) =>
     members
       .filter(({ id }) => !lines.some((line) => line.id === id))
       .map((other) => `${name} does not know ${other.name}`),
   );
-  const told = apart.length > 0 ? apart.join(', ') : 'they do not agree about slots';
+  const detail = unjoined.length > 0 ? unjoined.join(', ') : 'they do not agree about slots';
   throw new ToolError(
-    `The nodes did not join: ${told}. Check that they can reach each other's cluster bus ports.`,
+    `The nodes did not join: ${detail}. Check that they can reach each other's cluster bus ports.`,
   );
 }

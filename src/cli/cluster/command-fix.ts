@@ -46,7 +46,7 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
     // The doubt may be waiting for an unreachable primary. Its slots are not in doubt, so they can be reassigned.
     if (options.withUnreachable && found.uncovered.count > 0)
       return fixSlots(context, view, found, [...found.uncovered], options);
-    return (await waitOutDoubt(context, view)) && fix(context, await view.refresh(), options);
+    return (await waitForSlotsInDoubt(context, view)) && fix(context, await view.refresh(), options);
   }
   const strays = options.searchMultipleOwners ? await showStraySlots(context, view) : [];
   const slots = [...new Set([...found.open, ...found.disputed, ...found.uncovered, ...strays])];
@@ -57,7 +57,7 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
 }
 
 /** Only the nodes can find the owner of a slot in doubt. Assigning it could discard writes that the target accepted. */
-async function waitOutDoubt(context: Context, view: ClusterView): Promise<boolean> {
+async function waitForSlotsInDoubt(context: Context, view: ClusterView): Promise<boolean> {
   const { report } = context;
   if (!context.dryRun) {
     report.step('Waiting for the nodes to resolve the slots in doubt');
@@ -106,9 +106,9 @@ async function agree(context: Context, view: ClusterView): Promise<boolean> {
 function refuseUnreachable({ absentPrimaries }: ClusterView, { withUnreachable }: FixOptions): void {
   const owners = absentPrimaries.filter(({ slots }) => slots.count > 0);
   if (owners.length === 0 || withUnreachable) return;
-  const told = owners.map(({ name, reason }) => `${name} (${reason})`).join(', ');
+  const ownerList = owners.map(({ name, reason }) => `${name} (${reason})`).join(', ');
   throw new ToolError(
-    `Unreachable primaries own slots: ${told}. Reassigning these slots loses their keys. ` +
+    `Unreachable primaries own slots: ${ownerList}. Reassigning these slots loses their keys. ` +
       'Use --with-unreachable-primaries to do it anyway.',
   );
 }

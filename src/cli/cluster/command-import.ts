@@ -17,8 +17,8 @@ import {
   withAskedPassword,
   withoutCredentials,
 } from '../access.js';
-import { requireSound } from './command-check.js';
-import { meetingPoint } from './command-nodes.js';
+import { requireHealthy } from './command-check.js';
+import { meetAddress } from './command-nodes.js';
 import type { Context } from './context.js';
 import { credentials } from './key-mover.js';
 
@@ -59,7 +59,7 @@ async function importKeys(
   options: ImportOptions,
 ): Promise<boolean> {
   const { report } = context;
-  requireSound(context, view);
+  requireHealthy(context, view);
   const available = await databases(view.members[0]!.connection);
   const counts = await keysByDatabase(source);
   const moving = [...counts].reduce((sum, [db, keys]) => sum + (db < available ? keys : 0), 0);
@@ -115,7 +115,7 @@ async function* migrateDatabase(
   { copy, replace, migrateTimeout }: ImportOptions,
 ): AsyncGenerator<[string, Value]> {
   const node = view.members[0]!.connection;
-  const owners = view.primaries.map((primary) => ({ slots: primary.slots, ...meetingPoint(view, primary) }));
+  const owners = view.primaries.map((primary) => ({ slots: primary.slots, ...meetAddress(view, primary) }));
   const flags = [...(copy ? ['COPY'] : []), ...(replace ? ['REPLACE'] : []), ...credentials(node.access)];
   await source.ask(['SELECT', db]);
   let cursor = '0';

@@ -5,7 +5,7 @@ import { type Address, formatAddress } from '../../client/address.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
 import { ClusterView, type Member } from '../../client/view.js';
-import { requireEqualSettings, requireSound } from './command-check.js';
+import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
 import { waitForReplicas, waitForService } from './waiting.js';
@@ -25,7 +25,7 @@ export function runAddNode(
 ): Promise<boolean> {
   const { report } = context;
   return ClusterView.use(seed, context.access, async (view) => {
-    requireSound(context, view);
+    requireHealthy(context, view);
     const primary = replicaOf !== null ? view.findPrimary(replicaOf) : replica ? fewestReplicas(view) : null;
     const member = await openEmpty(context, address);
     try {
@@ -36,11 +36,11 @@ export function runAddNode(
       // A replica gets them from its primary.
       if (primary === null) await copyFunctions(context, view.members[0]!, member);
       const [first] = view.members;
-      await meet(member, meetingPoint(view, first!), first!.busPort);
-      const wider = ClusterView.of([...view.members, member]);
-      await requireJoined(context, wider);
-      if (primary !== null) await follow(context, wider, member, primary);
-      if (!(await waitForService(context, wider)))
+      await meet(member, meetAddress(view, first!), first!.busPort);
+      const extendedView = ClusterView.of([...view.members, member]);
+      await requireJoined(context, extendedView);
+      if (primary !== null) await follow(context, extendedView, member, primary);
+      if (!(await waitForService(context, extendedView)))
         throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
       report.ok(`${member.name} joined the cluster with id ${member.id}`);
       return true;
@@ -62,7 +62,7 @@ export async function follow(
 }
 
 /** The address at which other nodes reach `member`. The operator may have given a host name or localhost. */
-export function meetingPoint(view: ClusterView, member: Member): Address {
+export function meetAddress(view: ClusterView, member: Member): Address {
   for (const { id, lines } of view.members) {
     if (id === member.id) continue;
     const address = lines.find((line) => line.id === member.id)?.address;

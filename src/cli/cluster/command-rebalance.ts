@@ -2,7 +2,7 @@
 import type { Address } from '../../client/address.js';
 import { ToolError } from '../../client/errors.js';
 import { counted, type Move, type NodeState } from '../../client/node-state.js';
-import { type RebalanceWishes, rebalancePlan } from '../../client/plan-moves.js';
+import { type RebalanceGoals, rebalancePlan } from '../../client/plan-moves.js';
 import { isOffTarget, usagePlan } from '../../client/plan-usage.js';
 import { keysPerSlot, loadPerSlot, memoryPerSlot } from '../../client/slot-usage.js';
 import type { ClusterView } from '../../client/view.js';
@@ -42,10 +42,10 @@ export function runRebalance(context: Context, seed: Address, options: Rebalance
     ],
     plan: async () => {
       const weights = new Map(options.weights.map(({ node, weight }) => [view.findPrimary(node).id, weight]));
-      const wishes = { weights, useEmpty, threshold };
-      checkWeights(context, view.primaries, wishes);
-      if (by === 'slots') return planBySlots(context, view, wishes);
-      return planByUsage(context, view, wishes, await measure(context, view, options));
+      const goals = { weights, useEmpty, threshold };
+      checkWeights(context, view.primaries, goals);
+      if (by === 'slots') return planBySlots(context, view, goals);
+      return planByUsage(context, view, goals, await measure(context, view, options));
     },
   }));
 }
@@ -53,7 +53,7 @@ export function runRebalance(context: Context, seed: Address, options: Rebalance
 function checkWeights(
   { report }: Context,
   primaries: readonly NodeState[],
-  { weights, useEmpty }: RebalanceWishes,
+  { weights, useEmpty }: RebalanceGoals,
 ): void {
   const isInvolved = ({ slots }: NodeState): boolean => useEmpty || slots.count > 0;
   if (primaries.filter(isInvolved).every(({ id }) => weights.get(id) === 0))
@@ -67,24 +67,24 @@ function checkWeights(
 const balanced = (threshold: number): string =>
   `No primary differs from its share by more than ${threshold}%: nothing to move.`;
 
-function planBySlots({ report }: Context, view: ClusterView, wishes: RebalanceWishes): readonly Move[] {
-  const { nodes, moves } = rebalancePlan(view.primaries, wishes);
+function planBySlots({ report }: Context, view: ClusterView, goals: RebalanceGoals): readonly Move[] {
+  const { nodes, moves } = rebalancePlan(view.primaries, goals);
   for (const { node, weight, target } of nodes)
     report.line(
       `${node.name}: weight ${weight}, has ${counted(node.slots.count, 'slot')}, should have ${target}`,
     );
-  if (moves.length === 0) report.ok(balanced(wishes.threshold));
+  if (moves.length === 0) report.ok(balanced(goals.threshold));
   return moves;
 }
 
 function planByUsage(
   { report }: Context,
   view: ClusterView,
-  wishes: RebalanceWishes,
+  goals: RebalanceGoals,
   { costs, format }: Usage,
 ): readonly Move[] {
-  const { threshold } = wishes;
-  const { nodes, moves } = usagePlan(view.primaries, costs, wishes);
+  const { threshold } = goals;
+  const { nodes, moves } = usagePlan(view.primaries, costs, goals);
   for (const { node, weight, before, target, after } of nodes) {
     report.line(
       `${node.name}: weight ${weight}, has ${format(before)}, should have ${format(target)}, will have ${format(after)}`,

@@ -226,8 +226,8 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .action(
       onSeed((context, seed, options: PlanFlags & RebalanceFlags) => {
         const { by, weight: weights, useEmpty = false, threshold, sampleKeys, sampleSeconds } = options;
-        const wishes = { by, weights, useEmpty, threshold, sampleKeys, sampleSeconds };
-        return runRebalance(context, seed, { ...planOptions(options, false), ...wishes });
+        const goals = { by, weights, useEmpty, threshold, sampleKeys, sampleSeconds };
+        return runRebalance(context, seed, { ...planOptions(options, false), ...goals });
       }),
     );
 

@@ -54,9 +54,9 @@ export async function fixAddresses(context: Context, addresses: readonly Address
 /** CLUSTER MEET would merge two clusters, and the one with lower epochs would delete its keys. */
 function requireOneCluster([first, ...others]: readonly Member[]): void {
   const knows = (node: Member, { id }: Member): boolean => node.lines.some((line) => line.id === id);
-  const stranger = others.find((other) => !knows(first!, other) || !knows(other, first!));
-  if (stranger !== undefined)
-    throw new ToolError(`${stranger.name} is not in the cluster of ${first!.name}. Nothing was changed.`);
+  const outsider = others.find((other) => !knows(first!, other) || !knows(other, first!));
+  if (outsider !== undefined)
+    throw new ToolError(`${outsider.name} is not in the cluster of ${first!.name}. Nothing was changed.`);
 }
 
 interface LostPeer {

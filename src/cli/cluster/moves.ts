@@ -30,7 +30,7 @@ export async function runMoves(
     for (const move of moves) {
       progress.line(`Moving ${describeMove(move)}`);
       if (legacy.has(move)) await moveByKeys(view, move, options, progress);
-      else await moveAtOnce(view, move, progress);
+      else await runAtomicMove(view, move, progress);
     }
   } finally {
     progress.end();
@@ -52,18 +52,18 @@ async function keyByKey(
 ): Promise<Set<Move>> {
   if (legacy) return new Set(moves);
   const involved = new Set(moves.flatMap(({ from, to }) => [from.id, to.id]));
-  const unable: Member[] = [];
+  const withoutAtomicSupport: Member[] = [];
   for (const id of involved) {
     const member = view.member(id);
-    if (!(await migratesAtomically(member))) unable.push(member);
+    if (!(await migratesAtomically(member))) withoutAtomicSupport.push(member);
   }
-  if (unable.length > 0) {
-    const names = unable.map(({ name }) => name).join(' ');
+  if (withoutAtomicSupport.length > 0) {
+    const names = withoutAtomicSupport.map(({ name }) => name).join(' ');
     report.warning(
       `No CLUSTER MIGRATESLOTS on ${names}: slots from and to these nodes are moved key by key.`,
     );
   }
-  const ids = unable.map(({ id }) => id);
+  const ids = withoutAtomicSupport.map(({ id }) => id);
   const byKeys = new Set<Move>();
   for (const move of moves) {
     const { from, to } = move;
@@ -80,7 +80,7 @@ async function keyByKey(
   return byKeys;
 }
 
-async function moveAtOnce(view: ClusterView, { from, to, slots }: Move, progress: Progress): Promise<void> {
+async function runAtomicMove(view: ClusterView, { from, to, slots }: Move, progress: Progress): Promise<void> {
   await moveAtomically(view.member(from.id), view.member(to.id), slots, (state) => progress.note(state));
   progress.note('');
   progress.advance(slots.count);

@@ -8,7 +8,7 @@
  */
 
 /** The cost of a replica on its primary's host. It exceeds any total cost of replicas that share a host. */
-const BESIDE_PRIMARY = 1e9;
+const PRIMARY_HOST_COST = 1e9;
 
 /**
  * @param primaries the host of each primary
@@ -54,8 +54,8 @@ class Placement {
 
   /** The cost of giving the primary one more replica on this host. */
   #cost(primary: number, host: string): number {
-    const there = this.#hosts[primary]!.get(host) ?? 0;
-    return there + (this.primaries[primary] === host ? BESIDE_PRIMARY : 0);
+    const onHost = this.#hosts[primary]!.get(host) ?? 0;
+    return onHost + (this.primaries[primary] === host ? PRIMARY_HOST_COST : 0);
   }
 
   #put(replica: number, primary: number): void {

@@ -7,7 +7,7 @@ import { readSetting } from '../../client/info.js';
 import { counted, type Move } from '../../client/node-state.js';
 import { compareSettings } from '../../client/settings.js';
 import { ClusterView } from '../../client/view.js';
-import { requireSound } from './command-check.js';
+import { requireHealthy } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { KeyMover } from './key-mover.js';
 import { describeMove, runMoves, totalSlots } from './moves.js';
@@ -43,12 +43,12 @@ export function runPlan(
         'There is no unfinished plan for this cluster. For one kept elsewhere, give --plan-file.',
       );
     const view = saved === null ? first : await settle(context, first);
-    requireSound(context, saved === null ? view : withoutOpenSlots(view, saved.moves(view)));
+    requireHealthy(context, saved === null ? view : withoutOpenSlots(view, saved.moves(view)));
     const request = options.resume ? null : await readRequest(view);
     if (saved !== null && (request === null || saved.answers(request.words, view)))
       return continuePlan(context, view, saved, options);
 
-    requireSound(context, view);
+    requireHealthy(context, view);
     if (saved !== null) report.warning(`This replaces the unfinished "${saved.description}".`);
     const moves = await request!.plan();
     if (moves.length > 0 && !(await approve(context, view, moves, options))) return false;

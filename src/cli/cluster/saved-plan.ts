@@ -100,10 +100,10 @@ export class SavedPlan {
       const [from, to] = [move.from, move.to].map((id) => primaryOf(view, id));
       const left = [...setOf(move.slots)].filter((slot) => !to?.slots.has(slot));
       if (left.length === 0) return [];
-      const elsewhere = left.filter((slot) => !from?.slots.has(slot));
-      if (from && to && elsewhere.length === 0) return [{ from, to, slots: slotSet(left) }];
+      const movedAway = left.filter((slot) => !from?.slots.has(slot));
+      if (from && to && movedAway.length === 0) return [{ from, to, slots: slotSet(left) }];
       const reason = to
-        ? `slots ${formatSlots(elsewhere)} have moved to another shard`
+        ? `slots ${formatSlots(movedAway)} have moved to another shard`
         : `node ${move.to} is gone`;
       throw new ToolError(
         `The unfinished plan no longer applies: ${reason}. Delete ${this.file} to plan anew.`,

@@ -54,7 +54,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
         const load = ['FUNCTION', 'LOAD', ...(options.replace ? ['REPLACE'] : []), source];
         await eachPrimary(options, async (server) => {
           await server.ask(load);
-          for (const library of await librariesOf(server, name)) screen.out(told(server, library));
+          for (const library of await librariesOf(server, name)) screen.out(libraryLine(server, library));
         });
       }),
     );
@@ -62,7 +62,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
   add('list', 'list libraries and their functions').action((options: ServerOptions) =>
     runTool(screen.err, () =>
       eachPrimary(options, async (server) => {
-        for (const library of await librariesOf(server)) screen.out(told(server, library));
+        for (const library of await librariesOf(server)) screen.out(libraryLine(server, library));
       }),
     ),
   );
@@ -79,7 +79,7 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
     );
 }
 
-const told = ({ name }: Requester, library: Library) => `${name}: ${describeLibrary(library)}\n`;
+const libraryLine = ({ name }: Requester, library: Library) => `${name}: ${describeLibrary(library)}\n`;
 
 /** Replicas get functions from their primaries, but the primaries of a cluster do not share them. */
 async function eachPrimary(

@@ -56,14 +56,14 @@ export interface DaemonCommand {
 
 /** @returns the exit code for the first process. */
 export function startDaemon(command: DaemonCommand): Promise<number> {
-  const nowhere = openSync('/dev/null', 'r+');
+  const devNull = openSync('/dev/null', 'r+');
   const child = spawn(command.execPath ?? process.execPath, command.args, {
     cwd: command.cwd,
     detached: true,
     env: { ...(command.env ?? process.env), [MARKER]: String(READY_FD) },
-    stdio: [command.stdin === undefined ? nowhere : 'pipe', nowhere, nowhere, 'pipe'],
+    stdio: [command.stdin === undefined ? devNull : 'pipe', devNull, devNull, 'pipe'],
   });
-  closeSync(nowhere);
+  closeSync(devNull);
   // A daemon that dies before it has read its configuration is seen by its exit code, not by EPIPE.
   child.stdin?.on('error', () => {});
   child.stdin?.end(command.stdin, 'latin1');

@@ -16,7 +16,7 @@ import { applyCpuLists } from './cpu-affinity.js';
 import { logCrashReport, reportFatalSignals } from './crash-report.js';
 import { DaemonSide, startDaemon } from './daemon.js';
 import { HeapTrimmer } from './heap-trimmer.js';
-import { closeLostTerminalsAtExit, INSISTED, takeSignals } from './signals.js';
+import { closeLostTerminalsAtExit, SECOND_SIGINT_MESSAGE, installSignalHandlers } from './signals.js';
 import {
   adjustOpenFilesLimit,
   logConfigured,
@@ -129,7 +129,7 @@ function hostServer(
     executable: fromUtf8(resolve(start.cwd, start.program)),
     supervised: supervisor.active === 'none' ? 'no' : supervisor.active,
     restart: (gracefully, delayMs) => {
-      if (!gracefully) executeAgain(start, log, delayMs);
+      if (!gracefully) reexec(start, log, delayMs);
       else if (server.shutdown.request(new Set(['now']), null) === 'exited') restartDelayMs = delayMs;
       return restartDelayMs !== null;
     },
@@ -142,12 +142,12 @@ function hostServer(
     onRoleChange: applyOomScore,
     onShutdownRequested: () => supervisor.notify(notifyMessages.stopping),
     onShutdownStatus: (status) => supervisor.notify(notifyMessages.status(status)),
-    finalSaveInterrupt: () => log.signalLine('warning', INSISTED),
+    finalSaveInterrupt: () => log.signalLine('warning', SECOND_SIGINT_MESSAGE),
     onShutdownCommitted: () => {
       pidFile.remove();
       log.warning('Valkey is now ready to exit, bye bye...');
       const restarted = server.stopped.then(() => {
-        if (restartDelayMs !== null) executeAgain(start, log, restartDelayMs);
+        if (restartDelayMs !== null) reexec(start, log, restartDelayMs);
       });
       void restarted.finally(() => process.exit(0));
     },
@@ -157,7 +157,7 @@ function hostServer(
   });
   // Signal handlers, Node itself and preloaded modules run outside the boundary. Their errors must not cost the data.
   process.on('uncaughtException', (error) => server.boundary.report('the process', 'continue', error));
-  takeSignals(server, () => {
+  installSignalHandlers(server, () => {
     server.rdb.close();
     process.exit(1);
   });
@@ -165,7 +165,7 @@ function hostServer(
 }
 
 /** Replaces the process with a new run of the same command. Returns only if that fails. */
-function executeAgain(start: ServerStart, log: Log, delayMs: number): void {
+function reexec(start: ServerStart, log: Log, delayMs: number): void {
   process.chdir(start.cwd);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
   log.warning(

@@ -5,7 +5,7 @@ import type { ShutdownWord } from '../../config/shutdown-flags.js';
 import type { Server } from '../../server/server.js';
 
 /** Logged for a second SIGINT. */
-export const INSISTED = 'You insist... exiting now.';
+export const SECOND_SIGINT_MESSAGE = 'You insist... exiting now.';
 
 const ignore = (): void => {};
 
@@ -15,7 +15,7 @@ const ignore = (): void => {};
  *
  * @param exitNow Called for a second SIGINT: exit without saving or waiting for replicas.
  */
-export function takeSignals(
+export function installSignalHandlers(
   server: Pick<Server, 'config' | 'log' | 'loading' | 'shutdown'>,
   exitNow: () => void,
   target: NodeJS.EventEmitter = process,
@@ -23,7 +23,7 @@ export function takeSignals(
   const { config, log, shutdown } = server;
   const onSignal = (signal: 'SIGTERM' | 'SIGINT'): void => {
     if (shutdown.scheduled && signal === 'SIGINT') {
-      log.fromSignal('warning', INSISTED);
+      log.fromSignal('warning', SECOND_SIGINT_MESSAGE);
       exitNow();
       return;
     }

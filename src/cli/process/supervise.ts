@@ -33,18 +33,18 @@ export interface SuperviseEnvironment {
 export class Supervisor {
   readonly active: 'none' | 'upstart' | 'systemd';
   readonly #log: Log;
-  readonly #around: SuperviseEnvironment;
+  readonly #environment: SuperviseEnvironment;
 
   /** Detects the supervisor, notifies it of the start and logs the result, as Valkey does before daemonizing. */
-  constructor(log: Log, configured: SupervisedMode, around: SuperviseEnvironment) {
+  constructor(log: Log, configured: SupervisedMode, environment: SuperviseEnvironment) {
     this.#log = log;
-    this.#around = around;
+    this.#environment = environment;
     let mode = configured;
     if (mode === 'auto') {
-      if (around.env.UPSTART_JOB !== undefined) {
+      if (environment.env.UPSTART_JOB !== undefined) {
         log.verbose('Upstart supervision detected.');
         mode = 'upstart';
-      } else if (around.env.NOTIFY_SOCKET !== undefined) {
+      } else if (environment.env.NOTIFY_SOCKET !== undefined) {
         log.verbose('Systemd supervision detected.');
         mode = 'systemd';
       }
@@ -66,12 +66,12 @@ export class Supervisor {
   }
 
   #send(message: string): boolean {
-    const socket = this.#around.env.NOTIFY_SOCKET;
+    const socket = this.#environment.env.NOTIFY_SOCKET;
     if (socket === undefined || socket === '') {
       this.#log.warning('systemd supervision error: NOTIFY_SOCKET not found!');
       return false;
     }
-    if (!/^[/@]./.test(socket) || !this.#around.send(socket, message)) {
+    if (!/^[/@]./.test(socket) || !this.#environment.send(socket, message)) {
       this.#log.warning(`systemd supervision error: cannot send to ${socket}`);
       return false;
     }
@@ -88,13 +88,13 @@ export class Supervisor {
   }
 
   #startUpstart(): boolean {
-    if (this.#around.env.UPSTART_JOB === undefined) {
+    if (this.#environment.env.UPSTART_JOB === undefined) {
       this.#log.warning('upstart supervision requested, but UPSTART_JOB not found!');
       return false;
     }
     this.#log.notice('supervised by upstart, will stop to signal readiness.');
-    this.#around.stop();
-    delete this.#around.env.UPSTART_JOB;
+    this.#environment.stop();
+    delete this.#environment.env.UPSTART_JOB;
     return true;
   }
 }

@@ -74,25 +74,25 @@ describe('reshard', () => {
 });
 
 describe('rebalance', () => {
-  const wishes = { weights: new Map<string, number>(), useEmpty: false, threshold: 2 };
+  const goals = { weights: new Map<string, number>(), useEmpty: false, threshold: 2 };
   const a = node('a', { slots: [[0, 5460]] });
   const b = node('b', { slots: [[5461, 10922]] });
   const c = node('c', { slots: [[10923, 16383]] });
   const d = node('d');
 
   test('equal shares need no moves, whatever is left over', () => {
-    expect(rebalancePlan([a, b, c], { ...wishes, threshold: 0 }).moves).toEqual([]);
+    expect(rebalancePlan([a, b, c], { ...goals, threshold: 0 }).moves).toEqual([]);
   });
 
   test('an empty node gets a share only with useEmpty', () => {
-    expect(rebalancePlan([a, b, c, d], wishes).moves).toEqual([]);
-    const { moves } = rebalancePlan([a, b, c, d], { ...wishes, useEmpty: true });
+    expect(rebalancePlan([a, b, c, d], goals).moves).toEqual([]);
+    const { moves } = rebalancePlan([a, b, c, d], { ...goals, useEmpty: true });
     expect(counts([a, b, c, d], moves)).toEqual({ a: 4096, b: 4096, c: 4096, d: 4096 });
   });
 
   test('weights, and 0 empties a node', () => {
     const plan = rebalancePlan([a, b, c], {
-      ...wishes,
+      ...goals,
       weights: new Map([
         ['a', 0],
         ['b', 3],
@@ -110,8 +110,8 @@ describe('rebalance', () => {
     const x = node('x', { slots: [[0, 8291]] });
     const y = node('y', { slots: [[8292, 16383]] });
     // x has 100 too many: 1.2%
-    expect(rebalancePlan([x, y], wishes).moves).toEqual([]);
-    expect(text(rebalancePlan([x, y], { ...wishes, threshold: 1 }).moves)).toEqual(['x>y 100: 0-99']);
+    expect(rebalancePlan([x, y], goals).moves).toEqual([]);
+    expect(text(rebalancePlan([x, y], { ...goals, threshold: 1 }).moves)).toEqual(['x>y 100: 0-99']);
   });
 
   test('any cluster ends at its targets, in fewer moves than it has nodes', () => {

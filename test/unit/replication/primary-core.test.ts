@@ -113,7 +113,7 @@ describe('a replica', () => {
     const m = new Machine();
     m.settings.diskless = false;
     m.sync(1);
-    expect(m.sync(2)).toContainEqual({ type: 'join', client: 2, like: 1 });
+    expect(m.sync(2)).toContainEqual({ type: 'join', client: 2, copyFrom: 1 });
     const effects = m.feed(DONE);
     expect(effects.filter((e) => e.type === 'send-file').map((e) => e.client)).toEqual([1, 2]);
     expect(m.feed({ type: 'sent', client: 2 })).toEqual([

@@ -63,7 +63,7 @@ class Bench {
   }
 
   /** Runs a full sync until the replication stream starts. */
-  synchronise(mode: LoadMode = 'file'): string[] {
+  synchronize(mode: LoadMode = 'file'): string[] {
     this.env.mode = mode;
     this.handshake();
     this.line(`+FULLRESYNC ${THEIRS} 500`);
@@ -411,7 +411,7 @@ describe('a full sync', () => {
 describe('a partial resync', () => {
   test('after a lost connection', () => {
     const bench = new Bench();
-    bench.synchronise();
+    bench.synchronize();
     bench.env.position = { id: THEIRS, offset: 700 };
     expect(bench.send({ type: 'gone', broken: false })).toEqual(['connect there:6379']);
     expect(bench.log.slice(-3)).toEqual([
@@ -443,7 +443,7 @@ describe('a partial resync', () => {
 
   test('is not tried after a corrupt replication stream', () => {
     const bench = new Bench();
-    bench.synchronise();
+    bench.synchronize();
     bench.send({ type: 'gone', broken: true });
     expect(bench.state.cached).toBe(false);
     expect(bench.log).not.toContain('Caching the disconnected primary state.');
@@ -570,14 +570,14 @@ describe('dual-channel sync', () => {
 describe('the replication stream', () => {
   test('is acknowledged once a second', () => {
     const bench = new Bench();
-    bench.synchronise();
+    bench.synchronize();
     bench.env.linkInputAt = bench.now + 5000;
     expect(bench.second(3)).toEqual(['acknowledge', 'acknowledge', 'acknowledge']);
   });
 
   test('that stops is given up after repl-timeout', () => {
     const bench = new Bench();
-    bench.synchronise();
+    bench.synchronize();
     bench.env.linkInputAt = bench.now;
     bench.second(60);
     expect(bench.second()).toEqual(['close-primary']);
@@ -601,7 +601,7 @@ describe('changing or leaving the primary', () => {
         bench.handshake();
         bench.line(`+FULLRESYNC ${THEIRS} 500`);
       },
-      connected: (bench) => bench.synchronise(),
+      connected: (bench) => bench.synchronize(),
     };
     const leave = phase === 'connect' ? [] : [phase === 'connected' ? 'close-primary' : 'disconnect'];
     const following = new Bench();

@@ -8,7 +8,7 @@ import { counted } from '../../../client/node-state.js';
 import { ClusterView, type Member, openMember } from '../../../client/view.js';
 import { RECOVERING } from '../../../cluster/bus/recovery.js';
 import { openAddon } from '../../../native/addon.js';
-import { applyPlan, FEWEST_FOR_FAILOVER } from '../command-create.js';
+import { applyPlan, MIN_PRIMARIES_FOR_FAILOVER } from '../command-create.js';
 import type { Context } from '../context.js';
 import { createPlan } from '../plan-create.js';
 import type { Report } from '../screen.js';
@@ -157,8 +157,8 @@ async function announce(
     const http = httpPort > 0 ? `, HTTP port ${httpPort + i}` : '';
     report.line(`${name}: ${role}${http}, pid ${nodes[i]!.pid}`);
   }
-  if (replicas > 0 && shards < FEWEST_FOR_FAILOVER)
-    report.warning(`Automatic failover needs at least ${FEWEST_FOR_FAILOVER} shards.`);
+  if (replicas > 0 && shards < MIN_PRIMARIES_FOR_FAILOVER)
+    report.warning(`Automatic failover needs at least ${MIN_PRIMARIES_FOR_FAILOVER} shards.`);
   if ((await readDurableNodes(members)).some(hasModeOn)) {
     for (const text of await showDurable(context, current)) report.warning(text);
   }

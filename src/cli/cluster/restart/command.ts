@@ -9,7 +9,7 @@ import { totalKeys } from '../../../client/keys.js';
 import { counted } from '../../../client/node-state.js';
 import { compareSettings } from '../../../client/settings.js';
 import { ClusterView, type Member } from '../../../client/view.js';
-import { meetingPoint } from '../command-nodes.js';
+import { meetAddress } from '../command-nodes.js';
 import type { Context } from '../context.js';
 import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { expandCommand, type NodeFacts, runNodeCommand } from './node-command.js';
@@ -119,7 +119,7 @@ async function describe(
   const member = view.member(id);
   const info = await readInfo(member.connection, 'server');
   // The operator may have reached this node through a tunnel or a load balancer.
-  const { host, port } = meetingPoint(view, member);
+  const { host, port } = meetAddress(view, member);
   return {
     facts: { host, port: `${port}`, id, pid: info.process_id ?? '' },
     runId: info.run_id,

@@ -40,7 +40,7 @@ export class ClusterWatcher {
     const started = monotonicMs();
     let printed = '';
     for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(MAX_POLL_MS, pollMs * 1.25)) {
-      const problem = await this.#look(condition);
+      const problem = await this.#poll(condition);
       const waitedMs = monotonicMs() - started;
       if (problem === null || waitedMs > timeoutMs) return problem;
       if (waitedMs > NOTICE_MS && problem !== printed) {
@@ -51,7 +51,7 @@ export class ClusterWatcher {
     }
   }
 
-  async #look(condition: Condition): Promise<string | null> {
+  async #poll(condition: Condition): Promise<string | null> {
     let view: ClusterView | undefined;
     try {
       view = await this.#load();

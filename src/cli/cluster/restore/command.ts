@@ -10,7 +10,7 @@ import { Findings } from '../../import/findings.js';
 import { compareStates, describeKey, hasExpired, readKey } from '../../import/key-state.js';
 import { copyLibrary } from '../../import/library.js';
 import { Writer } from '../../import/writer.js';
-import { requireEqualSettings, requireSound } from '../command-check.js';
+import { requireEqualSettings, requireHealthy } from '../command-check.js';
 import type { Context } from '../context.js';
 import { Backup } from './backup.js';
 import { EvictionGuard } from './memory.js';
@@ -25,7 +25,7 @@ export function runRestore(
   const { report, access } = context;
   const backup = new Backup(directory);
   return ClusterView.use(seed, access, async (view) => {
-    requireSound(context, view);
+    requireHealthy(context, view);
     const [absent] = view.absentPrimaries;
     if (absent !== undefined)
       throw new ToolError(`The primary ${absent.name} does not answer: ${absent.reason}`);

@@ -15,7 +15,7 @@ const commandBytes = ({ key, data }: DataRecord): number =>
   openAddon().payloadCommands(data, key)?.length ?? data.length;
 
 /** A low estimate of a key's memory. */
-export function leastBytes(record: DataRecord): number {
+export function minKeyBytes(record: DataRecord): number {
   const { key, data } = record;
   return data[0] === RDB_TYPE_STRING && data[1] === RDB_LZF_STRING
     ? commandBytes(record)
@@ -23,7 +23,7 @@ export function leastBytes(record: DataRecord): number {
 }
 
 /** A high estimate of a key's memory. */
-const mostBytes = (record: DataRecord): number =>
+const maxKeyBytes = (record: DataRecord): number =>
   commandBytes(record) * (record.data[0] === RDB_TYPE_STRING ? STRING_FACTOR : COLLECTION_FACTOR);
 
 /** Bytes left below maxmemory; infinite without a limit. */
@@ -55,7 +55,7 @@ export class EvictionGuard {
     const evicted = (await evictions(shard)) - this.evictedBefore;
     if (evicted > 0)
       throw new ToolError(`${shard.name} has evicted ${counted(evicted, 'key')}. Raise its maxmemory.`);
-    const bytes = batch.reduce((sum, record) => sum + mostBytes(record), 0);
+    const bytes = batch.reduce((sum, record) => sum + maxKeyBytes(record), 0);
     if (bytes > 0 && (await freeMemory(shard)) < bytes)
       throw new ToolError(`${shard.name} may have to evict keys to take more. Raise its maxmemory.`);
   }

@@ -11,7 +11,7 @@ import { lacksEngine } from '../../import/preflight.js';
 import { missingDatabase } from '../../import/writer.js';
 import type { Context } from '../context.js';
 import type { Backup } from './backup.js';
-import { freeMemory, leastBytes } from './memory.js';
+import { freeMemory, minKeyBytes } from './memory.js';
 
 export interface RestoreOptions {
   readonly replace?: boolean;
@@ -61,7 +61,7 @@ export class Survey {
   }
 
   /** A problem is a warning if an option has allowed it. */
-  #unless(allowed: boolean | undefined, problem: string, remedy: string): void {
+  #reportProblem(allowed: boolean | undefined, problem: string, remedy: string): void {
     if (allowed) this.context.report.warning(problem);
     else this.#obstacles.add(`${problem} ${remedy}`);
   }
@@ -70,14 +70,14 @@ export class Survey {
     const { report } = this.context;
     if (backup.gaps.length > 0) {
       const problem = `The backup is incomplete. ${backup.gaps.join(' ')}`;
-      this.#unless(this.options.allowIncomplete, problem, '--allow-incomplete restores what it has.');
+      this.#reportProblem(this.options.allowIncomplete, problem, '--allow-incomplete restores what it has.');
     }
     report.step(`Reading ${counted(backup.files.length, 'file')}`);
     const progress = report.progress(backup.files.length, 'files');
     const { keys, strays } = await backup.index(() => progress.advance(1)).finally(() => progress.end());
     this.keys = keys;
     if (strays.length > 0) {
-      this.#unless(
+      this.#reportProblem(
         this.options.skipStrayKeys,
         `Keys saved only by a node that did not own their slot: ${strays.length}, such as ${describeKey(strays[0]!)}.`,
         'Clients could not see them. --skip-stray-keys leaves them out.',
@@ -97,7 +97,7 @@ export class Survey {
       const demand = this.demands.get(target.shardOf(record.key))!;
       demand.keys++;
       const present = occupied.has(record.db) ? await readKey(target, record) : null;
-      if (!present?.data) demand.bytes += leastBytes(record);
+      if (!present?.data) demand.bytes += minKeyBytes(record);
       // An equal key is no conflict, so an interrupted restore can be repeated.
       else if (compareStates(record, present) !== null)
         conflicts.add(`Key ${describeKey(record)} exists with another value or TTL.`);
@@ -121,13 +121,13 @@ export class Survey {
       progress.end();
     }
     if (conflicts.count > 0)
-      this.#unless(
+      this.#reportProblem(
         options.replace,
         `Keys that differ in the cluster: ${conflicts.count}.`,
         '--replace overwrites them.',
       );
     if (unsupported.count > 0)
-      this.#unless(
+      this.#reportProblem(
         options.skipUnsupported,
         `Unsupported items: ${unsupported.count}.`,
         '--skip-unsupported leaves them out.',
@@ -155,7 +155,7 @@ export class Survey {
           `The cluster has no engine for function library '${name}'. --skip-functions restores only keys.`,
         );
       if ([...present].some((other) => other !== source && libraryName(other) === name))
-        this.#unless(
+        this.#reportProblem(
           this.options.replace,
           `Another function library '${name}' exists.`,
           '--replace overwrites it.',
