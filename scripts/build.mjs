@@ -31,8 +31,8 @@ export async function buildNative(force = false) {
   if (!force && isFresh(ADDON, NATIVE_INPUTS)) return;
   await withProgress('Compiling the native addon', async (update) => {
     await compile(root, update);
-    const trouble = tryAddon();
-    if (trouble !== '') throw new Error(`build/Release/kvasir.node does not load: ${trouble}`);
+    const loadError = tryAddon();
+    if (loadError !== '') throw new Error(`build/Release/kvasir.node does not load: ${loadError}`);
     // The linker does not run if a change has no effect on the output, so mark the addon as fresh.
     utimesSync(ADDON, new Date(), new Date());
   });

@@ -9,8 +9,8 @@ import { compile, root, tryAddon } from './native.mjs';
 const forced = process.env.npm_config_build_from_source === 'true';
 const checkout = existsSync(join(root, 'src'));
 
-const trouble = forced ? 'npm_config_build_from_source asks for it' : tryAddon();
-if (trouble === '') {
+const loadError = forced ? 'npm_config_build_from_source asks for it' : tryAddon();
+if (loadError === '') {
   // The usual case: silent.
 } else if (process.platform !== 'linux') {
   // A project that depends on Kvasir must still install on a developer's laptop.
@@ -18,11 +18,11 @@ if (trouble === '') {
 } else if (checkout) {
   console.log('kvasir: a checkout; "npm run build" compiles the addon.');
 } else {
-  console.log(`kvasir: compiling the native addon, because ${trouble}`);
+  console.log(`kvasir: compiling the native addon, because ${loadError}`);
   try {
     await compile();
-    const still = tryAddon();
-    if (still !== '') throw new Error(`The addon was compiled but does not load: ${still}`);
+    const remainingError = tryAddon();
+    if (remainingError !== '') throw new Error(`The addon was compiled but does not load: ${remainingError}`);
   } catch (error) {
     console.error(`kvasir: no native addon for ${process.platform}-${process.arch}.\n${error.message}`);
     process.exitCode = 1;

@@ -44,7 +44,7 @@ const TARGETS = {
   },
 };
 
-async function must(command) {
+async function runOrThrow(command) {
   const { code, output } = await run(command);
   if (code !== 0) throw new Error(`${output}\n${command.join(' ')} failed with exit code ${code}`);
 }
@@ -81,7 +81,7 @@ async function prebuild(target) {
   await withProgress(`linux-${target}`, async (update) => {
     update('configuring');
     rmSync(build, { recursive: true, force: true });
-    await must([
+    await runOrThrow([
       ...[
         'cmake',
         '-S',
@@ -96,7 +96,7 @@ async function prebuild(target) {
       ...options,
     ]);
     update('compiling');
-    await must([
+    await runOrThrow([
       'cmake',
       '--build',
       build,
@@ -107,7 +107,7 @@ async function prebuild(target) {
     ]);
     const built = join(build, 'Release/kvasir.node');
     // Crash reports take function names from the symbol table.
-    await must([strip, '--strip-debug', built]);
+    await runOrThrow([strip, '--strip-debug', built]);
     const file = readFileSync(built);
     const before = summary(file);
     const left = lowerVersions(file, FLOORS);

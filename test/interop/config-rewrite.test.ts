@@ -191,10 +191,10 @@ describe.skipIf(peer === undefined)('CONFIG REWRITE compared with Valkey 9.1.2',
         '',
       );
       // Valkey 9.2 also writes the two size thresholds of the command log with units.
-      const asInPeer = ours
+      const normalized = ours
         .replace(new RegExp(`^(${NEW_PARAMETERS.join('|')}) .*\n`, 'gm'), '')
         .replaceAll('-larger-than 1mb', '-larger-than 1048576');
-      expect(normal(asInPeer)).toEqual(normal(readFileSync(join(cwd, 'f.conf'), 'latin1')));
+      expect(normal(normalized)).toEqual(normal(readFileSync(join(cwd, 'f.conf'), 'latin1')));
       const again = load(cwd, ['ours.conf']);
       expect(again.get(['*'])).toEqual(config.get(['*']));
     } finally {

@@ -233,7 +233,7 @@ const special: Record<string, string[]> = {
 };
 
 /** Sets that would make the peer listen, evict the test's client, signal itself or starve this machine. */
-function tooMuch(name: string, value: string): boolean {
+function isUnsafeToSet(name: string, value: string): boolean {
   const number = /^[0-9]+$/.test(value) ? Number(value) : 0;
   if (name === 'port' || name === 'rdma-port') return number > 0 && number < 65536;
   // Whether Valkey accepts this depends on the allocator that it was built with.
@@ -258,7 +258,7 @@ function attempts(parameter: Parameter, name: string): string[] {
     values.push(...Object.keys(parameter.synonyms), parameter.default);
   } else if (parameter.type === 'bool') values.push(...texts.slice(0, 7), '1', 'true', 'yes\0x', 'no');
   else values.push(...texts, '1', '-1');
-  return values.filter((value) => !tooMuch(name, value));
+  return values.filter((value) => !isUnsafeToSet(name, value));
 }
 
 /** Parameters of our own. */

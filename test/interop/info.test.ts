@@ -39,19 +39,19 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
   let ours: RunningKvasir;
   let theirs: RunningValkey;
   let us: RespClient;
-  let them: RespClient;
+  let valkeyClient: RespClient;
 
   beforeAll(async () => {
     // What is slow depends on the machine.
     const options = ['--slowlog-log-slower-than', '-1'];
     [ours, theirs] = await Promise.all([startKvasir(options), startValkey(binary!, options)]);
-    [us, them] = await Promise.all([ours.connect(), theirs.connect()]);
-    for (const client of [us, them]) await client.send('SET', 'key', 'value');
+    [us, valkeyClient] = await Promise.all([ours.connect(), theirs.connect()]);
+    for (const client of [us, valkeyClient]) await client.send('SET', 'key', 'value');
   });
 
   afterAll(async () => {
     us.close();
-    them.close();
+    valkeyClient.close();
     await Promise.all([ours.stop(), theirs.stop()]);
   });
 
@@ -68,20 +68,20 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
     [['nosuchsection']],
     [['keyspace', 'nosuchsection', 'default']],
   ])('INFO %j', async (asked) => {
-    const [a, b] = await Promise.all([us.send('INFO', ...asked), them.send('INFO', ...asked)]);
+    const [a, b] = await Promise.all([us.send('INFO', ...asked), valkeyClient.send('INFO', ...asked)]);
     expect(sections(a as string)).toEqual(sections(b as string));
   });
 
   test('fields of other settings', async () => {
-    for (const client of [us, them]) {
+    for (const client of [us, valkeyClient]) {
       await client.send('CONFIG', 'SET', 'extended-redis-compatibility', 'yes', 'min-replicas-to-write', '1');
     }
     const [a, b] = await Promise.all([
       us.send('INFO', 'server', 'replication'),
-      them.send('INFO', 'server', 'replication'),
+      valkeyClient.send('INFO', 'server', 'replication'),
     ]);
     expect(sections(a as string)).toEqual(sections(b as string));
-    for (const client of [us, them]) {
+    for (const client of [us, valkeyClient]) {
       await client.send('CONFIG', 'SET', 'extended-redis-compatibility', 'no', 'min-replicas-to-write', '0');
     }
   });
@@ -96,13 +96,13 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
 
   test('MEMORY STATS', async () => {
     const names = (reply: unknown) => (reply as unknown[]).filter((_, i) => i % 2 === 0);
-    const [a, b] = await Promise.all([us.send('MEMORY', 'STATS'), them.send('MEMORY', 'STATS')]);
+    const [a, b] = await Promise.all([us.send('MEMORY', 'STATS'), valkeyClient.send('MEMORY', 'STATS')]);
     expect(names(a)).toEqual(names(b));
   });
 
   // The wording of these reports is our own.
   test.each(['LATENCY', 'MEMORY'])('%s DOCTOR replies with a non-empty bulk string', async (command) => {
-    for (const client of [us, them]) {
+    for (const client of [us, valkeyClient]) {
       expect((await client.raw(command, 'DOCTOR')).toString('latin1')).toMatch(/^\$[1-9]\d*\r\n/);
     }
   });
@@ -141,7 +141,7 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
     [['SHUTDOWN', 'LATER']],
     [['SHUTDOWN', 'FAILOVER']],
   ])('%j', async (command) => {
-    const [a, b] = await Promise.all([us.raw(...command), them.raw(...command)]);
+    const [a, b] = await Promise.all([us.raw(...command), valkeyClient.raw(...command)]);
     expect(a.toString('latin1')).toBe(b.toString('latin1'));
   });
 

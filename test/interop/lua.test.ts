@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 import { Random } from './differential/random.js';
-import { Both } from './lua/both.js';
+import { ServerPair } from './lua/both.js';
 import { Generator } from './lua/generator.js';
 import { CallGenerator } from './lua/library-generator.js';
 import { programs } from './lua/programs.js';
@@ -22,11 +22,11 @@ const LONG = 60_000;
 
 describe.skipIf(binary === undefined)("Lua compared with Valkey's", () => {
   let valkey: RunningValkey;
-  let both: Both;
+  let both: ServerPair;
 
   beforeAll(async () => {
     valkey = await startValkey(binary!);
-    both = await Both.connect(valkey.port);
+    both = await ServerPair.connect(valkey.port);
   });
   afterAll(async () => {
     both?.close();

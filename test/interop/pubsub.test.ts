@@ -24,7 +24,7 @@ function randomFrom(seed: number): (n: number) => number {
 }
 
 /** A connection that collects what it gets. */
-class Ear {
+class Listener {
   #bytes = '';
   #wake: () => void = () => {};
   private constructor(private readonly socket: Socket) {
@@ -33,9 +33,9 @@ class Ear {
       this.#wake();
     });
   }
-  static open(port: number): Promise<Ear> {
+  static open(port: number): Promise<Listener> {
     return new Promise((resolve, reject) => {
-      const socket = connect(port, '127.0.0.1', () => resolve(new Ear(socket)));
+      const socket = connect(port, '127.0.0.1', () => resolve(new Listener(socket)));
       socket.on('error', reject);
     });
   }
@@ -90,27 +90,27 @@ const FLAGS = ['', 'KEA', 'KEAmn', 'K$g', 'Eg$x', 'KEn'];
 function command(random: (n: number) => number): string[] {
   const of = <T>(list: readonly T[]): T => list[random(list.length)]!;
   const some = <T>(list: readonly T[]): T[] => Array.from({ length: 1 + random(2) }, () => of(list));
-  const some0 = <T>(list: readonly T[]): T[] => (random(3) === 0 ? [] : some(list));
+  const someOrNone = <T>(list: readonly T[]): T[] => (random(3) === 0 ? [] : some(list));
   switch (random(34)) {
     case 0:
       return ['SUBSCRIBE', ...some(CHANNELS)];
     case 1:
-      return ['UNSUBSCRIBE', ...some0(CHANNELS)];
+      return ['UNSUBSCRIBE', ...someOrNone(CHANNELS)];
     case 2:
       return ['PSUBSCRIBE', ...some(PATTERNS)];
     case 3:
-      return ['PUNSUBSCRIBE', ...some0(PATTERNS)];
+      return ['PUNSUBSCRIBE', ...someOrNone(PATTERNS)];
     case 4:
       return ['SSUBSCRIBE', ...some(CHANNELS)];
     case 5:
-      return ['SUNSUBSCRIBE', ...some0(CHANNELS)];
+      return ['SUNSUBSCRIBE', ...someOrNone(CHANNELS)];
     case 6:
     case 7:
       return ['PUBLISH', of(CHANNELS), 'm'.repeat(random(2) === 0 ? random(20) : random(40000))];
     case 8:
       return ['SPUBLISH', of(CHANNELS), `${random(100)}`];
     case 9:
-      return ['PUBSUB', of(['NUMPAT', 'NUMSUB', 'SHARDNUMSUB']), ...some0(CHANNELS)];
+      return ['PUBSUB', of(['NUMPAT', 'NUMSUB', 'SHARDNUMSUB']), ...someOrNone(CHANNELS)];
     case 10:
       return random(3) === 0 ? ['HELLO', of(['2', '3'])] : ['PUBSUB', 'NUMSUB', ...CHANNELS];
     case 11:
@@ -131,7 +131,7 @@ function command(random: (n: number) => number): string[] {
         ['REDIRECT', `${FIRST_ID + random(CLIENTS)}`],
       ];
       const chosen = options.filter(() => random(4) === 0).flat();
-      const prefixes = chosen.includes('BCAST') ? some0(['p', 'q', 'p:1']).flatMap((p) => ['PREFIX', p]) : [];
+      const prefixes = chosen.includes('BCAST') ? someOrNone(['p', 'q', 'p:1']).flatMap((p) => ['PREFIX', p]) : [];
       return ['CLIENT', 'TRACKING', 'ON', ...chosen, ...prefixes];
     }
     case 17:
@@ -208,23 +208,23 @@ function batch(random: (n: number) => number): string[][] {
 const FIRST_ID = 50;
 
 /** Four clients with the ids 50 to 53. Connections with lower ids are discarded. */
-async function openSide(port: number): Promise<Ear[]> {
-  const ears: Ear[] = [];
-  while (ears.length < CLIENTS) {
-    const ear = await Ear.open(port);
-    ear.write([['CLIENT', 'ID']]);
-    const id = Number((await ear.drain()).slice(1));
-    if (id < FIRST_ID) ear.close();
-    else expect(ears.push(ear)).toBe(id - FIRST_ID + 1);
+async function openSide(port: number): Promise<Listener[]> {
+  const listeners: Listener[] = [];
+  while (listeners.length < CLIENTS) {
+    const listener = await Listener.open(port);
+    listener.write([['CLIENT', 'ID']]);
+    const id = Number((await listener.drain()).slice(1));
+    if (id < FIRST_ID) listener.close();
+    else expect(listeners.push(listener)).toBe(id - FIRST_ID + 1);
   }
-  return ears;
+  return listeners;
 }
 
 /** What all clients received. The acting client is drained first, so its effects are already on their way to the others. */
-async function heard(ears: readonly Ear[], first: number): Promise<string[]> {
+async function collectReceived(listeners: readonly Listener[], first: number): Promise<string[]> {
   const got: string[] = [];
-  got[first] = await ears[first]!.drain();
-  for (const [i, ear] of ears.entries()) if (i !== first) got[i] = await ear.drain();
+  got[first] = await listeners[first]!.drain();
+  for (const [i, listener] of listeners.entries()) if (i !== first) got[i] = await listener.drain();
   return got;
 }
 
@@ -243,14 +243,14 @@ test.runIf(peer !== undefined)(
       const random = randomFrom(SEED);
       const history: string[] = [];
       for (let step = 0; step < STEPS; step++) {
-        const who = random(CLIENTS);
+        const actor = random(CLIENTS);
         const commands = batch(random);
         const text = commands.map((args) => args.join(' ').slice(0, 100)).join(' / ');
-        history.push(`${who}: ${text}`);
+        history.push(`${actor}: ${text}`);
         const results: string[][] = [];
-        for (const ears of sides) {
-          ears[who]!.write(commands);
-          results.push(await heard(ears, who));
+        for (const listeners of sides) {
+          listeners[actor]!.write(commands);
+          results.push(await collectReceived(listeners, actor));
         }
         const [theirs, ours] = results as [string[], string[]];
         // The order in which all of a client's subscriptions end is that of a hash table.
@@ -258,7 +258,7 @@ test.runIf(peer !== undefined)(
         const shown = (texts: string[]) => (loose ? texts.map(sorted) : texts);
         expect(shown(ours), history.slice(-30).join('\n')).toEqual(shown(theirs));
       }
-      for (const ear of sides.flat()) ear.close();
+      for (const listener of sides.flat()) listener.close();
     } finally {
       await kvasir?.stop();
       await valkey.stop();

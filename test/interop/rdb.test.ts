@@ -32,7 +32,7 @@ async function side(client: RespClient): Promise<Side> {
 const digest = (of: Side) => of.client.send('DEBUG', 'DIGEST');
 
 /** `to` takes over the file that `from` saves. */
-async function hand(from: Side, to: Side): Promise<void> {
+async function transferFile(from: Side, to: Side): Promise<void> {
   expect(await from.client.send('SAVE')).toBe('OK');
   copyFileSync(from.file, to.file);
   expect(await to.client.send('DEBUG', 'RELOAD', 'NOSAVE')).toBe('OK');
@@ -72,11 +72,11 @@ describe.skipIf(binary === undefined)('RDB files', () => {
         await from.client.send('CONFIG', 'SET', 'rdbcompression', compression);
         await send(from.client, dataset());
         const expected = await digest(from);
-        await hand(from, to);
+        await transferFile(from, to);
         expect(await digest(to)).toBe(expected);
         expect(await sizes(to)).toBe(await sizes(from));
         // And back again, without loss.
-        await hand(to, from);
+        await transferFile(to, from);
         expect(await digest(from)).toBe(expected);
         for (const key of ['stream', 'emptied stream']) {
           expect(await to.client.send('XINFO', 'STREAM', key)).toEqual(
@@ -122,7 +122,7 @@ describe.skipIf(binary === undefined)('RDB files', () => {
       const dump = (await client.send('DUMP', 'k')) as string;
       const option = policy.endsWith('lru') ? ['IDLETIME', '5000'] : ['FREQ', '77'];
       await client.send('RESTORE', 'k', '0', Buffer.from(dump, 'latin1'), 'REPLACE', ...option);
-      await hand(from, to);
+      await transferFile(from, to);
       if (policy.endsWith('lru')) {
         const idle = (await to.client.send('OBJECT', 'IDLETIME', 'k')) as number;
         expect(idle).toBeGreaterThan(4995);
@@ -137,9 +137,9 @@ describe.skipIf(binary === undefined)('RDB files', () => {
     await reset();
     const source = "#!lua name=lib\nserver.register_function('f', function() return 1 end)";
     await theirs.client.send('FUNCTION', 'LOAD', source);
-    await hand(theirs, ours);
+    await transferFile(theirs, ours);
     await theirs.client.send('FUNCTION', 'FLUSH');
-    await hand(ours, theirs);
+    await transferFile(ours, theirs);
     expect(await theirs.client.send('FCALL', 'f', '0')).toBe(1);
     await theirs.client.send('FUNCTION', 'FLUSH');
   });

@@ -52,7 +52,7 @@ async function finishRound(server: Awaited<ReturnType<typeof start>>, replicas: 
 }
 
 /** ACKED trimming raises max-deleted-entry-id, from which entries-read is estimated. See docs/redis-commands.md. */
-const besideRedis: Tolerance = (aspect, expected, actual) =>
+const redisTolerance: Tolerance = (aspect, expected, actual) =>
   clockTolerance(true)(aspect, expected, actual) ||
   (aspect === 'counters' && expected.startsWith('max-deleted')) ||
   (aspect === 'groups' && expected.split(', read')[0] === actual.split(', read')[0]);
@@ -94,7 +94,7 @@ test.skipIf(!redisProgram || !valkeyProgram)(
       expect(await finishRound(kvasir, 1), `round ${round}`).toEqual(await finishRound(redis, 2));
 
       const state = await readState(kvasir);
-      assertSameState(`round ${round}`, await readState(redis), state, besideRedis);
+      assertSameState(`round ${round}`, await readState(redis), state, redisTolerance);
       assertSameState(`round ${round}, replica of Kvasir`, state, await readState(valkeyReplica));
       // Redis does not propagate every change exactly, so its own replica is the reference.
       assertSameState(

@@ -146,9 +146,9 @@ if (mode === 'wave') {
       client.use();
     }
     for (const client of clients) {
-      const dice = pick(1000);
-      if (dice < USED_PER_MILLE) client.use();
-      else if (dice === USED_PER_MILLE && missing < target / 10) client.drop();
+      const roll = pick(1000);
+      if (roll < USED_PER_MILLE) client.use();
+      else if (roll === USED_PER_MILLE && missing < target / 10) client.drop();
     }
   }, TICK_MS);
   const reporting = setInterval(() => process.stdout.write(`${JSON.stringify(report)}\n`), 500);

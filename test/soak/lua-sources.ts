@@ -29,7 +29,7 @@ const { values } = parseArgs({
 const seconds = Number(values.seconds);
 
 /** In ms: the wait before SCRIPT KILL, and the time that a killed script may take to end. */
-const PATIENCE = 200;
+const KILL_WAIT_MS = 200;
 const LAST = 15_000;
 /** The number of scripts between two checks of the invariants. */
 const ROUND = 2000;
@@ -112,7 +112,7 @@ async function attempt(source: string): Promise<void> {
   const reply = evaluate(source).then(text, (error: Error) => error);
   let timer: NodeJS.Timeout | undefined;
   const slow = new Promise<'slow'>((resolve) => {
-    timer = setTimeout(resolve, PATIENCE, 'slow');
+    timer = setTimeout(resolve, KILL_WAIT_MS, 'slow');
   });
   let result = await Promise.race([reply, slow]);
   clearTimeout(timer);

@@ -6,7 +6,7 @@ import type { Random } from '../interop/differential/random.js';
 
 const TOKENS =
   /\s+|[A-Za-z_]\w*|\d[\w.]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\[\[.*?\]\]|[=~<>]=|\.{2,3}|./gs;
-const MOST_KEPT = 4000;
+const MAX_KEPT = 4000;
 /** Longer sources only slow the fuzzer down. */
 const LONGEST = 20_000;
 
@@ -65,8 +65,8 @@ export class SourceMutator {
     const kind = result.replace(/'[^']*'|"[^"]*"|\d+/g, '~').slice(0, 200);
     if (this.#results.has(kind)) return;
     this.#results.add(kind);
-    if (this.#kept.length < MOST_KEPT) this.#kept.push(source);
-    else this.#kept[this.random.int(0, MOST_KEPT - 1)] = source;
+    if (this.#kept.length < MAX_KEPT) this.#kept.push(source);
+    else this.#kept[this.random.int(0, MAX_KEPT - 1)] = source;
   }
 
   #changed(source: string): string {

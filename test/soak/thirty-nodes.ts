@@ -270,7 +270,7 @@ async function ports(count: number): Promise<number[]> {
   return chosen;
 }
 
-async function story(): Promise<void> {
+async function runScenario(): Promise<void> {
   const chosen = await ports(4 * primaries);
   for (let i = 0; i < chosen.length; i += 2) nodes.push(new Node(chosen[i]!, chosen[i + 1]!));
   for (let i = 0; i < nodes.length; i += AT_ONCE) {
@@ -348,7 +348,7 @@ async function story(): Promise<void> {
 }
 
 try {
-  await story();
+  await runScenario();
   console.log(`all held, in ${((Date.now() - began) / 1000).toFixed(0)} s`);
 } catch (error) {
   console.error(error);

@@ -94,7 +94,7 @@ export const context = { loading: false, local: true };
 const TLS_FAILED = 'Unable to update TLS configuration. Check server logs.';
 
 /** Mimics the real server's environment: it has no certificates, so TLS cannot be enabled. */
-function likeThePeer(config: Config): Config {
+function mimicPeerEnvironment(config: Config): Config {
   const tls = parameters
     .map(({ name }) => name)
     .filter((name) => /^tls-/.test(name) && !/^tls-(auth-clients|port)/.test(name));
@@ -122,7 +122,7 @@ const noDirectives: Directives = {
 
 /** Loads our configuration as a server started in `cwd` with these arguments would. */
 export function load(cwd: string, args: readonly string[], stdin = ''): Config {
-  const config = likeThePeer(new Config({ directory: new PrivateDirectory(cwd) }));
+  const config = mimicPeerEnvironment(new Config({ directory: new PrivateDirectory(cwd) }));
   loadConfig(config, { arguments: parseArguments(args), readStdin: () => stdin }, noDirectives);
   return config;
 }

@@ -111,22 +111,22 @@ export class Network {
 
   #accept(socket: Socket, to: string, port: number): void {
     const from = this.#names.get(socket.remoteAddress ?? '') ?? '';
-    const onward = connect({ port, host: '127.0.0.1' });
+    const upstream = connect({ port, host: '127.0.0.1' });
     const streams = [
-      new Stream(this, from, to, 'from', socket, onward),
-      new Stream(this, from, to, 'to', onward, socket),
+      new Stream(this, from, to, 'from', socket, upstream),
+      new Stream(this, from, to, 'to', upstream, socket),
     ];
-    for (const one of [socket, onward]) {
+    for (const one of [socket, upstream]) {
       one.setNoDelay(true);
       this.#sockets.add(one);
       one.on('close', () => this.#sockets.delete(one));
     }
     for (const stream of streams) this.#streams.add(stream);
     const forget = () => {
-      if (socket.destroyed && onward.destroyed) for (const stream of streams) this.#streams.delete(stream);
+      if (socket.destroyed && upstream.destroyed) for (const stream of streams) this.#streams.delete(stream);
     };
     socket.on('close', forget);
-    onward.on('close', forget);
+    upstream.on('close', forget);
   }
 
   // ------------------------------------------------------------------ holding

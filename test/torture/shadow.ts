@@ -3,7 +3,7 @@ import { formatCommand } from '../interop/differential/resp.js';
 import { RespError, type RespValue } from '../support/resp-client.js';
 import { type Call, errorCode, isBulkWrite, type Operation, send } from './operation.js';
 import type { Server } from './server.js';
-import { contrast, Difference, keyLabel, withoutNegativeZero } from './state.js';
+import { showDifference, Difference, keyLabel, withoutNegativeZero } from './state.js';
 
 export interface Outcome {
   readonly operation: Operation;
@@ -54,7 +54,7 @@ export class Shadow<S extends Pick<Server, 'data'> = Server> {
       if (wanted === found) continue;
       const labels = call.keys.map((key) => keyLabel(db, key));
       throw new Difference(
-        `reply to ${formatCommand(call.args)} in db ${db}: ${contrast(wanted, found)}`,
+        `reply to ${formatCommand(call.args)} in db ${db}: ${showDifference(wanted, found)}`,
         labels,
       );
     }

@@ -139,7 +139,7 @@ export async function readKeys(
 }
 
 /** Shows two unequal texts, starting shortly before their first differing byte. */
-export function contrast(expected: string | undefined, actual: string | undefined): string {
+export function showDifference(expected: string | undefined, actual: string | undefined): string {
   let offset = 0;
   while (expected?.[offset] !== undefined && expected[offset] === actual?.[offset]) offset++;
   const from = offset < 60 ? 0 : offset - 20;
@@ -157,7 +157,7 @@ export function assertSameState(what: string, expected: State, actual: State, to
       for (let i = 0; i < Math.max(wanted.length, found.length); i++) {
         const [a, b] = [wanted[i], found[i]];
         if (a === b || (a !== undefined && b !== undefined && tolerate?.(aspect, a, b))) continue;
-        throw new Difference(`${what}: ${label}, ${aspect}[${i}]: ${contrast(a, b)}`, [label]);
+        throw new Difference(`${what}: ${label}, ${aspect}[${i}]: ${showDifference(a, b)}`, [label]);
       }
     }
   }

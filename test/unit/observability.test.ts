@@ -87,16 +87,16 @@ describe('LATENCY DOCTOR', () => {
 });
 
 test('MEMORY DOCTOR', () => {
-  const calm = { ratio: 1, bytes: 0 };
+  const noExcess = { ratio: 1, bytes: 0 };
   const stats = {
     used: 100e6,
     peak: 110e6,
     rss: 160e6,
     clientsNormal: 0,
     clientsReplica: 0,
-    allocatorFragmentation: calm,
-    allocatorRss: calm,
-    rssOverhead: calm,
+    allocatorFragmentation: noExcess,
+    allocatorRss: noExcess,
+    rssOverhead: noExcess,
   } as MemoryStats;
   const excess = { ratio: 2, bytes: 100 * 2 ** 20 };
   expect(memoryReport(stats)).toContain('No significant overhead');

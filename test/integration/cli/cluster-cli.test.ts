@@ -520,7 +520,7 @@ describe('atomic migration', () => {
     const [a, b] = started as [CliNode, CliNode, CliNode];
     const count = await fill(started, 200);
     const unknown = "-ERR unknown subcommand 'GETSLOTMIGRATIONS'. Try CLUSTER HELP.\r\n";
-    const older = await inPlaceOf(a, async () => unknown);
+    const older = await startProxyFor(a, async () => unknown);
     const order = ['--from', b.id, '--to', a.id, '--slots', '100', '--yes'];
     const output = await cli(['reshard', older, ...order]);
     expect(output).toMatch(new RegExp(`No CLUSTER MIGRATESLOTS on .*${older}.*: .* are moved key by key`));
@@ -532,7 +532,7 @@ describe('atomic migration', () => {
     const started = await cluster(kvasirNode, 2);
     const [a, b] = started as [CliNode, CliNode];
     let asked = 0;
-    const forgetful = await inPlaceOf(a, async () => {
+    const proxyWithoutJobs = await startProxyFor(a, async () => {
       // Two queries come before the migration: the check for support, and the list of earlier jobs.
       if (++asked > 2)
         await until(
@@ -543,7 +543,7 @@ describe('atomic migration', () => {
       return '*0\r\n';
     });
     const order = ['--from', a.id, '--to', b.id, '--slots', '8192', '--yes'];
-    expect(await cli(['reshard', forgetful, ...order])).toContain('[OK] 8192 slots moved.');
+    expect(await cli(['reshard', proxyWithoutJobs, ...order])).toContain('[OK] 8192 slots moved.');
   });
 });
 
@@ -576,7 +576,7 @@ test.skipIf(valkey === undefined)('Kvasir and Valkey nodes in one cluster', asyn
 });
 
 /** Starts a proxy for a node that answers GETSLOTMIGRATIONS itself and forwards everything else. Returns its address. */
-async function inPlaceOf({ port }: CliNode, migrations: () => Promise<string>): Promise<string> {
+async function startProxyFor({ port }: CliNode, migrations: () => Promise<string>): Promise<string> {
   const server: Server = createServer((client) => {
     const node = connect(port, '127.0.0.1');
     client.on('data', (chunk) => {

@@ -68,10 +68,10 @@ describe('a rate limiter', () => {
 });
 
 describe('a lock', () => {
-  const patient = { retryCount: -1, retryDelay: 5, retryJitter: 5 };
+  const retryForever = { retryCount: -1, retryDelay: 5, retryJitter: 5 };
 
   test('gives mutual exclusion', async () => {
-    const locks = clients.map((client) => new Redlock([client], patient));
+    const locks = clients.map((client) => new Redlock([client], retryForever));
     let inside = 0;
     let most = 0;
     await Promise.all(

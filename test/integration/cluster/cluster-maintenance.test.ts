@@ -129,13 +129,13 @@ test('maintenance and crashes lose no confirmed write and no saved key', {
   onTestFinished(() => stop.abort());
   const ports = servers.map(({ port }) => port);
   const writers = Array.from({ length: WRITERS }, (_, i) => write(`list:${i}`, ports, history, stop.signal));
-  const writesGoOn = async () => {
+  const waitForWrites = async () => {
     const count = history.count;
     await expect.poll(() => history.count).toBeGreaterThan(count + 2 * WRITERS);
   };
 
   for (let round = 0; round < ROUNDS; round++) {
-    await writesGoOn();
+    await waitForWrites();
     const primaries = await withRole('master');
     const heavy = addressOf({ server: primaries[round % 3]! });
     expect(await tool(0, 'rebalance', seed, '--by', 'keys', '--weight', `${heavy}=3`)).toContain(
@@ -143,7 +143,7 @@ test('maintenance and crashes lose no confirmed write and no saved key', {
     );
     // The crashes come before the restart, which saves, so that they find files from before the rebalance.
     for (const server of [...(await withRole('slave')), ...(await withRole('master'))]) {
-      await writesGoOn();
+      await waitForWrites();
       log(`Killing ${server.port} after ${history.count} confirmed writes`);
       await server.restart({ crash: true });
       await healthy();
@@ -159,7 +159,7 @@ test('maintenance and crashes lose no confirmed write and no saved key', {
     expect(await infoOfAll('role')).toEqual(roles);
     expect((await infoOfAll('run_id')).filter((id) => runIds.includes(id))).toEqual([]);
   }
-  await writesGoOn();
+  await waitForWrites();
   stop.abort();
   await Promise.all(writers);
 

@@ -6,7 +6,7 @@ import { acquainted, type Member, meet, nodesOf, startMember, up } from '../../s
 import { figure, linked, until } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 
-const PATIENCE = 90_000;
+const TIMEOUT_MS = 90_000;
 const SAVE_POINTS = ['--save', '3600 1'];
 /** The key "b" is in this slot. */
 const SLOT = 3300;
@@ -46,7 +46,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
       'a known replica',
       () => nodesOf(primary),
       (nodes) => nodes.includes(`slave ${primary.id}`),
-      PATIENCE,
+      TIMEOUT_MS,
     );
 
   const logged = ({ server }: Member, line: RegExp) =>
@@ -54,7 +54,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
       `${line}`,
       async () => server.log,
       (log) => line.test(log),
-      PATIENCE,
+      TIMEOUT_MS,
     );
 
   async function restart(member: Member, crash: boolean): Promise<void> {
@@ -66,7 +66,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
   async function served(...members: Member[]): Promise<unknown> {
     const answers = (reply: unknown) => !(reply instanceof RespError);
     const read = () => Promise.all(members.map(({ client }) => client.send('GET', 'b')));
-    return (await until('a primary', read, (replies) => replies.some(answers), PATIENCE)).find(answers);
+    return (await until('a primary', read, (replies) => replies.some(answers), TIMEOUT_MS)).find(answers);
   }
 
   async function write({ client }: Member): Promise<void> {

@@ -69,10 +69,10 @@ test('ties between equally distant places are broken as in Valkey', async () => 
 });
 
 test('results are stored as hashes or distances', async () => {
-  const around = ['sicily', 'FROMLONLAT', 15, 37, 'BYRADIUS', 200, 'km'];
-  expect(await client.send('GEOSEARCHSTORE', 'out', ...around)).toBe(3);
+  const byRadius = ['sicily', 'FROMLONLAT', 15, 37, 'BYRADIUS', 200, 'km'];
+  expect(await client.send('GEOSEARCHSTORE', 'out', ...byRadius)).toBe(3);
   expect(await client.send('ZSCORE', 'out', 'Palermo')).toBe('3479099956230698');
-  expect(await client.send('GEOSEARCHSTORE', 'out', ...around, 'STOREDIST')).toBe(3);
+  expect(await client.send('GEOSEARCHSTORE', 'out', ...byRadius, 'STOREDIST')).toBe(3);
   expect(Number(await client.send('ZSCORE', 'out', 'Catania'))).toBeCloseTo(56.44126, 4);
   expect(await client.send('GEORADIUS', 'sicily', 0, 0, 1, 'm', 'STORE', 'out')).toBe(0);
   expect(await client.send('EXISTS', 'out')).toBe(0);

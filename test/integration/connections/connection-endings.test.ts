@@ -22,11 +22,11 @@ interface State {
   /** The wait ends as soon as the client's input does. */
   abandoned: boolean;
   /** More input than one read takes; where the server reads without limit, more than a socket holds. */
-  muchInput: number;
+  largeInputBytes: number;
   begin(): Promise<Wait>;
 }
 
-const OFTEN = { interval: 5 };
+const FAST_POLL = { interval: 5 };
 const REFUSED = { message: expect.stringMatching(/^ERR Command not executed/) };
 
 let certificates: Certificates;
@@ -75,7 +75,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
   const forReplicas = (...command: RespArgument[]): State => ({
     name: `waits in ${command[0]}`,
     abandoned: true,
-    muchInput: 2_000_000,
+    largeInputBytes: 2_000_000,
     begin: async () => ({ command, release: async () => {} }),
   });
 
@@ -83,7 +83,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     {
       name: 'is blocked on a key',
       abandoned: true,
-      muchInput: 2_000_000,
+      largeInputBytes: 2_000_000,
       begin: async () => ({
         command: ['BLPOP', 'empty', 0],
         async release() {
@@ -97,11 +97,11 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     },
     forReplicas('WAIT', 1, 0),
     forReplicas('WAITAOF', 0, 1, 0),
-    { name: 'waits for its task', abandoned: false, muchInput: 100_000, begin: stalledMigration },
+    { name: 'waits for its task', abandoned: false, largeInputBytes: 100_000, begin: stalledMigration },
     {
       name: 'is postponed by a pause',
       abandoned: false,
-      muchInput: 2_000_000,
+      largeInputBytes: 2_000_000,
       async begin() {
         await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
         return { command: ['SET', 'first', 1], release: () => admin.send('CLIENT', 'UNPAUSE') };
@@ -110,7 +110,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     {
       name: 'is postponed by a MIGRATE',
       abandoned: false,
-      muchInput: 100_000,
+      largeInputBytes: 100_000,
       async begin() {
         const migration = await stalledMigration();
         const migrator = await server.connect();
@@ -128,7 +128,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     const id = await client.send('CLIENT', 'ID');
     const wait = await state.begin();
     const early = client.pipeline([wait.command, ['LPOP', 'jobs']]).catch((error) => error);
-    await expect.poll(() => describeClient(id), OFTEN).toMatch(/ flags=b/);
+    await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ flags=b/);
     const late = client
       .pipeline([
         ['SET', 'padding', 'x'.repeat(pendingBytes)],
@@ -137,9 +137,9 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
       ])
       .catch((error) => error);
     await end();
-    if (state.abandoned || !ending.halfClose) await expect.poll(() => describeClient(id), OFTEN).toBe('');
+    if (state.abandoned || !ending.halfClose) await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
     await wait.release();
-    await expect.poll(() => describeClient(id), OFTEN).toBe('');
+    await expect.poll(() => describeClient(id), FAST_POLL).toBe('');
 
     expect(await admin.send('LLEN', 'jobs')).toBe(2);
     expect(await admin.send('GET', 'written')).toBe(ending.halfClose ? '1' : null);
@@ -152,7 +152,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
   describe.each(ENDINGS)('$name', (ending) => {
     test.each(states)('of a client that $name', async (state) => {
       await endWhileWaiting(state, ending, 0);
-      await endWhileWaiting(state, ending, state.muchInput);
+      await endWhileWaiting(state, ending, state.largeInputBytes);
     });
 
     test('of a blocked client, in the loop iteration that pushes its job', async () => {
@@ -163,7 +163,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
         await admin.send('DEL', 'queue');
         const id = await client.send('CLIENT', 'ID');
         client.write(encodeCommand(['BLPOP', 'queue', 0]));
-        await expect.poll(() => describeClient(id), OFTEN).toMatch(/ flags=b/);
+        await expect.poll(() => describeClient(id), FAST_POLL).toMatch(/ flags=b/);
         const [from, began] = [server.log.length, performance.now()];
         const replies = admin.pipeline([
           ['DEBUG', 'LOG', 'sleeping'],

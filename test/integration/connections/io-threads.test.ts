@@ -45,19 +45,19 @@ describe('io-threads', () => {
       const admin = await server.connect(to);
       const clients = await Promise.all(Array.from({ length: 40 }, () => server.connect(to)));
       let working = true;
-      const all = Promise.all(clients.map((client, who) => work(client, who, 25))).finally(() => {
+      const all = Promise.all(clients.map((client, clientIndex) => work(client, clientIndex, 25))).finally(() => {
         working = false;
       });
       const disturb = async () => {
         for (let i = 0; working; i++) {
           expect(await admin.send('CONFIG', 'SET', 'io-threads', String([1, 4, 2, 3][i % 4]))).toBe('OK');
-          const vanishing = await Promise.all(Array.from({ length: 5 }, () => server.connect(to)));
-          for (const client of vanishing) {
+          const shortLived = await Promise.all(Array.from({ length: 5 }, () => server.connect(to)));
+          for (const client of shortLived) {
             client.write('*2\r\n$3\r\nGET\r\n$5\r\nkey:0\r\n'.repeat(4));
             client.write('*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$100000\r\nabc');
           }
           expect(await admin.send('PING')).toBe('PONG');
-          for (const client of vanishing) client.close();
+          for (const client of shortLived) client.close();
         }
       };
       await Promise.all([all, disturb()]);

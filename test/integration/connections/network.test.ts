@@ -66,18 +66,18 @@ describe.skipIf(outside === undefined)('protected mode', () => {
   test('remote clients are refused with the reason, until a password is set or the mode is turned off', async () => {
     server = await startKvasir(['--bind', `127.0.0.1 ${outside}`]);
     const admin = await server.connect();
-    const stranger = await server.connect({ host: outside! });
+    const remoteClient = await server.connect({ host: outside! });
     // The server sends the refusal without a request, and closes the connection.
-    expect(await stranger.readReply()).toMatchObject({
+    expect(await remoteClient.readReply()).toMatchObject({
       message: expect.stringMatching(/^DENIED Running in protected mode/),
     });
-    await stranger.closed();
+    await remoteClient.closed();
     expect(await admin.send('INFO', 'stats')).toMatch(/rejected_connections:1\r/);
 
     await admin.send('CONFIG', 'SET', 'protected-mode', 'no');
-    const welcome = await server.connect({ host: outside! });
-    expect(await welcome.send('PING')).toBe('PONG');
-    welcome.close();
+    const allowedClient = await server.connect({ host: outside! });
+    expect(await allowedClient.send('PING')).toBe('PONG');
+    allowedClient.close();
 
     await admin.send('CONFIG', 'SET', 'protected-mode', 'yes', 'requirepass', 'secret');
     const known = await server.connect({ host: outside! });

@@ -141,18 +141,18 @@ test('flushing invalidates everything', async () => {
 });
 
 test('a RESP2 client redirects invalidations to a subscriber, and a broken redirect is reported', async () => {
-  const told = await server.connect();
-  const id = Number(await told.send('CLIENT', 'ID'));
-  await told.send('SUBSCRIBE', '__redis__:invalidate');
+  const redirectTarget = await server.connect();
+  const id = Number(await redirectTarget.send('CLIENT', 'ID'));
+  await redirectTarget.send('SUBSCRIBE', '__redis__:invalidate');
   await writer.send('CLIENT', 'TRACKING', 'ON', 'REDIRECT', `${id}`);
   expect(await writer.send('CLIENT', 'GETREDIR')).toBe(id);
   await writer.send('GET', 'a');
   await writer.send('SET', 'a', '1');
-  expect(await told.readReply()).toEqual(['message', '__redis__:invalidate', ['a']]);
+  expect(await redirectTarget.readReply()).toEqual(['message', '__redis__:invalidate', ['a']]);
   await reader.send('CLIENT', 'TRACKING', 'ON', 'REDIRECT', `${id}`);
   await reader.send('GET', 'a');
-  await told.send('QUIT');
-  await told.closed();
+  await redirectTarget.send('QUIT');
+  await redirectTarget.closed();
   await writer.send('SET', 'a', '2');
   expect(await reader.readPush()).toEqual(['tracking-redir-broken', id]);
   expect((await reader.raw('CLIENT', 'INFO')).toString()).toMatch(/flags=tR /);

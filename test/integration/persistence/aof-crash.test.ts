@@ -83,19 +83,19 @@ class Writer {
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** What is under way when the server is killed. */
-const MOMENTS = ['load', 'rewrite', 'save', 'switch'] as const;
+const PHASES = ['load', 'rewrite', 'save', 'switch'] as const;
 
-async function bring(
-  moment: (typeof MOMENTS)[number],
+async function reachPhase(
+  phase: (typeof PHASES)[number],
   running: KvasirProcess,
   random: Random,
 ): Promise<void> {
   await sleep(random.unit() * LONGEST_ROUND_MS);
-  if (moment === 'load') return;
+  if (phase === 'load') return;
   const client = await running.connect();
   try {
-    if (moment !== 'switch') {
-      await client.send(moment === 'rewrite' ? 'BGREWRITEAOF' : 'BGSAVE');
+    if (phase !== 'switch') {
+      await client.send(phase === 'rewrite' ? 'BGREWRITEAOF' : 'BGSAVE');
       await sleep(random.unit() * LONGEST_ROUND_MS);
       return;
     }
@@ -137,7 +137,7 @@ test(`no acknowledged write is lost, seed ${SEED}`, { timeout: TEST_MS + ROUNDS 
   for (let round = 0; round < ROUNDS; round++) {
     const clients = await Promise.all(writers.map(() => server!.connect()));
     const running = writers.map((writer, i) => writer.run(clients[i]!));
-    await bring(MOMENTS[round % MOMENTS.length]!, server!, random);
+    await reachPhase(PHASES[round % PHASES.length]!, server!, random);
     await server!.kill();
     await Promise.all(running);
     const dump = join(directory, 'dump.rdb');
@@ -162,7 +162,7 @@ test(`everysec loses two seconds at most, seed ${SEED}`, { timeout: TEST_MS + RO
     const clients = await Promise.all(writers.map(() => server!.connect()));
     const running = writers.map((writer, i) => writer.run(clients[i]!));
     await sleep(2000 + random.unit() * 1000);
-    await bring(random.pick(MOMENTS), server!, random);
+    await reachPhase(random.pick(PHASES), server!, random);
     const killed = Date.now();
     await server!.kill();
     await Promise.all(running);

@@ -62,10 +62,10 @@ function write(i: number, v: number): (string | number)[][] {
 
 /** Changes, deletes, renames and moves existing keys until it is stopped. */
 function disturb(clients: RespClient[], keys: number): () => Promise<void> {
-  let going = true;
+  let running = true;
   let n = 0;
   const loop = async (client: RespClient): Promise<void> => {
-    while (going) {
+    while (running) {
       const i = (n * 7919) % keys;
       const v = n++;
       const batch: (string | number)[][] = [
@@ -88,7 +88,7 @@ function disturb(clients: RespClient[], keys: number): () => Promise<void> {
   };
   const loops = clients.map(loop);
   return async () => {
-    going = false;
+    running = false;
     await Promise.all(loops);
   };
 }
@@ -220,9 +220,9 @@ describe('BGREWRITEAOF', () => {
       // No key may expire between the two digests, so wait until the short-lived keys are gone. Reading an expired key deletes it.
       for (const db of [9, 0]) {
         await client.send('SELECT', db);
-        const looks = Array.from({ length: 300 }, (_, i) => ['PTTL', `e${i}`]);
+        const ttlQueries = Array.from({ length: 300 }, (_, i) => ['PTTL', `e${i}`]);
         const shortLived = (reply: unknown) => typeof reply === 'number' && reply >= 0 && reply < 1000;
-        while ((await client.pipeline(looks)).some(shortLived));
+        while ((await client.pipeline(ttlQueries)).some(shortLived));
       }
       const digest = await client.send('DEBUG', 'DIGEST');
       await server.restart();

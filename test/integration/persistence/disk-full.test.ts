@@ -45,14 +45,14 @@ describe.skipIf(!mounted)('a full disk', () => {
     client = await server.connect();
   }
 
-  const stuffing = join(mount, 'stuffing');
+  const fillerFile = join(mount, 'stuffing');
   /** Leaves this many bytes free. */
   function fill(room: number): void {
     const { bavail, bsize } = statfsSync(mount);
-    writeFileSync(stuffing, Buffer.alloc(Math.max(0, bavail * bsize - room), 1));
+    writeFileSync(fillerFile, Buffer.alloc(Math.max(0, bavail * bsize - room), 1));
   }
   function makeRoom(): void {
-    rmSync(stuffing, { force: true });
+    rmSync(fillerFile, { force: true });
   }
 
   /** Incompressible bytes. */

@@ -194,15 +194,15 @@ describe('a replica of Kvasir', () => {
     await linked(replica.client);
     const clients = await Promise.all(Array.from({ length: 8 }, () => primary.server.connect()));
     await Promise.all(
-      clients.map(async (client, who) => {
+      clients.map(async (client, writerIndex) => {
         for (let i = 0; i < 100; i++) {
           const replies = await client.pipeline([
-            ['SET', `key:${who}`, i],
+            ['SET', `key:${writerIndex}`, i],
             ['WAIT', 1, 0],
-            ['GET', `key:${who}`],
-            ['ECHO', `${who}:${i}`],
+            ['GET', `key:${writerIndex}`],
+            ['ECHO', `${writerIndex}:${i}`],
           ]);
-          expect(replies).toEqual(['OK', 1, String(i), `${who}:${i}`]);
+          expect(replies).toEqual(['OK', 1, String(i), `${writerIndex}:${i}`]);
         }
       }),
     );
@@ -321,10 +321,10 @@ describe('a replica of Kvasir', () => {
 });
 
 /** A fake primary with scripted replies, line by line. */
-class Impostor {
+class FakePrimary {
   readonly #server: Server;
   readonly connections: Socket[] = [];
-  heard = '';
+  received = '';
 
   private constructor(
     server: Server,
@@ -333,16 +333,16 @@ class Impostor {
     this.#server = server;
   }
 
-  static async start(answer: (line: string, socket: Socket) => void): Promise<Impostor> {
+  static async start(answer: (line: string, socket: Socket) => void): Promise<FakePrimary> {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const impostor = new Impostor(server, (server.address() as { port: number }).port);
+    const fakePrimary = new FakePrimary(server, (server.address() as { port: number }).port);
     server.on('connection', (socket) => {
-      impostor.connections.push(socket);
+      fakePrimary.connections.push(socket);
       socket.on('error', () => {});
       let rest = '';
       socket.on('data', (chunk) => {
-        impostor.heard += chunk.toString('latin1');
+        fakePrimary.received += chunk.toString('latin1');
         rest += chunk.toString('latin1');
         // Splits the input into commands and their arguments.
         for (;;) {
@@ -363,7 +363,7 @@ class Impostor {
         }
       });
     });
-    return impostor;
+    return fakePrimary;
   }
 
   async stop(): Promise<void> {
@@ -383,29 +383,29 @@ describe('a replica of a fake primary', () => {
   /** An empty RDB: only the EOF opcode, without a checksum. */
   const EMPTY = `VALKEY080\xff${'\0'.repeat(8)}`;
 
-  async function fool(
+  async function syncWithFake(
     onPsync: (socket: Socket) => void,
     ...options: string[]
-  ): Promise<{ replica: RunningKvasir; client: RespClient; impostor: Impostor }> {
-    const impostor = await Impostor.start((line, socket) => {
+  ): Promise<{ replica: RunningKvasir; client: RespClient; fakePrimary: FakePrimary }> {
+    const fakePrimary = await FakePrimary.start((line, socket) => {
       if (line === 'PING') socket.write('+PONG\r\n');
       else if (line.startsWith('PSYNC')) onPsync(socket);
       else if (!line.startsWith('REPLCONF ACK')) socket.write('+OK\r\n');
     });
-    ends.push(() => impostor.stop());
+    ends.push(() => fakePrimary.stop());
     const replica = await startKvasir([...OPTIONS, ...options]);
     ends.push(() => replica.kill());
     const client = await replica.connect();
     await client.send('SET', 'old', 'data');
-    await client.send('REPLICAOF', '127.0.0.1', impostor.port);
-    return { replica, client, impostor };
+    await client.send('REPLICAOF', '127.0.0.1', fakePrimary.port);
+    return { replica, client, fakePrimary };
   }
 
   const answer = (...parts: string[]) => Buffer.from(parts.join(''), 'latin1');
 
   for (const load of ['disabled', 'flush-before-load', 'swapdb']) {
     test(`what stands right behind the data set is executed: ${load}`, async () => {
-      const { client } = await fool(
+      const { client } = await syncWithFake(
         (socket) =>
           socket.write(
             answer(
@@ -430,7 +430,7 @@ describe('a replica of a fake primary', () => {
 
     test(`a data set that is cut short is thrown away, and asked for again: ${load}`, async () => {
       let times = 0;
-      const { client, replica } = await fool(
+      const { client, replica } = await syncWithFake(
         (socket) => {
           times++;
           const whole = `+FULLRESYNC ${ID} 1000\r\n$EOF:${MARK}\r\n${EMPTY}${MARK}`;
@@ -447,7 +447,7 @@ describe('a replica of a fake primary', () => {
   }
 
   test('an incompatible RDB leaves the old data', async () => {
-    const { client, replica } = await fool(
+    const { client, replica } = await syncWithFake(
       (socket) => socket.write(answer(`+FULLRESYNC ${ID} 1000\r\n$9\r\nVALKEY999`)),
       '--repl-diskless-load',
       'flush-before-load',
@@ -458,7 +458,7 @@ describe('a replica of a fake primary', () => {
   });
 
   test('an EOF mark that is missing after the RDB', async () => {
-    const { replica } = await fool(
+    const { replica } = await syncWithFake(
       (socket) => socket.write(answer(`+FULLRESYNC ${ID} 1000\r\n$EOF:${MARK}\r\n${EMPTY}${'c'.repeat(80)}`)),
       '--repl-diskless-load',
       'flush-before-load',
@@ -467,7 +467,7 @@ describe('a replica of a fake primary', () => {
   });
 
   test('a corrupt replication stream', async () => {
-    const { replica, client } = await fool((socket) =>
+    const { replica, client } = await syncWithFake((socket) =>
       socket.write(answer(`+FULLRESYNC ${ID} 1000\r\n$${EMPTY.length}\r\n${EMPTY}`, 'PING inline\r\n')),
     );
     await replica.logged(/Receiving inline protocol from primary, primary stream corruption/);
@@ -478,21 +478,21 @@ describe('a replica of a fake primary', () => {
   });
 
   test('a primary that supports only SYNC', async () => {
-    const impostor = await Impostor.start((line, socket) => {
+    const fakePrimary = await FakePrimary.start((line, socket) => {
       socket.write(line === 'PING' ? '+PONG\r\n' : '-ERR unknown command\r\n');
     });
-    ends.push(() => impostor.stop());
+    ends.push(() => fakePrimary.stop());
     const replica = await startKvasir(OPTIONS);
     ends.push(() => replica.kill());
     const client = await replica.connect();
-    await client.send('REPLICAOF', '127.0.0.1', impostor.port);
+    await client.send('REPLICAOF', '127.0.0.1', fakePrimary.port);
     await replica.logged(/Retrying with SYNC/);
     await until(
       'SYNC',
-      async () => impostor.heard,
-      (heard) => heard.includes('SYNC\r\n'),
+      async () => fakePrimary.received,
+      (received) => received.includes('SYNC\r\n'),
     );
-    impostor.connections.at(-1)!.write(answer(`$${EMPTY.length}\r\n${EMPTY}`));
+    fakePrimary.connections.at(-1)!.write(answer(`$${EMPTY.length}\r\n${EMPTY}`));
     await linked(client);
   });
 });

@@ -135,9 +135,9 @@ test('a pipeline after a long script waits for it, while other clients connect a
 test('script memory is limited, and the server survives reaching the limit', async () => {
   const source = 'local t = {} for i = 1, 1e9 do t[i] = {i} end return #t';
   // On a busy machine, reaching the limit takes long.
-  const patient = await server.connect({ timeoutMs: 60_000 });
-  expect(textOf(await patient.send('EVAL', source, '0'))).toContain('not enough memory');
-  patient.close();
+  const longTimeoutClient = await server.connect({ timeoutMs: 60_000 });
+  expect(textOf(await longTimeoutClient.send('EVAL', source, '0'))).toContain('not enough memory');
+  longTimeoutClient.close();
   expect(await b.send('PING')).toBe('PONG');
 }, 60_000);
 
@@ -148,7 +148,7 @@ test('a function can recurse as deeply as in Valkey, but not endlessly', async (
 });
 
 /** Pairs of a function and the error that Valkey gives for it. Our built-in functions must not count as callers in the position. */
-const raisedWhere = [
+const errorPositions = [
   ['f', 'two'],
   ['function() f() end', 'user_script:1: two'],
   ['g', "user_script:1: attempt to index local 'x' (a nil value)"],
@@ -187,9 +187,9 @@ const raisedWhere = [
 ] as const;
 
 test('an error has the position that it has in Valkey', async () => {
-  const around = "local function f() error('two', 2) end local function g(x) return x.y end";
-  for (const [raiser, message] of raisedWhere) {
-    const source = `${around} local _, e = pcall(${raiser}) return tostring(e)`;
+  const prelude = "local function f() error('two', 2) end local function g(x) return x.y end";
+  for (const [raiser, message] of errorPositions) {
+    const source = `${prelude} local _, e = pcall(${raiser}) return tostring(e)`;
     expect([raiser, await a.send('EVAL', source, '0')]).toEqual([raiser, message]);
   }
 });

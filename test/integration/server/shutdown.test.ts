@@ -139,7 +139,7 @@ describe('SIGTERM while it starts', () => {
 
 describe('a second SIGINT', () => {
   const temporary = () => join(server!.directory, `temp-${server!.pid}.rdb`);
-  const insisted = /signal-handler \(\d+\) You insist\.\.\. exiting now\.\n/;
+  const secondSigintLine = /signal-handler \(\d+\) You insist\.\.\. exiting now\.\n/;
 
   test('aborts a foreground save and leaves no partial file', async () => {
     server = await startKvasir(['--save', '900 1', '--enable-debug-command', 'yes']);
@@ -152,7 +152,7 @@ describe('a second SIGINT', () => {
     process.kill(server.pid, 'SIGINT');
     expect(await server.exit()).toEqual([1, null]);
     expect(existsSync(temporary())).toBe(false);
-    await expect.poll(() => server?.log).toMatch(insisted);
+    await expect.poll(() => server?.log).toMatch(secondSigintLine);
   });
 
   test('also aborts a background save', async () => {
@@ -170,7 +170,7 @@ describe('a second SIGINT', () => {
     process.kill(server.pid, 'SIGINT');
     expect(await server.exit()).toEqual([1, null]);
     expect(existsSync(temporary())).toBe(false);
-    await expect.poll(() => server?.log).toMatch(insisted);
+    await expect.poll(() => server?.log).toMatch(secondSigintLine);
   });
 });
 

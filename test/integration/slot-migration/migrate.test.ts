@@ -11,7 +11,7 @@ let source: RunningKvasir;
 let target: RunningKvasir;
 let a: RespClient;
 let b: RespClient;
-let far: RespClient;
+let targetClient: RespClient;
 
 beforeAll(async () => {
   source = await startKvasir(['--enable-debug-command', 'yes']);
@@ -24,12 +24,12 @@ afterAll(async () => {
 beforeEach(async () => {
   a = await source.connect();
   b = await source.connect();
-  far = await target.connect();
+  targetClient = await target.connect();
   await a.send('FLUSHALL');
-  await far.send('FLUSHALL');
-  await far.send('SELECT', '3');
+  await targetClient.send('FLUSHALL');
+  await targetClient.send('SELECT', '3');
   return () => {
-    for (const client of [a, b, far]) client.close();
+    for (const client of [a, b, targetClient]) client.close();
   };
 });
 
@@ -52,7 +52,7 @@ test('values of all types arrive unchanged, and are deleted from the source', as
   for (const command of VALUES) await a.send(...command);
   const digests = await a.send('DEBUG', 'DIGEST-VALUE', ...KEYS);
   expect(await migrate('', '3', '5000', 'KEYS', ...KEYS, 'none')).toBe('OK');
-  expect(await far.send('DEBUG', 'DIGEST-VALUE', ...KEYS)).toEqual(digests);
+  expect(await targetClient.send('DEBUG', 'DIGEST-VALUE', ...KEYS)).toEqual(digests);
   expect(await a.send('DBSIZE')).toBe(0);
   expect(await migrate('', '3', '5000', 'KEYS', ...KEYS)).toBe('NOKEY');
   // The connection is kept, and so is the database that was selected on it.
@@ -60,7 +60,7 @@ test('values of all types arrive unchanged, and are deleted from the source', as
   await a.send('SET', 'again', '1');
   expect(await migrate('again', '5', '5000')).toBe('OK');
   expect(
-    await far.pipeline([
+    await targetClient.pipeline([
       ['SELECT', '5'],
       ['GET', 'again'],
     ]),
@@ -71,27 +71,27 @@ test('deadlines are transferred; COPY keeps the key; REPLACE overwrites', async 
   await a.send('SET', 'k', 'here', 'PX', '100000');
   expect(await migrate('k', '3', '5000', 'COPY')).toBe('OK');
   expect(await a.send('GET', 'k')).toBe('here');
-  const left = Number(await far.send('PTTL', 'k'));
+  const left = Number(await targetClient.send('PTTL', 'k'));
   expect(left).toBeGreaterThan(50_000);
   expect(left).toBeLessThanOrEqual(100_000);
   expect(await migrate('k', '3', '5000')).toEqual(
     new RespError('ERR Target instance replied with error: BUSYKEY Target key name already exists.'),
   );
   expect(await a.send('GET', 'k')).toBe('here');
-  await far.send('SET', 'k', 'there');
+  await targetClient.send('SET', 'k', 'there');
   expect(await migrate('k', '3', '5000', 'REPLACE')).toBe('OK');
-  expect(await far.send('GET', 'k')).toBe('here');
+  expect(await targetClient.send('GET', 'k')).toBe('here');
   expect(await a.send('EXISTS', 'k')).toBe(0);
 });
 
 test('only the keys that the target took are deleted', async () => {
   for (const key of ['a', 'b', 'c']) await a.send('SET', key, key);
-  await far.send('SET', 'b', 'other');
+  await targetClient.send('SET', 'b', 'other');
   expect(await migrate('', '3', '5000', 'KEYS', 'a', 'b', 'c')).toEqual(
     new RespError('ERR Target instance replied with error: BUSYKEY Target key name already exists.'),
   );
   expect(await a.send('KEYS', '*')).toEqual(['b']);
-  expect(await far.send('MGET', 'a', 'b', 'c')).toEqual(['a', 'other', 'c']);
+  expect(await targetClient.send('MGET', 'a', 'b', 'c')).toEqual(['a', 'other', 'c']);
 });
 
 test('invalid options are refused', async () => {
@@ -113,23 +113,23 @@ test('a large value moves to a named host from a transaction, from a script and 
   await a.pipeline([['MULTI'], move('none'), move('a'), ['EXISTS', 'a']]);
   expect(await a.send('EXEC')).toEqual(['NOKEY', 'OK', 0]);
   expect(await a.send('EVAL', 'return server.call(unpack(ARGV))', 0, ...move('b'))).toBe('OK');
-  await far.send('CLIENT', 'KILL', 'TYPE', 'normal');
+  await targetClient.send('CLIENT', 'KILL', 'TYPE', 'normal');
   expect(await a.send(...move('c'))).toBe('OK');
   expect(await a.send('DBSIZE')).toBe(0);
-  for (const key of ['a', 'b', 'c']) expect(await far.send('STRLEN', key)).toBe(LARGE.length);
+  for (const key of ['a', 'b', 'c']) expect(await targetClient.send('STRLEN', key)).toBe(LARGE.length);
 });
 
 test('a password is used and never shown', async () => {
-  await far.send('CONFIG', 'SET', 'requirepass', 'secret-word');
+  await targetClient.send('CONFIG', 'SET', 'requirepass', 'secret-word');
   await a.send('CONFIG', 'SET', 'commandlog-execution-slower-than', '0');
   await a.send('SLOWLOG', 'RESET');
   await a.send('SET', 'k', 'v');
   const wrong = await migrate('k', '3', '5000', 'AUTH', 'wrong-word');
   expect((wrong as RespError).message).toContain('Target instance replied with error: WRONGPASS');
-  expect(await far.send('EXISTS', 'k')).toBe(0);
+  expect(await targetClient.send('EXISTS', 'k')).toBe(0);
   expect(await migrate('k', '3', '5000', 'AUTH2', 'default', 'secret-word')).toBe('OK');
-  expect(await far.send('GET', 'k')).toBe('v');
-  await far.send('CONFIG', 'SET', 'requirepass', '');
+  expect(await targetClient.send('GET', 'k')).toBe('v');
+  await targetClient.send('CONFIG', 'SET', 'requirepass', '');
   const log = JSON.stringify(await a.send('SLOWLOG', 'GET', '10'));
   expect(log).toContain('(redacted)');
   expect(log).not.toContain('-word');
@@ -199,9 +199,9 @@ test('a very long list of keys is refused whole, or moved whole', async () => {
   expect(await move(99)).toEqual(
     new RespError('ERR Target instance replied with error: ERR DB index is out of range'),
   );
-  expect(await far.send('INFO', 'keyspace')).not.toContain('keys=');
+  expect(await targetClient.send('INFO', 'keyspace')).not.toContain('keys=');
   expect(await move(3)).toBe('OK');
-  expect([await a.send('DBSIZE'), await far.send('DBSIZE')]).toEqual([0, keys.length]);
+  expect([await a.send('DBSIZE'), await targetClient.send('DBSIZE')]).toEqual([0, keys.length]);
 });
 
 test('with tls-cluster the target must be trusted, whatever NODE_TLS_REJECT_UNAUTHORIZED says', async () => {

@@ -42,7 +42,7 @@ interface Case {
 }
 
 const VICTIMS: Victim[] = ['source', 'target', "source's replica", "target's replica"];
-const WAYS: [Fault, Length][] = [
+const FAULT_KINDS: [Fault, Length][] = [
   ['killed', 'blink'],
   ['killed', 'short'],
   ['stopped', 'short'],
@@ -57,7 +57,7 @@ function matrix(): Case[] {
   const cases: Case[] = [];
   for (const step of Object.keys(STEPS) as Step[]) {
     for (const victim of VICTIMS) {
-      for (const [fault, length] of WAYS) cases.push({ step, victim, fault, length });
+      for (const [fault, length] of FAULT_KINDS) cases.push({ step, victim, fault, length });
     }
     cases.push({ step, victim: 'link', fault: 'cut', length: 'long' });
   }
@@ -65,7 +65,7 @@ function matrix(): Case[] {
 }
 
 /** Every step, victim, fault and length at least once. */
-const USUAL = new Set([
+const DEFAULT_CASES = new Set([
   'source killed (blink) before ESTABLISH',
   'target cut (short) before OK',
   "target's replica killed (short) before ACK",
@@ -83,7 +83,7 @@ const USUAL = new Set([
 
 const wanted = process.env.KVASIR_FAULTS ?? '';
 const CASES = matrix().filter((one) =>
-  wanted === '' ? USUAL.has(name(one)) : wanted === 'all' || name(one).includes(wanted),
+  wanted === '' ? DEFAULT_CASES.has(name(one)) : wanted === 'all' || name(one).includes(wanted),
 );
 const LANES = 3;
 const TIMEOUT = wanted === '' ? 110_000 : 3_600_000;
@@ -118,7 +118,7 @@ async function begin(): Promise<FaultyCluster> {
 }
 
 /** Injects the fault of a case, and then lifts it. */
-async function play(cluster: FaultyCluster, { step, victim, fault, length }: Case, number: number) {
+async function injectFault(cluster: FaultyCluster, { step, victim, fault, length }: Case, number: number) {
   const { network } = cluster;
   const at = await cluster.shardOf(SLOT);
   const [source, target] = [await cluster.shard(at), await cluster.shard(at === 0 ? 1 : 0)];
@@ -185,7 +185,7 @@ async function play(cluster: FaultyCluster, { step, victim, fault, length }: Cas
   return writers.history;
 }
 
-async function judge(cluster: FaultyCluster, history: Writers['history'], keys: number): Promise<void> {
+async function checkCluster(cluster: FaultyCluster, history: Writers['history'], keys: number): Promise<void> {
   const at = await cluster.shardOf(SLOT);
   const [owner, other] = [await cluster.shard(at), await cluster.shard(at === 0 ? 1 : 0)];
   const faults: string[] = [];
@@ -222,7 +222,7 @@ async function judge(cluster: FaultyCluster, history: Writers['history'], keys: 
 }
 
 describe('faults in the middle of a slot migration', () => {
-  const played = new Map<FaultyCluster, number>();
+  const caseResult = new Map<FaultyCluster, number>();
   afterAll(async () => {
     for (const cluster of idle) await cluster.end();
   });
@@ -232,15 +232,15 @@ describe('faults in the middle of a slot migration', () => {
     { timeout: TIMEOUT },
     async (_name, one) => {
       await withCluster(async (cluster) => {
-        const number = (played.get(cluster) ?? 0) + 1;
-        played.set(cluster, number);
+        const number = (caseResult.get(cluster) ?? 0) + 1;
+        caseResult.set(cluster, number);
         const logs = cluster.nodes.map(({ log }) => log.length);
         try {
-          const history = await play(cluster, one, number);
-          await judge(cluster, history, FILLERS + LISTS * number);
+          const history = await injectFault(cluster, one, number);
+          await checkCluster(cluster, history, FILLERS + LISTS * number);
         } catch (error) {
-          const told = cluster.nodes.map((node, i) => `---- ${node.name}\n${node.log.slice(logs[i])}`);
-          throw new Error(`${(error as Error).message}\n${told.join('\n')}`, { cause: error });
+          const nodeLogs = cluster.nodes.map((node, i) => `---- ${node.name}\n${node.log.slice(logs[i])}`);
+          throw new Error(`${(error as Error).message}\n${nodeLogs.join('\n')}`, { cause: error });
         }
       });
     },

@@ -122,8 +122,8 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
 
   /** Runs a migration until the target has all data and waits. The second primary still owns the slot. */
   async function halfway(...options: string[]) {
-    const patient = ['--cluster-node-timeout', '15000'];
-    const all = (await cluster(1, ...patient, ...options)) as [Member, Member, Member, Member];
+    const longNodeTimeout = ['--cluster-node-timeout', '15000'];
+    const all = (await cluster(1, ...longNodeTimeout, ...options)) as [Member, Member, Member, Member];
     const [one, two, replica] = all;
     await linked(replica.client);
     const n = (await fill(two.client)).length;

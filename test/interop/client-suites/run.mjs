@@ -110,7 +110,7 @@ async function inside([serverLine, directory, timeoutMs, ...command]) {
 }
 
 /** Runs `command` beside a server, in a namespace of their own that ends with them. */
-async function beside(server, directory, timeoutMs, command) {
+async function runWithServer(server, directory, timeoutMs, command) {
   const script = 'ip link set lo up && exec "$@"';
   const args = [process.execPath, self, '--inside', JSON.stringify(server), directory, timeoutMs, ...command];
   const child = spawn(
@@ -134,7 +134,7 @@ async function main() {
   const folder = (name) => mkdtempSync(join(work, `${name}-`));
   const commandsOf = async (server) => {
     const directory = folder('commands');
-    await beside(server, directory, 0, []);
+    await runWithServer(server, directory, 0, []);
     return readFileSync(join(directory, 'commands'), 'latin1').split('\n');
   };
   const valkey = findValkey();
@@ -152,7 +152,7 @@ async function main() {
   for (const [name, server] of servers) {
     const directory = folder(name);
     console.log(`${name}: ${directory}`);
-    await beside(server, directory, Number(values.timeout) * 1000, command);
+    await runWithServer(server, directory, Number(values.timeout) * 1000, command);
     const report = join(directory, 'report');
     if (!existsSync(report)) throw new Error(`the suite has written no report; see ${directory}/suite.log`);
     reports[name] = readReport(readFileSync(report, 'utf8'));

@@ -47,12 +47,12 @@ async function dump(endpoint: Endpoint): Promise<Dump> {
       keyspace.set(`database ${database}`, [{ name: 'DBSIZE', bytes: size! }]);
       const reply = parseReply(list!);
       const names = (Array.isArray(reply.value) ? reply.value : []).map(text).sort();
-      const looks = names.flatMap((name) => [
+      const queries = names.flatMap((name) => [
         ['TYPE', name],
         ['OBJECT', 'ENCODING', name],
         ['PEXPIRETIME', name],
       ]);
-      const seen = await pipeline(connection, looks);
+      const seen = await pipeline(connection, queries);
       const readers = names.map((_, i) => READERS[text(parseReply(seen[3 * i]!))]);
       const reads = names.flatMap((name, i) => (readers[i] ? [readers[i].args(name)] : []));
       const values = await pipeline(connection, reads);

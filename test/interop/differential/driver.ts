@@ -88,7 +88,7 @@ export interface RunResult {
 export const CONNECTIONS = 5;
 const ROUND_LENGTH = 10_000;
 const CHECKPOINT_EVERY = 5_000;
-const MOST_REFUSALS = 100_000;
+const MAX_REFUSALS = 100_000;
 
 /** COMMAND's answer as a map from lower-case full name to arity. */
 export async function commandsOf(connection: Connection): Promise<Map<string, number>> {
@@ -162,15 +162,15 @@ class RoundGenerator {
     commands: readonly CommandShape[],
     private readonly lacking: (name: string) => boolean,
   ) {
-    this.context = { random, commands, anyCommand: (but) => this.anyCommand(but) };
+    this.context = { random, commands, anyCommand: (except) => this.anyCommand(except) };
   }
 
-  private anyCommand(but: ReadonlySet<string>): Command {
-    for (let tries = 0; tries < MOST_REFUSALS; tries++) {
+  private anyCommand(except: ReadonlySet<string>): Command {
+    for (let tries = 0; tries < MAX_REFUSALS; tries++) {
       const [step, ...more] = this.singles.next(this.context);
       if (step === undefined || more.length > 0 || isEpisode(step) || step.silent || step.closes) continue;
       const names = namesOf(step.args);
-      if (names.some((name) => but.has(name)) || this.isLacking(names)) continue;
+      if (names.some((name) => except.has(name)) || this.isUnsupported(names)) continue;
       return step;
     }
     throw new Error('the chosen grammars have no single command');
@@ -193,8 +193,8 @@ class RoundGenerator {
     let refused = 0;
     while (commands.length < Math.min(length, room) && episode === undefined && !closes) {
       const steps = this.grammar.next(this.context);
-      if (steps.some((step) => this.isLacking(isEpisode(step) ? step.needs : namesOf(step.args)))) {
-        if (++refused > MOST_REFUSALS)
+      if (steps.some((step) => this.isUnsupported(isEpisode(step) ? step.needs : namesOf(step.args)))) {
+        if (++refused > MAX_REFUSALS)
           throw new Error('the subject has none of the commands of the chosen grammars');
         continue;
       }
@@ -214,7 +214,7 @@ class RoundGenerator {
     return { connection, commands, cuts: this.cuts(commands) };
   }
 
-  private isLacking(names: readonly string[]): boolean {
+  private isUnsupported(names: readonly string[]): boolean {
     return names.some(this.lacking);
   }
 

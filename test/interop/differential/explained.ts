@@ -15,7 +15,7 @@ export interface Rule {
 }
 
 /** Applies to every reply: HELP and the command documentation are in each server's own words. */
-export const sameButProse = (a: Buffer, b: Buffer): boolean => withoutProse(a).equals(withoutProse(b));
+export const equalIgnoringProse = (a: Buffer, b: Buffer): boolean => withoutProse(a).equals(withoutProse(b));
 
 /** Two servers read their clocks at different moments; busy machines stretch the gap. */
 const CLOCK_TOLERANCE_MS = 3000;
@@ -69,14 +69,14 @@ const isTime = (list: readonly Reply[], i: number): boolean => {
   return ((kinds === '$$::' || kinds === '$*::') && i === 2) || (kinds === '$::' && i === 1);
 };
 
-const sameButTimes = (a: Reply, b: Reply): boolean => {
+const equalIgnoringTimes = (a: Reply, b: Reply): boolean => {
   if (!Array.isArray(a.value) || !Array.isArray(b.value)) {
     return a.type === b.type && a.value === b.value;
   }
   const [ours, theirs] = [items(a), items(b)];
   if (a.type !== b.type || ours.length !== theirs.length) return false;
   return ours.every((item, i) =>
-    isTime(theirs, i) ? closeTimes(item, theirs[i]!) : sameButTimes(item, theirs[i]!),
+    isTime(theirs, i) ? closeTimes(item, theirs[i]!) : equalIgnoringTimes(item, theirs[i]!),
   );
 };
 
@@ -134,7 +134,7 @@ export const rules = {
   },
   'delivery times': {
     reason: 'each server notes the time at which it delivers an entry or hears from a consumer',
-    same: sameButTimes,
+    same: equalIgnoringTimes,
   },
   unordered: {
     reason: 'the order follows the hash seed, which every server draws at random',

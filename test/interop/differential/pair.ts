@@ -3,7 +3,7 @@
  * to both, and nothing else is sent anywhere until both have answered, so that both servers see one order.
  */
 import { Connection, type Endpoint } from './connection.js';
-import { type RuleName, rules, sameButProse } from './explained.js';
+import { type RuleName, rules, equalIgnoringProse } from './explained.js';
 import type { Note } from './grammar/pattern.js';
 import { encode, formatBytes, parseReply, type Reply } from './resp.js';
 
@@ -83,7 +83,7 @@ export class Pair {
     return this.compare(commands, due, subjectOutcome, referenceOutcome, note);
   }
 
-  private tell(commands: readonly Command[], note: Note): void {
+  private record(commands: readonly Command[], note: Note): void {
     let reply = 0;
     for (const command of commands) {
       note(command, command.silent ? '' : String.fromCharCode(this.subject.frame(reply++)[0]!));
@@ -101,7 +101,7 @@ export class Pair {
     const ended = subjectOutcome === referenceOutcome;
     if (ended && subjectOutcome !== 'timeout' && subject.received.equals(reference.received)) {
       if (subject.replyCount === due) {
-        if (note !== undefined) this.tell(commands, note);
+        if (note !== undefined) this.record(commands, note);
         return null;
       }
     }
@@ -127,7 +127,7 @@ export class Pair {
       const a = subject.frame(reply);
       const b = reference.frame(reply);
       reply++;
-      if (a.equals(b) || sameButProse(a, b)) continue;
+      if (a.equals(b) || equalIgnoringProse(a, b)) continue;
       if (command.rule !== undefined && rules[command.rule].same(parseReply(a), parseReply(b))) continue;
       return { index, subject: formatBytes(a), reference: formatBytes(b) };
     }
@@ -142,7 +142,7 @@ export class Pair {
     if (pushedToSubject !== pushedToReference) {
       return { index: -1, subject: `pushes ${pushedToSubject}`, reference: `pushes ${pushedToReference}` };
     }
-    if (note !== undefined) this.tell(commands, note);
+    if (note !== undefined) this.record(commands, note);
     return null;
   }
 

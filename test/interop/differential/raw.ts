@@ -263,7 +263,7 @@ async function settle(probe: Probe, a: Wire, b: Wire, done: () => boolean): Prom
 
 async function compareSession(sides: Sides, probe: Probe, parts: readonly string[]): Promise<string | null> {
   const [subject, reference] = await Promise.all([Wire.open(sides.subject), Wire.open(sides.reference)]);
-  const judge = (when: string): string | null => {
+  const compareSides = (when: string): string | null => {
     const [a, b] = [subject.transcript, reference.transcript];
     if (a.equals(b) && subject.closed === reference.closed) return null;
     const shown = (bytes: Buffer, closed: boolean): string =>
@@ -277,12 +277,12 @@ async function compareSession(sides: Sides, probe: Probe, parts: readonly string
       await probes(probe, 1 + Math.min(MOST_PROBES, Math.ceil(part.length / READ_SIZE)));
     }
     await settle(probe, subject, reference, () => same(subject, reference));
-    const open = judge('before the half-close');
+    const open = compareSides('before the half-close');
     if (open !== null) return open;
     subject.halfClose();
     reference.halfClose();
     await settle(probe, subject, reference, () => subject.closed && reference.closed);
-    return judge('after the half-close');
+    return compareSides('after the half-close');
   } finally {
     subject.destroy();
     reference.destroy();

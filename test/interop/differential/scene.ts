@@ -9,7 +9,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { Connection, type Endpoint } from './connection.js';
-import { clientLineFields, type RuleName, rules, sameButProse } from './explained.js';
+import { clientLineFields, type RuleName, rules, equalIgnoringProse } from './explained.js';
 import type { Episode } from './grammar/pattern.js';
 import type { Command, Mismatch, Sides } from './pair.js';
 import { encode, FrameScanner, formatBytes, formatCommand, parseReply, type Reply, text } from './resp.js';
@@ -29,10 +29,10 @@ export interface SceneOptions {
   readonly steps: readonly SceneStep[];
   readonly needs: readonly string[];
   /** Keys that are deleted in the end, since they expire. */
-  readonly passing?: readonly string[];
+  readonly expiring?: readonly string[];
 }
 
-const PATIENCE_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 const FIRST_SIZE = 1 << 14;
 const DATABASES = 16;
 
@@ -103,8 +103,8 @@ class SceneClient {
 
   async until(met: () => boolean): Promise<boolean> {
     if (met()) return true;
-    const deadline = setTimeout(() => this.wake?.(), PATIENCE_MS);
-    const end = Date.now() + PATIENCE_MS - 1;
+    const deadline = setTimeout(() => this.wake?.(), TIMEOUT_MS);
+    const end = Date.now() + TIMEOUT_MS - 1;
     try {
       while (!met()) {
         if (Date.now() >= end) return false;
@@ -154,7 +154,7 @@ class Stage {
   }
 
   /** The fields of every client that is still there, by its number in the scene. */
-  async look(): Promise<Map<number, Map<string, string>>> {
+  async clientFields(): Promise<Map<number, Map<string, string>>> {
     const list = text(await this.control.call('CLIENT', 'LIST', 'ID', ...this.clients.map(({ id }) => id)));
     const seen = new Map<number, Map<string, string>>();
     for (const line of list.split('\n')) {
@@ -174,9 +174,9 @@ class Stage {
     if (step.brief && !(await actor.until(() => actor.received >= expected || actor.closed))) {
       throw new Error('no reply to a command that waits for a moment');
     }
-    const deadline = Date.now() + PATIENCE_MS;
+    const deadline = Date.now() + TIMEOUT_MS;
     for (;;) {
-      const state = (await this.look()).get(step.client);
+      const state = (await this.clientFields()).get(step.client);
       if (state === undefined) break;
       const read = Number(state.get('tot-net-in')) >= actor.sent;
       const blocked = state.get('flags')!.includes('b');
@@ -184,7 +184,7 @@ class Stage {
       if (Date.now() > deadline) throw new Error('a step is not read to its end');
     }
     if (step.pause !== undefined) await new Promise((resolve) => setTimeout(resolve, step.pause));
-    const seen = await this.look();
+    const seen = await this.clientFields();
     await this.collect(seen);
     return seen;
   }
@@ -207,13 +207,13 @@ class Stage {
     });
   }
 
-  async close(passing: readonly string[]): Promise<void> {
+  async close(expiring: readonly string[]): Promise<void> {
     for (const client of this.clients) client.close();
     try {
-      if (passing.length > 0) {
+      if (expiring.length > 0) {
         const commands = Array.from({ length: DATABASES }, (_, database) => [
           ['SELECT', String(database)],
-          ['DEL', ...passing],
+          ['DEL', ...expiring],
         ]).flat();
         await this.control.exchange([commands.map(encode).join('')], commands.length);
       }
@@ -276,15 +276,15 @@ function masked(reply: Reply, ids: ReadonlyMap<string, number>): Reply {
 }
 
 /** Frames are not matched to commands, so any rule of the step may explain a difference. */
-function alike(a: Buffer, b: Buffer, stages: Sided<Stage>, allowed: ReadonlySet<RuleName>): boolean {
-  if (a.equals(b) || sameButProse(a, b)) return true;
+function alike(a: Buffer, b: Buffer, stages: PerSide<Stage>, allowed: ReadonlySet<RuleName>): boolean {
+  if (a.equals(b) || equalIgnoringProse(a, b)) return true;
   const [x, y] = [masked(parseReply(a), stages.subject.ids), masked(parseReply(b), stages.reference.ids)];
   if (JSON.stringify(x) === JSON.stringify(y)) return true;
   for (const name of allowed) if (rules[name].same(x, y)) return true;
   return false;
 }
 
-interface Sided<T> {
+interface PerSide<T> {
   readonly subject: T;
   readonly reference: T;
 }
@@ -295,7 +295,7 @@ const COMPARED = [
   ...['lib-name', 'lib-ver', 'tot-cmds'],
 ];
 
-function compareStates(stages: Sided<Stage>, seen: Sided<Map<number, Map<string, string>>>): Mismatch | null {
+function compareStates(stages: PerSide<Stage>, seen: PerSide<Map<number, Map<string, string>>>): Mismatch | null {
   for (let i = 0; i < stages.subject.clients.length; i++) {
     const [a, b] = [seen.subject.get(i), seen.reference.get(i)];
     if (a === undefined || b === undefined) {
@@ -329,7 +329,7 @@ const rulesAt = (steps: readonly SceneStep[], i: number): ReadonlySet<RuleName> 
   return new Set(rulesOf(executes ? steps.slice(0, i + 1).filter((s) => s.client === step.client) : [step]));
 };
 
-function compareBytes(stages: Sided<Stage>, allowed: ReadonlySet<RuleName>): Mismatch | null {
+function compareBytes(stages: PerSide<Stage>, allowed: ReadonlySet<RuleName>): Mismatch | null {
   for (let i = 0; i < stages.subject.clients.length; i++) {
     const [a, b] = [stages.subject.clients[i]!.take(), stages.reference.clients[i]!.take()];
     if (a.equals(b)) continue;
@@ -351,7 +351,7 @@ const shownStep = ({ client, commands, pause }: SceneStep): string => {
 };
 
 export function scene(options: SceneOptions): Episode {
-  const { name, clients, steps, needs, passing = [] } = options;
+  const { name, clients, steps, needs, expiring = [] } = options;
   return {
     name,
     needs,
@@ -387,7 +387,7 @@ export function scene(options: SceneOptions): Episode {
         }
         return null;
       } finally {
-        await Promise.all([subject.close(passing), reference.close(passing)]);
+        await Promise.all([subject.close(expiring), reference.close(expiring)]);
       }
     },
   };

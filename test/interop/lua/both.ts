@@ -39,7 +39,7 @@ if not program then return problem end
 return all(pcall(program, 1, 'two'))
 `;
 
-export class Both {
+export class ServerPair {
   readonly #state = new LuaState();
   readonly #frame: LuaFunction;
   /** Scripts and other chunks are compiled differently. */
@@ -65,8 +65,8 @@ export class Both {
     globals.isReadonly = true;
   }
 
-  static async connect(port: number): Promise<Both> {
-    return new Both(await RespClient.connect({ port }));
+  static async connect(port: number): Promise<ServerPair> {
+    return new ServerPair(await RespClient.connect({ port }));
   }
 
   ours(program: string): string {

@@ -6,7 +6,7 @@
 import { parseArgs } from 'node:util';
 import { findValkeyServer, startValkey } from '../../support/valkey.js';
 import { Random } from '../differential/random.js';
-import { Both } from './both.js';
+import { ServerPair } from './both.js';
 import { Generator } from './generator.js';
 
 const { values } = parseArgs({
@@ -54,7 +54,7 @@ if (binary === undefined)
   throw new Error('no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or PATH');
 const valkey = await startValkey(binary);
 try {
-  const both = await Both.connect(valkey.port);
+  const both = await ServerPair.connect(valkey.port);
   const generator = new Generator(new Random(Number(values.seed)), LIBRARY);
   const different: { program: string; ours: string; theirs: string }[] = [];
   const count = Number(values.programs);

@@ -84,21 +84,21 @@ export class Excuses {
   #forAnyWrite(event: Event, migrated: boolean): string | undefined {
     const { kind, shard, time } = event;
     const own = this.events.filter(({ host }) => host === event.host);
-    const did = (wanted: Event['kind']) => own.some((other) => other.kind === wanted);
-    const didBefore = (wanted: Event['kind']) =>
+    const happened = (wanted: Event['kind']) => own.some((other) => other.kind === wanted);
+    const happenedBefore = (wanted: Event['kind']) =>
       own.some((other) => other.kind === wanted && other.time <= time);
     if (kind === 'elected') {
-      if (didBefore('lost-copy')) return 'a replica was promoted after it had lost its data';
-      if (migrated && (did('marked-failed') || didBefore('cut-off')))
+      if (happenedBefore('lost-copy')) return 'a replica was promoted after it had lost its data';
+      if (migrated && (happened('marked-failed') || happenedBefore('cut-off')))
         return 'a replica that may have missed a slot handover was promoted';
     }
     if (kind !== 'lost-copy' || !this.#wasPrimary(event)) return undefined;
-    if (did('shut-down-unsaved')) return 'a primary was shut down without saving';
+    if (happened('shut-down-unsaved')) return 'a primary was shut down without saving';
     const replicaFailed = this.events.some(
       (other) => other.kind === 'marked-failed' && other.shard === shard && other.host !== event.host,
     );
-    const hadNoReplicaYet = (didBefore('elected') || didBefore('handed-over')) && !did('asked-replicas');
-    if (did('gave-up-on-replicas') || replicaFailed || hadNoReplicaYet)
+    const hadNoReplicaYet = (happenedBefore('elected') || happenedBefore('handed-over')) && !happened('asked-replicas');
+    if (happened('gave-up-on-replicas') || replicaFailed || hadNoReplicaYet)
       return 'a primary crashed, and no replica could take over';
     return undefined;
   }

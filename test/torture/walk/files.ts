@@ -23,14 +23,14 @@ export function imageAfterPowerLoss(walk: Walk, node: Node): Image {
   const directory = walk.newPath(`image-of-${node.name}`);
   const cut = cutAofAtFirstGap(directory, node.disk.copyAfterPowerLoss(directory));
   if (cut !== undefined) walk.trace(`the image of ${node.name} is cut at a gap in ${cut}`);
-  const promised = { RDB: node.promises.rdb, AOF: node.promises.aofAfterPowerLoss };
+  const promised = { RDB: node.guarantees.rdb, AOF: node.guarantees.aofAfterPowerLoss };
   return { name: `${node.name} if power failed now`, directory, promised };
 }
 
 export function imageAfterExit(walk: Walk, node: Node, cause: string): Image {
   const directory = walk.newPath(`image-of-${node.name}`);
   cpSync(node.disk.directory, directory, { recursive: true });
-  const promised = { RDB: node.promises.rdb, AOF: node.promises.aofAfterCrash };
+  const promised = { RDB: node.guarantees.rdb, AOF: node.guarantees.aofAfterCrash };
   return { name: `${node.name} after ${cause}`, directory, promised };
 }
 

@@ -10,7 +10,7 @@ import type { Parameters, ServerProcess } from './process.js';
 import type { Relay } from './relay.js';
 
 /** The latest write that each kind of file must hold, by docs/guarantees.md. Only the primary has any. */
-export interface Promises {
+export interface Guarantees {
   rdb?: Entry | undefined;
   aofAfterCrash?: Entry | undefined;
   aofAfterPowerLoss?: Entry | undefined;
@@ -25,7 +25,7 @@ export class Node {
   process!: ServerProcess;
   upstream: Node | undefined;
   relay: Relay | undefined;
-  promises: Promises = {};
+  guarantees: Guarantees = {};
   /** The reply to the last INFO. */
   info: Info = {};
   busy = false;
@@ -83,8 +83,8 @@ export class Node {
     this.#diskCallsAtStart = this.disk.calls().length;
   }
 
-  forgetPromises(): void {
-    this.promises = {};
+  resetGuarantees(): void {
+    this.guarantees = {};
     this.runningSave = undefined;
     this.aofComplete = false;
   }
@@ -102,7 +102,7 @@ export class Node {
     if (info.aof_enabled === '0') this.aofComplete = false;
     else if (!rewriting && info.aof_last_bgrewrite_status === 'ok') this.aofComplete = true;
     if (this.runningSave !== undefined && Number(info.rdb_last_save_time) > this.runningSave.second) {
-      this.promises.rdb = this.runningSave.entry;
+      this.guarantees.rdb = this.runningSave.entry;
       this.runningSave = undefined;
     }
     return true;
@@ -127,8 +127,8 @@ export class Node {
       const { appendfsync, 'no-appendfsync-on-rewrite': skipsSyncs } = this.parameters;
       // With everysec, a sync that the scheduler delays postpones the write too.
       if (appendfsync === 'always' || (appendfsync === 'no' && !this.diskSuspect))
-        this.promises.aofAfterCrash = entry;
-      if (appendfsync === 'always' && skipsSyncs === 'no') this.promises.aofAfterPowerLoss = entry;
+        this.guarantees.aofAfterCrash = entry;
+      if (appendfsync === 'always' && skipsSyncs === 'no') this.guarantees.aofAfterPowerLoss = entry;
     };
   }
 }

@@ -41,10 +41,10 @@ function flush(name: string, draw: (walk: Walk, random: Random) => string[], tra
 }
 
 /** After a clean shutdown, the files that the node was set to keep hold every acknowledged write. */
-export function promiseEverything(walk: Walk, node: Node): void {
+export function guaranteeEverything(walk: Walk, node: Node): void {
   const { head } = walk.writer;
-  if (node.hasAof) node.promises.aofAfterCrash = node.promises.aofAfterPowerLoss = head;
-  if (node.parameters.save !== '') node.promises.rdb = head;
+  if (node.hasAof) node.guarantees.aofAfterCrash = node.guarantees.aofAfterPowerLoss = head;
+  if (node.parameters.save !== '') node.guarantees.rdb = head;
 }
 
 async function shutDown(walk: Walk, node: Node, random: Random, options?: string[]): Promise<void> {
@@ -56,7 +56,7 @@ async function shutDown(walk: Walk, node: Node, random: Random, options?: string
   await walk.writer.pause();
   walk.checkExit(node, process.ending === 0 ? 0 : 'SIGKILL');
   const clean = process.ending === 0 && !options?.includes('NOSAVE');
-  if (clean && node === walk.primary) promiseEverything(walk, node);
+  if (clean && node === walk.primary) guaranteeEverything(walk, node);
   await walk.restart(node, clean ? 'a clean shutdown' : 'a forced shutdown', false, random);
 }
 
@@ -69,8 +69,8 @@ async function kill(walk: Walk, node: Node, random: Random, powerLoss: boolean):
 function changePrimary(walk: Walk, successor: Node): void {
   walk.disruptions++;
   walk.mayRefuseWrites = true;
-  walk.primary.forgetPromises();
-  successor.forgetPromises();
+  walk.primary.resetGuarantees();
+  successor.resetGuarantees();
   walk.primary.upstream = successor;
   successor.upstream = undefined;
   walk.primary = successor;
@@ -96,7 +96,7 @@ async function failOver(walk: Walk, primary: Node, random: Random): Promise<void
     },
   );
   await walk.writer.pause();
-  primary.forgetPromises();
+  primary.resetGuarantees();
   if (!primary.process.alive) return;
   if (primary.info.role === 'slave') changePrimary(walk, target);
   await walk.attachWriter(aborted ? 'after FAILOVER ABORT' : 'after FAILOVER', walk.writer.head);
@@ -112,7 +112,7 @@ export const OPERATOR_ACTIONS: readonly Action[] = [
     async run(walk, node) {
       const { head } = walk.writer;
       if ((await walk.command(node, 'SAVE')) !== 'OK' || node !== walk.primary) return;
-      node.promises.rdb = head;
+      node.guarantees.rdb = head;
       node.runningSave = undefined;
     },
   },

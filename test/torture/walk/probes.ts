@@ -26,7 +26,7 @@ export async function waitForAof(
   if (confirmed === undefined) return false;
   const { entry } = confirmed;
   const [onPrimary, onReplicas] = confirmed.reply as [number, number];
-  if (onPrimary === 1) primary.promises.aofAfterCrash = primary.promises.aofAfterPowerLoss = entry;
+  if (onPrimary === 1) primary.guarantees.aofAfterCrash = primary.guarantees.aofAfterPowerLoss = entry;
   const images = (onReplicas > 0 ? replicasOf(walk) : []).map((node) =>
     node.kind === 'kvasir' ? imageAfterPowerLoss(walk, node) : undefined,
   );

@@ -2,7 +2,7 @@
 import { assertSameState, readKeys } from '../state.js';
 import { VOLATILE_PREFIX } from './clients.js';
 import type { Node } from './node.js';
-import { promiseEverything } from './operator.js';
+import { guaranteeEverything } from './operator.js';
 import { waitForAof } from './probes.js';
 import { eventually, Finding } from './process.js';
 import type { Walk } from './walk.js';
@@ -110,7 +110,7 @@ async function shutDown(walk: Walk, node: Node): Promise<void> {
     throw new Finding(
       `${node.name} ended with ${process.ending} on SIGTERM: ${process.defect ?? process.lastWarnings}`,
     );
-  promiseEverything(walk, node);
+  guaranteeEverything(walk, node);
   await walk.checkFilesAfterExit(node, 'the final shutdown', walk.random.chance(0.5), walk.random);
 }
 

@@ -277,7 +277,7 @@ export class Walk {
       if (!includes(head, promised))
         throw new Finding(`lost write: ${what} is at write ${head.id}, but must hold write ${promised!.id}`);
       for (const kind of ['rdb', 'aofAfterCrash', 'aofAfterPowerLoss'] as const) {
-        if (!includes(head, primary.promises[kind])) primary.promises[kind] = undefined;
+        if (!includes(head, primary.guarantees[kind])) primary.guarantees[kind] = undefined;
       }
       await writer.connect(primary, head);
     } catch (error) {
@@ -315,7 +315,7 @@ export class Walk {
         // The manifest was rewritten in place, so the disk must learn its new size.
         node.disk.syncAll();
       }
-      node.promises.aofAfterCrash = node.promises.aofAfterPowerLoss;
+      node.guarantees.aofAfterCrash = node.guarantees.aofAfterPowerLoss;
       this.trace(`${node.name} lost power, keeping ${JSON.stringify(survivors)}`);
     }
     await checkImage(
@@ -330,7 +330,7 @@ export class Walk {
     await this.checkFilesAfterExit(node, cause, powerLoss, random);
     await this.start(node);
     if (node !== this.primary) return;
-    const promised = node.hasAof ? node.promises.aofAfterCrash : node.promises.rdb;
+    const promised = node.hasAof ? node.guarantees.aofAfterCrash : node.guarantees.rdb;
     await this.attachWriter(`after ${cause}`, node.kind === 'kvasir' ? promised : undefined);
   }
 

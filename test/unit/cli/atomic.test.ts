@@ -110,8 +110,8 @@ describe('a migration', () => {
 test.each([
   ["ERR unknown subcommand 'GETSLOTMIGRATIONS'. Try CLUSTER HELP.", false],
   ["ERR Unknown subcommand or wrong number of arguments for 'GETSLOTMIGRATIONS'.", false],
-])('a node that replies %j does not support atomic migration', async (said, able) => {
-  expect(await migratesAtomically(member('old', [new ReplyError(said)]))).toBe(able);
+])('a node that replies %j does not support atomic migration', async (reply, supported) => {
+  expect(await migratesAtomically(member('old', [new ReplyError(reply)]))).toBe(supported);
 });
 
 test('NOPERM is an error, not a lack of support', async () => {

@@ -126,8 +126,8 @@ describe('check', () => {
 
   test('nodes have joined when they know each other, whatever other nodes they know', () => {
     expect(joined(witnesses(`${lineA}\n${lineB}`, lineB))).toBe(false);
-    const shaking = lineB.replace(B, 'e'.repeat(40)).replace('master', 'handshake');
-    expect(joined(witnesses(`${lineA}\n${shaking}`, `${lineB}\n${lineA}`))).toBe(false);
+    const inHandshake = lineB.replace(B, 'e'.repeat(40)).replace('master', 'handshake');
+    expect(joined(witnesses(`${lineA}\n${inHandshake}`, `${lineB}\n${lineA}`))).toBe(false);
     const stranger = own(C, 3, 'handshake - 0 0 0 connected');
     expect(joined(witnesses(`${lineA}\n${lineB}\n${stranger}`, `${lineB}\n${lineA}`))).toBe(true);
     const late = lineB.replace('8001-16383', '8002-16383');

@@ -4,11 +4,11 @@ import { describeStep } from '../../../src/cli/cluster/fix-steps.js';
 import { type FixStep, type Holder, slotPlan, spreadPlan } from '../../../src/cli/cluster/plan-fix.js';
 import type { NodeState } from '../../../src/client/node-state.js';
 import { Random } from '../../simulation/random.js';
-import { type Given, node } from './plans.js';
+import { type NodeSpec, node } from './plans.js';
 
 const SLOT = 5;
 
-interface Start extends Given {
+interface Start extends NodeSpec {
   readonly keys?: readonly string[];
   readonly owns?: boolean;
 }

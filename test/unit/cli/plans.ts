@@ -1,7 +1,7 @@
 /** Nodes for the tests of plans, and their state after a plan has run. */
 import { type NodeState, slotSet } from '../../../src/client/node-state.js';
 
-export interface Given {
+export interface NodeSpec {
   readonly slots?: readonly (readonly [first: number, last: number])[];
   readonly epoch?: number;
   readonly migrating?: Readonly<Record<number, string>>;
@@ -10,7 +10,7 @@ export interface Given {
 }
 
 /** Its id is its name. */
-export function node(name: string, given: Given = {}): NodeState {
+export function node(name: string, given: NodeSpec = {}): NodeState {
   const { slots = [], epoch = 0, migrating = {}, importing = {}, primaryId } = given;
   return {
     id: name,

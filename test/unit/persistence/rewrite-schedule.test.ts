@@ -8,7 +8,7 @@ import {
 } from '../../../src/persistence/rewrite-schedule.js';
 
 /** Runs events and describes their effects as strings. `start` succeeds unless `refuse` is set. */
-class Bench {
+class Harness {
   state: RewriteState;
   refuse = false;
 
@@ -53,7 +53,7 @@ const free = { saving: false, inTransaction: false };
 
 describe('turning appendonly on', () => {
   test('rewrites first, and is on when that is done', () => {
-    const b = new Bench();
+    const b = new Harness();
     expect(b.send({ type: 'enable', ...free })).toEqual(['start']);
     expect(b.state).toMatchObject({ mode: 'waiting', rewriting: true });
     expect(b.send({ type: 'rewritten' })).toEqual([]);
@@ -65,7 +65,7 @@ describe('turning appendonly on', () => {
       { saving: true, inTransaction: false },
       { saving: false, inTransaction: true },
     ]) {
-      const b = new Bench();
+      const b = new Harness();
       expect(b.send({ type: 'enable', ...obstacle })[0]).toMatch(/AOF background was scheduled/);
       expect(b.state).toMatchObject({ mode: 'waiting', scheduled: true, rewriting: false });
       expect(b.tick(0, { saving: true })).toEqual([]);
@@ -80,34 +80,34 @@ describe('turning appendonly on', () => {
       ['off', { type: 'enable', saving: false, inTransaction: true }],
       ['on', { type: 'directory-changed' }],
     ] as const) {
-      const b = new Bench({ mode, rewriting: true });
+      const b = new Harness({ mode, rewriting: true });
       expect(b.send(event)).toContain('cancel');
       expect(b.state).toMatchObject({ mode: 'waiting', scheduled: true, rewriting: false });
     }
   });
 
   test('a rewrite without increment is started over', () => {
-    const b = new Bench({ rewriting: true });
+    const b = new Harness({ rewriting: true });
     expect(b.send({ type: 'enable', ...free }).slice(1)).toEqual(['cancel', 'start']);
     expect(b.state).toMatchObject({ mode: 'waiting', rewriting: true });
   });
 
   test('a rewrite that cannot begin leaves nothing scheduled', () => {
-    const b = new Bench();
+    const b = new Harness();
     b.refuse = true;
     b.send({ type: 'enable', ...free });
     expect(b.state).toMatchObject({ rewriting: false, scheduled: false, lastOk: false });
   });
 
   test('a scheduled rewrite that cannot begin backs off like one that fails', () => {
-    const b = new Bench({ mode: 'on', scheduled: true });
+    const b = new Harness({ mode: 'on', scheduled: true });
     b.refuse = true;
     const starts = (now: number) => b.tick(now).includes('start');
     expect([0, 0, 0, 0, 59, 60, 61].map(starts)).toEqual([true, true, true, false, false, true, false]);
   });
 
   test('failure drops the increment and tries again', () => {
-    const b = new Bench();
+    const b = new Harness();
     b.send({ type: 'enable', ...free });
     expect(b.send({ type: 'failed' })).toEqual(['drop-increment']);
     expect(b.state).toMatchObject({ mode: 'waiting', scheduled: true, failures: 1, lastOk: false });
@@ -115,7 +115,7 @@ describe('turning appendonly on', () => {
   });
 
   test('turning it off cancels the work in progress', () => {
-    const b = new Bench();
+    const b = new Harness();
     b.send({ type: 'enable', ...free });
     expect(b.send({ type: 'disable' })).toEqual(['stop-writing', 'cancel', 'drop-increment']);
     expect(b.state).toMatchObject({ mode: 'off', rewriting: false });
@@ -127,7 +127,7 @@ describe('turning appendonly on', () => {
 
 describe('BGREWRITEAOF', () => {
   test('starts, is scheduled or is refused', () => {
-    const b = new Bench({ mode: 'on' });
+    const b = new Harness({ mode: 'on' });
     expect(b.send({ type: 'request', ...free })).toEqual(['start']);
     expect(b.send({ type: 'request', ...free })).toEqual([
       'reply: Background append only file rewriting already in progress',
@@ -140,7 +140,7 @@ describe('BGREWRITEAOF', () => {
   });
 
   test('cancelling is no failure', () => {
-    const b = new Bench({ mode: 'on' });
+    const b = new Harness({ mode: 'on' });
     b.send({ type: 'request', ...free });
     b.send({ type: 'cancelled' });
     expect(b.state).toMatchObject({ rewriting: false, scheduled: false, failures: 0, lastOk: true });
@@ -149,7 +149,7 @@ describe('BGREWRITEAOF', () => {
 
 describe('after a failed fsync', () => {
   test('a rewrite starts at once, and failed ones are repeated within seconds', () => {
-    const b = new Bench({ mode: 'on' });
+    const b = new Harness({ mode: 'on' });
     const starts: number[] = [];
     for (let now = 0; now < 3600; now++) {
       if (!b.tick(now, { damaged: true }).includes('start')) continue;
@@ -164,7 +164,7 @@ describe('after a failed fsync', () => {
 
 describe('growth', () => {
   test('beyond the percentage and the minimum size starts a rewrite', () => {
-    const b = new Bench({ mode: 'on' });
+    const b = new Harness({ mode: 'on' });
     expect(b.tick(0, { size: 199, baseSize: 100 })).toEqual([]);
     expect(b.tick(0, { size: 200, baseSize: 100, percentage: 0 })).toEqual([]);
     expect(b.tick(0, { size: 200, baseSize: 100, minSize: 200 })).toEqual([]);
@@ -176,11 +176,11 @@ describe('growth', () => {
   });
 
   test('is ignored while appendonly is off', () => {
-    expect(new Bench().tick(0, { size: 1000, baseSize: 1 })).toEqual([]);
+    expect(new Harness().tick(0, { size: 1000, baseSize: 1 })).toEqual([]);
   });
 
   test('after three failures retries back off, up to an hour', () => {
-    const b = new Bench({ mode: 'on' });
+    const b = new Harness({ mode: 'on' });
     const grown = { size: 1000, baseSize: 1 };
     let now = 1000;
     for (let i = 0; i < 3; i++) {

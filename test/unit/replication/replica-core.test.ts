@@ -15,7 +15,7 @@ const MARK = '0123456789'.repeat(4);
 const PRIMARY = { host: 'there', port: 6379 };
 
 /** A replica whose clock and inputs the test controls. Effects are returned as strings; log lines are collected separately. */
-class Bench {
+class Harness {
   state: ReplicaState = NOT_A_REPLICA;
   now = 1_000_000;
   log: string[] = [];
@@ -124,58 +124,58 @@ function word(effect: ReplicaEffect): string {
 
 describe('the handshake', () => {
   test('goes from PING to PSYNC', () => {
-    const bench = new Bench();
-    expect(bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false })).toEqual([
+    const harness = new Harness();
+    expect(harness.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false })).toEqual([
       'replica',
       'reject-blocked-clients',
       'connect there:6379',
     ]);
-    expect(bench.send({ type: 'connected', channel: 'main' })).toEqual(['send PING', 'read-line']);
-    expect(bench.line('+PONG')).toEqual([
+    expect(harness.send({ type: 'connected', channel: 'main' })).toEqual(['send PING', 'read-line']);
+    expect(harness.line('+PONG')).toEqual([
       'send REPLCONF listening-port 7000 REPLCONF capa eof capa psync2 REPLCONF version 9.1.2',
       'read-line',
     ]);
-    expect(bench.line('+OK')).toEqual(['read-line']);
-    expect(bench.line('-ERR what?')).toEqual(['read-line']);
-    expect(bench.log).toContain('(Non critical) Primary does not understand REPLCONF capa: -ERR what?');
-    expect(bench.line('+OK')).toEqual([`send PSYNC ${OURS} 101`, 'read-line']);
-    expect(bench.state.phase).toBe('handshake');
+    expect(harness.line('+OK')).toEqual(['read-line']);
+    expect(harness.line('-ERR what?')).toEqual(['read-line']);
+    expect(harness.log).toContain('(Non critical) Primary does not understand REPLCONF capa: -ERR what?');
+    expect(harness.line('+OK')).toEqual([`send PSYNC ${OURS} 101`, 'read-line']);
+    expect(harness.state.phase).toBe('handshake');
   });
 
   test('with an unrelated primary drops the cached state and requests a full sync', () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.line('+CONTINUE');
-    expect(bench.state.phase).toBe('connected');
-    bench.now += 5000;
-    bench.send({
+    const harness = new Harness();
+    harness.handshake();
+    harness.line('+CONTINUE');
+    expect(harness.state.phase).toBe('connected');
+    harness.now += 5000;
+    harness.send({
       type: 'follow',
       primary: { host: 'elsewhere', port: 1 },
       handingOver: false,
       unrelated: true,
     });
-    expect(bench.state.cached).toBe(false);
-    expect(bench.state.downSince).toBe(0);
-    bench.send({ type: 'connected', channel: 'main' });
-    bench.line('+PONG');
-    bench.line('+OK');
-    bench.line('+OK');
-    expect(bench.line('+OK')).toEqual(['send PSYNC ? -1', 'read-line']);
+    expect(harness.state.cached).toBe(false);
+    expect(harness.state.downSince).toBe(0);
+    harness.send({ type: 'connected', channel: 'main' });
+    harness.line('+PONG');
+    harness.line('+OK');
+    harness.line('+OK');
+    expect(harness.line('+OK')).toEqual(['send PSYNC ? -1', 'read-line']);
   });
 
   test('authenticates, announces its address and skips the checksum when configured to', () => {
-    const bench = new Bench();
-    Object.assign(bench.env, { user: 'me', password: 'secret', address: '10.0.0.1', skipsChecksum: true });
-    bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
-    bench.send({ type: 'connected', channel: 'main' });
-    expect(bench.line('-NOAUTH Authentication required.')[0]).toBe(
+    const harness = new Harness();
+    Object.assign(harness.env, { user: 'me', password: 'secret', address: '10.0.0.1', skipsChecksum: true });
+    harness.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
+    harness.send({ type: 'connected', channel: 'main' });
+    expect(harness.line('-NOAUTH Authentication required.')[0]).toBe(
       'send AUTH me secret REPLCONF listening-port 7000 REPLCONF ip-address 10.0.0.1 ' +
         'REPLCONF capa eof capa psync2 capa skip-rdb-checksum REPLCONF version 9.1.2',
     );
-    expect(bench.line('-WRONGPASS no')).toEqual(['disconnect']);
-    expect(bench.log.at(-1)).toBe('Unable to AUTH to PRIMARY: -WRONGPASS no');
-    expect(bench.state.phase).toBe('connect');
-    expect(bench.second()).toEqual(['connect there:6379']);
+    expect(harness.line('-WRONGPASS no')).toEqual(['disconnect']);
+    expect(harness.log.at(-1)).toBe('Unable to AUTH to PRIMARY: -WRONGPASS no');
+    expect(harness.state.phase).toBe('connect');
+    expect(harness.second()).toEqual(['connect there:6379']);
   });
 
   test.each([
@@ -185,83 +185,83 @@ describe('the handshake', () => {
     { lines: ['-NOPERM no permissions'], confirmedByBus: false, accepted: false },
     { lines: ['-ERR This instance has cluster support disabled'], confirmedByBus: false, accepted: false },
   ])('in a cluster, PSYNC is sent only to the expected node: %j', ({ lines, confirmedByBus, accepted }) => {
-    const bench = new Bench();
-    bench.env.primaryNode = { id: THEIRS, confirmedByBus };
-    expect(bench.handshake()).toEqual(['read-line']);
-    const last = lines.map((line) => bench.line(line)).at(-1);
+    const harness = new Harness();
+    harness.env.primaryNode = { id: THEIRS, confirmedByBus };
+    expect(harness.handshake()).toEqual(['read-line']);
+    const last = lines.map((line) => harness.line(line)).at(-1);
     expect(last).toEqual(accepted ? [`send PSYNC ${OURS} 101`, 'read-line'] : ['disconnect']);
-    expect(bench.state.cached).toBe(true);
+    expect(harness.state.cached).toBe(true);
   });
 
   test('is retried after a wrong reply to PING', () => {
-    const bench = new Bench();
-    bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
-    bench.send({ type: 'connected', channel: 'main' });
-    expect(bench.line('-LOADING')).toEqual(['disconnect']);
-    expect(bench.log.at(-1)).toBe("Error reply to PING from primary: '-LOADING'");
+    const harness = new Harness();
+    harness.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
+    harness.send({ type: 'connected', channel: 'main' });
+    expect(harness.line('-LOADING')).toEqual(['disconnect']);
+    expect(harness.log.at(-1)).toBe("Error reply to PING from primary: '-LOADING'");
   });
 
   test('a failing connection is tried again once a second', () => {
-    const bench = new Bench();
-    bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
-    bench.send({ type: 'failed', channel: 'main', error: 'Connection refused' });
-    expect(bench.log.at(-1)).toBe('Error condition on socket for SYNC: Connection refused');
-    expect(bench.second()).toEqual(['connect there:6379']);
-    bench.send({ type: 'refused', channel: 'main', error: 'Network is unreachable' });
-    expect(bench.log.at(-1)).toBe('Unable to connect to PRIMARY: Network is unreachable');
-    expect(bench.state.phase).toBe('connect');
-    bench.now += 300;
-    expect(bench.send({ type: 'tick' })).toEqual([]);
-    expect(bench.second()).toEqual(['connect there:6379']);
+    const harness = new Harness();
+    harness.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
+    harness.send({ type: 'failed', channel: 'main', error: 'Connection refused' });
+    expect(harness.log.at(-1)).toBe('Error condition on socket for SYNC: Connection refused');
+    expect(harness.second()).toEqual(['connect there:6379']);
+    harness.send({ type: 'refused', channel: 'main', error: 'Network is unreachable' });
+    expect(harness.log.at(-1)).toBe('Unable to connect to PRIMARY: Network is unreachable');
+    expect(harness.state.phase).toBe('connect');
+    harness.now += 300;
+    expect(harness.send({ type: 'tick' })).toEqual([]);
+    expect(harness.second()).toEqual(['connect there:6379']);
   });
 
   test('a silent primary is given up after repl-timeout', () => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.second(60)).toEqual([]);
-    expect(bench.second()).toEqual(['disconnect', 'connect there:6379']);
-    expect(bench.log).toContain('Timeout connecting to the PRIMARY...');
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.second(60)).toEqual([]);
+    expect(harness.second()).toEqual(['disconnect', 'connect there:6379']);
+    expect(harness.log).toContain('Timeout connecting to the PRIMARY...');
   });
 
   test('empty lines before the answer to PSYNC keep it alive', () => {
-    const bench = new Bench();
-    bench.handshake();
+    const harness = new Harness();
+    harness.handshake();
     for (let i = 0; i < 5; i++) {
-      expect(bench.second(50)).toEqual([]);
-      expect(bench.line('')).toEqual(['read-line']);
+      expect(harness.second(50)).toEqual([]);
+      expect(harness.line('')).toEqual(['read-line']);
     }
-    expect(bench.state.phase).toBe('handshake');
+    expect(harness.state.phase).toBe('handshake');
   });
 
   test.each(['-NOMASTERLINK not now', '-LOADING not yet', '-BUSY in a script'])(
     '%s: retries later',
     (answer) => {
-      const bench = new Bench();
-      bench.handshake();
-      expect(bench.line(answer)).toEqual(['disconnect']);
-      expect(bench.second()).toEqual(['connect there:6379']);
-      expect(bench.state.cached).toBe(true);
+      const harness = new Harness();
+      harness.handshake();
+      expect(harness.line(answer)).toEqual(['disconnect']);
+      expect(harness.second()).toEqual(['connect there:6379']);
+      expect(harness.state.cached).toBe(true);
     },
   );
 });
 
 describe('a full sync', () => {
   test('through a file', () => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.line(`+FULLRESYNC ${THEIRS} 500`)).toEqual(['read-line']);
-    expect(bench.line('')).toEqual(['read-line']);
-    expect(bench.line('$1234')).toEqual(["receive 1234 '' file"]);
-    expect(bench.send({ type: 'received' })).toEqual(['prepare-load', 'install']);
-    expect(bench.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
-    expect(bench.second()).toEqual(['send a newline']);
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.line(`+FULLRESYNC ${THEIRS} 500`)).toEqual(['read-line']);
+    expect(harness.line('')).toEqual(['read-line']);
+    expect(harness.line('$1234')).toEqual(["receive 1234 '' file"]);
+    expect(harness.send({ type: 'received' })).toEqual(['prepare-load', 'install']);
+    expect(harness.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
+    expect(harness.second()).toEqual(['send a newline']);
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt b 500',
       'start-streaming fresh',
       'acknowledge',
       'restart-aof with the file',
     ]);
-    expect(bench.log.filter((line) => line.includes('PRIMARY <-> REPLICA sync:'))).toEqual([
+    expect(harness.log.filter((line) => line.includes('PRIMARY <-> REPLICA sync:'))).toEqual([
       'Replica bio thread: PRIMARY <-> REPLICA sync: receiving 1234 bytes from primary to disk',
       'PRIMARY <-> REPLICA sync: Loading DB in memory',
       'PRIMARY <-> REPLICA sync: Finished with success',
@@ -269,18 +269,18 @@ describe('a full sync', () => {
   });
 
   test('directly into memory: the history is dropped before the transfer', () => {
-    const bench = new Bench();
-    bench.env.mode = 'direct';
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    expect(bench.line(`$EOF:${MARK}`)).toEqual([
+    const harness = new Harness();
+    harness.env.mode = 'direct';
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    expect(harness.line(`$EOF:${MARK}`)).toEqual([
       'prepare-load',
       'forget-history',
       `receive 0 '${MARK}' direct`,
     ]);
-    expect(bench.state.cached).toBe(false);
-    expect(bench.send({ type: 'received' })).toEqual([]);
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
+    expect(harness.state.cached).toBe(false);
+    expect(harness.send({ type: 'received' })).toEqual([]);
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt b 500',
       'start-streaming fresh',
       'acknowledge',
@@ -289,13 +289,13 @@ describe('a full sync', () => {
   });
 
   test('into a side keyspace: the old data stays until the load is complete', () => {
-    const bench = new Bench();
-    bench.env.mode = 'aside';
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    expect(bench.line(`$EOF:${MARK}`)).toEqual(['prepare-load', `receive 0 '${MARK}' aside`]);
-    expect(bench.state.cached).toBe(true);
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
+    const harness = new Harness();
+    harness.env.mode = 'aside';
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    expect(harness.line(`$EOF:${MARK}`)).toEqual(['prepare-load', `receive 0 '${MARK}' aside`]);
+    expect(harness.state.cached).toBe(true);
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'forget-history',
       'swap-in-loaded',
       'adopt b 500',
@@ -306,254 +306,254 @@ describe('a full sync', () => {
   });
 
   test('into a side keyspace, with the same replication id: clients are served', () => {
-    const bench = new Bench();
-    bench.env.mode = 'aside';
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${OURS} 500`);
-    expect(bench.line(`$EOF:${MARK}`).at(-1)).toBe(`receive 0 '${MARK}' aside serving`);
-    expect(bench.send({ type: 'loaded', outcome: 'failed' })).toEqual([
+    const harness = new Harness();
+    harness.env.mode = 'aside';
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${OURS} 500`);
+    expect(harness.line(`$EOF:${MARK}`).at(-1)).toBe(`receive 0 '${MARK}' aside serving`);
+    expect(harness.send({ type: 'loaded', outcome: 'failed' })).toEqual([
       'discard-loaded',
       'disconnect',
       'connect there:6379',
     ]);
-    expect(bench.state.cached).toBe(true);
+    expect(harness.state.cached).toBe(true);
   });
 
   test.each(['file', 'direct'] as const)('%s: a partial data set is discarded', (mode) => {
-    const bench = new Bench();
-    bench.env.mode = mode;
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    bench.line(`$EOF:${MARK}`);
+    const harness = new Harness();
+    harness.env.mode = mode;
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    harness.line(`$EOF:${MARK}`);
     if (mode === 'file') {
-      bench.send({ type: 'received' });
-      bench.send({ type: 'installed', ok: true });
+      harness.send({ type: 'received' });
+      harness.send({ type: 'installed', ok: true });
     }
-    expect(bench.send({ type: 'loaded', outcome: 'failed' })).toEqual([
+    expect(harness.send({ type: 'loaded', outcome: 'failed' })).toEqual([
       'clear-dataset',
       'disconnect',
       'connect there:6379',
     ]);
-    expect(bench.state.cached).toBe(false);
+    expect(harness.state.cached).toBe(false);
   });
 
   test('an incompatible RDB leaves the old data', () => {
-    const bench = new Bench();
-    bench.env.mode = 'direct';
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    bench.line(`$EOF:${MARK}`);
-    expect(bench.send({ type: 'loaded', outcome: 'refused' })).toEqual(['disconnect', 'connect there:6379']);
-    expect(bench.log).toContain(
+    const harness = new Harness();
+    harness.env.mode = 'direct';
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    harness.line(`$EOF:${MARK}`);
+    expect(harness.send({ type: 'loaded', outcome: 'refused' })).toEqual(['disconnect', 'connect there:6379']);
+    expect(harness.log).toContain(
       'PRIMARY <-> REPLICA sync: RDB version or signature incompatible, old data preserved',
     );
   });
 
   test('a disk that is full', () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    bench.line('$1234');
-    expect(bench.send({ type: 'unwritable', error: 'No space left on device' })).toEqual([
+    const harness = new Harness();
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    harness.line('$1234');
+    expect(harness.send({ type: 'unwritable', error: 'No space left on device' })).toEqual([
       'disconnect',
       'connect there:6379',
     ]);
   });
 
   test('a primary that aborts', () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    expect(bench.line('-ERR no memory')).toEqual(['disconnect', 'connect there:6379']);
-    expect(bench.log).toContain('PRIMARY aborted replication with an error: ERR no memory');
+    const harness = new Harness();
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    expect(harness.line('-ERR no memory')).toEqual(['disconnect', 'connect there:6379']);
+    expect(harness.log).toContain('PRIMARY aborted replication with an error: ERR no memory');
   });
 
   test('a diskless load that outlasts repl-timeout after the last byte has come', () => {
-    const bench = new Bench();
-    bench.env.mode = 'direct';
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    bench.line('$1234');
-    bench.send({ type: 'received' });
-    expect(bench.second(200)).toEqual(Array(200).fill('send a newline'));
+    const harness = new Harness();
+    harness.env.mode = 'direct';
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    harness.line('$1234');
+    harness.send({ type: 'received' });
+    expect(harness.second(200)).toEqual(Array(200).fill('send a newline'));
   });
 
   test('a primary that falls silent', () => {
-    const bench = new Bench();
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    bench.line('$1234');
-    bench.env.linkInputAt = bench.now + 30_000;
-    expect(bench.second(90)).toEqual(Array(90).fill('send a newline'));
-    expect(bench.second()).toEqual(['disconnect', 'connect there:6379']);
+    const harness = new Harness();
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    harness.line('$1234');
+    harness.env.linkInputAt = harness.now + 30_000;
+    expect(harness.second(90)).toEqual(Array(90).fill('send a newline'));
+    expect(harness.second()).toEqual(['disconnect', 'connect there:6379']);
   });
 
   test('falls back to SYNC without PSYNC: one acknowledgement, and no cached state', () => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.line("-ERR unknown command 'PSYNC'")).toEqual(['send SYNC', 'read-line']);
-    bench.line('$1234');
-    bench.send({ type: 'received' });
-    bench.send({ type: 'installed', ok: true });
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.line("-ERR unknown command 'PSYNC'")).toEqual(['send SYNC', 'read-line']);
+    harness.line('$1234');
+    harness.send({ type: 'received' });
+    harness.send({ type: 'installed', ok: true });
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'adopt nothing',
       'start-streaming fresh',
       'acknowledge',
       'restart-aof with the file',
     ]);
-    bench.env.linkInputAt = bench.now;
-    expect(bench.second()).toEqual([]);
-    bench.send({ type: 'gone', broken: false });
-    expect(bench.state.cached).toBe(false);
+    harness.env.linkInputAt = harness.now;
+    expect(harness.second()).toEqual([]);
+    harness.send({ type: 'gone', broken: false });
+    expect(harness.state.cached).toBe(false);
   });
 });
 
 describe('a partial resync', () => {
   test('after a lost connection', () => {
-    const bench = new Bench();
-    bench.synchronize();
-    bench.env.position = { id: THEIRS, offset: 700 };
-    expect(bench.send({ type: 'gone', broken: false })).toEqual(['connect there:6379']);
-    expect(bench.log.slice(-3)).toEqual([
+    const harness = new Harness();
+    harness.synchronize();
+    harness.env.position = { id: THEIRS, offset: 700 };
+    expect(harness.send({ type: 'gone', broken: false })).toEqual(['connect there:6379']);
+    expect(harness.log.slice(-3)).toEqual([
       'Connection with primary lost.',
       'Caching the disconnected primary state.',
       'Reconnecting to PRIMARY there:6379',
     ]);
-    bench.send({ type: 'connected', channel: 'main' });
-    bench.line('+PONG');
-    bench.line('+OK');
-    bench.line('+OK');
-    expect(bench.line('+OK')[0]).toBe(`send PSYNC ${THEIRS} 701`);
-    expect(bench.line('+CONTINUE')).toEqual(['create-backlog', 'start-streaming']);
-    expect(bench.state.phase).toBe('connected');
+    harness.send({ type: 'connected', channel: 'main' });
+    harness.line('+PONG');
+    harness.line('+OK');
+    harness.line('+OK');
+    expect(harness.line('+OK')[0]).toBe(`send PSYNC ${THEIRS} 701`);
+    expect(harness.line('+CONTINUE')).toEqual(['create-backlog', 'start-streaming']);
+    expect(harness.state.phase).toBe('connected');
   });
 
   test('with a new replication id', () => {
-    const bench = new Bench();
-    bench.handshake();
-    expect(bench.line(`+CONTINUE ${THEIRS}`)).toEqual([
+    const harness = new Harness();
+    harness.handshake();
+    expect(harness.line(`+CONTINUE ${THEIRS}`)).toEqual([
       'rename b',
       'drop-replicas',
       'create-backlog',
       'start-streaming',
     ]);
-    bench.send({ type: 'gone', broken: false });
-    expect(bench.state.cached).toBe(true);
+    harness.send({ type: 'gone', broken: false });
+    expect(harness.state.cached).toBe(true);
   });
 
   test('is not tried after a corrupt replication stream', () => {
-    const bench = new Bench();
-    bench.synchronize();
-    bench.send({ type: 'gone', broken: true });
-    expect(bench.state.cached).toBe(false);
-    expect(bench.log).not.toContain('Caching the disconnected primary state.');
+    const harness = new Harness();
+    harness.synchronize();
+    harness.send({ type: 'gone', broken: true });
+    expect(harness.state.cached).toBe(false);
+    expect(harness.log).not.toContain('Caching the disconnected primary state.');
   });
 
   test('is refused if a full sync was requested', () => {
-    const bench = new Bench();
-    bench.send({ type: 'configured', primary: PRIMARY });
-    bench.second();
-    bench.send({ type: 'connected', channel: 'main' });
-    bench.line('+PONG');
-    bench.line('+OK');
-    bench.line('+OK');
-    expect(bench.line('+OK')[0]).toBe('send PSYNC ? -1');
-    expect(bench.line('+CONTINUE')).toEqual(['disconnect']);
+    const harness = new Harness();
+    harness.send({ type: 'configured', primary: PRIMARY });
+    harness.second();
+    harness.send({ type: 'connected', channel: 'main' });
+    harness.line('+PONG');
+    harness.line('+OK');
+    harness.line('+OK');
+    expect(harness.line('+OK')[0]).toBe('send PSYNC ? -1');
+    expect(harness.line('+CONTINUE')).toEqual(['disconnect']);
   });
 
   test('after a restart', () => {
-    const bench = new Bench();
-    expect(bench.send({ type: 'configured', primary: PRIMARY })).toEqual(['replica']);
-    bench.send({ type: 'restored' });
-    expect(bench.second()).toEqual(['connect there:6379']);
-    expect(bench.state.cached).toBe(true);
+    const harness = new Harness();
+    expect(harness.send({ type: 'configured', primary: PRIMARY })).toEqual(['replica']);
+    harness.send({ type: 'restored' });
+    expect(harness.second()).toEqual(['connect there:6379']);
+    expect(harness.state.cached).toBe(true);
   });
 });
 
 describe('dual-channel sync', () => {
   /** Runs until the RDB connection is requested. */
-  function opened(mode: LoadMode = 'direct'): Bench {
-    const bench = new Bench();
-    Object.assign(bench.env, { dualChannel: true, mode });
-    bench.handshake();
-    expect(bench.line('+DUALCHANNELSYNC')).toEqual(['connect data there:6379']);
-    return bench;
+  function opened(mode: LoadMode = 'direct'): Harness {
+    const harness = new Harness();
+    Object.assign(harness.env, { dualChannel: true, mode });
+    harness.handshake();
+    expect(harness.line('+DUALCHANNELSYNC')).toEqual(['connect data there:6379']);
+    return harness;
   }
 
-  const onData = (bench: Bench, text: string) => bench.send({ type: 'line', channel: 'data', text });
+  const onData = (harness: Harness, text: string) => harness.send({ type: 'line', channel: 'data', text });
 
   /** Runs until the RDB transfer is about to start. */
-  function announced(mode: LoadMode = 'direct'): Bench {
-    const bench = opened(mode);
-    bench.send({ type: 'connected', channel: 'data' });
-    onData(bench, '+OK');
-    onData(bench, `$ENDOFF:500 ${THEIRS} 3 17`);
-    return bench;
+  function announced(mode: LoadMode = 'direct'): Harness {
+    const harness = opened(mode);
+    harness.send({ type: 'connected', channel: 'data' });
+    onData(harness, '+OK');
+    onData(harness, `$ENDOFF:500 ${THEIRS} 3 17`);
+    return harness;
   }
 
   test('the RDB arrives on one channel while the stream waits on the other', () => {
-    const bench = opened();
-    expect(bench.send({ type: 'connected', channel: 'data' })).toEqual([
+    const harness = opened();
+    expect(harness.send({ type: 'connected', channel: 'data' })).toEqual([
       'send data REPLCONF capa eof rdb-only 1 rdb-channel 1 listening-port 7000 version 9.1.2',
       'read-line data',
     ]);
-    expect(onData(bench, '+OK')).toEqual(['send data SYNC', 'read-line data']);
-    expect(onData(bench, '')).toEqual(['read-line data']);
-    expect(onData(bench, `$ENDOFF:500 ${THEIRS} 3 17`)).toEqual([
+    expect(onData(harness, '+OK')).toEqual(['send data SYNC', 'read-line data']);
+    expect(onData(harness, '')).toEqual(['read-line data']);
+    expect(onData(harness, `$ENDOFF:500 ${THEIRS} 3 17`)).toEqual([
       'read-line data',
       'send REPLCONF set-rdb-client-id 17',
       'read-line',
     ]);
-    expect(bench.line('+OK')).toEqual(['pause', `send PSYNC ${THEIRS} 501`, 'read-line']);
-    expect(onData(bench, `$EOF:${MARK}`)).toEqual([
+    expect(harness.line('+OK')).toEqual(['pause', `send PSYNC ${THEIRS} 501`, 'read-line']);
+    expect(onData(harness, `$EOF:${MARK}`)).toEqual([
       'prepare-load',
       'forget-history',
       `receive data 0 '${MARK}' direct`,
     ]);
-    expect(bench.line('+CONTINUE')).toEqual(['buffer']);
-    expect(bench.state.phase).toBe('transfer');
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([
+    expect(harness.line('+CONTINUE')).toEqual(['buffer']);
+    expect(harness.state.phase).toBe('transfer');
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'close-data',
       'adopt b 500',
       'start-streaming 3',
       'acknowledge',
       'restart-aof',
     ]);
-    expect(bench.state.phase).toBe('connected');
+    expect(harness.state.phase).toBe('connected');
   });
 
   test('the RDB is loaded before the stream starts', () => {
-    const bench = announced('file');
-    bench.line('+OK');
-    onData(bench, `$EOF:${MARK}`);
-    expect(bench.send({ type: 'received' })).toEqual(['prepare-load', 'install']);
-    expect(bench.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual(['close-data']);
-    expect(bench.send({ type: 'failed', channel: 'data', error: 'connection lost' })).toEqual([]);
-    expect(bench.line('+CONTINUE').slice(0, 2)).toEqual(['adopt b 500', 'start-streaming 3']);
+    const harness = announced('file');
+    harness.line('+OK');
+    onData(harness, `$EOF:${MARK}`);
+    expect(harness.send({ type: 'received' })).toEqual(['prepare-load', 'install']);
+    expect(harness.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual(['close-data']);
+    expect(harness.send({ type: 'failed', channel: 'data', error: 'connection lost' })).toEqual([]);
+    expect(harness.line('+CONTINUE').slice(0, 2)).toEqual(['adopt b 500', 'start-streaming 3']);
   });
 
   test.each(['+what', '-ERR no'])('an invalid reply: %s', (answer) => {
-    const bench = opened();
-    bench.send({ type: 'connected', channel: 'data' });
-    onData(bench, '+OK');
-    expect(onData(bench, answer)).toEqual(['disconnect']);
-    expect(bench.state).toMatchObject({ phase: 'connect', data: null });
-    expect(bench.second()).toEqual(['connect there:6379']);
+    const harness = opened();
+    harness.send({ type: 'connected', channel: 'data' });
+    onData(harness, '+OK');
+    expect(onData(harness, answer)).toEqual(['disconnect']);
+    expect(harness.state).toMatchObject({ phase: 'connect', data: null });
+    expect(harness.second()).toEqual(['connect there:6379']);
   });
 
   test('the RDB connection fails', () => {
-    const bench = opened();
-    expect(bench.send({ type: 'refused', channel: 'data', error: 'no' })).toEqual(['disconnect']);
-    expect(bench.state.phase).toBe('connect');
+    const harness = opened();
+    expect(harness.send({ type: 'refused', channel: 'data', error: 'no' })).toEqual(['disconnect']);
+    expect(harness.state.phase).toBe('connect');
   });
 
   test('the main connection fails during the RDB transfer', () => {
-    const bench = announced();
-    bench.line('+OK');
-    onData(bench, `$EOF:${MARK}`);
-    bench.line('+CONTINUE');
-    expect(bench.send({ type: 'failed', channel: 'main', error: 'connection lost' })).toEqual([
+    const harness = announced();
+    harness.line('+OK');
+    onData(harness, `$EOF:${MARK}`);
+    harness.line('+CONTINUE');
+    expect(harness.send({ type: 'failed', channel: 'main', error: 'connection lost' })).toEqual([
       'disconnect',
       'clear-dataset',
       'connect there:6379',
@@ -561,27 +561,27 @@ describe('dual-channel sync', () => {
   });
 
   test('PSYNC is refused', () => {
-    const bench = announced();
-    bench.line('+OK');
-    expect(bench.line('-ERR gone')).toEqual(['disconnect', 'connect there:6379']);
+    const harness = announced();
+    harness.line('+OK');
+    expect(harness.line('-ERR gone')).toEqual(['disconnect', 'connect there:6379']);
   });
 });
 
 describe('the replication stream', () => {
   test('is acknowledged once a second', () => {
-    const bench = new Bench();
-    bench.synchronize();
-    bench.env.linkInputAt = bench.now + 5000;
-    expect(bench.second(3)).toEqual(['acknowledge', 'acknowledge', 'acknowledge']);
+    const harness = new Harness();
+    harness.synchronize();
+    harness.env.linkInputAt = harness.now + 5000;
+    expect(harness.second(3)).toEqual(['acknowledge', 'acknowledge', 'acknowledge']);
   });
 
   test('that stops is given up after repl-timeout', () => {
-    const bench = new Bench();
-    bench.synchronize();
-    bench.env.linkInputAt = bench.now;
-    bench.second(60);
-    expect(bench.second()).toEqual(['close-primary']);
-    expect(bench.log.at(-1)).toBe('PRIMARY timeout: no data nor PING received...');
+    const harness = new Harness();
+    harness.synchronize();
+    harness.env.linkInputAt = harness.now;
+    harness.second(60);
+    expect(harness.second()).toEqual(['close-primary']);
+    expect(harness.log.at(-1)).toBe('PRIMARY timeout: no data nor PING received...');
   });
 });
 
@@ -589,22 +589,22 @@ describe('changing or leaving the primary', () => {
   const OTHER = { host: 'elsewhere', port: 1 };
 
   test.each(['connect', 'connecting', 'handshake', 'transfer', 'connected'] as const)('in %s', (phase) => {
-    const reach: Record<typeof phase, (bench: Bench) => void> = {
-      connect: (bench) => {
-        bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
-        bench.send({ type: 'failed', channel: 'main', error: 'no' });
+    const reach: Record<typeof phase, (harness: Harness) => void> = {
+      connect: (harness) => {
+        harness.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false });
+        harness.send({ type: 'failed', channel: 'main', error: 'no' });
       },
-      connecting: (bench) =>
-        bench.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false }),
-      handshake: (bench) => bench.handshake(),
-      transfer: (bench) => {
-        bench.handshake();
-        bench.line(`+FULLRESYNC ${THEIRS} 500`);
+      connecting: (harness) =>
+        harness.send({ type: 'follow', primary: PRIMARY, handingOver: false, unrelated: false }),
+      handshake: (harness) => harness.handshake(),
+      transfer: (harness) => {
+        harness.handshake();
+        harness.line(`+FULLRESYNC ${THEIRS} 500`);
       },
-      connected: (bench) => bench.synchronize(),
+      connected: (harness) => harness.synchronize(),
     };
     const leave = phase === 'connect' ? [] : [phase === 'connected' ? 'close-primary' : 'disconnect'];
-    const following = new Bench();
+    const following = new Harness();
     reach[phase](following);
     expect(following.state.phase).toBe(phase);
     expect(following.send({ type: 'follow', primary: OTHER, handingOver: false, unrelated: false })).toEqual([
@@ -616,7 +616,7 @@ describe('changing or leaving the primary', () => {
     // Late events from the old connection are ignored.
     expect(following.send({ type: 'gone', broken: false })).toEqual([]);
 
-    const alone = new Bench();
+    const alone = new Harness();
     reach[phase](alone);
     expect(alone.send({ type: 'unfollow' })).toEqual([
       ...leave,
@@ -630,12 +630,12 @@ describe('changing or leaving the primary', () => {
   });
 
   test('during a load: the partial data is dropped, and the AOF restarts', () => {
-    const bench = new Bench();
-    bench.env.mode = 'direct';
-    bench.handshake();
-    bench.line(`+FULLRESYNC ${THEIRS} 500`);
-    bench.line('$1234');
-    expect(bench.send({ type: 'unfollow' })).toEqual([
+    const harness = new Harness();
+    harness.env.mode = 'direct';
+    harness.handshake();
+    harness.line(`+FULLRESYNC ${THEIRS} 500`);
+    harness.line('$1234');
+    expect(harness.send({ type: 'unfollow' })).toEqual([
       'disconnect',
       'clear-dataset',
       'branch-history',
@@ -643,71 +643,71 @@ describe('changing or leaving the primary', () => {
       'primary',
       'restart-aof',
     ]);
-    expect(bench.send({ type: 'loaded', outcome: 'ok' })).toEqual([]);
+    expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([]);
   });
 
   test('PSYNC FAILOVER asks the new primary to take over', () => {
-    const bench = new Bench();
-    bench.env.failingOver = true;
-    expect(bench.send({ type: 'follow', primary: OTHER, handingOver: true, unrelated: false })).toEqual([
+    const harness = new Harness();
+    harness.env.failingOver = true;
+    expect(harness.send({ type: 'follow', primary: OTHER, handingOver: true, unrelated: false })).toEqual([
       'replica',
       'connect elsewhere:1',
     ]);
-    bench.send({ type: 'connected', channel: 'main' });
-    bench.line('+PONG');
-    bench.line('+OK');
-    bench.line('+OK');
-    expect(bench.line('+OK')[0]).toBe(`send PSYNC ${OURS} 101 FAILOVER`);
-    const refusing = new Bench();
-    Object.assign(refusing, { state: bench.state });
+    harness.send({ type: 'connected', channel: 'main' });
+    harness.line('+PONG');
+    harness.line('+OK');
+    harness.line('+OK');
+    expect(harness.line('+OK')[0]).toBe(`send PSYNC ${OURS} 101 FAILOVER`);
+    const refusing = new Harness();
+    Object.assign(refusing, { state: harness.state });
     refusing.env.failingOver = true;
     expect(refusing.line('-ERR no')).toEqual(['refused', 'disconnect']);
-    expect(bench.line(`+CONTINUE ${THEIRS}`)[0]).toBe('accepted');
+    expect(harness.line(`+CONTINUE ${THEIRS}`)[0]).toBe('accepted');
   });
 
   test('leaving does nothing without a primary', () => {
-    expect(new Bench().send({ type: 'unfollow' })).toEqual([]);
+    expect(new Harness().send({ type: 'unfollow' })).toEqual([]);
   });
 });
 
 describe('a lasting failure is retried once at once, then once a second', () => {
-  const failures: Record<string, (bench: Bench) => void> = {
-    'PSYNC and SYNC are refused': (bench) => {
-      bench.line('-NOAUTH Authentication required.');
-      bench.line('-NOAUTH Authentication required.');
+  const failures: Record<string, (harness: Harness) => void> = {
+    'PSYNC and SYNC are refused': (harness) => {
+      harness.line('-NOAUTH Authentication required.');
+      harness.line('-NOAUTH Authentication required.');
     },
-    'the RDB cannot be read': (bench) => {
-      bench.env.mode = 'aside';
-      bench.line(`+FULLRESYNC ${THEIRS} 500`);
-      bench.line('$100');
-      bench.send({ type: 'loaded', outcome: 'refused' });
+    'the RDB cannot be read': (harness) => {
+      harness.env.mode = 'aside';
+      harness.line(`+FULLRESYNC ${THEIRS} 500`);
+      harness.line('$100');
+      harness.send({ type: 'loaded', outcome: 'refused' });
     },
-    'the disk is full': (bench) => {
-      bench.line(`+FULLRESYNC ${THEIRS} 500`);
-      bench.line('$100');
-      bench.send({ type: 'unwritable', error: 'No space left on device' });
+    'the disk is full': (harness) => {
+      harness.line(`+FULLRESYNC ${THEIRS} 500`);
+      harness.line('$100');
+      harness.send({ type: 'unwritable', error: 'No space left on device' });
     },
-    'a dual-channel sync is cut': (bench) => {
-      bench.line('+DUALCHANNELSYNC');
-      bench.send({ type: 'failed', channel: 'main', error: 'connection lost' });
+    'a dual-channel sync is cut': (harness) => {
+      harness.line('+DUALCHANNELSYNC');
+      harness.send({ type: 'failed', channel: 'main', error: 'connection lost' });
     },
-    'the primary hangs up after CONTINUE': (bench) => {
-      bench.line('+CONTINUE');
-      bench.send({ type: 'gone', broken: false });
+    'the primary hangs up after CONTINUE': (harness) => {
+      harness.line('+CONTINUE');
+      harness.send({ type: 'gone', broken: false });
     },
   };
 
   test.each(Object.entries(failures))('%s', (_name, fail) => {
-    const bench = new Bench();
-    bench.handshake();
-    fail(bench);
+    const harness = new Harness();
+    harness.handshake();
+    fail(harness);
     for (let attempt = 0; attempt < 3; attempt++) {
-      expect(bench.state.phase).toBe('connecting');
-      bench.send({ type: 'connected', channel: 'main' });
-      for (const line of ['+PONG', '+OK', '+OK', '+OK']) bench.line(line);
-      fail(bench);
-      expect(bench.state.phase).toBe('connect');
-      bench.second();
+      expect(harness.state.phase).toBe('connecting');
+      harness.send({ type: 'connected', channel: 'main' });
+      for (const line of ['+PONG', '+OK', '+OK', '+OK']) harness.line(line);
+      fail(harness);
+      expect(harness.state.phase).toBe('connect');
+      harness.second();
     }
   });
 });

@@ -54,7 +54,7 @@ const listFilter: Part = options(
 );
 
 /** Every CLIENT KILL includes one of these filters, which match no connection, so that no client is killed. */
-const nobody: Part = oneOf(
+const matchesNoClient: Part = oneOf(
   ['ID', '9999999999'],
   ['ADDR', '127.0.0.1:1'],
   ['MAXAGE', '9999999'],
@@ -71,7 +71,7 @@ function silence({ random }: Context): Command[] {
       { args: ['PING'] },
     ];
   }
-  const hushed = [
+  const replyModes = [
     quiet(['SET', 'k1', 'silent']),
     quiet(['INCR', 'n0']),
     quiet(['NOSUCHCOMMAND']),
@@ -81,7 +81,7 @@ function silence({ random }: Context): Command[] {
   ];
   return [
     quiet(['CLIENT', 'REPLY', 'OFF']),
-    ...random.shuffle(hushed).slice(0, random.int(0, 6)),
+    ...random.shuffle(replyModes).slice(0, random.int(0, 6)),
     { args: ['CLIENT', 'REPLY', 'ON'] },
     { args: ['GET', 'k1'] },
   ];
@@ -218,7 +218,7 @@ export const connections: Group = {
       [
         'CLIENT',
         'KILL',
-        nobody,
+        matchesNoClient,
         options(...commonFilters, ['MAXAGE', '99999'], ['SKIPME', 'yes'], ['BOGUS']),
       ],
       { damage: false },

@@ -24,7 +24,7 @@ const unordered = (type: string, about: string): boolean =>
 /** Types of dumps that begin with a number of elements: set, hash, sorted set, hash with deadlines. */
 const TABLES = new Set([2, 4, 5, 22]);
 const STREAM = 21;
-const NEEDS = ['dump', 'restore', 'object|encoding', 'debug'];
+const REQUIRED_COMMANDS = ['dump', 'restore', 'object|encoding', 'debug'];
 const FOOTER = 10;
 
 const shown = (reply: Reply): string =>
@@ -58,7 +58,7 @@ function exchange({ random }: Context): Episode {
   const name = random.pick(KEYS);
   return {
     name: `each restores what the other dumps of ${name}`,
-    needs: NEEDS,
+    needs: REQUIRED_COMMANDS,
     run: async (pair) => {
       // Valkey's LZF output is not reproducible: it finds matches through data that earlier calls left on its stack.
       const compressed = random.chance(0.3);
@@ -70,10 +70,10 @@ function exchange({ random }: Context): Episode {
       if (ours.type !== '$' || theirs.type !== '$') return differ('DUMP', dumps);
       const [about] = await pair.call('DEBUG', 'OBJECT', name);
       const [type] = await pair.call('TYPE', name);
-      const inNoOrder = unordered(text(type), text(about));
+      const isUnordered = unordered(text(type), text(about));
       const comparable =
         !compressed &&
-        !inNoOrder &&
+        !isUnordered &&
         !text(about).includes('ql_compressed:1') &&
         !(TIMED.test(name) && text(about).includes('encoding:stream'));
       if (comparable && ours.value !== theirs.value) return differ('DUMP', dumps);
@@ -84,7 +84,7 @@ function exchange({ random }: Context): Episode {
       if (restored.some((reply) => text(reply) !== 'OK')) return differ('RESTORE', restored);
       const difference = await agreeOnKey(pair, 'dumped');
       if (difference !== null) return difference;
-      if (!inNoOrder) return null;
+      if (!isUnordered) return null;
       // A deadline is part of the digest, and not of the dump.
       const [deadline] = await pair.call('PTTL', name);
       if (text(deadline) !== '-1') return null;
@@ -157,7 +157,7 @@ function damage(context: Context): Episode {
   const name = random.pick(KEYS);
   return {
     name: `a damaged dump of ${name}`,
-    needs: NEEDS,
+    needs: REQUIRED_COMMANDS,
     run: async (pair) => {
       const [payload] = await pair.call('DUMP', name);
       if (payload.type !== '$' || text(payload).length <= FOOTER + 1) return null;
@@ -174,7 +174,7 @@ function ancient({ random }: Context): Episode {
     const payload = `${ancientValue(random)}\x50\0${'\0'.repeat(8)}`;
     return random.chance(0.3) ? damaged(random, payload) : payload;
   });
-  return { name: 'old encodings', needs: NEEDS, run: (pair) => restoreAll(pair, payloads) };
+  return { name: 'old encodings', needs: REQUIRED_COMMANDS, run: (pair) => restoreAll(pair, payloads) };
 }
 
 export const dumps: Group = {

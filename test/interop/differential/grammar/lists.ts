@@ -54,7 +54,7 @@ const keysCounted: Part = (context, out) => {
 };
 /** Never an infinite timeout, because nothing would end the wait. */
 const brief = oneOf('0.001', '0.002', '0.01', '-1', 'abc', '1e400', '');
-const uncut = { damage: false } as const;
+const undamaged = { damage: false } as const;
 
 const words: readonly (readonly Part[])[] = [
   ['LPUSH', listKey, repeat(1, 4, element)],
@@ -178,7 +178,7 @@ export const lists: Group = {
     entry(5, ['RPOP', listKey, maybe(0.4, count)]),
     entry(3, ['LLEN', listKey]),
     entry(5, ['LINDEX', listKey, position]),
-    entry(5, ['LSET', listKey, smallPosition, element], uncut),
+    entry(5, ['LSET', listKey, smallPosition, element], undamaged),
     entry(6, ['LRANGE', listKey, position, position]),
     entry(1, ['LRANGE', listKey, '0', '-1']),
     entry(5, ['LREM', listKey, oneOf('0', '1', '-1', '2', '-2', integer), element]),
@@ -194,18 +194,18 @@ export const lists: Group = {
     entry(5, ['LMOVE', listKey, listKey, end, end]),
     entry(3, ['RPOPLPUSH', listKey, listKey]),
     entry(4, ['LMPOP', keysCounted, end, maybe(0.5, 'COUNT', count)]),
-    entry(0.1, ['BLPOP', repeat(1, 2, listKey), brief], uncut),
-    entry(0.1, ['BRPOP', repeat(1, 2, listKey), brief], uncut),
-    entry(0.1, ['BLMOVE', listKey, listKey, end, end, brief], uncut),
-    entry(0.1, ['BRPOPLPUSH', listKey, listKey, brief], uncut),
-    entry(0.1, ['BLMPOP', brief, keysCounted, end, maybe(0.5, 'COUNT', count)], uncut),
+    entry(0.1, ['BLPOP', repeat(1, 2, listKey), brief], undamaged),
+    entry(0.1, ['BRPOP', repeat(1, 2, listKey), brief], undamaged),
+    entry(0.1, ['BLMOVE', listKey, listKey, end, end, brief], undamaged),
+    entry(0.1, ['BRPOPLPUSH', listKey, listKey, brief], undamaged),
+    entry(0.1, ['BLMPOP', brief, keysCounted, end, maybe(0.5, 'COUNT', count)], undamaged),
     entry(8, ['OBJECT', 'ENCODING', listKey]),
     entry(1, ['DEL', listKey]),
     entry(1, ['COPY', listKey, listKey, maybe(0.5, 'REPLACE')]),
     entry(0.5, ['RENAME', listKey, listKey]),
-    entry(0.5, ['CONFIG', 'SET', 'list-max-listpack-size', oneOf('-2', '-1', '4', '16', '128', '-3')], uncut),
-    entry(0.2, ['CONFIG', 'SET', 'list-compress-depth', oneOf('0', '1', '2')], uncut),
-    entry(0.5, ['DEBUG', 'DIGEST-VALUE', listKey], uncut),
+    entry(0.5, ['CONFIG', 'SET', 'list-max-listpack-size', oneOf('-2', '-1', '4', '16', '128', '-3')], undamaged),
+    entry(0.2, ['CONFIG', 'SET', 'list-compress-depth', oneOf('0', '1', '2')], undamaged),
+    entry(0.5, ['DEBUG', 'DIGEST-VALUE', listKey], undamaged),
     steps(3, transaction),
     steps(0.3, waiters),
   ],

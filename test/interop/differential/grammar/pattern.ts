@@ -16,8 +16,8 @@ export interface Context {
   readonly random: Random;
   /** Commands both servers have, `container|subcommand` included, in lower case. */
   readonly commands: readonly CommandShape[];
-  /** The next single command from the chosen grammars whose name is not in `but`. */
-  anyCommand(but: ReadonlySet<string>): Command;
+  /** The next single command from the chosen grammars whose name is not in `except`. */
+  anyCommand(except: ReadonlySet<string>): Command;
 }
 
 /** A command as COMMAND reports it. */

@@ -31,8 +31,8 @@ const NOT_IN_SCENES = new Set([
 ]);
 
 /** Keys that expire in a scene. No other grammar uses them. */
-const PASSING = ['e0', 'e1', 'e2'];
-const passing: Part = oneOf(...PASSING);
+const EXPIRING_KEYS = ['e0', 'e1', 'e2'];
+const expiring: Part = oneOf(...EXPIRING_KEYS);
 
 const channel: Part = oneOf('c0', 'c1', 'c2', 'news.art', 'news.it', '', '\x00\xff\r\n', 'x'.repeat(300));
 const channelPattern: Part = oneOf('c*', 'c?', 'news.*', 'news.[ai]*', '*', 'c0', '', '[', '\\c0');
@@ -45,16 +45,16 @@ interface Draft {
   readonly steps: SceneStep[];
 }
 
-const ownWords = (context: Context, ...parts: readonly Part[]): Command => ({ args: build(context, parts) });
+const buildCommand = (context: Context, ...parts: readonly Part[]): Command => ({ args: build(context, parts) });
 
 type Words = readonly Part[] | ((draft: Draft) => SceneStep | readonly Command[] | Command);
 
-const anybody = (draft: Draft): number => draft.context.random.int(0, draft.clients - 1);
-const somebodysId = (draft: Draft): string =>
-  draft.context.random.chance(0.95) ? idOf(anybody(draft)) : '9999999999';
+const anyClient = (draft: Draft): number => draft.context.random.int(0, draft.clients - 1);
+const anyClientId = (draft: Draft): string =>
+  draft.context.random.chance(0.95) ? idOf(anyClient(draft)) : '9999999999';
 
 /** Any command of the other grammars. */
-const anything: Words = ({ context }) => context.anyCommand(NOT_IN_SCENES);
+const anyOtherCommand: Words = ({ context }) => context.anyCommand(NOT_IN_SCENES);
 
 const hello: Words = ['HELLO', oneOf('2', '3', '3')];
 
@@ -81,13 +81,13 @@ const pubsub: readonly Words[] = [
   ['PUBSUB', oneOf('CHANNELS', 'SHARDCHANNELS'), maybe(0.5, channelPattern)],
   // Unsubscribing from everything replies in hash order.
   ({ context }) => ({
-    ...ownWords(context, oneOf('UNSUBSCRIBE', 'PUNSUBSCRIBE', 'SUNSUBSCRIBE')),
+    ...buildCommand(context, oneOf('UNSUBSCRIBE', 'PUNSUBSCRIBE', 'SUNSUBSCRIBE')),
     rule: 'subscription',
   }),
   ({ context }) => [
     { args: ['MULTI'] },
     ...Array.from({ length: context.random.int(1, 4) }, () =>
-      ownWords(
+      buildCommand(
         context,
         oneOf(
           ['PUBLISH', channel, message],
@@ -122,7 +122,7 @@ const events: readonly Words[] = [
   ['PSUBSCRIBE', eventPattern],
   ['PSUBSCRIBE', '__key*__:*'],
   ['PUNSUBSCRIBE', eventPattern],
-  ...Array.from({ length: 16 }, () => anything),
+  ...Array.from({ length: 16 }, () => anyOtherCommand),
 ];
 
 const modes: Part = options(
@@ -142,7 +142,7 @@ const tracking: readonly Words[] = [
     'BCAST',
     options(['NOLOOP'], ['PREFIX', 'k'], ['PREFIX', 'n'], ['PREFIX', 'e']),
   ],
-  (draft) => ownWords(draft.context, 'CLIENT', 'TRACKING', 'ON', 'REDIRECT', somebodysId(draft), modes),
+  (draft) => buildCommand(draft.context, 'CLIENT', 'TRACKING', 'ON', 'REDIRECT', anyClientId(draft), modes),
   ['CLIENT', 'TRACKING', 'OFF'],
   ['CLIENT', 'CACHING', oneOf('YES', 'NO')],
   ['CLIENT', 'TRACKINGINFO'],
@@ -152,7 +152,7 @@ const tracking: readonly Words[] = [
   hello,
   ['GET', key],
   ['MGET', repeat(1, 4, key)],
-  ['GET', passing],
+  ['GET', expiring],
   ['EXISTS', key],
   ['SET', key, value],
   ['MSET', key, value, key, value],
@@ -161,47 +161,47 @@ const tracking: readonly Words[] = [
   oneStep('FLUSHALL', maybe(0.5, oneOf('SYNC', 'ASYNC'))),
   ['FLUSHDB'],
   ({ context }) => [
-    ...(context.random.chance(0.5) ? [ownWords(context, 'CLIENT', 'CACHING', oneOf('YES', 'NO'))] : []),
+    ...(context.random.chance(0.5) ? [buildCommand(context, 'CLIENT', 'CACHING', oneOf('YES', 'NO'))] : []),
     { args: ['MULTI'] },
     ...Array.from({ length: context.random.int(1, 4) }, () =>
-      ownWords(context, oneOf(['GET', key], ['SET', key, value], ['INCR', counterKey], ['MGET', key, key])),
+      buildCommand(context, oneOf(['GET', key], ['SET', key, value], ['INCR', counterKey], ['MGET', key, key])),
     ),
     { args: ['EXEC'] },
   ],
-  ...Array.from({ length: 8 }, () => anything),
+  ...Array.from({ length: 8 }, () => anyOtherCommand),
 ];
 
 /** FLUSHALL is rare, because scenes use the data that the round has created. */
 function oneStep(...parts: readonly Part[]): Words {
-  return ({ context }) => (context.random.chance(0.2) ? ownWords(context, ...parts) : { args: ['PING'] });
+  return ({ context }) => (context.random.chance(0.2) ? buildCommand(context, ...parts) : { args: ['PING'] });
 }
 
 const expiry: readonly Words[] = [
   ({ context, ...draft }) => ({
-    client: anybody({ context, ...draft }),
+    client: anyClient({ context, ...draft }),
     commands: [
-      ownWords(
+      buildCommand(
         context,
         ...oneOfList(context, [
-          ['PEXPIRE', passing, '1'],
-          ['SET', passing, value, 'PX', '1'],
-          ['GETEX', passing, 'PX', '1'],
-          ['RESTORE', passing, '1', '\x00\x01a\x50\x00\x00\x00\x00\x00\x00\x00\x00\x00', 'REPLACE'],
+          ['PEXPIRE', expiring, '1'],
+          ['SET', expiring, value, 'PX', '1'],
+          ['GETEX', expiring, 'PX', '1'],
+          ['RESTORE', expiring, '1', '\x00\x01a\x50\x00\x00\x00\x00\x00\x00\x00\x00\x00', 'REPLACE'],
         ]),
       ),
     ],
     pause: 3,
   }),
-  ['SET', passing, value],
-  ['RPUSH', passing, value, value],
-  ['GET', passing],
-  ['EXISTS', passing, passing],
-  ['TOUCH', passing],
-  ['DEL', passing],
-  ['WATCH', passing],
-  ['PERSIST', passing],
-  ['TTL', passing],
-  ['APPEND', passing, 'x'],
+  ['SET', expiring, value],
+  ['RPUSH', expiring, value, value],
+  ['GET', expiring],
+  ['EXISTS', expiring, expiring],
+  ['TOUCH', expiring],
+  ['DEL', expiring],
+  ['WATCH', expiring],
+  ['PERSIST', expiring],
+  ['TTL', expiring],
+  ['APPEND', expiring, 'x'],
   ['DBSIZE'],
 ];
 
@@ -210,7 +210,7 @@ function oneOfList(context: Context, choices: readonly (readonly Part[])[]): rea
 }
 
 const watching: readonly Words[] = [
-  ['WATCH', repeat(1, 3, oneOf(key, passing))],
+  ['WATCH', repeat(1, 3, oneOf(key, expiring))],
   ['WATCH', key],
   ['UNWATCH'],
   ['MULTI'],
@@ -227,7 +227,7 @@ const watching: readonly Words[] = [
   ['NOSUCHCOMMAND'],
   ['GET'],
   ['RESET'],
-  ...Array.from({ length: 10 }, () => anything),
+  ...Array.from({ length: 10 }, () => anyOtherCommand),
 ];
 
 const listKey: Part = oneOf('w0', 'w1', 'w2');
@@ -262,8 +262,8 @@ const briefly: readonly Words[] = [
 ].map(
   (parts): Words =>
     (draft) => ({
-      client: anybody(draft),
-      commands: [ownWords(draft.context, ...(parts as readonly Part[]))],
+      client: anyClient(draft),
+      commands: [buildCommand(draft.context, ...(parts as readonly Part[]))],
       brief: true,
     }),
 );
@@ -293,7 +293,7 @@ const serving: readonly Words[] = [
   ({ context }) => [
     { args: ['MULTI'] },
     ...Array.from({ length: context.random.int(1, 5) }, () =>
-      ownWords(
+      buildCommand(
         context,
         oneOf(
           [oneOf('LPUSH', 'RPUSH'), listKey, repeat(1, 2, value)],
@@ -308,14 +308,14 @@ const serving: readonly Words[] = [
     { args: ['EXEC'] },
   ],
   (draft) =>
-    ownWords(
+    buildCommand(
       draft.context,
       'CLIENT',
       'UNBLOCK',
-      somebodysId(draft),
+      anyClientId(draft),
       maybe(0.5, oneOf('TIMEOUT', 'ERROR', 'BOGUS')),
     ),
-  (draft) => ownWords(draft.context, 'CLIENT', 'KILL', 'ID', somebodysId(draft)),
+  (draft) => buildCommand(draft.context, 'CLIENT', 'KILL', 'ID', anyClientId(draft)),
   ['PING'],
 ];
 
@@ -332,15 +332,15 @@ const monitors: readonly Words[] = [
   ['CLIENT', 'SETNAME', 'alice'],
   ['BLPOP', 'w0', '0'],
   ['RPUSH', 'w0', 'x'],
-  ...Array.from({ length: 14 }, () => anything),
+  ...Array.from({ length: 14 }, () => anyOtherCommand),
 ];
 
 function drawStep(draft: Draft, words: Words): SceneStep {
   const { context } = draft;
-  if (typeof words !== 'function') return { client: anybody(draft), commands: [ownWords(context, ...words)] };
+  if (typeof words !== 'function') return { client: anyClient(draft), commands: [buildCommand(context, ...words)] };
   const drawn = words(draft);
   if ('client' in drawn) return drawn;
-  return { client: anybody(draft), commands: Array.isArray(drawn) ? drawn : [drawn as Command] };
+  return { client: anyClient(draft), commands: Array.isArray(drawn) ? drawn : [drawn as Command] };
 }
 
 /** Generates scenes of one kind. `about` holds the lists of steps to choose from. */
@@ -374,7 +374,7 @@ function kind(
         clients: draft.clients,
         steps: draft.steps,
         needs: ['client|list', 'client|id', 'debug'],
-        passing: about.includes(expiry) ? [...PASSING] : [],
+        expiring: about.includes(expiry) ? [...EXPIRING_KEYS] : [],
       }),
     ];
   };

@@ -53,7 +53,7 @@ const counted: Part = (context, out) => {
 const whole: readonly Part[] = ['COUNT', '100000'];
 const LIMITS = ['set-max-intset-entries', 'set-max-listpack-entries', 'set-max-listpack-value'] as const;
 const unordered = { rule: 'unordered' } as const;
-const uncut = { damage: false } as const;
+const undamaged = { damage: false } as const;
 
 /** SPOP, then deletion of the set, which now differs between the servers. */
 function drawn(context: Context): Command[] {
@@ -94,25 +94,25 @@ export const sets: Group = {
     entry(1, ['SDIFF', repeat(5, 9, setKey)], unordered),
     entry(3, ['SINTERCARD', counted, options(['LIMIT', oneOf('0', '1', '3', '-1', 'abc')])]),
     entry(2, ['SSCAN', setKey, '0', options(whole, ['MATCH', oneOf('m*', '1*', pattern)]), ...whole], {
-      ...uncut,
+      ...undamaged,
       rule: 'unordered',
     }),
     entry(1, ['SSCAN', setKey, oneOf('0', 'abc', '', '-1'), options(['MATCH', pattern], ['COUNT', count])], {
       rule: 'scan step',
     }),
     entry(6, ['OBJECT', 'ENCODING', setKey]),
-    entry(1, ['DEBUG', 'DIGEST-VALUE', setKey], uncut),
+    entry(1, ['DEBUG', 'DIGEST-VALUE', setKey], undamaged),
     entry(1, ['COPY', setKey, setKey, maybe(0.5, 'REPLACE')]),
     entry(0.5, ['RENAME', setKey, setKey]),
     entry(0.7, ['DEL', setKey]),
-    entry(0.3, ['EXPIRE', setKey, oneOf('100000', '200000', '0', '-1')], uncut),
+    entry(0.3, ['EXPIRE', setKey, oneOf('100000', '200000', '0', '-1')], undamaged),
     entry(0.3, ['MEMORY', 'USAGE', setKey], { rule: 'number or null' }),
     // Too few members to become a table, so that the order of the bytes is known.
     entry(2, ['SADD', 'dump0', few]),
     entry(1, ['SREM', 'dump0', repeat(1, 9, few)]),
     entry(2, ['SADD', 'dump1', repeat(1, 2, fewWords)]),
     entry(1, ['SREM', 'dump1', repeat(1, 3, fewWords)]),
-    entry(2, ['DUMP', oneOf('dump0', 'dump1')], uncut),
+    entry(2, ['DUMP', oneOf('dump0', 'dump1')], undamaged),
     entry(0.3, ['DEL', oneOf('dump0', 'dump1')]),
     steps(0.3, ({ random }) => {
       const name = random.pick(LIMITS);

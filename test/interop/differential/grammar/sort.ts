@@ -51,7 +51,7 @@ const order: readonly (readonly Part[])[] = [['ASC'], ['DESC'], ['DESC']];
 const command = oneOf('SORT', 'SORT', 'SORT_RO');
 const destination: Part = oneOf('sorted:0', 'sorted:1', 'tosort:l2');
 /** A damaged key or pattern could make the result depend on the order of a set. */
-const uncut = { damage: false } as const;
+const undamaged = { damage: false } as const;
 
 export const sorting: Group = {
   name: 'sort',
@@ -69,16 +69,16 @@ export const sorting: Group = {
     entry(1, ['DEL', oneOf(weight, weight, field, source, 'tosort:words')]),
     entry(0.3, ['DEL', list]),
     entry(8, [command, source, options(...order, window, get)]),
-    entry(6, [command, source, 'BY', by, options(...order, window, get, get)], uncut),
+    entry(6, [command, source, 'BY', by, options(...order, window, get, get)], undamaged),
     entry(3, [command, 'tosort:words', 'ALPHA', options(...order, window, get)]),
-    entry(2, [command, oneOf(list, 'tosort:words'), 'ALPHA', 'BY', by, options(...order, get)], uncut),
-    entry(1, [command, set, 'ALPHA', 'BY', by], { ...uncut, rule: 'unordered' }),
+    entry(2, [command, oneOf(list, 'tosort:words'), 'ALPHA', 'BY', by, options(...order, get)], undamaged),
+    entry(1, [command, set, 'ALPHA', 'BY', by], { ...undamaged, rule: 'unordered' }),
     entry(
       2,
       [command, oneOf(list, zset, 'tosort:words'), 'BY', 'nosort', options(...order, window, get)],
-      uncut,
+      undamaged,
     ),
-    entry(1, [command, set, 'BY', 'nosort'], { ...uncut, rule: 'unordered' }),
+    entry(1, [command, set, 'BY', 'nosort'], { ...undamaged, rule: 'unordered' }),
     entry(
       1,
       [
@@ -86,10 +86,10 @@ export const sorting: Group = {
         list,
         oneOf('BY', 'GET', ['LIMIT', '1'], ['LIMIT', '1', 'x'], 'STORE', 'BOGUS', ['BY', by, 'GET']),
       ],
-      uncut,
+      undamaged,
     ),
     entry(4, ['SORT', source, options(...order, window, get), 'STORE', destination]),
-    entry(2, ['SORT', source, 'BY', by, options(...order, window, get), 'STORE', destination], uncut),
+    entry(2, ['SORT', source, 'BY', by, options(...order, window, get), 'STORE', destination], undamaged),
     entry(1, ['SORT', 'tosort:words', 'ALPHA', options(...order, window), 'STORE', destination]),
     entry(1, ['SORT', set, 'BY', 'nosort', 'STORE', destination]),
     entry(1, ['SORT_RO', list, 'STORE', destination]),

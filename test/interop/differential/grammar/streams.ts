@@ -113,7 +113,7 @@ const wanted = oneOf(id, id, '$', '+', '0', '>');
 const wantedOfGroup = oneOf('>', '>', '>', '>', '>', '>', '0', '0', '12', id, oneOf('$', '+'));
 /** Never an infinite timeout, because nothing would end the wait. */
 const brief = oneOf('1', '2', '-1', 'abc', '1.5', '9223372036854775807000');
-const uncut = { damage: false } as const;
+const undamaged = { damage: false } as const;
 const times = { rule: 'delivery times' } as const;
 
 const reading: readonly Part[] = [
@@ -299,7 +299,7 @@ export const streams: Group = {
         newId,
         fields,
       ],
-      uncut,
+      undamaged,
     ),
     entry(2, ['XADD', streamKey, options(['NOMKSTREAM'], [trimming], ['LIMIT', count]), newId, fields], {
       follow: ([, name]) => [{ args: ['XLEN', name ?? 'x0'] }],
@@ -318,9 +318,9 @@ export const streams: Group = {
       options(['ENTRIESADDED', oneOf('500', '100', count)], ['MAXDELETEDID', id], ['BOGUS']),
     ]),
     entry(6, ['XREAD', options(['COUNT', count]), 'STREAMS', keysAndIds(everyKey, wanted)]),
-    entry(0.1, ['XREAD', 'BLOCK', brief, 'STREAMS', keysAndIds(everyKey, wanted)], uncut),
+    entry(0.1, ['XREAD', 'BLOCK', brief, 'STREAMS', keysAndIds(everyKey, wanted)], undamaged),
     entry(12, [...reading, keysAndIds(groupKey, wantedOfGroup)]),
-    entry(0.1, [...reading.slice(0, 4), 'BLOCK', brief, 'STREAMS', streamKey, '>'], uncut),
+    entry(0.1, [...reading.slice(0, 4), 'BLOCK', brief, 'STREAMS', streamKey, '>'], undamaged),
     entry(1, [
       oneOf('XREAD', 'XREADGROUP'),
       options(['GROUP', group, consumer], ['COUNT', count], ['NOACK']),
@@ -393,15 +393,15 @@ export const streams: Group = {
     entry(3, ['XINFO', 'GROUPS', everyKey]),
     entry(2, ['XINFO', 'CONSUMERS', streamKey, group], times),
     steps(2, dumped),
-    entry(1, ['DEBUG', 'DIGEST-VALUE', everyKey], uncut),
+    entry(1, ['DEBUG', 'DIGEST-VALUE', everyKey], undamaged),
     entry(1, ['OBJECT', 'ENCODING', everyKey]),
     entry(0.3, ['DEL', everyKey]),
     entry(0.1, ['UNLINK', everyKey]),
     entry(0.5, ['COPY', groupKey, streamKey, maybe(0.5, 'REPLACE')]),
     entry(0.2, ['RENAME', streamKey, streamKey]),
     entry(0.05, ['SET', oneOf(streamKey, key), 'text']),
-    entry(0.5, ['CONFIG', 'SET', 'stream-node-max-entries', oneOf('100', '5', '1', '0', '20')], uncut),
-    entry(0.5, ['CONFIG', 'SET', 'stream-node-max-bytes', oneOf('4096', '0', '2500')], uncut),
+    entry(0.5, ['CONFIG', 'SET', 'stream-node-max-entries', oneOf('100', '5', '1', '0', '20')], undamaged),
+    entry(0.5, ['CONFIG', 'SET', 'stream-node-max-bytes', oneOf('4096', '0', '2500')], undamaged),
     steps(2, transaction),
     steps(0.4, moved),
     steps(0.3, waiters),
