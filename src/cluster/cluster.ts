@@ -181,7 +181,6 @@ export class Cluster {
       throw new ClusterFatal(`Unrecoverable error: corrupted cluster config file "${parsed.line}".`);
     }
     for (const line of parsed.log) log.notice(line);
-    log.notice(`Node configuration loaded, I'm ${parsed.saved.myself}`);
     return parsed.saved;
   }
 

@@ -73,6 +73,9 @@ describe('cluster mode', () => {
     await server.restart();
     const again = await server.connect();
     expect(await again.send('CLUSTER', 'MYID')).toBe(id);
+    expect(server.log.match(/Node configuration loaded.*/g)).toEqual([
+      `Node configuration loaded, I'm ${id}`,
+    ]);
     await until(
       'state',
       async () => String(await again.send('CLUSTER', 'INFO')),
