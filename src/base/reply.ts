@@ -160,8 +160,6 @@ export class NoReply extends SpecialReply {
 }
 
 export const OK = new Status('OK');
-export const PONG = new Status('PONG');
-export const QUEUED = new Status('QUEUED');
 export const NULL_ARRAY = new NullArray();
 export const NO_REPLY = new NoReply();
 export const SYNTAX_ERROR = new ErrorReply('ERR syntax error');
