@@ -8,6 +8,7 @@ export default defineConfig({
     include: ['test/**/*.test.{ts,mjs}'],
     // Keeps the plans of interrupted reshards out of the home directory.
     env: { XDG_STATE_HOME: join(tmpdir(), 'kvasir-test-state') },
+    reporters: ['default', './test/support/skip-reporter.ts'],
     testTimeout: TEST_MS,
     hookTimeout: TEST_MS,
     expect: { poll: { timeout: WAIT_MS, interval: 20 } },

@@ -9,16 +9,11 @@ import { expectedSeconds, measure } from './measure.js';
 import { MODES } from './modes.js';
 import { type Flags, type ModeSettings, parseOptions, type Settings, USAGE } from './options.js';
 import { markdownReport, sections, textReport } from './page.js';
-import {
-  findBenchmark,
-  findOrInstallValkey,
-  isExecutable,
-  requireBenchmark,
-  secondPeer,
-} from './programs.js';
+import { findBenchmark, findOrInstallValkey, requireBenchmark, secondPeer } from './programs.js';
 import type { BenchResults } from './results.js';
 import { allScenarios, headlineOf, type Scenario, selectScenarios, words } from './scenarios.js';
 import { describeProgram, killAllServers } from './server.js';
+import { isExecutable } from '../../scripts/peers.js';
 
 const minutes = (seconds: number): string => `about ${(seconds / 60).toFixed(1)} minutes`;
 

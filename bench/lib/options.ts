@@ -14,7 +14,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --full             every scenario, not only the standard ones
   --list             show the scenarios and modes, how long they take, and exit
   --kvasir PATH      Kvasir's server (bin/kvasir-server)
-  --valkey PATH      Valkey's server (from $VALKEY_PEER/bin, PATH or ~/.cache/valkey-peer/bin; installed if missing)
+  --valkey PATH      Valkey's server (from $VALKEY_PEER/bin or ~/.cache/valkey-peer/bin, then PATH; installed if missing)
   --valkey2 PATH     another build of Valkey: the faster of the two counts
   --redis-server PATH  the headlines' second peer, or none (from $REDIS_PEER/bin or ~/.cache/redis-peer/bin; installed if missing)
   --load NAME        valkey-benchmark (the default where there is one) or own; without this option, headlines run with both

@@ -1,35 +1,25 @@
-/** Finds the peers and their tools, and installs missing peers in ~/.cache. */
+/** Selects the peers and their tools for a run, and installs missing peers. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants } from 'node:fs';
-import { homedir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
-import { installPeer, PEER } from '../../scripts/valkey/peer.js';
+import { dirname, resolve } from 'node:path';
+import { installPeer } from '../../scripts/valkey/peer.js';
 import type { ModeSettings } from './options.js';
 import { describeProgram, type ServerProgram } from './server.js';
 import { ValkeyBenchmark } from './valkey-benchmark.js';
-
-export function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function findProgram(name: string, near: readonly string[] = []): string | undefined {
-  const path = (process.env.PATH ?? '').split(delimiter);
-  const peer = join(PEER, 'bin');
-  const folders = process.env.VALKEY_PEER ? [peer, ...path] : [...path, peer];
-  return [...near, ...folders].map((folder) => join(folder, name)).find(isExecutable);
-}
+import {
+  findOnPath,
+  findRedisServer,
+  findValkeyProgram,
+  findValkeyServer,
+  redisPeer,
+  requireValkeyServer,
+} from '../../scripts/peers.js';
 
 function micromambaArguments(folder: string, spec: string): string[] {
   return ['create', '-y', '-q', '-p', folder, '--override-channels', '-c', 'conda-forge', spec];
 }
 
 export function findOrInstallValkey(): string {
-  const found = findProgram('valkey-server');
+  const found = findValkeyServer();
   if (found) return found;
   try {
     installPeer();
@@ -39,20 +29,20 @@ export function findOrInstallValkey(): string {
       `${(error as Error).message}\nOr run "micromamba ${command}" and pass --valkey ~/valkey/bin/valkey-server.`,
     );
   }
-  return join(PEER, 'bin', 'valkey-server');
+  return requireValkeyServer();
 }
 
-/** Redis is optional: without it, says how to get it. PATH is not searched, where redis-server is often old or a link to Valkey. */
+/** Redis is optional: without it, says how to get it. */
 function findOrInstallRedis(): string | undefined {
-  const folder = process.env.REDIS_PEER || join(homedir(), '.cache', 'redis-peer');
-  const server = join(folder, 'bin', 'redis-server');
+  const folder = redisPeer();
   const install = micromambaArguments(folder, 'redis-server=8.8');
-  const micromamba = findProgram('micromamba');
-  if (!isExecutable(server) && micromamba) {
+  const micromamba = findOnPath('micromamba');
+  if (!findRedisServer() && micromamba) {
     process.stderr.write(`Installing Redis 8.8 in ${folder} ...\n`);
     spawnSync(micromamba, install, { stdio: 'inherit' });
   }
-  if (isExecutable(server)) return server;
+  const server = findRedisServer();
+  if (server) return server;
   process.stderr.write(
     `Redis is missing. Run "micromamba ${install.join(' ')}", or pass --redis-server PATH.\n`,
   );
@@ -67,7 +57,7 @@ export function secondPeer(option: string | undefined): ServerProgram | null {
 
 /** The valkey-benchmark nearest to Valkey's server, unless it is too old to have --duration. */
 export function findBenchmark({ programs, loadCore, own }: ModeSettings): ValkeyBenchmark | null {
-  const path = findProgram('valkey-benchmark', [dirname(programs[1]!.path)]);
+  const path = findValkeyProgram('valkey-benchmark', [dirname(programs[1]!.path)]);
   if (!path || !spawnSync(path, ['--help']).stdout?.includes('--duration')) return null;
   return new ValkeyBenchmark(path, loadCore, own);
 }

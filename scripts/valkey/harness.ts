@@ -17,9 +17,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execute, installSystemPackages } from './apt.js';
-import { PEER } from './peer.js';
 import { parseResults, type UnitResult } from './results.js';
 import type { Unit } from './units.js';
+import { VALKEY_PEER } from '../peers.js';
 
 /** The cluster bus uses the ports 10,000 higher, which must stay below the ephemeral range (32,768). */
 export const MAX_JOBS = 4;
@@ -52,7 +52,7 @@ export function installHarnessTools(): void {
 export function linkPrograms(directory: string, server: string): void {
   mkdirSync(directory);
   for (const name of ['valkey-cli', 'valkey-benchmark'])
-    symlinkSync(join(PEER, 'bin', name), join(directory, name));
+    symlinkSync(join(VALKEY_PEER, 'bin', name), join(directory, name));
   for (const name of ['valkey-check-aof', 'valkey-check-rdb']) symlinkSync(server, join(directory, name));
   const quoted = `'${server.replaceAll("'", "'\\''")}'`;
   writeFileSync(join(directory, 'valkey-server'), `#!/bin/sh\nexec ${quoted} "$@"\n`, { mode: 0o755 });
@@ -78,8 +78,8 @@ export class Harness {
       this.#killProcesses();
       rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
     });
-    cpSync(join(PEER, 'src/tests'), join(this.#directory, 'tests'), { recursive: true });
-    symlinkSync(join(PEER, 'src/utils'), join(this.#directory, 'utils'));
+    cpSync(join(VALKEY_PEER, 'src/tests'), join(this.#directory, 'tests'), { recursive: true });
+    symlinkSync(join(VALKEY_PEER, 'src/utils'), join(this.#directory, 'utils'));
   }
 
   async run({ name, tls }: Unit): Promise<UnitResult> {

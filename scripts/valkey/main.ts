@@ -4,9 +4,10 @@ import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { Harness, type HarnessOptions, installHarnessTools, linkPrograms, MAX_JOBS } from './harness.js';
-import { installPeer, PEER } from './peer.js';
+import { installPeer } from './peer.js';
 import type { UnitResult } from './results.js';
 import { selectUnits, type Unit } from './units.js';
+import { VALKEY_PEER } from '../peers.js';
 
 const SKIP_LIST = resolve('test/valkey-suite.skip');
 
@@ -61,9 +62,9 @@ async function runSuite(names: string[], options: Options): Promise<void> {
   installHarnessTools();
   installPeer();
   if (options.install) return;
-  const units = selectUnits(join(PEER, 'src/tests'), names, options);
+  const units = selectUnits(join(VALKEY_PEER, 'src/tests'), names, options);
   const logs = mkdtempSync(join(tmpdir(), 'kvasir-suite-logs-'));
-  const programs = join(options.reference ? PEER : logs, 'bin');
+  const programs = join(options.reference ? VALKEY_PEER : logs, 'bin');
   const args = [...(options.arg ?? [])];
   if (options.only !== undefined) args.push('--only', `/${options.only}`);
   if (!options.reference) {

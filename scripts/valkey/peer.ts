@@ -4,9 +4,9 @@
  * They refer to those by absolute path, so the directory cannot be moved.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { execute, PrivateApt } from './apt.js';
+import { VALKEY_PEER } from '../peers.js';
 
 const VERSION = '9.1';
 const DEBIAN_SUITES = ['sid', 'forky'];
@@ -15,10 +15,8 @@ const PACKAGES = [`valkey-server=${VERSION}.*`, `valkey-tools=${VERSION}.*`, 'pa
 /** Libraries that only the packages' installation scripts need. */
 const UNUSED_LIBRARIES = /^lib(pam|perl|audit|semanage|debconf)|-(dev|bin|common|data)$/;
 
-export const PEER = resolve(process.env.VALKEY_PEER || join(homedir(), '.cache/valkey-peer'));
-
-const hasPrograms = (): boolean => existsSync(join(PEER, 'bin/valkey-server'));
-const hasSource = (): boolean => existsSync(join(PEER, 'src/tests'));
+const hasPrograms = (): boolean => existsSync(join(VALKEY_PEER, 'bin/valkey-server'));
+const hasSource = (): boolean => existsSync(join(VALKEY_PEER, 'src/tests'));
 
 function installSource(apt: PrivateApt, version: string): void {
   // A binary rebuild (+b1) has no source version of its own.
@@ -28,11 +26,11 @@ function installSource(apt: PrivateApt, version: string): void {
   const staged = join(apt.directory, 'src');
   mkdirSync(staged);
   execute('tar', ['-xf', join(apt.directory, tarball), '--strip-components=1'], staged);
-  renameSync(staged, join(PEER, 'src'));
+  renameSync(staged, join(VALKEY_PEER, 'src'));
 }
 
 function installPrograms(apt: PrivateApt, dependencies: readonly string[]): void {
-  const root = join(PEER, 'root');
+  const root = join(VALKEY_PEER, 'root');
   apt.get(
     'download',
     ...PACKAGES,
@@ -60,17 +58,17 @@ function installPrograms(apt: PrivateApt, dependencies: readonly string[]): void
   }
   symlinkSync('valkey-server', join(staged, 'valkey-sentinel'));
   execute(join(staged, 'valkey-server'), ['--version']);
-  renameSync(staged, join(PEER, 'bin'));
+  renameSync(staged, join(VALKEY_PEER, 'bin'));
 }
 
 /** Installs the missing parts. Each appears by a rename, so an interrupted installation can be repeated. */
 export function installPeer(): void {
   if (hasPrograms() && hasSource()) return;
-  console.log(`Installing Valkey ${VERSION} in ${PEER} ...`);
-  mkdirSync(PEER, { recursive: true });
+  console.log(`Installing Valkey ${VERSION} in ${VALKEY_PEER} ...`);
+  mkdirSync(VALKEY_PEER, { recursive: true });
   const failures: string[] = [];
   for (const suite of DEBIAN_SUITES) {
-    const directory = mkdtempSync(join(PEER, '.apt-'));
+    const directory = mkdtempSync(join(VALKEY_PEER, '.apt-'));
     try {
       const apt = new PrivateApt(directory, suite);
       const packages = apt.resolve(...PACKAGES);

@@ -12,7 +12,6 @@ import type { RespArgument, RespClient } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('aof.test.ts is skipped: there is no valkey-server here');
 
 const COMMON = ['--enable-debug-command', 'yes', '--appendonly', 'yes', '--appendfsync', 'always'];
 const MILLION = 1_000_000;

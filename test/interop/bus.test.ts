@@ -11,7 +11,6 @@ import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('bus.test.ts is skipped: there is no valkey-server here');
 
 const TIMEOUT = 1000;
 

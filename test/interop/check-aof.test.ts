@@ -1,17 +1,17 @@
 /** `kvasir check-aof` compared with valkey-check-aof: the same output, exit code and repairs for valid and damaged files. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findValkeyServer } from '../support/valkey.js';
+import { VALKEY_ASSETS } from '../../scripts/peers.js';
 
 const binary = findValkeyServer();
 const KVASIR = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'bin/kvasir');
 
-const peer = process.env.VALKEY_PEER ?? join(homedir(), '.cache', 'valkey-peer');
-const encodings = join(peer, 'src/tests/assets/encodings.rdb');
+const encodings = join(VALKEY_ASSETS, 'encodings.rdb');
 
 const command = (...words: string[]) =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
@@ -61,7 +61,7 @@ describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', () => {
   }
 
   test.each([
-    ['a whole file', set + set],
+    ['a complete file', set + set],
     ['an empty file', ''],
     ['annotations', `#TS:1\r\n${set}#TS:2\r\n${set}`],
     ['a transaction', set + command('MULTI') + set + command('EXEC')],
@@ -73,7 +73,7 @@ describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', () => {
     ['MULTI twice', command('MULTI') + command('MULTI')],
     ['a wrong prefix', `${set}*1\r\n+3\r\nGET\r\n`],
     ['a wrong line end', `${set}*1\r\n$3\r\nGET\n\n`],
-    ['a length that is none', `${set}*1\r\n$x\r\n`],
+    ['a non-numeric length', `${set}*1\r\n$x\r\n`],
     ['a negative length', `${set}*1\r\n$-5\r\n`],
     ['no arguments', `*0\r\n${set}`],
     [

@@ -13,7 +13,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -23,9 +23,9 @@ import { dataset, send } from '../support/dataset.js';
 import type { RespArgument } from '../support/resp-client.js';
 import { WAIT_MS } from '../support/timeouts.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
+import { VALKEY_ASSETS } from '../../scripts/peers.js';
 
 const binary = findValkeyServer();
-const assets = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache', 'valkey-peer'), 'src/tests/assets');
 const BIN = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'bin');
 // Only every nth truncation and bit flip is tried, because each needs a process.
 const CUT_STEP = 3;
@@ -98,15 +98,15 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
   }
 
   // Only the samples of encodings: Valkey's collection of damaged files is not used.
-  const old = existsSync(assets)
-    ? readdirSync(assets).filter((name) => /^(?!corrupt).*\.rdb$/.test(name))
+  const old = existsSync(VALKEY_ASSETS)
+    ? readdirSync(VALKEY_ASSETS).filter((name) => /^(?!corrupt).*\.rdb$/.test(name))
     : [];
   // Valkey's program calls version 12 foreign; redis-rdb.test.ts covers it.
   test.each(old.filter((name) => name !== 'encodings-rdb12.rdb'))('%s', (name) => {
-    same(join(assets, name));
-    if (same(join(assets, name), '--stats').code !== 0) return;
-    same(join(assets, name), '--stats', '--format', 'csv');
-    same(join(assets, name), '--format', 'info', '--stats');
+    same(join(VALKEY_ASSETS, name));
+    if (same(join(VALKEY_ASSETS, name), '--stats').code !== 0) return;
+    same(join(VALKEY_ASSETS, name), '--stats', '--format', 'csv');
+    same(join(VALKEY_ASSETS, name), '--format', 'info', '--stats');
   });
 
   test('all types, and their statistics', async () => {

@@ -15,11 +15,6 @@ import { withoutProse } from './prose.js';
 import { VALKEY_GROUPS } from './valkey-commands.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) {
-  console.warn(
-    'command-table.test.ts is skipped: no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH',
-  );
-}
 
 const table = new CommandTable(VALKEY_GROUPS, { includeUnbuilt: true });
 

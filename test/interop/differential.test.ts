@@ -12,17 +12,13 @@ import type { Sides } from './differential/pair.js';
 import { CorruptingProxy } from './differential/proxy.js';
 import { fuzzProtocol } from './differential/raw.js';
 import { describe as describeDifference, listing } from './differential/report.js';
-import { findValkey, Server } from './differential/servers.js';
+import { Server } from './differential/servers.js';
 import { shrink } from './differential/shrink.js';
+import { findValkeyServer } from '../../scripts/peers.js';
 
-const valkey = findValkey();
+const valkey = findValkeyServer();
 const kvasir = resolve('bin/kvasir-server');
 const kvasirBuilt = existsSync(kvasir) && existsSync(resolve('dist'));
-if (valkey === null)
-  console.warn(
-    'differential tests skipped: no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or PATH',
-  );
-else if (!kvasirBuilt) console.warn('differential tests of Kvasir skipped: it is not built (npm run build)');
 
 const SEEDS = [1, 2, 3];
 const COMMANDS = 10_000;
@@ -31,7 +27,7 @@ const SESSIONS = 100;
 const findings = (differences: readonly Difference[]): string =>
   differences.map(describeDifference).join('\n\n');
 
-describe.skipIf(valkey === null)('the differential tester', () => {
+describe.skipIf(valkey === undefined)('the differential tester', () => {
   let reference: Server;
   let twin: Server;
   let sides: Sides;
@@ -118,7 +114,7 @@ describe.skipIf(valkey === null)('the differential tester', () => {
   });
 });
 
-describe.skipIf(valkey === null || !kvasirBuilt)('Kvasir compared with Valkey', () => {
+describe.skipIf(valkey === undefined || !kvasirBuilt)('Kvasir compared with Valkey', () => {
   let reference: Server;
   let subject: Server;
   let sides: Sides;

@@ -9,10 +9,6 @@ import { type RespArgument, type RespClient, RespError, type RespValue } from '.
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined)
-  console.warn(
-    'dump.test.ts is skipped: no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH',
-  );
 
 type Command = readonly RespArgument[];
 

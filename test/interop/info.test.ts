@@ -7,11 +7,6 @@ import { findValkeyServer, type RunningValkey, startValkey } from '../support/va
 import { withoutNewInfo } from '../support/valkey-9-2.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) {
-  console.warn(
-    'info.test.ts is skipped: no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH',
-  );
-}
 
 /** Lines of these depend on what the server has run, or on modules that only Valkey has. */
 const OWN_CONTENT = new Set([

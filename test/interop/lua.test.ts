@@ -13,10 +13,6 @@ import { CallGenerator } from './lua/library-generator.js';
 import { programs } from './lua/programs.js';
 
 const binary = findValkeyServer();
-if (binary === undefined)
-  console.warn(
-    'tests of Lua beside Valkey skipped: no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or PATH',
-  );
 
 const LONG = 60_000;
 

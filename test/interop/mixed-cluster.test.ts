@@ -14,7 +14,6 @@ import type { RespClient, RespValue } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('mixed-cluster.test.ts is skipped: there is no valkey-server here');
 
 interface Node {
   readonly name: string;

@@ -13,7 +13,6 @@ import { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('mixed-group.test.ts is skipped: there is no valkey-server here');
 
 type Kind = 'kvasir' | 'valkey';
 

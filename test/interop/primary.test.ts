@@ -7,7 +7,6 @@ import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('primary.test.ts is skipped: there is no valkey-server here');
 
 const running: { stop(): Promise<unknown> }[] = [];
 

@@ -1,7 +1,6 @@
 /** RDB compatibility with Valkey: each server loads the other's file and must find the same data. */
 
 import { copyFileSync, existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dataset, send } from '../support/dataset.js';
@@ -9,10 +8,9 @@ import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import type { RespClient } from '../support/resp-client.js';
 import { TEST_MS } from '../support/timeouts.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
+import { VALKEY_ASSETS } from '../../scripts/peers.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('rdb.test.ts is skipped: there is no valkey-server here');
-const assets = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache', 'valkey-peer'), 'src/tests/assets');
 
 interface Side {
   client: RespClient;
@@ -152,10 +150,10 @@ describe.skipIf(binary === undefined)('RDB files', () => {
     'zset-ziplist.rdb',
     'scriptbackup.rdb',
   ];
-  test.skipIf(!existsSync(assets)).each(old)('%s, an old file', async (name) => {
+  test.skipIf(!existsSync(VALKEY_ASSETS)).each(old)('%s, an old file', async (name) => {
     await reset();
     for (const { client, file } of [ours, theirs]) {
-      copyFileSync(join(assets, name), file);
+      copyFileSync(join(VALKEY_ASSETS, name), file);
       expect(await client.send('DEBUG', 'RELOAD', 'NOSAVE')).toBe('OK');
     }
     expect(await digest(ours)).toBe(await digest(theirs));

@@ -7,7 +7,6 @@ import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('replica.test.ts is skipped: there is no valkey-server here');
 
 const DEBUG = ['--enable-debug-command', 'yes'];
 

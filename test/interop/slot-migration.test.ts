@@ -8,7 +8,6 @@ import { type RespArgument, type RespClient, RespError } from '../support/resp-c
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
 const binary = findValkeyServer();
-if (binary === undefined) console.warn('slot-migration.test.ts is skipped: there is no valkey-server here');
 
 interface Node {
   client: RespClient;

@@ -19,9 +19,6 @@ import { NEW_PARAMETERS } from './valkey-9-2.js';
 
 /** The path of the real server. Names, defaults and messages are those of this one version. */
 export const peer = findPeer();
-if (peer === undefined) {
-  console.warn('skipped: no valkey-server 9.1.2 in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH');
-}
 
 function findPeer(): string | undefined {
   const path = findValkeyServer();

@@ -1,21 +1,13 @@
-/** HTTP requests with full control of the headers, and the programs that the HTTP tests need. */
-import { existsSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
-import { delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { createServer, type ServerOptions } from 'kvasir';
 import { onTestFinished } from 'vitest';
 import { freePort } from './kvasir.js';
 
-type Options = https.RequestOptions & { body?: string };
+export { findOnPath } from '../../scripts/peers.js';
 
-export function findOnPath(name: string) {
-  return process.env
-    .PATH!.split(delimiter)
-    .map((folder) => join(folder, name))
-    .find(existsSync);
-}
+type Options = https.RequestOptions & { body?: string };
 
 export function httpClient(port: number, defaults: Options = {}) {
   const get = async (path: string, given: Options = {}) => {

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
 
 const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..');
 
@@ -42,4 +43,10 @@ export function runTypeScript(program, args, nodeOptions = []) {
   } finally {
     rmSync(out, { recursive: true, force: true });
   }
+}
+
+/** Imports a TypeScript module that depends only on Node's own modules. */
+export function importTypeScript(path) {
+  const { outputFiles } = buildSync({ entryPoints: [path], format: 'esm', write: false });
+  return import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 }

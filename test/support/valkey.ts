@@ -1,31 +1,14 @@
-/** Finds and runs the real Valkey server, for differential tests. */
+/** Runs the real Valkey server, for differential tests. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { freePort } from './kvasir.js';
 import { RespClient } from './resp-client.js';
 import { WAIT_MS } from './timeouts.js';
 
-/** The path of valkey-server: in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH. */
-export function findValkeyServer(): string | undefined {
-  const directories = [
-    ...(process.env.VALKEY_PEER ? [join(process.env.VALKEY_PEER, 'bin')] : []),
-    join(homedir(), '.cache', 'valkey-peer', 'bin'),
-    ...(process.env.PATH ?? '').split(delimiter),
-  ];
-  for (const directory of directories) {
-    const path = join(directory, 'valkey-server');
-    try {
-      accessSync(path, constants.X_OK);
-      return path;
-    } catch {
-      // Try the next directory.
-    }
-  }
-  return undefined;
-}
+export { findValkeyServer } from '../../scripts/peers.js';
 
 export interface RunningValkey {
   readonly port: number;

@@ -1,10 +1,10 @@
 import { execFile, spawn } from 'node:child_process';
 import { createServer, type Server, type Socket } from 'node:net';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { findOrBuildOwnLoad, type OwnReport } from '../../bench/lib/load.js';
+import { findValkeyServer } from '../../scripts/peers.js';
 
 const execute = promisify(execFile);
 const root = join(import.meta.dirname, '..', '..');
@@ -267,13 +267,8 @@ describe('kvasir-load', () => {
   });
 
   it('loads a real server over a Unix socket', async (context) => {
-    const peer = join(
-      process.env.VALKEY_PEER ?? join(homedir(), '.cache', 'valkey-peer'),
-      'bin',
-      'valkey-server',
-    );
-    const available = await execute(peer, ['--version']).catch(() => null);
-    if (!available) return context.skip();
+    const peer = findValkeyServer();
+    if (peer === undefined) return context.skip();
     const socket = join('/tmp', `kvasir-load-${process.pid}.sock`);
     const args = ['--port', '0', '--unixsocket', socket, '--save', '', '--appendonly', 'no'];
     const child = spawn(peer, args, { stdio: ['ignore', 'pipe', 'ignore'] });

@@ -3,7 +3,7 @@ import { compare, readReport } from '../interop/client-suites/report.mjs';
 
 const outcomes = (report) => [...report].map(([name, { outcome, message }]) => [name, outcome, message]);
 
-test("mocha's JSON", () => {
+test("reads mocha's JSON report", () => {
   const one = { file: 'a.js', fullTitle: 'x' };
   const report = readReport(
     JSON.stringify({ passes: [one, one], failures: [{ ...one, err: { message: 'ERR\n no' } }], pending: [] }),
@@ -15,7 +15,7 @@ test("mocha's JSON", () => {
   ]);
 });
 
-test("vitest's JSON", () => {
+test("reads vitest's JSON report", () => {
   const assertionResults = [
     { fullName: 'x', status: 'passed' },
     { fullName: 'y', status: 'failed', failureMessages: ['no'] },
@@ -30,7 +30,7 @@ test("vitest's JSON", () => {
   );
 });
 
-test("JUnit's XML", () => {
+test('reads a JUnit XML report', () => {
   const report = readReport(`<?xml version="1.0"?><testsuites><testsuite>
     <testcase classname="a" name="x[&quot;1&quot;]" time="0.1" />
     <testcase classname="a" name="y"><failure message="1 &lt; 2">trace</failure></testcase>
@@ -45,7 +45,7 @@ test("JUnit's XML", () => {
   ]);
 });
 
-test('what three reports say', () => {
+test('classifies each case by its outcomes in the three reports', () => {
   const report = (cases) =>
     new Map(
       Object.entries(cases).map(([name, passed]) => [

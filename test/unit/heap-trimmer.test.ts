@@ -7,11 +7,11 @@ const { MB } = heap;
 
 test.each([
   ['small growth is left alone', { growth: 7 }, 0],
-  ['growth that is small beside the data is left alone', { used: 1000 }, 0],
+  ['growth that is small relative to the data is left alone', { used: 1000 }, 0],
   ['activedefrag no turns it off', { enabled: false }, 0],
   ['a busy heap is left alone', { busy: true }, 0],
   ['garbage takes one collection', { helpsAt: 1 }, 1],
-  ['memory that is in use does not keep it collecting', {}, 2],
+  ['live memory does not cause repeated collections', {}, 2],
 ])('%s', (_, { growth = 40, used = 10, enabled = true, busy = false, helpsAt = 0 }, expected) => {
   const sample = { used: used * MB, overhead: 60 * MB };
   const config = { bool: () => enabled, int: (name) => (name.endsWith('bytes') ? 8 * MB : 10) };

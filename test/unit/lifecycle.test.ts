@@ -276,7 +276,7 @@ describe('supervision', () => {
   test.each([
     ['without a socket', {}, true],
     ['with a relative socket', { NOTIFY_SOCKET: 'x' }, true],
-    ['with nobody listening', { NOTIFY_SOCKET: '/x' }, false],
+    ['with no listener', { NOTIFY_SOCKET: '/x' }, false],
   ])('systemd %s is missing', (_name, env, delivered) => {
     const { supervisor, sent } = supervise('systemd', env, delivered);
     expect(supervisor.active).toBe('none');

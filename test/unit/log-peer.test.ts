@@ -1,14 +1,15 @@
 /** Compares our log lines with Valkey's byte for byte, using the same settings and messages and Valkey's timestamps. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { escapeControls } from '../../src/base/bytes.js';
 import { Log, type LogFormat, type LogTimestampFormat } from '../../src/base/log.js';
+import { findValkeyServer } from '../../scripts/peers.js';
 
-const server = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache/valkey-peer'), 'bin/valkey-server');
+const server = findValkeyServer();
 
 const MESSAGES = [
   Buffer.from('plain'),
@@ -51,7 +52,7 @@ async function peerLines(format: LogFormat, timestamps: LogTimestampFormat): Pro
   const logfile = join(dir, 'log');
   const settings = `port 0\nunixsocket ${socketPath}\nlogfile ${logfile}\nlog-format ${format}\nsave ""\ndir ${dir}
 log-timestamp-format ${timestamps}\nenable-debug-command yes\n`;
-  child = spawn(server, ['-'], { stdio: ['pipe', 'ignore', 'ignore'] });
+  child = spawn(server!, ['-'], { stdio: ['pipe', 'ignore', 'ignore'] });
   child.stdin?.end(settings);
   const socket = await new Promise<Socket>((done) => {
     const attempt = () => {
@@ -82,7 +83,7 @@ function timestampOf(line: string, timestamps: LogTimestampFormat): number {
   return timestamps === 'milliseconds' ? Number(text) : Date.parse(text);
 }
 
-describe.skipIf(!existsSync(server))('compared with valkey-server', () => {
+describe.skipIf(server === undefined)('compared with valkey-server', () => {
   const formats: LogFormat[] = ['legacy', 'logfmt', 'json'];
   const stamps: LogTimestampFormat[] = ['legacy', 'iso8601', 'milliseconds'];
   test.each(formats.flatMap((format) => stamps.map((stamp) => [format, stamp] as const)))(

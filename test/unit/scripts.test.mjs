@@ -23,8 +23,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
-describe('programs', () => {
-  test('are found on PATH when they can be run', () => {
+describe('build tools', () => {
+  test('findProgram returns the first executable file on PATH', () => {
     mkdirSync(join(dir, 'a'));
     mkdirSync(join(dir, 'b/tool'), { recursive: true });
     mkdirSync(join(dir, 'c'));
@@ -36,7 +36,7 @@ describe('programs', () => {
     expect(findProgram('other', path)).toBeNull();
   });
 
-  test('decide how the addon is compiled', () => {
+  test('compilePlan prefers CMake and falls back to node-gyp', () => {
     const path = process.env.PATH;
     try {
       process.env.PATH = dir;
@@ -51,13 +51,13 @@ describe('programs', () => {
   });
 });
 
-describe('freshness', () => {
+describe('up-to-date checks', () => {
   const at = (path, seconds) => {
     writeFileSync(join(dir, path), '');
     utimesSync(join(dir, path), seconds, seconds);
   };
 
-  test('of a product goes by the newest input', () => {
+  test('an output is stale when any input is newer', () => {
     mkdirSync(join(dir, 'in/deep'), { recursive: true });
     at('in/deep/x', 1000);
     utimesSync(join(dir, 'in/deep'), 1000, 1000);
@@ -70,7 +70,7 @@ describe('freshness', () => {
     expect(isFresh(join(dir, 'product'), ['in'], dir)).toBe(false);
   });
 
-  test('of node_modules goes by the lock file', () => {
+  test('node_modules is stale when it differs from the lock file', () => {
     const lock = (packages) => JSON.stringify({ packages });
     mkdirSync(join(dir, 'node_modules'));
     const wanted = {
@@ -92,7 +92,7 @@ describe('freshness', () => {
     expect(dependenciesAreFresh(dir)).toBe(false);
   });
 
-  test('of Node itself', () => {
+  test('a Node older than 20.17 is rejected', () => {
     expect(() => checkNodeVersion('20.16.9')).toThrow(/needs Node 20\.17/);
     expect(() => checkNodeVersion('18.20.0')).toThrow();
     for (const version of ['20.17.0', '22.0.0', process.versions.node]) checkNodeVersion(version);
@@ -100,7 +100,7 @@ describe('freshness', () => {
 });
 
 describe('the addon', () => {
-  test('is tried in a process of its own', () => {
+  test('tryAddon loads it in a child process and reports failures', () => {
     mkdirSync(join(dir, 'build/Release'), { recursive: true });
     mkdirSync(join(dir, 'node_modules'));
     writeFileSync(join(dir, 'package.json'), '{"name":"kvasir"}');
@@ -117,7 +117,7 @@ describe('the addon', () => {
 });
 
 describe('npm start', () => {
-  test('takes PORT unless the arguments name one', () => {
+  test('uses PORT unless --port is given', () => {
     expect(serverArguments([], {})).toEqual([]);
     expect(serverArguments(['a.conf'], { PORT: '7000' })).toEqual(['a.conf', '--port', '7000']);
     expect(serverArguments(['--port', '1'], { PORT: '7000' })).toEqual(['--port', '1']);
@@ -140,7 +140,7 @@ describe('progress', () => {
     return { text: String(out.read()), error };
   }
 
-  test('is one line on a terminal, a beginning and an end elsewhere', async () => {
+  test('updates one line on a terminal, and prints a start and an end line otherwise', async () => {
     const work = async (update) => update('3/4');
     expect((await shown(true, work)).text).toBe(
       '\r\x1b[KDoing  0 s\r\x1b[KDoing 3/4 0 s\r\x1b[KDoing: done in 0 s\n',
@@ -148,7 +148,7 @@ describe('progress', () => {
     expect((await shown(false, work)).text).toBe('Doing ...\nDoing: done in 0 s\n');
   });
 
-  test('ends with the failure', async () => {
+  test('reports a failure and rethrows it', async () => {
     const failing = async () => {
       throw new Error('no compiler');
     };

@@ -1,9 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseServerArgs, type ServeArgs } from '../../src/cli/server-args.js';
+import { findValkeyServer } from '../../scripts/peers.js';
 
 function serve(...args: string[]): ServeArgs {
   const parsed = parseServerArgs(args);
@@ -84,9 +83,9 @@ describe('parseServerArgs', () => {
   });
 });
 
-const peer = join(process.env.VALKEY_PEER ?? join(homedir(), '.cache/valkey-peer'), 'bin/valkey-server');
+const peer = findValkeyServer();
 
-describe.skipIf(!existsSync(peer))('compared with valkey-server', () => {
+describe.skipIf(peer === undefined)('compared with valkey-server', () => {
   // Valkey prints the line of an unknown parameter, which shows the text that it built from its arguments.
   test.each([
     [['--nonsense', 'a "b" c', '\x01é\n']],
@@ -94,7 +93,7 @@ describe.skipIf(!existsSync(peer))('compared with valkey-server', () => {
     [['--port', '1234', '--nonsense', '--x', '-']],
     [['--save', '--nonsense', '1']],
   ])('%j becomes the same configuration line', (args) => {
-    const run = spawnSync(peer, args, { encoding: 'latin1', input: '' });
+    const run = spawnSync(peer!, args, { encoding: 'latin1', input: '' });
     const theirs = /^>>> '(.*)'$/m.exec(run.stderr)![1];
     const ours = serve(...args)
       .options.split('\n')

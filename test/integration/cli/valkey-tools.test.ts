@@ -8,11 +8,6 @@ import { WAIT_MS } from '../../support/timeouts.js';
 import { findValkeyServer } from '../../support/valkey.js';
 
 const found = findValkeyServer();
-if (found === undefined) {
-  console.log(
-    'valkey-cli and valkey-benchmark are not tested: not in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin, PATH',
-  );
-}
 
 describe.skipIf(found === undefined)('the tools of Valkey', () => {
   let server: RunningKvasir;

@@ -170,7 +170,7 @@ test('a change before WATCH, after UNWATCH or in another database does not count
 
 test.each([
   ['EXPIRE', [['EXPIRE', 'k', '100']]],
-  ['a deadline that passes', [['PEXPIRE', 'k', '1']]],
+  ['expiry', [['PEXPIRE', 'k', '1']]],
   ['DEL', [['DEL', 'k']]],
   [
     'RENAME onto it',

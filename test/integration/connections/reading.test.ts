@@ -33,8 +33,8 @@ function open(): { socket: Socket; received: () => string; closed: Promise<void>
 
 test.each([
   ['a short request', 'PING\r\n', '+PONG\r\n'],
-  ['the beginning of a request', 'PING\r\n*2\r\n$3\r\nGET', '+PONG\r\n'],
-  ['more than one read takes', 'PING\r\n'.repeat(50_000), '+PONG\r\n'.repeat(50_000)],
+  ['a partial request', 'PING\r\n*2\r\n$3\r\nGET', '+PONG\r\n'],
+  ['input larger than one read', 'PING\r\n'.repeat(50_000), '+PONG\r\n'.repeat(50_000)],
   ['a long argument', encodeCommand(['ECHO', 'x'.repeat(500_000)]), `$500000\r\n${'x'.repeat(500_000)}\r\n`],
   ['nothing', '', ''],
 ])("%s and the client's EOF arrive together", async (_, bytes, reply) => {

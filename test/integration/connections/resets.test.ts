@@ -18,7 +18,7 @@ const descriptors = () => readdirSync(`/proc/${server.pid}/fd`).length;
 
 test.each([
   ['half a request', '*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$100000\r\nabc'],
-  ['a request whose reply nobody reads', 'PING\r\n'],
+  ['a request with an unread reply', 'PING\r\n'],
   ['nothing', ''],
 ])('a TCP connection reset after %s', async (_name, bytes) => {
   const before = descriptors();

@@ -273,7 +273,7 @@ describe("Redis's versions 15 to 17", () => {
     ['a repeated field', `\x1f\x01\x02${string('a')}${string('a')}${VALUES}`],
     ['too few values', `\x1d\x01${NAMES}${listpack(5, 'x')}`],
     ['no fields', '\x1f\x01\0'],
-    ['a template of a file', `\x20\x05${VALUES}`],
+    ['a reference to a file-level template', `\x20\x05${VALUES}`],
   ])('a hash with %s is refused', async (_, value) => {
     expect(await client.send('RESTORE', 'k', 0, dumpPayload(17, value))).toMatchObject({
       message: 'ERR Bad data format',

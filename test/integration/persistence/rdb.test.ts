@@ -161,15 +161,11 @@ describe('at start', () => {
 
   test.each([
     [
-      'what is no RDB',
+      'a file that is not an RDB',
       (bytes: Buffer) => bytes.write('X'),
       /Wrong signature trying to load DB from file: XALKEY080/,
     ],
-    [
-      'a version of the future',
-      (bytes: Buffer) => bytes.write('999', 6),
-      /Can't handle RDB format version 999/,
-    ],
+    ['a future RDB version', (bytes: Buffer) => bytes.write('999', 6), /Can't handle RDB format version 999/],
     [
       'a wrong checksum',
       (bytes: Buffer) => bytes.writeUInt8(bytes[bytes.length - 1]! ^ 1, bytes.length - 1),

@@ -10,39 +10,24 @@
  *   run.mjs -- sh -c 'npx mocha --reporter json --reporter-option output=$REPORT "test/functional/*.js"'
  *   run.mjs -- sh -c 'python -m pytest --junitxml=$REPORT tests'
  *
- * Needs Linux, root (for the namespace), `unshare`, `ip`, a Valkey where the other interop tests look for one, and the output
+ * Needs Linux, root (for the namespace), `unshare`, `ip`, a Valkey that scripts/peers.ts finds, and the output
  * of `npm run build`. Exit code: 0 if nothing fails on Kvasir only, 1 if something does, 2 if that could not be determined.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
-import { homedir, tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { importTypeScript } from '../../support/run-typescript.mjs';
 import { compare, readReport } from './report.mjs';
 
 const PORT = 6379;
 const START_MS = 30_000;
 const self = fileURLToPath(import.meta.url);
 const kvasir = join(dirname(self), '../../../bin/kvasir-server');
-
-/** The path of valkey-server. */
-function findValkey() {
-  const { VALKEY_PEER, PATH = '' } = process.env;
-  const directories = [
-    ...(VALKEY_PEER ? [join(VALKEY_PEER, 'bin')] : []),
-    join(homedir(), '.cache/valkey-peer/bin'),
-    ...PATH.split(delimiter),
-  ];
-  const found = directories
-    .map((directory) => join(directory, 'valkey-server'))
-    .find((path) => existsSync(path));
-  if (found === undefined)
-    throw new Error('no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or on PATH');
-  return found;
-}
 
 /** Starts a server and resolves once it listens. */
 async function startServer([program, ...args], directory) {
@@ -137,7 +122,8 @@ async function main() {
     await runWithServer(server, directory, 0, []);
     return readFileSync(join(directory, 'commands'), 'latin1').split('\n');
   };
-  const valkey = findValkey();
+  const { requireValkeyServer } = await importTypeScript(join(dirname(self), '../../../scripts/peers.ts'));
+  const valkey = requireValkeyServer();
   const ours = new Set(await commandsOf([process.execPath, kvasir]));
   const missing = (await commandsOf([valkey])).filter((name) => !ours.has(name));
   const without = join(work, 'without.conf');

@@ -6,15 +6,16 @@ import { groups } from './grammar/index.js';
 import { INCREMENT_OPTIONS, Increment } from './increments.js';
 import { fuzzProtocol } from './raw.js';
 import { describe, listing, summary } from './report.js';
-import { findValkey, Server } from './servers.js';
+import { Server } from './servers.js';
 import { shrink } from './shrink.js';
+import { requireValkeyServer } from '../../../scripts/peers.js';
 
 const USAGE = `Sends the same random commands to Kvasir and to Valkey and compares every reply.
 
   node test/interop/differential/run.mjs [options]
 
   --server PATH        the subject (default bin/kvasir-server)
-  --valkey PATH        the reference (default $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin, PATH)
+  --valkey PATH        the reference (default from $VALKEY_PEER/bin, then PATH)
   --self               compare Valkey with itself: must find nothing
   --seed N             (default: random)
   --commands N         (default 1000000)
@@ -49,11 +50,7 @@ async function main(): Promise<number> {
     process.stdout.write(USAGE);
     return 0;
   }
-  const valkey = values.valkey ?? findValkey();
-  if (valkey === null) {
-    process.stderr.write('no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or PATH\n');
-    return 2;
-  }
+  const valkey = values.valkey ?? requireValkeyServer();
   const chosen = values.groups?.split(',');
   const unknown = chosen?.find((name) => !groups.some((group) => group.name === name));
   if (unknown !== undefined) throw new Error(`no grammar is called ${unknown}`);

@@ -1,8 +1,8 @@
-/** Finding and running the two servers that are compared. */
+/** Runs the two servers that are compared. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { accessSync, constants, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { freePort } from '../../support/kvasir-process.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 import { Connection, type Endpoint } from './connection.js';
@@ -12,25 +12,6 @@ const OPTIONS = [
   ...['--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--databases', '16'],
   ...['--enable-debug-command', 'yes', '--enable-protected-configs', 'yes', '--loglevel', 'notice'],
 ];
-
-/** The real server's binary: $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin, then PATH; null when there is none. */
-export function findValkey(): string | null {
-  const folders = [
-    ...(process.env.VALKEY_PEER ? [join(process.env.VALKEY_PEER, 'bin')] : []),
-    join(homedir(), '.cache/valkey-peer/bin'),
-    ...(process.env.PATH ?? '').split(delimiter),
-  ];
-  for (const folder of folders) {
-    const candidate = join(folder, 'valkey-server');
-    try {
-      accessSync(candidate, constants.X_OK);
-      return candidate;
-    } catch {
-      // Not here: try the next path.
-    }
-  }
-  return null;
-}
 
 export class Server {
   private constructor(

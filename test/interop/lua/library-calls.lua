@@ -1,4 +1,4 @@
--- Programs for lua.test.ts, one a line, run in this order: what one sets in cjson holds for those behind it.
+-- Scripts for lua.test.ts, one per line. Order matters: cjson settings carry over to later scripts.
 return string.rep('x',-5)
 return string.format('%d','x')
 return string.format('%d',1.5)

@@ -4,10 +4,11 @@
  */
 
 import { parseArgs } from 'node:util';
-import { findValkeyServer, startValkey } from '../../support/valkey.js';
+import { startValkey } from '../../support/valkey.js';
 import { Random } from '../differential/random.js';
 import { ServerPair } from './both.js';
 import { Generator } from './generator.js';
+import { requireValkeyServer } from '../../../scripts/peers.js';
 
 const { values } = parseArgs({
   options: {
@@ -49,10 +50,7 @@ const LIBRARY = [
   'xpcall',
 ];
 
-const binary = findValkeyServer();
-if (binary === undefined)
-  throw new Error('no valkey-server in $VALKEY_PEER/bin, ~/.cache/valkey-peer/bin or PATH');
-const valkey = await startValkey(binary);
+const valkey = await startValkey(requireValkeyServer());
 try {
   const both = await ServerPair.connect(valkey.port);
   const generator = new Generator(new Random(Number(values.seed)), LIBRARY);

@@ -122,13 +122,9 @@ it('takes the library name from the file or from --name', async () => {
 });
 
 it.each([
-  [
-    'a type that is wrong',
-    `server.registerFunction('f', (keys) => keys.size);`,
-    /a\.ts\(1,\d+\): error TS2339/,
-  ],
-  ['what only Node has', `process.exit();`, /a\.ts\(1,1\): error TS/],
-  ['a module that is not there', `import './b.js';`, /Cannot find module|Could not resolve/],
+  ['a type error', `server.registerFunction('f', (keys) => keys.size);`, /a\.ts\(1,\d+\): error TS2339/],
+  ['a Node-only API', `process.exit();`, /a\.ts\(1,1\): error TS/],
+  ['a missing module', `import './b.js';`, /Cannot find module|Could not resolve/],
 ])('sends nothing and reports the error for %s', async (_, text, said) => {
   expect(await functions('deploy', file('a.ts', `${text}\nexport {};`))).toMatch(said);
   expect(requests).toEqual([]);

@@ -256,7 +256,7 @@ describe('atomic slot migration', () => {
       ['a replica that lags', [{ id: C, failed: false }], [link(99)], link(100)],
       ['a replica in its first sync', [{ id: C, failed: false }], [link(0, false)], link(100)],
       ['a replica that has not connected yet', [{ id: C, failed: false }], [], link(100)],
-      ['a replica that the bus has not told of', [], [link(0, false)], link(100)],
+      ['a replica that is unknown to the bus', [], [link(0, false)], link(100)],
       ['a replica that gives no ID', [{ id: C, failed: false }], [link(99, true, '')], link(100, true, '')],
     ])('delays the pause for %s', (_, replicas, links, caughtUp) => {
       Object.assign(target, { replicas, links });

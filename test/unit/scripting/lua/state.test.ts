@@ -211,20 +211,20 @@ describe('an endless script', () => {
 
   it.each([
     ['in a loop', 'while true do end'],
-    ['in a loop that counts', 'for i = 1, 1e15 do end'],
-    ['in a loop that cannot count on', 'for i = 2^53, 2^60 do end'],
+    ['in a numeric for loop', 'for i = 1, 1e15 do end'],
+    ['in a loop whose counter stops advancing', 'for i = 2^53, 2^60 do end'],
     ['in a loop from -inf', 'for i = -1/0, 0 do end'],
     ['in a loop whose step is too small', 'for i = 1, 2, 1e-300 do end'],
     ['in repeat', 'repeat until false'],
     ['in calls', 'local function f(n) if n > 0 then f(n - 1) f(n - 1) end end f(100)'],
     ['in an iterator', 'for _ in function() return 1 end do end'],
-    ['behind pcall', 'while true do pcall(function() while true do end end) end'],
-    ['behind xpcall', 'while true do xpcall(function() while true do end end, type) end'],
+    ['inside pcall', 'while true do pcall(function() while true do end end) end'],
+    ['inside xpcall', 'while true do xpcall(function() while true do end end, type) end'],
     [
       'in a coroutine',
       'while true do coroutine.resume(coroutine.create(function() while true do end end)) end',
     ],
-    ['while it is read', 'load(function() return " " end)'],
+    ['while it is being loaded', 'load(function() return " " end)'],
   ])('is stopped: %s', (_, source) => {
     expect(stopped(source)).toThrow(expect.objectContaining({ message: 'enough' }) as Error);
   });
