@@ -1,4 +1,4 @@
-/** `npm test`: sets up, builds, and runs the tests. Arguments are vitest's (`npm test -- test/unit/log.test.ts`). */
+/** `npm test`: sets up, builds, and runs the tests. Arguments are vitest's (`npm test -- test/unit/base/log.test.ts`). */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { buildNative, buildTypeScript } from './build.mjs';

@@ -1,5 +1,5 @@
 // Fills or replaces a data set from a file or a full sync. Unlike KeyWriter it sends no keyspace events and
-// counts no changes, so command handlers must not use it (test/unit/native-layers.test.ts checks that).
+// counts no changes, so command handlers must not use it (test/unit/native/layers.test.ts checks that).
 #pragma once
 
 #include <span>

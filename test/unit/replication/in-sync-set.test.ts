@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { InSyncSet } from '../../src/replication/in-sync-set.js';
+import { InSyncSet } from '../../../src/replication/in-sync-set.js';
 
 const POLICY = { timeout: 3000, reconnectTimeout: 3000, isGone: () => false, mayJoin: () => true };
 

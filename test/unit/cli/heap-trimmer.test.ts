@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { HeapTrimmer } from '../../src/cli/process/heap-trimmer.js';
+import { HeapTrimmer } from '../../../src/cli/process/heap-trimmer.js';
 
 const heap = vi.hoisted(() => ({ MB: 2 ** 20, heapInUse: vi.fn() }));
-vi.mock('../../src/scripting/heap.js', () => heap);
+vi.mock('../../../src/scripting/heap.js', () => heap);
 const { MB } = heap;
 
 test.each([

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-const core = join(import.meta.dirname, '../../native/core');
+const core = join(import.meta.dirname, '../../../native/core');
 
 /** From the bottom up. Folders of one layer do not include each other. */
 const LAYERS = [

@@ -5,8 +5,8 @@ import {
   type SaveEvent,
   type SaveState,
   saveStep,
-} from '../../src/persistence/background-save.js';
-import type { SnapshotOutcome } from '../../src/persistence/snapshot-jobs.js';
+} from '../../../src/persistence/background-save.js';
+import type { SnapshotOutcome } from '../../../src/persistence/snapshot-jobs.js';
 
 const DONE = { kind: 'done' } as const;
 const FAILED = { kind: 'failed', failure: { operation: 'write', error: 'No space left on device' } } as const;

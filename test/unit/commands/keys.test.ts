@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { getKeys, hasKeys } from '../../src/commands/keys.js';
-import { ALL_GROUPS, CommandTable } from '../../src/commands/registry.js';
-import { KEY_FLAG } from '../../src/commands/spec.js';
+import { getKeys, hasKeys } from '../../../src/commands/keys.js';
+import { ALL_GROUPS, CommandTable } from '../../../src/commands/registry.js';
+import { KEY_FLAG } from '../../../src/commands/spec.js';
 
 const table = new CommandTable(ALL_GROUPS, { includeUnbuilt: true });
 

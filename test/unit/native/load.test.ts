@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { packageRoot } from '../../src/base/package-root.js';
-import { AddonError, loadAddon } from '../../src/native/load.js';
+import { packageRoot } from '../../../src/base/package-root.js';
+import { AddonError, loadAddon } from '../../../src/native/load.js';
 
 let dir: string;
 beforeEach(() => {

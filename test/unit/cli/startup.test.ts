@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Log } from '../../src/base/log.js';
+import { Log } from '../../../src/base/log.js';
 import {
   adjustOpenFilesLimit,
   bannerText,
@@ -12,7 +12,7 @@ import {
   openFilesLimit,
   PidFile,
   showBanner,
-} from '../../src/cli/process/startup.js';
+} from '../../../src/cli/process/startup.js';
 import {
   checkClocksource,
   checkTransparentHugePages,
@@ -21,7 +21,7 @@ import {
   logSystemWarnings,
   runSystemChecks,
   type SystemFiles,
-} from '../../src/cli/process/system-checks.js';
+} from '../../../src/cli/process/system-checks.js';
 
 let lines: string[];
 let log: Log;

@@ -8,7 +8,7 @@ import {
   encodeKeySpec,
   FIND_KEYS,
   KEY_SPEC_INTS,
-} from '../../src/commands/registry.js';
+} from '../../../src/commands/registry.js';
 import {
   ACL_CATEGORY,
   ACL_CATEGORY_NAMES,
@@ -24,8 +24,8 @@ import {
   keysFrom,
   keysUnknown,
   native,
-} from '../../src/commands/spec.js';
-import { bindHandlers, HANDLERS } from '../../src/handlers/index.js';
+} from '../../../src/commands/spec.js';
+import { bindHandlers, HANDLERS } from '../../../src/handlers/index.js';
 
 const built = new CommandTable();
 const declared = new CommandTable(ALL_GROUPS, { includeUnbuilt: true });
@@ -191,7 +191,7 @@ describe('rename', () => {
 
 describe('derived flags and categories', () => {
   test('the bits of flags are those of the native dispatcher', () => {
-    const header = readFileSync(new URL('../../native/core/state/command.h', import.meta.url), 'utf8');
+    const header = readFileSync(new URL('../../../native/core/state/command.h', import.meta.url), 'utf8');
     const native = new Map<string, number>();
     for (const [, name, bit] of header.matchAll(/\bkCmd(\w+) = 1ULL << (\d+)/g)) {
       native.set(name!.toLowerCase(), 2 ** Number(bit));

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { ErrorBoundary } from '../../src/base/error-boundary.js';
-import { Log } from '../../src/base/log.js';
+import { ErrorBoundary } from '../../../src/base/error-boundary.js';
+import { Log } from '../../../src/base/log.js';
 
-const ROOT = join(import.meta.dirname, '../..');
+const ROOT = join(import.meta.dirname, '../../..');
 
 function fail(): never {
   throw new Error('bug');

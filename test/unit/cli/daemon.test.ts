@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DaemonSide, startDaemon } from '../../src/cli/process/daemon.js';
+import { DaemonSide, startDaemon } from '../../../src/cli/process/daemon.js';
 
 /** A minimal daemon that reports its directory and arguments, then signals readiness. */
 const DAEMON = `

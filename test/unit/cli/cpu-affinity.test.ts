@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { applyCpuLists } from '../../src/cli/process/cpu-affinity.js';
-import { parseCpuList } from '../../src/config/cpu-list.js';
+import { applyCpuLists } from '../../../src/cli/process/cpu-affinity.js';
+import { parseCpuList } from '../../../src/config/cpu-list.js';
 
 test.each([
   ['0', [0]],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { createProgram } from '../../src/cli/main.js';
-import { testBlock, testMemory } from '../../src/cli/memory-test.js';
-import { runServer, type ServerStart, type Terminal } from '../../src/cli/server.js';
+import { createProgram } from '../../../src/cli/main.js';
+import { testBlock, testMemory } from '../../../src/cli/memory-test.js';
+import { runServer, type ServerStart, type Terminal } from '../../../src/cli/server.js';
 
 function terminal(input = '') {
   const text = { out: '', err: '' };

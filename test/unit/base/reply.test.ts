@@ -14,7 +14,7 @@ import {
   SetReply,
   Status,
   Verbatim,
-} from '../../src/base/reply.js';
+} from '../../../src/base/reply.js';
 
 describe('encodeReply', () => {
   test.each<[string, Reply, string, string]>([

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { ErrorBoundary } from '../../src/base/error-boundary.js';
-import { Log } from '../../src/base/log.js';
-import { CommandTable } from '../../src/commands/registry.js';
-import { Loop } from '../../src/server/loop.js';
+import { ErrorBoundary } from '../../../src/base/error-boundary.js';
+import { Log } from '../../../src/base/log.js';
+import { CommandTable } from '../../../src/commands/registry.js';
+import { Loop } from '../../../src/server/loop.js';
 
-vi.mock('../../src/base/clock.js', () => ({ monotonicMs: () => Date.now() }));
+vi.mock('../../../src/base/clock.js', () => ({ monotonicMs: () => Date.now() }));
 
 let rounds = 0;
 let busy = false;

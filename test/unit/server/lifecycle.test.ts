@@ -1,12 +1,12 @@
 import { EventEmitter } from 'node:events';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Log } from '../../src/base/log.js';
-import { installSignalHandlers } from '../../src/cli/process/signals.js';
-import { notifyMessages, Supervisor } from '../../src/cli/process/supervise.js';
-import { Config } from '../../src/config/config.js';
-import type { ShutdownFlags, ShutdownWord } from '../../src/config/shutdown-flags.js';
-import type { ReplicaDrain } from '../../src/replication/replication.js';
-import { Shutdown, type ShutdownHooks, type ShutdownStep } from '../../src/server/shutdown.js';
+import { Log } from '../../../src/base/log.js';
+import { installSignalHandlers } from '../../../src/cli/process/signals.js';
+import { notifyMessages, Supervisor } from '../../../src/cli/process/supervise.js';
+import { Config } from '../../../src/config/config.js';
+import type { ShutdownFlags, ShutdownWord } from '../../../src/config/shutdown-flags.js';
+import type { ReplicaDrain } from '../../../src/replication/replication.js';
+import { Shutdown, type ShutdownHooks, type ShutdownStep } from '../../../src/server/shutdown.js';
 
 let events: string[];
 let log: Log;

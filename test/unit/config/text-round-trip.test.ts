@@ -2,23 +2,23 @@
 
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
-import { AclDeclarations } from '../../src/acl/declarations.js';
-import { parseAclFile } from '../../src/acl/file.js';
-import type { RuleContext } from '../../src/acl/selector.js';
-import { User } from '../../src/acl/user.js';
-import { toUtf8 } from '../../src/base/bytes.js';
-import { Log } from '../../src/base/log.js';
-import { normalizeText } from '../../src/base/text-file.js';
-import { CommandTable } from '../../src/commands/registry.js';
-import { Config } from '../../src/config/config.js';
-import { PrivateDirectory } from '../../src/config/directory.js';
-import { type Directives, loadConfig } from '../../src/config/file.js';
-import { parameters } from '../../src/config/parameters.js';
-import { quote } from '../../src/config/quoting.js';
-import { rewrittenText } from '../../src/config/rewrite.js';
-import { Exposition } from '../../src/http/metrics/exposition.js';
-import { Random } from '../simulation/random.js';
-import { awkwardText } from '../support/awkward-text.js';
+import { AclDeclarations } from '../../../src/acl/declarations.js';
+import { parseAclFile } from '../../../src/acl/file.js';
+import type { RuleContext } from '../../../src/acl/selector.js';
+import { User } from '../../../src/acl/user.js';
+import { toUtf8 } from '../../../src/base/bytes.js';
+import { Log } from '../../../src/base/log.js';
+import { normalizeText } from '../../../src/base/text-file.js';
+import { CommandTable } from '../../../src/commands/registry.js';
+import { Config } from '../../../src/config/config.js';
+import { PrivateDirectory } from '../../../src/config/directory.js';
+import { type Directives, loadConfig } from '../../../src/config/file.js';
+import { parameters } from '../../../src/config/parameters.js';
+import { quote } from '../../../src/config/quoting.js';
+import { rewrittenText } from '../../../src/config/rewrite.js';
+import { Exposition } from '../../../src/http/metrics/exposition.js';
+import { Random } from '../../simulation/random.js';
+import { awkwardText } from '../../support/awkward-text.js';
 
 const context: RuleContext = { commands: new CommandTable(), allChannels: () => false, warn: () => {} };
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { encodeReply, type Reply } from '../../src/base/reply.js';
-import { CommandTable } from '../../src/commands/registry.js';
-import { serverCommandCommands } from '../../src/commands/server-command.js';
-import { command, group, keyAt, native, string } from '../../src/commands/spec.js';
-import type { CommandCall } from '../../src/handlers/context.js';
-import { bindHandlers } from '../../src/handlers/index.js';
-import { parseReply, RespError } from '../support/resp-client.js';
+import { encodeReply, type Reply } from '../../../src/base/reply.js';
+import { CommandTable } from '../../../src/commands/registry.js';
+import { serverCommandCommands } from '../../../src/commands/server-command.js';
+import { command, group, keyAt, native, string } from '../../../src/commands/spec.js';
+import type { CommandCall } from '../../../src/handlers/context.js';
+import { bindHandlers } from '../../../src/handlers/index.js';
+import { parseReply, RespError } from '../../support/resp-client.js';
 
 const tiny = new CommandTable([
   serverCommandCommands,

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { escapeJson, filterLogfmt, Log, type LogSettings, timezoneOffset } from '../../src/base/log.js';
+import { escapeJson, filterLogfmt, Log, type LogSettings, timezoneOffset } from '../../../src/base/log.js';
 
 const NOW = new Date(2026, 10, 3, 4, 5, 6, 7).getTime();
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
-const native = join(import.meta.dirname, '../../native');
+const native = join(import.meta.dirname, '../../../native');
 const TOO_NEW =
   /\b([fl]?stat|fstatat|gettid|pthread_sigmask)\(|\b(current_exception|exception_ptr)\b|<future>/;
 /** Calls fstat() only with musl. */

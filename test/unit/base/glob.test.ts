@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { globMatch } from '../../src/base/glob.js';
+import { globMatch } from '../../../src/base/glob.js';
 
 test.each([
   ['*', 'anything', true],

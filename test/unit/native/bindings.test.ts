@@ -3,8 +3,8 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { syncBindings } from '../../scripts/bindings/generate.js';
-import { packageRoot } from '../../src/base/package-root.js';
+import { syncBindings } from '../../../scripts/bindings/generate.js';
+import { packageRoot } from '../../../src/base/package-root.js';
 
 const read = (path: string) => readFileSync(join(packageRoot, path), 'utf8');
 const readTree = (folder: string) =>
