@@ -225,7 +225,11 @@ function checkOtherSystems({ kvasir, env }) {
     const platformOverride = `--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'${platform}'})`;
     const options = { cwd: kvasir, env: { ...env, npm_config_build_from_source: 'true' }, encoding: 'utf8' };
     execute('node', [platformOverride, 'scripts/install.mjs'], options);
-    const { status, stderr } = spawnSync('node', [platformOverride, 'bin/kvasir-server', '--port', '0'], options);
+    const { status, stderr } = spawnSync(
+      'node',
+      [platformOverride, 'bin/kvasir-server', '--port', '0'],
+      options,
+    );
     expect(status === 1 && /^.*needs Linux.*\n$/.test(stderr), `starting on ${platform} said: ${stderr}`);
     console.log(`process.platform set to ${platform}: installs, and starting asks for Linux`);
   }

@@ -40,7 +40,9 @@ export function findValkeyServer(): string | undefined {
 export function requireValkeyServer(): string {
   const path = findValkeyServer();
   if (path !== undefined) return path;
-  throw new Error(`No valkey-server in ${VALKEY_PEER}/bin or on PATH. Run '.ci/run valkey' or set VALKEY_PEER.`);
+  throw new Error(
+    `No valkey-server in ${VALKEY_PEER}/bin or on PATH. Run '.ci/run valkey' or set VALKEY_PEER.`,
+  );
 }
 
 /** PATH is not searched, because its redis-server is often an older Redis or a link to Valkey. */

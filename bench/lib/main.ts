@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { isExecutable } from '../../scripts/peers.js';
 import { svgChart } from './chart.js';
 import { CHART_ROWS, headlineName } from './headlines.js';
 import { allowedCores, hasAvx512, hostInfo } from './host.js';
@@ -13,7 +14,6 @@ import { findBenchmark, findOrInstallValkey, requireBenchmark, secondPeer } from
 import type { BenchResults } from './results.js';
 import { allScenarios, headlineOf, type Scenario, selectScenarios, words } from './scenarios.js';
 import { describeProgram, killAllServers } from './server.js';
-import { isExecutable } from '../../scripts/peers.js';
 
 const minutes = (seconds: number): string => `about ${(seconds / 60).toFixed(1)} minutes`;
 

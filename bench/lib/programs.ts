@@ -1,10 +1,6 @@
 /** Selects the peers and their tools for a run, and installs missing peers. */
 import { spawnSync } from 'node:child_process';
 import { dirname, resolve } from 'node:path';
-import { installPeer } from '../../scripts/valkey/peer.js';
-import type { ModeSettings } from './options.js';
-import { describeProgram, type ServerProgram } from './server.js';
-import { ValkeyBenchmark } from './valkey-benchmark.js';
 import {
   findOnPath,
   findRedisServer,
@@ -13,6 +9,10 @@ import {
   redisPeer,
   requireValkeyServer,
 } from '../../scripts/peers.js';
+import { installPeer } from '../../scripts/valkey/peer.js';
+import type { ModeSettings } from './options.js';
+import { describeProgram, type ServerProgram } from './server.js';
+import { ValkeyBenchmark } from './valkey-benchmark.js';
 
 function micromambaArguments(folder: string, spec: string): string[] {
   return ['create', '-y', '-q', '-p', folder, '--override-channels', '-c', 'conda-forge', spec];

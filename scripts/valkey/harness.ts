@@ -16,10 +16,10 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { VALKEY_PEER } from '../peers.js';
 import { execute, installSystemPackages } from './apt.js';
 import { parseResults, type UnitResult } from './results.js';
 import type { Unit } from './units.js';
-import { VALKEY_PEER } from '../peers.js';
 
 /** The cluster bus uses the ports 10,000 higher, which must stay below the ephemeral range (32,768). */
 export const MAX_JOBS = 4;

@@ -3,11 +3,11 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
+import { VALKEY_PEER } from '../peers.js';
 import { Harness, type HarnessOptions, installHarnessTools, linkPrograms, MAX_JOBS } from './harness.js';
 import { installPeer } from './peer.js';
 import type { UnitResult } from './results.js';
 import { selectUnits, type Unit } from './units.js';
-import { VALKEY_PEER } from '../peers.js';
 
 const SKIP_LIST = resolve('test/valkey-suite.skip');
 

@@ -5,8 +5,8 @@
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { execute, PrivateApt } from './apt.js';
 import { VALKEY_PEER } from '../peers.js';
+import { execute, PrivateApt } from './apt.js';
 
 const VERSION = '9.1';
 const DEBIAN_SUITES = ['sid', 'forky'];

@@ -51,7 +51,9 @@ const migrateSlots: TsHandler = (call, args) => {
     call.server.native.commands.redact(i + 2);
   }
   const { cluster } = call.server;
-  return cluster === null ? DISABLED : migrationAnswer(cluster.migrations.migrate(args, describeRequester(call)));
+  return cluster === null
+    ? DISABLED
+    : migrationAnswer(cluster.migrations.migrate(args, describeRequester(call)));
 };
 
 function endpointType({ server }: CommandCall): 'ip' | 'hostname' | 'unknown-endpoint' {
@@ -174,7 +176,9 @@ const meet = handler((cluster, call, args) => {
   if (bus <= 0n || bus > BigInt(HIGHEST_PORT)) {
     return new ErrorReply('ERR Cluster bus port number is out of range');
   }
-  return answer(cluster.order(({ commands }) => commands.meet(ip, Number(port), Number(bus), describeRequester(call))));
+  return answer(
+    cluster.order(({ commands }) => commands.meet(ip, Number(port), Number(bus), describeRequester(call))),
+  );
 });
 
 const replicate = handler((cluster, call, args) => {

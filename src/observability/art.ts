@@ -15,7 +15,8 @@ const SMOOTHING_ROUNDS = 3;
  */
 export function drawDrips(columns: number, rows: number, random: () => number = Math.random): string {
   let lengths = Array.from({ length: columns }, () => random() ** 2 * rows * 1.6);
-  for (let round = 0; round < SMOOTHING_ROUNDS; round++) lengths = lengths.map((_, i) => smoothedLength(lengths, i));
+  for (let round = 0; round < SMOOTHING_ROUNDS; round++)
+    lengths = lengths.map((_, i) => smoothedLength(lengths, i));
   const lines: string[] = [];
   for (let row = 0; row < rows; row++) {
     lines.push(lengths.map((length) => ink(row + 0.5, length, random)).join(''));

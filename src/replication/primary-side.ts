@@ -93,7 +93,7 @@ export class PrimarySide {
   }
 
   /** The replicas that keep a copy of the data. An observer only reads the replication log. */
-  get copies(): readonly ReplicaFigures[] {
+  get copies(): readonly ReplicaInfo[] {
     return this.replicas.filter(({ observer }) => !observer);
   }
 

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { findValkeyServer } from '../support/valkey.js';
 import { VALKEY_ASSETS } from '../../scripts/peers.js';
+import { findValkeyServer } from '../support/valkey.js';
 
 const binary = findValkeyServer();
 const KVASIR = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'bin/kvasir');

@@ -17,13 +17,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { VALKEY_ASSETS } from '../../scripts/peers.js';
 import { openAddon } from '../../src/native/addon.js';
 import { checkRdb } from '../../src/persistence/check-rdb.js';
 import { dataset, send } from '../support/dataset.js';
 import type { RespArgument } from '../support/resp-client.js';
 import { WAIT_MS } from '../support/timeouts.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
-import { VALKEY_ASSETS } from '../../scripts/peers.js';
 
 const binary = findValkeyServer();
 const BIN = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'bin');

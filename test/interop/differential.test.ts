@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { findValkeyServer } from '../../scripts/peers.js';
 import { type Difference, run } from './differential/driver.js';
 import { groups } from './differential/grammar/index.js';
 import type { Group } from './differential/grammar/pattern.js';
@@ -14,7 +15,6 @@ import { fuzzProtocol } from './differential/raw.js';
 import { describe as describeDifference, listing } from './differential/report.js';
 import { Server } from './differential/servers.js';
 import { shrink } from './differential/shrink.js';
-import { findValkeyServer } from '../../scripts/peers.js';
 
 const valkey = findValkeyServer();
 const kvasir = resolve('bin/kvasir-server');

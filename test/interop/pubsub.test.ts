@@ -131,7 +131,9 @@ function command(random: (n: number) => number): string[] {
         ['REDIRECT', `${FIRST_ID + random(CLIENTS)}`],
       ];
       const chosen = options.filter(() => random(4) === 0).flat();
-      const prefixes = chosen.includes('BCAST') ? someOrNone(['p', 'q', 'p:1']).flatMap((p) => ['PREFIX', p]) : [];
+      const prefixes = chosen.includes('BCAST')
+        ? someOrNone(['p', 'q', 'p:1']).flatMap((p) => ['PREFIX', p])
+        : [];
       return ['CLIENT', 'TRACKING', 'ON', ...chosen, ...prefixes];
     }
     case 17:

@@ -3,12 +3,12 @@
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { VALKEY_ASSETS } from '../../scripts/peers.js';
 import { dataset, send } from '../support/dataset.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import type { RespClient } from '../support/resp-client.js';
 import { TEST_MS } from '../support/timeouts.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
-import { VALKEY_ASSETS } from '../../scripts/peers.js';
 
 const binary = findValkeyServer();
 

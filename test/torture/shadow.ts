@@ -3,7 +3,7 @@ import { formatCommand } from '../interop/differential/resp.js';
 import { RespError, type RespValue } from '../support/resp-client.js';
 import { type Call, errorCode, isBulkWrite, type Operation, send } from './operation.js';
 import type { Server } from './server.js';
-import { showDifference, Difference, keyLabel, withoutNegativeZero } from './state.js';
+import { Difference, keyLabel, showDifference, withoutNegativeZero } from './state.js';
 
 export interface Outcome {
   readonly operation: Operation;

@@ -80,7 +80,11 @@ async function keyByKey(
   return byKeys;
 }
 
-async function runAtomicMove(view: ClusterView, { from, to, slots }: Move, progress: Progress): Promise<void> {
+async function runAtomicMove(
+  view: ClusterView,
+  { from, to, slots }: Move,
+  progress: Progress,
+): Promise<void> {
   await moveAtomically(view.member(from.id), view.member(to.id), slots, (state) => progress.note(state));
   progress.note('');
   progress.advance(slots.count);

@@ -1,21 +1,21 @@
 /** The decisions of `kvasir cluster form`, from what the nodes report. */
-import { joined, type Witness } from '../../client/check.js';
+import { joined, type QueriedNode } from '../../client/check.js';
 import { formatSlots, type NodeState } from '../../client/node-state.js';
 import type { NodeLine } from '../../client/nodes-text.js';
-import type { Absent, ClusterView, Member } from '../../client/view.js';
+import type { AbsentNode, ClusterView, Member } from '../../client/view.js';
 import type { CreatePlan } from './plan-create.js';
 
-function peersOf({ id, lines }: Witness): NodeLine[] {
+function peersOf({ id, lines }: QueriedNode): NodeLine[] {
   return lines.filter((line) => line.id !== id && !line.flags.has('handshake'));
 }
 
 /** The node has neither peers nor slots. */
-export function isAlone(node: Witness): boolean {
+export function isAlone(node: QueriedNode): boolean {
   return peersOf(node).length === 0 && node.slots.count === 0;
 }
 
 /** The steps of `plan` that are left. Null if the nodes have finished it, or are in a state that it does not lead through. */
-export function remainingCreation<N extends Witness>(
+export function remainingCreation<N extends QueriedNode>(
   nodes: readonly N[],
   plan: CreatePlan<N>,
 ): CreatePlan<N> | null {
@@ -35,7 +35,7 @@ export function remainingCreation<N extends Witness>(
 }
 
 /** The unreachable nodes whose address or announced hostname now belongs to one of `added`. */
-export function replacedNodes({ members, absent }: ClusterView, added: readonly Member[]): Absent[] {
+export function replacedNodes({ members, absent }: ClusterView, added: readonly Member[]): AbsentNode[] {
   const hostnameOf = ({ id, lines }: Member) => lines.find((line) => line.id === id)?.hostname;
   // A name that a member also announces, such as a load balancer's, identifies no node.
   const shared = new Set([undefined, '', ...members.map(hostnameOf)]);

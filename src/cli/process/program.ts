@@ -16,7 +16,7 @@ import { applyCpuLists } from './cpu-affinity.js';
 import { logCrashReport, reportFatalSignals } from './crash-report.js';
 import { DaemonSide, startDaemon } from './daemon.js';
 import { HeapTrimmer } from './heap-trimmer.js';
-import { closeLostTerminalsAtExit, SECOND_SIGINT_MESSAGE, installSignalHandlers } from './signals.js';
+import { closeLostTerminalsAtExit, installSignalHandlers, SECOND_SIGINT_MESSAGE } from './signals.js';
 import {
   adjustOpenFilesLimit,
   logConfigured,

@@ -45,9 +45,11 @@ describe('io-threads', () => {
       const admin = await server.connect(to);
       const clients = await Promise.all(Array.from({ length: 40 }, () => server.connect(to)));
       let working = true;
-      const all = Promise.all(clients.map((client, clientIndex) => work(client, clientIndex, 25))).finally(() => {
-        working = false;
-      });
+      const all = Promise.all(clients.map((client, clientIndex) => work(client, clientIndex, 25))).finally(
+        () => {
+          working = false;
+        },
+      );
       const disturb = async () => {
         for (let i = 0; working; i++) {
           expect(await admin.send('CONFIG', 'SET', 'io-threads', String([1, 4, 2, 3][i % 4]))).toBe('OK');

@@ -185,7 +185,11 @@ async function injectFault(cluster: FaultyCluster, { step, victim, fault, length
   return writers.history;
 }
 
-async function checkCluster(cluster: FaultyCluster, history: Writers['history'], keys: number): Promise<void> {
+async function checkCluster(
+  cluster: FaultyCluster,
+  history: Writers['history'],
+  keys: number,
+): Promise<void> {
   const at = await cluster.shardOf(SLOT);
   const [owner, other] = [await cluster.shard(at), await cluster.shard(at === 0 ? 1 : 0)];
   const faults: string[] = [];

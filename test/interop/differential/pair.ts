@@ -3,7 +3,7 @@
  * to both, and nothing else is sent anywhere until both have answered, so that both servers see one order.
  */
 import { Connection, type Endpoint } from './connection.js';
-import { type RuleName, rules, equalIgnoringProse } from './explained.js';
+import { equalIgnoringProse, type RuleName, rules } from './explained.js';
 import type { Note } from './grammar/pattern.js';
 import { encode, formatBytes, parseReply, type Reply } from './resp.js';
 

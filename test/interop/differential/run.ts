@@ -1,6 +1,7 @@
 /** Command line of the differential tester; see `--help`. Started through run.mjs. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { requireValkeyServer } from '../../../scripts/peers.js';
 import { type Difference, run } from './driver.js';
 import { groups } from './grammar/index.js';
 import { INCREMENT_OPTIONS, Increment } from './increments.js';
@@ -8,7 +9,6 @@ import { fuzzProtocol } from './raw.js';
 import { describe, listing, summary } from './report.js';
 import { Server } from './servers.js';
 import { shrink } from './shrink.js';
-import { requireValkeyServer } from '../../../scripts/peers.js';
 
 const USAGE = `Sends the same random commands to Kvasir and to Valkey and compares every reply.
 

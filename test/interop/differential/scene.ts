@@ -9,7 +9,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { Connection, type Endpoint } from './connection.js';
-import { clientLineFields, type RuleName, rules, equalIgnoringProse } from './explained.js';
+import { clientLineFields, equalIgnoringProse, type RuleName, rules } from './explained.js';
 import type { Episode } from './grammar/pattern.js';
 import type { Command, Mismatch, Sides } from './pair.js';
 import { encode, FrameScanner, formatBytes, formatCommand, parseReply, type Reply, text } from './resp.js';
@@ -295,7 +295,10 @@ const COMPARED = [
   ...['lib-name', 'lib-ver', 'tot-cmds'],
 ];
 
-function compareStates(stages: PerSide<Stage>, seen: PerSide<Map<number, Map<string, string>>>): Mismatch | null {
+function compareStates(
+  stages: PerSide<Stage>,
+  seen: PerSide<Map<number, Map<string, string>>>,
+): Mismatch | null {
   for (let i = 0; i < stages.subject.clients.length; i++) {
     const [a, b] = [seen.subject.get(i), seen.reference.get(i)];
     if (a === undefined || b === undefined) {

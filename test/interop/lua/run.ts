@@ -4,11 +4,11 @@
  */
 
 import { parseArgs } from 'node:util';
+import { requireValkeyServer } from '../../../scripts/peers.js';
 import { startValkey } from '../../support/valkey.js';
 import { Random } from '../differential/random.js';
 import { ServerPair } from './both.js';
 import { Generator } from './generator.js';
-import { requireValkeyServer } from '../../../scripts/peers.js';
 
 const { values } = parseArgs({
   options: {

@@ -97,7 +97,8 @@ export class Excuses {
     const replicaFailed = this.events.some(
       (other) => other.kind === 'marked-failed' && other.shard === shard && other.host !== event.host,
     );
-    const hadNoReplicaYet = (happenedBefore('elected') || happenedBefore('handed-over')) && !happened('asked-replicas');
+    const hadNoReplicaYet =
+      (happenedBefore('elected') || happenedBefore('handed-over')) && !happened('asked-replicas');
     if (happened('gave-up-on-replicas') || replicaFailed || hadNoReplicaYet)
       return 'a primary crashed, and no replica could take over';
     return undefined;

@@ -5,9 +5,9 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
+import { findValkeyServer } from '../../../scripts/peers.js';
 import { escapeControls } from '../../../src/base/bytes.js';
 import { Log, type LogFormat, type LogTimestampFormat } from '../../../src/base/log.js';
-import { findValkeyServer } from '../../../scripts/peers.js';
 
 const server = findValkeyServer();
 

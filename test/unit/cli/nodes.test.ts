@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/client/address.js';
-import { findings, joined, type Witness } from '../../../src/client/check.js';
+import { findings, joined, type QueriedNode } from '../../../src/client/check.js';
 import { formatSlots, stateOf } from '../../../src/client/node-state.js';
 import { parseNodes } from '../../../src/client/nodes-text.js';
 import { node } from './plans.js';
@@ -59,7 +59,7 @@ describe('CLUSTER NODES', () => {
 });
 
 /** Each text is one node's CLUSTER NODES output, with its own line first. */
-function witnesses(...texts: string[]): Witness[] {
+function witnesses(...texts: string[]): QueriedNode[] {
   return texts.map((text) => {
     const lines = parseNodes(text);
     return { ...stateOf(lines[0]!), lines };

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseServerArgs, type ServeArgs } from '../../../src/cli/server-args.js';
 import { findValkeyServer } from '../../../scripts/peers.js';
+import { parseServerArgs, type ServeArgs } from '../../../src/cli/server-args.js';
 
 function serve(...args: string[]): ServeArgs {
   const parsed = parseServerArgs(args);

@@ -343,7 +343,10 @@ describe('a full sync', () => {
     harness.handshake();
     harness.line(`+FULLRESYNC ${THEIRS} 500`);
     harness.line(`$EOF:${MARK}`);
-    expect(harness.send({ type: 'loaded', outcome: 'refused' })).toEqual(['disconnect', 'connect there:6379']);
+    expect(harness.send({ type: 'loaded', outcome: 'refused' })).toEqual([
+      'disconnect',
+      'connect there:6379',
+    ]);
     expect(harness.log).toContain(
       'PRIMARY <-> REPLICA sync: RDB version or signature incompatible, old data preserved',
     );

@@ -203,7 +203,11 @@ export const lists: Group = {
     entry(1, ['DEL', listKey]),
     entry(1, ['COPY', listKey, listKey, maybe(0.5, 'REPLACE')]),
     entry(0.5, ['RENAME', listKey, listKey]),
-    entry(0.5, ['CONFIG', 'SET', 'list-max-listpack-size', oneOf('-2', '-1', '4', '16', '128', '-3')], undamaged),
+    entry(
+      0.5,
+      ['CONFIG', 'SET', 'list-max-listpack-size', oneOf('-2', '-1', '4', '16', '128', '-3')],
+      undamaged,
+    ),
     entry(0.2, ['CONFIG', 'SET', 'list-compress-depth', oneOf('0', '1', '2')], undamaged),
     entry(0.5, ['DEBUG', 'DIGEST-VALUE', listKey], undamaged),
     steps(3, transaction),

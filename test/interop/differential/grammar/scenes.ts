@@ -45,7 +45,9 @@ interface Draft {
   readonly steps: SceneStep[];
 }
 
-const buildCommand = (context: Context, ...parts: readonly Part[]): Command => ({ args: build(context, parts) });
+const buildCommand = (context: Context, ...parts: readonly Part[]): Command => ({
+  args: build(context, parts),
+});
 
 type Words = readonly Part[] | ((draft: Draft) => SceneStep | readonly Command[] | Command);
 
@@ -164,7 +166,10 @@ const tracking: readonly Words[] = [
     ...(context.random.chance(0.5) ? [buildCommand(context, 'CLIENT', 'CACHING', oneOf('YES', 'NO'))] : []),
     { args: ['MULTI'] },
     ...Array.from({ length: context.random.int(1, 4) }, () =>
-      buildCommand(context, oneOf(['GET', key], ['SET', key, value], ['INCR', counterKey], ['MGET', key, key])),
+      buildCommand(
+        context,
+        oneOf(['GET', key], ['SET', key, value], ['INCR', counterKey], ['MGET', key, key]),
+      ),
     ),
     { args: ['EXEC'] },
   ],
@@ -337,7 +342,8 @@ const monitors: readonly Words[] = [
 
 function drawStep(draft: Draft, words: Words): SceneStep {
   const { context } = draft;
-  if (typeof words !== 'function') return { client: anyClient(draft), commands: [buildCommand(context, ...words)] };
+  if (typeof words !== 'function')
+    return { client: anyClient(draft), commands: [buildCommand(context, ...words)] };
   const drawn = words(draft);
   if ('client' in drawn) return drawn;
   return { client: anyClient(draft), commands: Array.isArray(drawn) ? drawn : [drawn as Command] };
