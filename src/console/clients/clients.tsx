@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import type { Fields } from '../../base/info-text.js';
 import type { NodeId } from '../../http/api/contract.js';
-import type { Fields } from '../../http/info.js';
 import { call } from '../api.js';
 import { printable } from '../bytes.js';
 import { Empty, Loaded } from '../components/feedback.js';

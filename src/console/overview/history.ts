@@ -1,6 +1,7 @@
 /** Turns successive samples of a server's counters into rates. */
+
+import { type Fields, infoRows, parseFields, parseInfo } from '../../base/info-text.js';
 import { MONITORING_COMMAND, type Stats } from '../../http/api/contract.js';
-import { type Fields, infoRows, parseFields, parseInfo } from '../../http/info.js';
 
 export const HISTORY_SECONDS = 300;
 /** A longer pause between two samples is a gap in the charts. */

@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
+import { type Fields, keyCount } from '../../base/info-text.js';
 import { productOf } from '../../base/product.js';
-import { type Fields, keyCount } from '../../http/info.js';
 import { Empty, Loaded, Notice } from '../components/feedback.js';
 import { Card, Facts, Heading } from '../components/layout.js';
 import { type Column, Table } from '../components/table.js';

@@ -1,6 +1,6 @@
 /** The state of persistence and replication in words. */
 import type { VNode } from 'preact';
-import { type Fields, infoRows } from '../../http/info.js';
+import { type Fields, infoRows } from '../../base/info-text.js';
 import { DurableMode, InSync } from '../components/durable.js';
 import { Badge } from '../components/feedback.js';
 import { Facts } from '../components/layout.js';

@@ -1,4 +1,6 @@
 /** Reports the nodes, migrations and slot load of a cluster. */
+
+import { type Fields, keyCount, parseInfo } from '../../base/info-text.js';
 import type { Migration } from '../../client/atomic.js';
 import { parseDurableState } from '../../client/durable.js';
 import { stateOf } from '../../client/node-state.js';
@@ -6,7 +8,6 @@ import type { NodeLine } from '../../client/nodes-text.js';
 import { ranges } from '../../cluster/bus/slot-set.js';
 import { SLOTS } from '../../cluster/bus/wire.js';
 import { toHttpError } from '../errors.js';
-import { type Fields, keyCount, parseInfo } from '../info.js';
 import { END_STATES, readMigrations } from '../migrations.js';
 import { listOf, recordOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';

@@ -1,5 +1,5 @@
 /** The API between the console and the server: `POST /api/NAME` with JSON in both directions. */
-import type { Fields } from '../info.js';
+import type { Fields } from '../../base/info-text.js';
 
 /** A byte string in latin1. */
 export type Bytes = string;

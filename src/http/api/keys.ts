@@ -1,7 +1,8 @@
 /** Lists databases and keys, in a cluster across all primaries. */
+
+import { infoRows, parseInfo } from '../../base/info-text.js';
 import type { Connection, Value } from '../../client/connection.js';
 import { HttpError } from '../errors.js';
-import { infoRows, parseInfo } from '../info.js';
 import { countOf, listOf } from '../replies.js';
 import { allOf, type Session } from '../session.js';
 import type { Bytes, Excerpt, KeySummary, NodeId } from './contract.js';

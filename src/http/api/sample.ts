@@ -1,8 +1,9 @@
 /** Measures keys for the memory screen. No command here changes a key's idle time or frequency, or counts for HOTKEYS. */
+
+import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import { parseInfo } from '../info.js';
 import { countOf, listOf, recordOf } from '../replies.js';
 import { allOf } from '../session.js';
 import type { Bytes, HotKey, SampledKey, SampleSource } from './contract.js';

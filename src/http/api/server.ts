@@ -1,6 +1,7 @@
 /** Endpoints about one server: statistics, clients and the command log. */
+
+import { parseFields } from '../../base/info-text.js';
 import type { Value } from '../../client/connection.js';
-import { parseFields } from '../info.js';
 import { histogramsOf, listOf } from '../replies.js';
 import { CLIENT_NAME, type LogEntry, MONITORING_COMMAND } from './contract.js';
 import type { Endpoint } from './input.js';

@@ -1,5 +1,5 @@
 /** The metrics of `durable-replication`. With the mode off there is only the mode. */
-import { type Fields, infoRows } from '../info.js';
+import { type Fields, infoRows } from '../../base/info-text.js';
 import type { Exposition } from './exposition.js';
 
 const MODES = ['off', 'pending', 'in-force', 'not-in-force', 'standalone'];
