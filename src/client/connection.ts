@@ -174,9 +174,9 @@ export function dial(address: Address, { timeoutMs, tls = null }: Access): Promi
   return new Promise((resolve, reject) => {
     const to = { ...address, noDelay: true, keepAlive: true };
     const socket = tls === null ? connect(to) : tlsConnect({ ...to, ...withServerName(address, tls) });
-    const fail = (said: string) => {
+    const fail = (detail: string) => {
       socket.destroy();
-      reject(new NodeError(formatAddress(address), said));
+      reject(new NodeError(formatAddress(address), detail));
     };
     const onError = (error: NodeJS.ErrnoException) => fail(`could not connect (${error.code})`);
     const onTimeout = () => fail(`could not connect within ${timeoutMs} ms`);

@@ -6,9 +6,9 @@ export class NodeError extends ToolError {
   constructor(
     /** host:port */
     readonly node: string,
-    readonly said: string,
+    readonly detail: string,
   ) {
-    super(`${node}: ${said}`);
+    super(`${node}: ${detail}`);
   }
 }
 

@@ -81,7 +81,10 @@ export class ReconnectingConnection implements Requester {
     } catch (error) {
       if (!(error instanceof ConnectionLostError) || this.#closed) throw error;
       if (unsafe !== undefined)
-        throw new NodeError(this.name, `${error.said}; ${nameOf(unsafe)} may or may not have been executed`);
+        throw new NodeError(
+          this.name,
+          `${error.detail}; ${nameOf(unsafe)} may or may not have been executed`,
+        );
       if (!mayRepeat) throw error;
       return this.#send(requests, timeoutMs, false);
     }

@@ -155,6 +155,6 @@ async function connectMember(line: NodeLine, access: Access): Promise<Member | A
     };
   } catch (error) {
     if (!(error instanceof NodeError)) throw error;
-    return { ...state, reason: error.said };
+    return { ...state, reason: error.detail };
   }
 }

@@ -29,9 +29,9 @@ const REPLY_STATUS: Readonly<Record<string, number>> = {
 export function toHttpError(error: unknown): HttpError {
   if (error instanceof HttpError) return error;
   if (!(error instanceof NodeError)) throw error;
-  const code = /^[A-Z]+(?= )/.exec(error.said)?.[0];
+  const code = /^[A-Z]+(?= )/.exec(error.detail)?.[0];
   if (code === undefined) return new HttpError(502, error.message);
-  if (error.said.startsWith('ERR max number of clients')) return new HttpError(503, error.said);
+  if (error.detail.startsWith('ERR max number of clients')) return new HttpError(503, error.detail);
   const advice = code === 'ASK' || code === 'MOVED' ? ". The key's slot is moving; try again." : '';
-  return new HttpError(REPLY_STATUS[code] ?? 400, toUtf8(error.said) + advice);
+  return new HttpError(REPLY_STATUS[code] ?? 400, toUtf8(error.detail) + advice);
 }

@@ -18,7 +18,7 @@ export class DebugConnection implements DebugClient {
     private readonly onWait: () => void,
   ) {}
 
-  tell(lines: readonly string[]): void {
+  sendLines(lines: readonly string[]): void {
     const text = lines.map((line) => `+${oneLine(line)}\r\n`);
     this.native.debugger.write(this.clientId, `*${lines.length}\r\n${text.join('')}`);
   }

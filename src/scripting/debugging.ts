@@ -31,7 +31,7 @@ function isIrreversible(command: Command | undefined): boolean {
 
 const MAX_LISTED_LINES = 100_000;
 
-export interface DebuggingWorld {
+export interface DebuggingDependencies {
   readonly commands: CommandTable;
   readonly config: Config;
   readonly log: Log;
@@ -43,7 +43,7 @@ export class Debugging {
   readonly #modes = new Map<number, DebugMode>();
 
   constructor(
-    private readonly world: DebuggingWorld,
+    private readonly deps: DebuggingDependencies,
     private readonly calls: ScriptCalls,
     private readonly execution: Execution,
   ) {}
@@ -51,10 +51,10 @@ export class Debugging {
   choose(clientId: number, mode: DebugMode | 'no'): void {
     // Drops clients that disconnected without running a script.
     for (const id of this.#modes.keys())
-      if (this.world.native.reactor.describeClient(id) === '') this.#modes.delete(id);
+      if (this.deps.native.reactor.describeClient(id) === '') this.#modes.delete(id);
     if (mode === 'no') this.#modes.delete(clientId);
     else this.#modes.set(clientId, mode);
-    this.world.native.debugger.setEnabled(clientId, mode !== 'no');
+    this.deps.native.debugger.setEnabled(clientId, mode !== 'no');
   }
 
   /** Whether the client's next script is to be debugged. */
@@ -69,7 +69,7 @@ export class Debugging {
   }
 
   #run(clientId: number, source: string, keys: string[], args: string[], resp: RespVersion): ProgramReply {
-    const { native, log } = this.world;
+    const { native, log } = this.deps;
     const isDryRun = this.#modes.get(clientId) === 'yes';
     this.#modes.delete(clientId);
     if (isDryRun && !native.debugger.beginRehearsal()) {
@@ -103,22 +103,22 @@ export class Debugging {
         return lua.resp;
       },
       call: (argv: readonly string[]): ReplyValue =>
-        isDryRun && isIrreversible(this.world.commands.resolve(argv))
+        isDryRun && isIrreversible(this.deps.commands.resolve(argv))
           ? { err: `ERR ${argv[0]} cannot be rolled back. Use SCRIPT DEBUG SYNC.` }
           : this.calls.call(...argv),
       evaluate: (code: string) => lua.evaluate(code),
     };
-    const session = new Debugger(script, connection, this.world.config.int('busy-reply-threshold'));
+    const session = new Debugger(script, connection, this.deps.config.int('busy-reply-threshold'));
     const calls: ScriptCalls = {
       ...this.calls,
       call: session.call,
-      replicateTo: (whom) => {
-        if (!isDryRun) this.calls.replicateTo(whom);
+      replicateTo: (targets) => {
+        if (!isDryRun) this.calls.replicateTo(targets);
       },
     };
     // A separate engine, so that other scripts do not pay for debugging.
     const lua = new LuaEngine(calls, this.execution.tick, session.functions);
-    lua.allowInsecure(this.world.config.bool('lua-enable-insecure-api'));
+    lua.allowInsecure(this.deps.config.bool('lua-enable-insecure-api'));
     try {
       return this.execution.watch(() =>
         lua.compileScript(header(source).body, session.frames).run(keys, args, resp),

@@ -25,7 +25,7 @@ const LOAD_LIMIT_MS = 500;
 const LOAD_GRACE_MS = 2000;
 const LOAD_TIMEOUT = 'FUNCTION LOAD timeout';
 
-export interface ExecutionWorld {
+export interface ExecutionDependencies {
   readonly config: Config;
   readonly log: Log;
   readonly native: NativeServer;
@@ -46,7 +46,7 @@ export class Execution implements ScriptSupervisor {
   #entered = false;
 
   constructor(
-    private readonly world: ExecutionWorld,
+    private readonly deps: ExecutionDependencies,
     private readonly retained: RetainedMemory,
   ) {}
 
@@ -70,7 +70,7 @@ export class Execution implements ScriptSupervisor {
     this.#heap?.end();
     this.#heap = null;
     if (!this.#busy) return;
-    this.world.native.scripts.endBusy();
+    this.deps.native.scripts.endBusy();
     this.#busy = false;
   }
 
@@ -94,7 +94,7 @@ export class Execution implements ScriptSupervisor {
 
   /** Confines a termination to `work`, so that the caller can clean up. Throws a LibraryError after one. */
   watch<T extends NonNullable<unknown>>(work: () => T): T {
-    const result = this.world.native.scripts.watch(work);
+    const result = this.deps.native.scripts.watch(work);
     if (result !== undefined) return result;
     throw new LibraryError(this.#recover());
   }
@@ -156,7 +156,7 @@ export class Execution implements ScriptSupervisor {
   }
 
   #memoryRefusal(bytes: number): string | null {
-    const { config, native } = this.world;
+    const { config, native } = this.deps;
     // Stopping a script that has written would leave half of its writes.
     const mustFinish =
       this.#running !== null && (native.scripts.state().written || native.scripts.isReplaying());
@@ -165,7 +165,7 @@ export class Execution implements ScriptSupervisor {
     this.#heap ??= new HeapLimit();
     const refusal = this.#heap.refusal(bytes, limit);
     if (refusal !== null && mustFinish) {
-      this.world.log.warning(
+      this.deps.log.warning(
         `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,
       );
     }
@@ -175,18 +175,18 @@ export class Execution implements ScriptSupervisor {
   /** Answers other clients if that has been due for `delay` ms. */
   #answerClients(now: number, delay: number): void {
     if (this.#began === 0) {
-      this.#nextAnswer = now + (this.world.config.int('busy-reply-threshold') || Infinity);
+      this.#nextAnswer = now + (this.deps.config.int('busy-reply-threshold') || Infinity);
       this.#began = now;
     }
     if (now < this.#nextAnswer + delay) return;
     if (!this.#busy) this.#becomeBusy(now);
-    this.world.native.scripts.serveWhileBusy(this.#running!.kind);
+    this.deps.native.scripts.serveWhileBusy(this.#running!.kind);
     this.#nextAnswer = performance.now() + INTERVAL_MS;
   }
 
   #becomeBusy(now: number): void {
     const { kind, name } = this.#running!;
-    this.world.log.warning(
+    this.deps.log.warning(
       `Slow script detected: still in execution after ${Math.floor(now - this.#began)} milliseconds. You can try killing ` +
         `the script using the ${kind.toUpperCase()} KILL command. Script name is: ${name}.`,
     );
@@ -199,7 +199,7 @@ export class Execution implements ScriptSupervisor {
     if (this.#running.kind !== kind) {
       return `BUSY Valkey is busy running a script. You can only call ${this.#running.kind.toUpperCase()} KILL or SHUTDOWN NOSAVE.`;
     }
-    const { written, fromPrimary } = this.world.native.scripts.state();
+    const { written, fromPrimary } = this.deps.native.scripts.state();
     if (fromPrimary) {
       return 'UNKILLABLE The busy script was sent by a master instance in the context of replication and cannot be killed.';
     }

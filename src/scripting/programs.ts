@@ -5,7 +5,7 @@ import type { RespVersion } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import { cut, cutDetached } from '../native/joined.js';
 import type { ProgramReply } from '../native/scripts.js';
-import { Debugging, type DebuggingWorld } from './debugging.js';
+import { Debugging, type DebuggingDependencies } from './debugging.js';
 import { Execution } from './execution.js';
 import { Functions } from './functions.js';
 import { ownsHeap } from './heap.js';
@@ -40,36 +40,36 @@ export class Programs {
 
   readonly #table: ProgramTable;
 
-  constructor(world: DebuggingWorld) {
-    const { native, log } = world;
+  constructor(deps: DebuggingDependencies) {
+    const { native, log } = deps;
     this.retained = new RetainedMemory(native);
-    this.execution = new Execution(world, this.retained);
+    this.execution = new Execution(deps, this.retained);
     native.scripts.supervise(this.execution);
     if (ownsHeap()) native.scripts.growHeap();
     const calls: ScriptCalls = {
       call: native.scripts.bytesCaller(),
       setResp: (version) => native.scripts.setResp(version),
-      replicateTo: (whom) => native.scripts.replicateTo(whom),
+      replicateTo: (targets) => native.scripts.replicateTo(targets),
       log: (level, message) =>
         log.write(LEVELS[level]!, Buffer.from(message.slice(0, MAX_LOG_BYTES), 'latin1')),
       hasRoom: this.execution.hasRoom,
       mayRun: (argv) => native.scripts.mayRun(argv),
     };
     const lua = new LuaEngine(calls, this.execution.tick);
-    const configure = () => lua.allowInsecure(world.config.bool('lua-enable-insecure-api'));
+    const configure = () => lua.allowInsecure(deps.config.bool('lua-enable-insecure-api'));
     configure();
-    world.config.onChange((names) => {
+    deps.config.onChange((names) => {
       if (names.includes('lua-enable-insecure-api')) configure();
     });
-    this.debugging = new Debugging(world, calls, this.execution);
+    this.debugging = new Debugging(deps, calls, this.execution);
     this.#table = new ProgramTable(native);
     this.scripts = new Scripts(this.#table, this.retained, {
       parses,
       compile: (source) => this.execution.compile('script', () => lua.compileScript(source)),
     });
-    const limit = () => this.scripts.limitEvaluated(evalMemoryLimit(world.config));
+    const limit = () => this.scripts.limitEvaluated(evalMemoryLimit(deps.config));
     limit();
-    world.config.onChange((names) => {
+    deps.config.onChange((names) => {
       if (names.includes('maxmemory-scripts') || names.includes('maxmemory')) limit();
     });
     const js = new JsFunctions(
@@ -83,7 +83,7 @@ export class Programs {
         sha1hex: digestOf,
       },
       this.execution.tick,
-      world.config.bool('js-functions-enabled'),
+      deps.config.bool('js-functions-enabled'),
     );
     this.functions = new Functions(native, log, this.#table, this.execution, this.retained, [lua, js]);
   }

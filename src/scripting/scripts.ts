@@ -25,7 +25,7 @@ export interface ScriptCompiler {
 }
 
 /** The maximum number of scripts from EVAL. The least recently used is evicted first. */
-const MOST_EVALUATED = 500;
+const MAX_EVAL_SCRIPTS = 500;
 const CACHE_FULL = 'not enough memory in the script cache. SCRIPT FLUSH empties it.';
 /**
  * Applications load many scripts that they never call, so SCRIPT LOAD only checks the syntax. A larger source is compiled at once,
@@ -152,7 +152,7 @@ export class Scripts {
     this.#evaluated.add(number);
     this.#lastUsed = number;
     this.#evaluatedBytes += bytesOf(size);
-    if (this.#evaluated.size > MOST_EVALUATED) this.#evict();
+    if (this.#evaluated.size > MAX_EVAL_SCRIPTS) this.#evict();
     while (this.#evaluatedBytes > this.#evaluatedLimit && this.#evaluated.size > 1) this.#evict();
     return number;
   }

@@ -60,7 +60,7 @@ async function waitForNode({ access, report }: Context, address: Address, deadli
       throw new NodeError(member.name, 'the node is loading its data');
     } catch (error) {
       member?.connection.close();
-      if (!(error instanceof NodeError) || /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR) /.test(error.said))
+      if (!(error instanceof NodeError) || /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR) /.test(error.detail))
         throw error;
       if (monotonicMs() > deadline) throw new ToolError(`Timed out waiting for ${error.message}`);
       if (error.message !== printed) report.line(`  waiting: ${error.message}`);

@@ -31,8 +31,8 @@ export async function bundle(
   if (!existsSync(path)) throw new ToolError(`${file}: no such file`);
   if (options.check && /\.[cm]?ts$/.test(path)) checkTypes(path);
   const text = await build(path);
-  const [, said] = /^#!js .*\bname=(\w+).*\n/.exec(text) ?? [];
-  const name = options.name ?? said ?? basename(path, extname(path)).replace(/\W/g, '_');
+  const [, declaredName] = /^#!js .*\bname=(\w+).*\n/.exec(text) ?? [];
+  const name = options.name ?? declaredName ?? basename(path, extname(path)).replace(/\W/g, '_');
   const code = text.replace(/^#!.*\n/, '');
   return { name, source: Buffer.from(`#!js name=${name}\n${code}`, 'utf8').toString('latin1') };
 }

@@ -136,7 +136,7 @@ export class Follower {
         this.link = await this.guard.openLink({ id: this.#id, offset: this.#sent + 1 });
       } catch (error) {
         if (!(error instanceof NodeError)) throw error;
-        reason = error.said;
+        reason = error.detail;
         continue;
       }
       if (this.link.reply[0] === 'CONTINUE' && !this.#closed) {

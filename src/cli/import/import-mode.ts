@@ -90,6 +90,6 @@ export async function endImportMode({ address, access }: Endpoint): Promise<stri
     return reply instanceof ReplyError ? reply.message : null;
   } catch (error) {
     if (!(error instanceof NodeError)) throw error;
-    return error.said;
+    return error.detail;
   }
 }

@@ -9,7 +9,7 @@ import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 import { isRangeError } from '../range-error.js';
 import { instrument, RESERVED } from './instrument.js';
-import { type Border, type Callback, type Packed, type Program, type Realm, realm } from './realm.js';
+import { type Callback, type HostApi, type Packed, type Program, type Realm, realm } from './realm.js';
 
 /** Steps before a call's first clock check. realm.ts schedules the later ones. */
 const FIRST_STEPS = 8;
@@ -18,7 +18,7 @@ const LOAD_LIMIT_MS = 500;
  * A V8 array holds at most 2^27 elements. This limit stays below that, with growth by doubling and up to three elements per two
  * characters.
  */
-const MOST_PARTS = 2 ** 25;
+const MAX_PARTS = 2 ** 25;
 
 /** The server API that libraries can use. */
 export interface JsHost {
@@ -90,14 +90,14 @@ class Library {
       microtaskMode: 'afterEvaluate',
     });
     const compile = (text: string): unknown => scriptOf(name, text).runInContext(context);
-    this.#realm = (compile(`'use strict';(${realm})`) as typeof realm)(name, this.#border(host));
+    this.#realm = (compile(`'use strict';(${realm})`) as typeof realm)(name, this.#hostApi(host));
     const begun = performance.now();
     this.#tick = () => {
       if (performance.now() - begun > LOAD_LIMIT_MS) {
         throw new Error('Error registering functions: FUNCTION LOAD timeout');
       }
     };
-    this.functions = this.#load(compile(around(program, this.#realm.names)) as () => Program);
+    this.functions = this.#load(compile(surrounding(program, this.#realm.names)) as () => Program);
     this.#tick = tick;
   }
 
@@ -129,7 +129,7 @@ class Library {
   }
 
   /** The functions must not use `this`: realm() calls them unbound. */
-  #border(host: JsHost): Border {
+  #hostApi(host: JsHost): HostApi {
     const { call, words } = host;
     const { textOf, bytesOf } = openAddon();
     return {
@@ -150,7 +150,7 @@ class Library {
       sha1hex: (bytes) => host.sha1hex(bytes),
       textOf,
       bytesOf,
-      mostParts: MOST_PARTS,
+      maxParts: MAX_PARTS,
     };
   }
 }
@@ -169,12 +169,12 @@ function scriptOf(library: string, text: string): Script {
  * Wraps a library's code in the Program that realm.ts expects. The code sees only its globals and the names that instrument.ts
  * uses.
  */
-function around(program: string, names: string): string {
+function surrounding(program: string, names: string): string {
   const $ = RESERVED;
   return (
     `(function(${$}tick,${$}at,${$}noAsync,${names}){'use strict';let ${$}left=${FIRST_STEPS};` +
-    `const ${$}weigh=(list)=>{if(typeof list==='string'&&list.length>${MOST_PARTS})` +
-    `throw new RangeError('only strings of up to ${MOST_PARTS} characters can be spread');` +
+    `const ${$}weigh=(list)=>{if(typeof list==='string'&&list.length>${MAX_PARTS})` +
+    `throw new RangeError('only strings of up to ${MAX_PARTS} characters can be spread');` +
     `${$}left-=list?.length>>>10;return list};` +
     `return{run(callback,keys,args){${$}left=${FIRST_STEPS};return callback(keys,args)},` +
     `halt(){${$}left=-1},load:function(){${program}}}})`

@@ -15,7 +15,7 @@
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 
 /** The server functions that a library's context can call. They throw only on stack overflow. */
-export interface Border {
+export interface HostApi {
   /** Runs a command; see JsHost. Strings in the reply are text, too. */
   call(argv: readonly CommandArgument[]): ReplyValue;
   readonly words: readonly string[];
@@ -26,7 +26,7 @@ export interface Border {
   textOf(bytes: string): string;
   bytesOf(text: string): string;
   /** The longest string that may be split into an array. V8 aborts the process if an array gets too long. */
-  readonly mostParts: number;
+  readonly maxParts: number;
 }
 
 /** A result for the server: a primitive, or a type tag followed by the contents. Strings are bytes. */
@@ -66,7 +66,7 @@ export interface Realm {
   invoke(callback: Callback, keys: readonly string[], args: readonly string[]): Packed;
 }
 
-export function realm(library: string, border: Border): Realm {
+export function realm(library: string, hostApi: HostApi): Realm {
   const { apply } = Reflect;
   const { isArray } = Array;
   const { isSafeInteger } = Number;
@@ -78,11 +78,11 @@ export function realm(library: string, border: Border): Realm {
   const { Map: MapClass, Set: SetClass, Uint8Array: BytesClass, Error: ErrorClass } = globalThis;
 
   const { now } = Date;
-  const { call: callHost } = border;
+  const { call: callHost } = hostApi;
 
   /** Maps a command name to its index in border.words. */
   const places: Record<string, number> = { __proto__: null } as never;
-  for (let i = 0; i < border.words.length; i++) places[border.words[i]!] = i;
+  for (let i = 0; i < hostApi.words.length; i++) places[hostApi.words[i]!] = i;
 
   /** The current call's first key and argument, which most commands use. */
   let firstKey: string | undefined;
@@ -90,11 +90,11 @@ export function realm(library: string, border: Border): Realm {
   let numberOfFirstArgument = 0;
 
   /** The maximum number of steps between two clock checks. There are fewer if the steps are slow. */
-  const MOST_STEPS = 256;
+  const MAX_STEPS = 256;
 
   /** Strings up to this length are scanned here. For longer ones, calling the server is cheaper. */
   const SHORT = 48;
-  const DEEPEST = 100;
+  const MAX_DEPTH = 100;
   const LEVELS = ['debug', 'verbose', 'notice', 'warning'];
   const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
   const NAME = /^[A-Za-z0-9_]+$/;
@@ -105,7 +105,7 @@ export function realm(library: string, border: Border): Realm {
   let isOver = false;
   let steps = 1;
   /** The time of the last clock check in ms, or 0 if this call has had none. */
-  let looked = 0;
+  let lastClockCheck = 0;
   /** The last exception that left a function, and the line that threw it (0 if there was none in this call). */
   let failed: unknown;
   let failedAt = 0;
@@ -137,7 +137,7 @@ export function realm(library: string, border: Border): Realm {
 
   function begin(): void {
     isOver = false;
-    looked = 0;
+    lastClockCheck = 0;
     failedAt = 0;
   }
 
@@ -152,15 +152,15 @@ export function realm(library: string, border: Border): Realm {
   function tick(): number {
     if (isOver) throw null;
     const time = now();
-    if (looked === 0) {
+    if (lastClockCheck === 0) {
       steps = 1;
-    } else if (time === looked) {
-      if (steps < MOST_STEPS) steps *= 2;
+    } else if (time === lastClockCheck) {
+      if (steps < MAX_STEPS) steps *= 2;
     } else {
       steps = (steps >> 2) + 1;
-      if (!ask(border.tick)) stop();
+      if (!ask(hostApi.tick)) stop();
     }
-    looked = time;
+    lastClockCheck = time;
     return steps;
   }
 
@@ -181,7 +181,7 @@ export function realm(library: string, border: Border): Realm {
     return true;
   }
 
-  const bytesOf = (text: string) => (isShortAscii(text) ? text : ask(border.bytesOf, text));
+  const bytesOf = (text: string) => (isShortAscii(text) ? text : ask(hostApi.bytesOf, text));
 
   /** Copies an array into this context. */
   function copyOf(strings: readonly string[]): string[] {
@@ -273,12 +273,13 @@ export function realm(library: string, border: Border): Realm {
   }
 
   function packObject(value: object, depth: number): Packed {
-    if (depth > DEEPEST) throw new RangeError(`a reply cannot be nested more than ${DEEPEST} levels deep`);
+    if (depth > MAX_DEPTH)
+      throw new RangeError(`a reply cannot be nested more than ${MAX_DEPTH} levels deep`);
     if (isArray(value)) {
       const packed: ['array', ...Packed[]] = ['array'];
       for (let i = 0; i < value.length; i++) {
         packed[i + 1] = pack(value[i], depth);
-        if (i % MOST_STEPS === MOST_STEPS - 1) tick();
+        if (i % MAX_STEPS === MAX_STEPS - 1) tick();
       }
       return packed;
     }
@@ -325,9 +326,9 @@ export function realm(library: string, border: Border): Realm {
   }
 
   /** Converting the thrown value to a string may itself throw. */
-  function safely(say: (thrown: unknown) => string, thrown: unknown): string {
+  function safely(stringify: (thrown: unknown) => string, thrown: unknown): string {
     try {
-      return say(thrown);
+      return stringify(thrown);
     } catch {
       return 'ERR the function threw a value that cannot be converted to a string';
     }
@@ -352,7 +353,7 @@ export function realm(library: string, border: Border): Realm {
   function log(level: unknown, message: unknown): void {
     const index = LEVELS.indexOf(level as string);
     if (index < 0) throw new TypeError(`the log level must be one of ${LEVELS.join(', ')}`);
-    ask(border.log, index, bytesOf(`${message}`));
+    ask(hostApi.log, index, bytesOf(`${message}`));
   }
 
   function registerFunction(...given: unknown[]): void {
@@ -421,7 +422,7 @@ export function realm(library: string, border: Border): Realm {
     registerFunction,
     sha1hex(value: unknown): string {
       const bytes = typeof value === 'string' ? value : bytesOrText(value);
-      return ask(border.sha1hex, typeof bytes === 'string' ? bytesOf(bytes) : join(bytes));
+      return ask(hostApi.sha1hex, typeof bytes === 'string' ? bytesOf(bytes) : join(bytes));
     },
     status: (text: unknown) => new Status(`${text}`),
     error: (text: unknown) => new ReplyError(`${text}`),
@@ -432,7 +433,7 @@ export function realm(library: string, border: Border): Realm {
       for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
       return array;
     },
-    decode: (bytes: Uint8Array) => ask(border.textOf, join(bytes)),
+    decode: (bytes: Uint8Array) => ask(hostApi.textOf, join(bytes)),
   });
 
   /** Bundled packages expect a console. */
@@ -465,9 +466,9 @@ export function realm(library: string, border: Border): Realm {
     'encodeURI encodeURIComponent decodeURI decodeURIComponent escape unescape',
   ].flatMap((line) => line.split(' '));
   const outer = globalThis as unknown as Record<string, unknown>;
-  const world: Record<string, unknown> = { server, console };
+  const globalBindings: Record<string, unknown> = { server, console };
   for (const name of Object.getOwnPropertyNames(outer)) {
-    if (KEPT.includes(name)) world[name] = outer[name];
+    if (KEPT.includes(name)) globalBindings[name] = outer[name];
     // `gc` of --expose-gc cannot be deleted.
     else if (name !== 'undefined' && !Reflect.deleteProperty(outer, name)) outer[name] = undefined;
   }
@@ -493,18 +494,18 @@ export function realm(library: string, border: Border): Realm {
     Object.defineProperty(owner, name, { value: method, enumerable: false });
   }
   for (const name of ['split', 'match', 'matchAll', 'replace', 'replaceAll']) {
-    bound(String.prototype, name, border.mostParts);
+    bound(String.prototype, name, hostApi.maxParts);
   }
   // Each JSON value takes at least one character and a separator.
-  bound(JSON, 'parse', 2 * border.mostParts);
+  bound(JSON, 'parse', 2 * hostApi.maxParts);
 
   Object.preventExtensions(Object.prototype);
   Object.preventExtensions(Array.prototype);
 
   // The real global object is slow in a Node vm context, and libraries do not need it.
-  world.globalThis = world;
-  const names = keysOf(world);
-  const values = names.map((name) => world[name]);
+  globalBindings.globalThis = globalBindings;
+  const names = keysOf(globalBindings);
+  const values = names.map((name) => globalBindings[name]);
 
   return {
     names: names.join(','),
@@ -534,7 +535,7 @@ export function realm(library: string, border: Border): Realm {
         const value = program.run(callback, copyOf(keys), copyOf(args));
         if (typeof value === 'string') return value;
         const packed = pack(value, 0);
-        return typeof packed === 'string' ? ask(border.textOf, packed) : packed;
+        return typeof packed === 'string' ? ask(hostApi.textOf, packed) : packed;
       } catch (error) {
         return ['err', safely(reasonOf, error)];
       } finally {

@@ -62,7 +62,7 @@ export function isNumber(expression: Expression): boolean {
 }
 
 /** Longer dependency chains between locals are not analyzed. */
-const MOST_ROUNDS = 8;
+const MAX_ROUNDS = 8;
 
 /** Infers the types of a chunk's locals. A local is assumed to be a number until an assignment contradicts that. */
 export function inferKinds(locals: readonly Local[]): void {
@@ -72,7 +72,7 @@ export function inferKinds(locals: readonly Local[]): void {
     else if (value !== undefined) local.holds = 'number';
   }
   let numbers = locals.filter((local) => local.holds === 'number');
-  for (let round = 0; round < MOST_ROUNDS; round++) {
+  for (let round = 0; round < MAX_ROUNDS; round++) {
     const before = numbers.length;
     numbers = numbers.filter((local) => {
       const always = local.values.every((value) => value !== undefined && isNumber(value));

@@ -85,7 +85,7 @@ class FunctionCounter {
   /** With their indices. */
   readonly #constants = new Map<Constant, number>();
   /** Their target is the next instruction. */
-  #arriving = NO_JUMPS;
+  #pendingJumps = NO_JUMPS;
   #breaks = NO_JUMPS;
 
   constructor(private readonly body: FunctionBody) {
@@ -130,20 +130,20 @@ class FunctionCounter {
   // Instructions and jumps.
 
   #emit(count = 1): void {
-    this.#checkDistance(this.#instructions - this.#arriving);
-    this.#arriving = NO_JUMPS;
+    this.#checkDistance(this.#instructions - this.#pendingJumps);
+    this.#pendingJumps = NO_JUMPS;
     this.#instructions += count;
   }
 
   /** Jumps that arrive at a jump take its target. */
   #jump(): Jumps {
-    const jumps = Math.min(this.#arriving, this.#instructions);
+    const jumps = Math.min(this.#pendingJumps, this.#instructions);
     this.#emit();
     return jumps;
   }
 
   #land(jumps: Jumps | undefined): void {
-    this.#arriving = Math.min(this.#arriving, jumps ?? NO_JUMPS);
+    this.#pendingJumps = Math.min(this.#pendingJumps, jumps ?? NO_JUMPS);
   }
 
   // Operands.

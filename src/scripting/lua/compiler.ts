@@ -85,7 +85,7 @@ export type ChunkKind = 'plain' | 'debugged' | 'script';
 export function compile(main: FunctionBody, coroutines: boolean, kind: ChunkKind = 'plain'): Compiled {
   const debugged = kind === 'debugged';
   const chunk = new Chunk(coroutines, debugged ? new DebugLines() : undefined, kind === 'script');
-  const body = chunk.around(functionSource(chunk, main));
+  const body = chunk.surrounding(functionSource(chunk, main));
   const globals = [...chunk.globals].map(
     ([name, variable]) => `const ${variable}=globalSlot(globals,${quote(name)});`,
   );
@@ -113,7 +113,7 @@ class Chunk {
   ) {}
 
   /** Statements that declare what was hoisted, and return the main function. */
-  around(main: string): string {
+  surrounding(main: string): string {
     const { functions, variables } = this;
     if (variables.length === 0) return `${functions.join('')}return (${main});`;
     const release = `main.release=()=>{${variables.map((name) => `${name}=undefined;`).join('')}};`;
@@ -429,7 +429,7 @@ class FunctionCompiler {
     let source = `const ${from}=${bound(start, 'initial value')},${to}=${bound(limit, 'limit')}`;
     if (constant === undefined) source += `,${by}=${bound(step!, 'step')}`;
     const ahead = `${local.assigned ? `c${from}` : name}`;
-    const goesOn =
+    const loopCondition =
       constant === undefined
         ? `(${by}>0?${ahead}<=${to}:${ahead}>=${to})`
         : `${ahead}${constant > 0 ? '<=' : '>='}${to}`;
@@ -443,9 +443,9 @@ class FunctionCompiler {
     if (calls === this.#calls && (constant === 1 || constant === -1)) {
       const end = this.chunk.unique('e');
       const counted = countedAhead({ variable: ahead, limit: to, end, step: constant, turn });
-      return `{${source};let ${ahead}=${first},${end}=NaN;${label}:while(${goesOn}){${at(line)}${counted}`;
+      return `{${source};let ${ahead}=${first},${end}=NaN;${label}:while(${loopCondition}){${at(line)}${counted}`;
     }
-    return `{${source};${label}:for(let ${ahead}=${first};${goesOn};${ahead}+=${stepName}){${at(line)}${tick(COUNTER)}${turn}}}`;
+    return `{${source};${label}:for(let ${ahead}=${first};${loopCondition};${ahead}+=${stepName}){${at(line)}${tick(COUNTER)}${turn}}}`;
   }
 
   #forIn(statement: Statement & { type: 'for in' }): string {
@@ -716,8 +716,8 @@ class FunctionCompiler {
       let open = '(';
       if (isTail && mayChainTailCalls(call)) {
         const [chain, held] = [this.#take(), this.#take()];
-        const bounced = `trampolined${this.isGenerator ? 'Twin' : ''}(${held})`;
-        target = `(${held}=${target},(${chain}=typeof this==='number'?this+1:1)>${DIRECT_TAIL_CALLS}?${bounced}:${held})`;
+        const trampolineCall = `trampolined${this.isGenerator ? 'Twin' : ''}(${held})`;
+        target = `(${held}=${target},(${chain}=typeof this==='number'?this+1:1)>${DIRECT_TAIL_CALLS}?${trampolineCall}:${held})`;
         open = `.call(${chain},`;
       }
       const last = args[args.length - 1];

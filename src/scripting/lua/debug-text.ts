@@ -7,11 +7,11 @@ import { numberText } from './number-text.js';
 import { LuaTable } from './table.js';
 import { LuaObject, type LuaValue } from './value.js';
 
-const DEEPEST = 10;
+const MAX_DEPTH = 10;
 const TOO_DEEP = '<max recursion level reached! Nested table?>';
 
 export function valueText(value: LuaValue, depth = 0): string {
-  if (depth === DEEPEST) return TOO_DEEP;
+  if (depth === MAX_DEPTH) return TOO_DEEP;
   if (typeof value === 'number') return numberText(value);
   if (value instanceof LuaTable) return tableText(value, depth);
   if (value instanceof LuaObject) return `"${value.type}"`;

@@ -14,7 +14,7 @@ import { LuaError, type LuaValue, ScriptStopped } from './value.js';
 /** The client that controls the debugger. */
 export interface DebugClient {
   /** Sends lines of text. */
-  tell(lines: readonly string[]): void;
+  sendLines(lines: readonly string[]): void;
   /** Waits for the next command. Returns null if the client has disconnected, 'malformed' on a protocol error. */
   listen(): readonly string[] | 'malformed' | null;
 }
@@ -31,8 +31,8 @@ export interface DebuggedScript {
   evaluate(source: string): LuaValue;
 }
 
-const MOST_BREAKPOINTS = 64;
-const LEAST_LENGTH = 60;
+const MAX_BREAKPOINTS = 64;
+const MIN_LENGTH = 60;
 const CONTEXT = 5;
 const UNKNOWN = '<error> Unknown debugger command or wrong number of arguments.';
 const NO_BREAKPOINTS = "No breakpoints set. Use 'b <line>' to add one.";
@@ -95,11 +95,11 @@ export class Debugger {
   #since = performance.now();
   readonly #commands: readonly Command[];
 
-  /** patienceMs: pauses a script that runs this long without a stop, since it may loop forever. 0 disables that. */
+  /** idleTimeoutMs: pauses a script that runs this long without a stop, since it may loop forever. 0 disables that. */
   constructor(
     private readonly script: DebuggedScript,
     client: DebugClient,
-    private readonly patienceMs: number,
+    private readonly idleTimeoutMs: number,
   ) {
     this.#client = client;
     const command = (names: string, least: number, most: number, run: Command['run']): Command => ({
@@ -109,7 +109,7 @@ export class Debugger {
       run,
     });
     this.#commands = [
-      command('h help', 0, 0, () => this.#say(...HELP)),
+      command('h help', 0, 0, () => this.#respond(...HELP)),
       command('s step n next', 0, 0, () => {
         this.#isStepping = true;
         return true;
@@ -142,7 +142,7 @@ export class Debugger {
 
   /** The script has ended. */
   end(): void {
-    this.#say('<endsession>');
+    this.#respond('<endsession>');
     this.#flush();
   }
 
@@ -150,21 +150,21 @@ export class Debugger {
     return this.frames.innermost?.line ?? 0;
   }
 
-  #say(...lines: string[]): undefined {
+  #respond(...lines: string[]): undefined {
     this.#log.push(...lines);
   }
 
   /** Logs a value, truncated if it is too long. */
   #show(text: string): undefined {
-    if (this.#longest === 0 || text.length <= this.#longest) return this.#say(text);
-    this.#say(`${text.slice(0, this.#longest)} ...`);
+    if (this.#longest === 0 || text.length <= this.#longest) return this.#respond(text);
+    this.#respond(`${text.slice(0, this.#longest)} ...`);
     if (!this.#hasHinted)
-      this.#say("<hint> The above reply was trimmed. Use 'maxlen 0' to disable trimming.");
+      this.#respond("<hint> The above reply was trimmed. Use 'maxlen 0' to disable trimming.");
     this.#hasHinted = true;
   }
 
   #flush(): void {
-    this.#client?.tell(this.#log);
+    this.#client?.sendLines(this.#log);
     this.#log = [];
   }
 
@@ -177,8 +177,8 @@ export class Debugger {
     if (reason === null || this.#client === null) return;
     this.#isStepping = false;
     this.#stopsNext = false;
-    this.#say(`* Stopped at ${this.#line}, stop reason = ${reason}`, this.#sourceLine(this.#line));
-    this.#converse(this.#client);
+    this.#respond(`* Stopped at ${this.#line}, stop reason = ${reason}`, this.#sourceLine(this.#line));
+    this.#runCommandLoop(this.#client);
     this.#since = performance.now();
   }
 
@@ -187,12 +187,12 @@ export class Debugger {
     const { line, last } = this.frames.innermost!;
     for (const at of this.#breakpoints) if (at >= line && at <= last) return 'break point';
     if (this.#isStepping) return 'step over';
-    const isLong = this.patienceMs > 0 && performance.now() - this.#since > this.patienceMs;
+    const isLong = this.idleTimeoutMs > 0 && performance.now() - this.#since > this.idleTimeoutMs;
     return isLong ? 'timeout reached, infinite loop?' : null;
   }
 
   /** Runs the client's commands until one resumes the script. */
-  #converse(client: DebugClient): void {
+  #runCommandLoop(client: DebugClient): void {
     for (;;) {
       this.#flush();
       const request = client.listen();
@@ -204,7 +204,7 @@ export class Debugger {
       const [name = '', ...args] = request;
       const command = this.#commands.find(({ names }) => names.includes(name.toLowerCase()));
       if (command === undefined || args.length < command.least || args.length > command.most)
-        this.#say(UNKNOWN);
+        this.#respond(UNKNOWN);
       else if (command.run(args)) return;
     }
   }
@@ -214,14 +214,15 @@ export class Debugger {
     return `${marks}${`${line}`.padEnd(3)} ${this.script.lines[line - 1] ?? ''}`;
   }
 
-  #list(around: number, context: number): undefined {
-    const last = Math.min(around + context, this.script.lines.length);
-    for (let line = Math.max(around - context, 1); line <= last; line++) this.#say(this.#sourceLine(line));
+  #list(surrounding: number, context: number): undefined {
+    const last = Math.min(surrounding + context, this.script.lines.length);
+    for (let line = Math.max(surrounding - context, 1); line <= last; line++)
+      this.#respond(this.#sourceLine(line));
   }
 
   #printAll(): undefined {
     const variables = this.frames.innermost?.variables ?? [];
-    if (variables.length === 0) this.#say('No local variables in the current context.');
+    if (variables.length === 0) this.#respond('No local variables in the current context.');
     for (const [name, value] of variables) this.#show(`<value> ${name} = ${valueText(value)}`);
   }
 
@@ -231,37 +232,37 @@ export class Debugger {
       const found = frame.variables.findLast((variable) => variable[0] === name);
       if (found !== undefined) return this.#show(`<value> ${valueText(found[1])}`);
     }
-    if (name !== 'KEYS' && name !== 'ARGV') return this.#say('No such variable.');
+    if (name !== 'KEYS' && name !== 'ARGV') return this.#respond('No such variable.');
     return this.#show(`<value> ${valueText(this.script.global(name))}`);
   }
 
   #listBreakpoints(): undefined {
     const { size } = this.#breakpoints;
-    this.#say(size === 0 ? NO_BREAKPOINTS : `${size} breakpoints set:`);
-    for (const line of this.#breakpoints) this.#say(this.#sourceLine(line));
+    this.#respond(size === 0 ? NO_BREAKPOINTS : `${size} breakpoints set:`);
+    for (const line of this.#breakpoints) this.#respond(this.#sourceLine(line));
   }
 
   #break(argument: string): undefined {
     const line = whole(argument);
-    if (line === undefined) return this.#say(`Invalid argument:'${argument}'`);
+    if (line === undefined) return this.#respond(`Invalid argument:'${argument}'`);
     if (line === 0) {
       this.#breakpoints.clear();
-      return this.#say('All breakpoints removed.');
+      return this.#respond('All breakpoints removed.');
     }
     if (line < 0) {
       const isRemoved = this.#breakpoints.delete(-line);
-      return this.#say(isRemoved ? 'Breakpoint removed.' : 'No breakpoint in the specified line.');
+      return this.#respond(isRemoved ? 'Breakpoint removed.' : 'No breakpoint in the specified line.');
     }
     if (line > this.script.lines.length || this.#breakpoints.has(line))
-      return this.#say('Wrong line number.');
-    if (this.#breakpoints.size === MOST_BREAKPOINTS) return this.#say('Too many breakpoints set.');
+      return this.#respond('Wrong line number.');
+    if (this.#breakpoints.size === MAX_BREAKPOINTS) return this.#respond('Too many breakpoints set.');
     this.#breakpoints.add(line);
     return this.#list(line, 1);
   }
 
   #trace(): undefined {
     for (const [i, frame] of this.frames.all.entries())
-      this.#say(`${i === 0 ? 'In' : 'From'} ${frame.name || 'top level'}:`, this.#sourceLine(frame.line));
+      this.#respond(`${i === 0 ? 'In' : 'From'} ${frame.name || 'top level'}:`, this.#sourceLine(frame.line));
   }
 
   #evaluate(source: string): undefined {
@@ -269,26 +270,26 @@ export class Debugger {
       this.#show(`<retval> ${valueText(this.script.evaluate(source))}`);
     } catch (error) {
       if (!(error instanceof LuaError)) throw error;
-      this.#say(`<error> ${messageOf(error)}`);
+      this.#respond(`<error> ${messageOf(error)}`);
     }
   }
 
   #call(argv: readonly string[]): ReplyValue {
-    this.#say(`<command> ${argv.join(' ')}`);
+    this.#respond(`<command> ${argv.join(' ')}`);
     const reply = this.script.call(argv);
     this.#show(`<reply> ${replyText(reply, this.script.resp)}`);
-    if (reply !== null && typeof reply === 'object' && 'err' in reply) this.#say(`<error> ${reply.err}`);
+    if (reply !== null && typeof reply === 'object' && 'err' in reply) this.#respond(`<error> ${reply.err}`);
     return reply;
   }
 
   #limit(argument: string | undefined): undefined {
-    if (argument === undefined) return this.#say(`Current maxlen is ${this.#longest}`);
+    if (argument === undefined) return this.#respond(`Current maxlen is ${this.#longest}`);
     const length = whole(argument);
-    if (length === undefined || length < 0) return this.#say('<error> Invalid maxlen value.');
-    this.#longest = length === 0 ? 0 : Math.max(length, LEAST_LENGTH);
+    if (length === undefined || length < 0) return this.#respond('<error> Invalid maxlen value.');
+    this.#longest = length === 0 ? 0 : Math.max(length, MIN_LENGTH);
     // A client that sets maxlen does not need the hint.
     this.#hasHinted = true;
-    return this.#say(
+    return this.#respond(
       length === 0
         ? '<value> replies are not truncated.'
         : `<value> replies are truncated at ${this.#longest} bytes.`,

@@ -136,7 +136,7 @@ export class LuaEngine implements FunctionEngine {
   }
 
   /** lua-enable-insecure-api: exposes getfenv, setfenv and newproxy. */
-  allowInsecure(whether: boolean): void {
+  allowInsecure(allowed: boolean): void {
     const { globals } = this.#scripts;
     const functions: Readonly<Record<string, LuaFunction>> = {
       getfenv: () => globals,
@@ -144,7 +144,7 @@ export class LuaEngine implements FunctionEngine {
       // A compiled function's environment is fixed.
       setfenv: () => raise("'setfenv' cannot change environment of given object"),
     };
-    for (const [name, fn] of Object.entries(functions)) globals.setField(name, whether ? fn : undefined);
+    for (const [name, fn] of Object.entries(functions)) globals.setField(name, allowed ? fn : undefined);
   }
 
   /** Throws a LibraryError if the source does not compile. With `frames`, compiles it for debugging. */

@@ -20,7 +20,7 @@ interface Directive {
   /** Nothing but a percent sign and a letter. */
   readonly plain: boolean;
   /** A syntax error, raised only when formatting reaches this directive. */
-  readonly mistake: string | undefined;
+  readonly deferredError: string | undefined;
 }
 
 /** Alternating texts and directives, starting with a text. */
@@ -37,7 +37,7 @@ export function format(source: string, args: ArrayLike<LuaValue>, given: number)
   for (let i = 1, index = 2; i < parsed.length; i += 2, index++) {
     const directive = parsed[i] as Directive;
     if (index > given) argumentError(index, 'format', 'no value');
-    if (directive.mistake !== undefined) raise(directive.mistake);
+    if (directive.deferredError !== undefined) raise(directive.deferredError);
     text += convert(directive, args[index - 1], index, given);
     text += parsed[i + 1] as string;
   }
@@ -60,12 +60,12 @@ function parse(source: string): Format {
     const directive = /([-+ #0]*)(\d{0,2})(?:\.(\d{0,2}))?(.?)/sy;
     directive.lastIndex = percent + 1;
     const [whole, flags, width, precision, conversion] = directive.exec(source)!;
-    let mistake: string | undefined;
-    if (flags!.length > 5) mistake = 'invalid format (repeated flags)';
+    let deferredError: string | undefined;
+    if (flags!.length > 5) deferredError = 'invalid format (repeated flags)';
     else if (conversion! >= '0' && conversion! <= '9')
-      mistake = 'invalid format (width or precision too long)';
+      deferredError = 'invalid format (width or precision too long)';
     else if (conversion === '' || !'cdiouxXeEfgGqs'.includes(conversion!))
-      mistake = `invalid option '%${conversion === '\0' ? '' : conversion}' to 'format'`;
+      deferredError = `invalid option '%${conversion === '\0' ? '' : conversion}' to 'format'`;
     parts.push(text, {
       conversion: conversion!,
       left: flags!.includes('-'),
@@ -76,7 +76,7 @@ function parse(source: string): Format {
       width: +width!,
       precision: precision === undefined ? -1 : +precision,
       plain: whole!.length === 1,
-      mistake,
+      deferredError,
     });
     text = '';
     from = percent + 1 + whole!.length;

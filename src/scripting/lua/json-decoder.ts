@@ -1,14 +1,14 @@
 /** A recursive descent parser from JSON to Lua values. Error messages name tokens as lua-cjson's do. */
 
 import type { JsonSettings } from './json-settings.js';
-import { Mistake, NULL_POINTER } from './library.js';
+import { DeferredError, NULL_POINTER } from './library.js';
 import { LongText } from './long-text.js';
 import { parseNumber } from './number-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
 
 /** The nesting limit of Lua's stack, regardless of the setting. */
-const DEEPEST = 2000;
+const MAX_DEPTH = 2000;
 const END = -1;
 
 /** What C's strtod and strtoul would read. */
@@ -54,7 +54,7 @@ export class JsonDecoder {
 
   constructor(text: string, settings: Readonly<JsonSettings>) {
     if (text.length >= 2 && (text.charCodeAt(0) === 0 || text.charCodeAt(1) === 0))
-      throw new Mistake('JSON parser does not support UTF-16 or UTF-32');
+      throw new DeferredError('JSON parser does not support UTF-16 or UTF-32');
     const zero = text.indexOf('\0');
     this.#text = zero < 0 ? text : text.slice(0, zero);
     this.#settings = settings;
@@ -213,8 +213,8 @@ export class JsonDecoder {
   /** RFC 8259: object = "{" [ member *( "," member ) ] "}" and array = "[" [ value *( "," value ) ] "]". */
   #container(isObject: boolean, depth: number): LuaTable {
     this.#at++;
-    if (depth > this.#settings.decodeMaxDepth || depth > DEEPEST)
-      throw new Mistake(`Found too many nested data structures (${depth}) at character ${this.#at}`);
+    if (depth > this.#settings.decodeMaxDepth || depth > MAX_DEPTH)
+      throw new DeferredError(`Found too many nested data structures (${depth}) at character ${this.#at}`);
     const table = new LuaTable();
     const closing = isObject ? 125 : 93;
     if (this.#next() !== closing) {
@@ -243,7 +243,7 @@ export class JsonDecoder {
       found = error.what;
       at = error.at;
     }
-    throw new Mistake(`Expected ${expected} but found ${found} at character ${at + 1}`);
+    throw new DeferredError(`Expected ${expected} but found ${found} at character ${at + 1}`);
   }
 
   /** The name of the current token. */

@@ -2,14 +2,14 @@
 
 import { TableIteration } from './iteration.js';
 import type { JsonSettings } from './json-settings.js';
-import { Mistake, NULL_POINTER, typeName } from './library.js';
+import { DeferredError, NULL_POINTER, typeName } from './library.js';
 import { LongText, replaceCharacters } from './long-text.js';
 import { general, numberText, specialText } from './number-text.js';
 import { LuaTable } from './table.js';
 import type { LuaValue } from './value.js';
 
 /** The nesting limit of Lua's stack, regardless of the setting. */
-const DEEPEST = 2000;
+const MAX_DEPTH = 2000;
 /** Arrays are counted as C's int. */
 const MAX_INDEX = 0x7fffffff;
 /** Slashes are escaped too, so that "</script>" cannot end an HTML script element. */
@@ -77,8 +77,8 @@ export class JsonEncoder {
       out.add(this.#scalar(value));
       return;
     }
-    if (depth > this.#settings.encodeMaxDepth || depth > DEEPEST)
-      throw new Mistake(`Cannot serialise, excessive nesting (${depth})`);
+    if (depth > this.#settings.encodeMaxDepth || depth > MAX_DEPTH)
+      throw new DeferredError(`Cannot serialise, excessive nesting (${depth})`);
     const length = hasOnlyIndices(value) ? value.maxNumericKey() : 0;
     if (length > 0 && this.#isDense(value, length)) {
       this.#array(out, value, length, depth);
@@ -144,7 +144,7 @@ function hasOnlyIndices(table: LuaTable): boolean {
 }
 
 function refuse(value: LuaValue, why: string): never {
-  throw new Mistake(`Cannot serialise ${typeName(value)}: ${why}`);
+  throw new DeferredError(`Cannot serialise ${typeName(value)}: ${why}`);
 }
 
 const escapeOf = (character: string): string =>

@@ -21,7 +21,7 @@ import { LuaTable } from './table.js';
 import { all, first, type LuaFunction, type LuaValue, NOTHING } from './value.js';
 
 /** The maximum number of results of unpack. */
-const MOST_RESULTS = 8000;
+const MAX_RESULTS = 8000;
 
 /** One iteration of pairs(). */
 function next(table: LuaValue, key: LuaValue) {
@@ -158,7 +158,7 @@ export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
     const from = start === undefined ? 1 : checkInt(start, 2, 'unpack', arguments.length);
     const to = end === undefined ? table.length() : checkInt(end, 3, 'unpack', arguments.length);
     if (from > to) return NOTHING;
-    if (to - from + 1 >= MOST_RESULTS) raise('too many results to unpack');
+    if (to - from + 1 >= MAX_RESULTS) raise('too many results to unpack');
     if (from === to) return table.get(from);
     const values: LuaValue[] = [];
     for (let i = from; i <= to; i++) values.push(table.get(i));
@@ -201,9 +201,9 @@ function parseDigits(text: string, radix: number): number | undefined {
   let value = 0n;
   for (const digit of digits.toLowerCase()) {
     const code = digit.charCodeAt(0);
-    const worth = code < 58 ? code - 48 : code - 87;
-    if (worth >= radix) return undefined;
-    if (value < 1n << 64n) value = value * BigInt(radix) + BigInt(worth);
+    const digitValue = code < 58 ? code - 48 : code - 87;
+    if (digitValue >= radix) return undefined;
+    if (value < 1n << 64n) value = value * BigInt(radix) + BigInt(digitValue);
   }
   if (value >= 1n << 64n) value = (1n << 64n) - 1n;
   else if (match[1] === '-') value = BigInt.asUintN(64, -value);

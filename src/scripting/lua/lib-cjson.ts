@@ -5,7 +5,7 @@
 import { JsonDecoder } from './json-decoder.js';
 import { JsonEncoder } from './json-encoder.js';
 import type { JsonSettings } from './json-settings.js';
-import { argumentError, checkInteger, checkString, library, NULL_POINTER, raiseMistake } from './library.js';
+import { argumentError, checkInteger, checkString, library, NULL_POINTER, raiseDeferred } from './library.js';
 import type { LuaTable } from './table.js';
 import type { LuaFunction, LuaResult, LuaValue } from './value.js';
 
@@ -75,7 +75,7 @@ export function cjsonLibrary(): LuaTable {
     try {
       return encoder.encode(value);
     } catch (error) {
-      return raiseMistake(error);
+      return raiseDeferred(error);
     }
   }
 
@@ -85,7 +85,7 @@ export function cjsonLibrary(): LuaTable {
     try {
       return new JsonDecoder(json, settings).decode();
     } catch (error) {
-      return raiseMistake(error);
+      return raiseDeferred(error);
     }
   }
 

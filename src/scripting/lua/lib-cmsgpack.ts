@@ -6,11 +6,11 @@ import {
   argumentError,
   checkInteger,
   checkString,
+  DeferredError,
   library,
   MAX_STACK,
-  Mistake,
   raise,
-  raiseMistake,
+  raiseDeferred,
 } from './library.js';
 import { encodeMessagePack } from './msgpack-encoder.js';
 import { checkWrite } from './operations.js';
@@ -18,7 +18,7 @@ import { LuaTable } from './table.js';
 import type { LuaResult, LuaValue } from './value.js';
 
 /** The nesting limit of Lua's stack when decoding. */
-const DEEPEST = 2000;
+const MAX_DEPTH = 2000;
 
 const TOO_MANY = 'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)';
 
@@ -38,11 +38,11 @@ class Decoder {
   read(values: LuaValue[], most: number, given: number): void {
     try {
       for (let i = 0; i < most && this.at < this.data.length; i++) {
-        if (given + i >= MAX_STACK) throw new Mistake(TOO_MANY);
+        if (given + i >= MAX_STACK) throw new DeferredError(TOO_MANY);
         values.push(this.#value(1));
       }
     } catch (error) {
-      raiseMistake(error);
+      raiseDeferred(error);
     }
   }
 
@@ -90,14 +90,14 @@ class Decoder {
       case 0xdf:
         return this.#map(this.#length(code === 0xde ? 2 : 4), depth);
       default:
-        throw new Mistake('Bad data format in input.');
+        throw new DeferredError('Bad data format in input.');
     }
   }
 
   /** Returns the offset of the skipped bytes. */
   #skip(count: number): number {
     const { at } = this;
-    if (at + count > this.data.length) throw new Mistake('Missing bytes in input.');
+    if (at + count > this.data.length) throw new DeferredError('Missing bytes in input.');
     this.at = at + count;
     return at;
   }
@@ -120,14 +120,14 @@ class Decoder {
   }
 
   #array(length: number, depth: number): LuaTable {
-    if (depth > DEEPEST) throw new Mistake('stack overflow (in function mp_decode_to_lua_array)');
+    if (depth > MAX_DEPTH) throw new DeferredError('stack overflow (in function mp_decode_to_lua_array)');
     const table = new LuaTable();
     for (let i = 1; i <= length; i++) table.set(i, this.#value(depth + 1));
     return table;
   }
 
   #map(length: number, depth: number): LuaTable {
-    if (depth > DEEPEST) throw new Mistake('stack overflow (in function mp_decode_to_lua_hash)');
+    if (depth > MAX_DEPTH) throw new DeferredError('stack overflow (in function mp_decode_to_lua_hash)');
     const table = new LuaTable();
     for (let i = 0; i < length; i++) {
       const key = this.#value(depth + 1);

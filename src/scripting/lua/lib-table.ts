@@ -88,7 +88,7 @@ function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
   if (end > 1) checkWrite(table, 1);
   if (end > MAX_ITEMS) outOfMemory();
   reserve(24 * end);
-  if (comparison === undefined && end === table.items.length && sortAlike(table.items)) return NOTHING;
+  if (comparison === undefined && end === table.items.length && sortHomogeneous(table.items)) return NOTHING;
   // Sorts a copy, because the comparator may fail or change the table.
   const values: LuaValue[] = [];
   for (let i = 1; i <= end; i++) values.push(table.get(i));
@@ -98,7 +98,7 @@ function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
 }
 
 /** Fast path for arrays of only numbers or only strings, whose order is unique. Returns false if it does not apply. */
-function sortAlike(items: LuaValue[]): boolean {
+function sortHomogeneous(items: LuaValue[]): boolean {
   if (items.every((item) => typeof item === 'string')) {
     // The built-in sort cannot be interrupted, and allocates the bytes of every concatenation that it compares.
     if (items.reduce((bytes, item) => bytes + item.length, 0) > UNCHECKED_BYTES) return false;

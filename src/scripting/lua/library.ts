@@ -33,14 +33,14 @@ export function raise(message: string): never {
   throw new LuaError((site?.position ?? '') + message, site?.place);
 }
 
-/** An error from deep inside a library. The function that Lua called passes it to raiseMistake(). */
-export class Mistake {
+/** An error from deep inside a library. The function that Lua called passes it to raiseDeferred(). */
+export class DeferredError {
   constructor(readonly message: string) {}
 }
 
 /** Raises a Mistake as a Lua error at the library call's position. Rethrows anything else. */
-export function raiseMistake(error: unknown): never {
-  if (error instanceof Mistake) raise(error.message);
+export function raiseDeferred(error: unknown): never {
+  if (error instanceof DeferredError) raise(error.message);
   throw error;
 }
 

@@ -50,20 +50,20 @@ export function index(object: LuaValue, key: LuaValue, name?: string): LuaValue 
   if (object instanceof LuaTable) {
     const value = object.get(key);
     if (value !== undefined || object.metatable === undefined) return value;
-    return indexBehind(object, object.metatable.indexHandler, key);
+    return indexViaMetatable(object, object.metatable.indexHandler, key);
   }
   return indexValue(object, key, name);
 }
 
 /** How many slots a table of globals may have before names without a value get none. */
-const MOST_PLACES = 500;
+const MAX_PLACES = 500;
 const LONGEST_NAME = 100;
 const NO_SLOT: Slot = { key: undefined, value: undefined, place: 0, pinned: true };
 
 /** The slot where compiled code looks up a global first. Slots are never freed, so those for undefined names are limited. */
 export function globalSlot(globals: LuaTable, name: string): Slot {
   const isKept =
-    (globals.places < MOST_PLACES && name.length <= LONGEST_NAME) || globals.getField(name) !== undefined;
+    (globals.places < MAX_PLACES && name.length <= LONGEST_NAME) || globals.getField(name) !== undefined;
   return isKept ? globals.slot(name) : NO_SLOT;
 }
 
@@ -72,7 +72,7 @@ export function field(object: LuaValue, key: string, name?: string): LuaValue {
   if (object instanceof LuaTable) {
     const value = object.getField(key);
     if (value !== undefined || object.metatable === undefined) return value;
-    return indexBehind(object, object.metatable.indexHandler, key);
+    return indexViaMetatable(object, object.metatable.indexHandler, key);
   }
   return indexValue(object, key, name);
 }
@@ -80,11 +80,11 @@ export function field(object: LuaValue, key: string, name?: string): LuaValue {
 /** index() for a value that is not a table. */
 function indexValue(object: LuaValue, key: LuaValue, name: string | undefined): LuaValue {
   const handler = metamethod(object, '__index');
-  return handler === undefined ? wrongType('index', object, name) : indexBehind(object, handler, key);
+  return handler === undefined ? wrongType('index', object, name) : indexViaMetatable(object, handler, key);
 }
 
 /** Follows the __index chain for a key that the object lacks. */
-function indexBehind(object: LuaValue, handler: LuaValue, key: LuaValue): LuaValue {
+function indexViaMetatable(object: LuaValue, handler: LuaValue, key: LuaValue): LuaValue {
   let from = object;
   let next = handler;
   for (let i = 1; i < LONGEST_CHAIN; i++) {
@@ -109,7 +109,7 @@ export function setIndex(object: LuaValue, key: LuaValue, value: LuaValue, name?
     key === key
   )
     object.set(key, value);
-  else setBehind(object, key, value, name);
+  else setViaMetatable(object, key, value, name);
 }
 
 /** setIndex() for a key that is no number. */
@@ -121,10 +121,10 @@ export function setField(object: LuaValue, key: string, value: LuaValue, name?: 
     }
     if (object.replaceField(key, value)) return;
   }
-  setBehind(object, key, value, name);
+  setViaMetatable(object, key, value, name);
 }
 
-function setBehind(object: LuaValue, key: LuaValue, value: LuaValue, name: string | undefined): void {
+function setViaMetatable(object: LuaValue, key: LuaValue, value: LuaValue, name: string | undefined): void {
   let at = object;
   for (let i = 0; i < LONGEST_CHAIN; i++) {
     let handler: LuaValue;

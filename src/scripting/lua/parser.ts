@@ -35,9 +35,9 @@ const BINDING: ReadonlyMap<TokenKind, readonly [number, number]> = new Map([
   ['^', [10, 9]],
 ]);
 const UNARY_BINDING = 8;
-const MOST_LEVELS = 200;
-const MOST_LOCALS = 200;
-const MOST_UPVALUES = 60;
+const MAX_LEVELS = 200;
+const MAX_LOCALS = 200;
+const MAX_UPVALUES = 60;
 /** Keeps every list of the compiler below the length at which V8 aborts. */
 const MAX_TOKENS = 2 ** 24;
 
@@ -160,7 +160,7 @@ class Parser {
   }
 
   #enter(): void {
-    if (++this.#levels > MOST_LEVELS) this.lexer.fail('chunk has too many syntax levels');
+    if (++this.#levels > MAX_LEVELS) this.lexer.fail('chunk has too many syntax levels');
   }
 
   #tooMany(limit: number, what: string): never {
@@ -172,7 +172,7 @@ class Parser {
   // Names.
 
   #declare(name: string): Local {
-    if (++this.#active > MOST_LOCALS) this.#tooMany(MOST_LOCALS, 'local variables');
+    if (++this.#active > MAX_LOCALS) this.#tooMany(MAX_LOCALS, 'local variables');
     const local: Local = {
       name,
       id: this.#locals.length + 1,
@@ -206,7 +206,7 @@ class Parser {
     // Functions between them have it as an upvalue, too.
     for (let at: FunctionBody | undefined = this.#function; at && at !== local.owner; at = at.parent) {
       at.upvalues.add(local);
-      if (at.upvalues.size > MOST_UPVALUES) this.#tooMany(MOST_UPVALUES, 'upvalues');
+      if (at.upvalues.size > MAX_UPVALUES) this.#tooMany(MAX_UPVALUES, 'upvalues');
     }
   }
 
@@ -411,8 +411,8 @@ class Parser {
         this.#fail('syntax error');
       if (!this.#skip(',')) break;
       targets.push(this.#suffixed());
-      if (targets.length > MOST_LEVELS - this.#levels)
-        this.#tooMany(MOST_LEVELS - this.#levels, 'variables in assignment');
+      if (targets.length > MAX_LEVELS - this.#levels)
+        this.#tooMany(MAX_LEVELS - this.#levels, 'variables in assignment');
     }
     this.#take('=');
     const values = this.#expressions();

@@ -59,7 +59,7 @@ export function luaOf(reply: ReplyValue, resp: RespVersion): LuaValue {
 }
 
 /** The maximum table nesting, which matches the limit of Valkey's Lua stack. */
-const MOST_LEVELS = 1990;
+const MAX_LEVELS = 1990;
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
@@ -72,7 +72,7 @@ export class ResultWriter {
   /** resp: the client's protocol. spoken: the protocol that the script selected with setresp(). */
   constructor(
     private readonly resp: RespVersion,
-    private readonly spoken: RespVersion,
+    private readonly scriptResp: RespVersion,
   ) {}
 
   write(value: LuaValue): ProgramReply {
@@ -102,7 +102,7 @@ export class ResultWriter {
       case 'number':
         return `:${Number.isSafeInteger(value) ? value : BigInt(toInteger(value))}\r\n`;
       case 'boolean':
-        if (this.spoken === 3) {
+        if (this.scriptResp === 3) {
           return this.resp === 3 ? (value ? '#t\r\n' : '#f\r\n') : value ? ':1\r\n' : ':0\r\n';
         }
         return value ? ':1\r\n' : this.#null();
@@ -112,7 +112,7 @@ export class ResultWriter {
 
   #append(out: LongText, value: LuaValue, depth: number): void {
     if (!(value instanceof LuaTable)) out.add(this.#scalar(value));
-    else if (depth > MOST_LEVELS) out.add('-ERR reached lua stack limit\r\n');
+    else if (depth > MAX_LEVELS) out.add('-ERR reached lua stack limit\r\n');
     else {
       const special = this.#special(value);
       if (special === null) this.#array(out, value, depth);

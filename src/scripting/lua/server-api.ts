@@ -22,7 +22,7 @@ export interface ScriptCalls {
   readonly hasRoom: (bytes: number) => boolean;
   setResp(version: RespVersion): void;
   /** Selects where later writes propagate: 1 for the AOF, 2 for replicas, 3 for both. */
-  replicateTo(whom: number): void;
+  replicateTo(targets: number): void;
   /** level: 0 debug to 3 warning. */
   log(level: number, message: string): void;
   /** Whether the client that called the program may run the command; undefined if there is no such command. */
@@ -115,11 +115,11 @@ export class ServerApi {
       },
       set_repl: (...args: LuaValue[]) => {
         if (args.length !== 1) fail('ERR server.set_repl() requires one argument.');
-        const whom = Number(args[0]);
-        if (!Number.isInteger(whom) || whom < 0 || whom > 3) {
+        const targets = Number(args[0]);
+        if (!Number.isInteger(targets) || targets < 0 || targets > 3) {
           fail('ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
         }
-        calls.replicateTo(whom);
+        calls.replicateTo(targets);
         return [];
       },
       sha1hex: (...args: LuaValue[]) => {

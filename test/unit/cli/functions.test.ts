@@ -125,15 +125,15 @@ it.each([
   ['a type error', `server.registerFunction('f', (keys) => keys.size);`, /a\.ts\(1,\d+\): error TS2339/],
   ['a Node-only API', `process.exit();`, /a\.ts\(1,1\): error TS/],
   ['a missing module', `import './b.js';`, /Cannot find module|Could not resolve/],
-])('sends nothing and reports the error for %s', async (_, text, said) => {
-  expect(await functions('deploy', file('a.ts', `${text}\nexport {};`))).toMatch(said);
+])('sends nothing and reports the error for %s', async (_, text, detail) => {
+  expect(await functions('deploy', file('a.ts', `${text}\nexport {};`))).toMatch(detail);
   expect(requests).toEqual([]);
   expect(process.exitCode).toBe(1);
 });
 
 it('reports why the server rejected a library', async () => {
-  const said = await functions('deploy', file('a.js', `server.registerFunction('f-g', () => 1);`));
-  expect(said).toContain('Function names can only contain letters');
+  const detail = await functions('deploy', file('a.js', `server.registerFunction('f-g', () => 1);`));
+  expect(detail).toContain('Function names can only contain letters');
   expect(process.exitCode).toBe(1);
 });
 

@@ -128,7 +128,7 @@ async function resetMember({ connection }: Member): Promise<void> {
       await connection.ask(['CLUSTER', 'RESET', 'HARD']);
       return;
     } catch (error) {
-      const recovering = error instanceof NodeError && error.said.endsWith(RECOVERING);
+      const recovering = error instanceof NodeError && error.detail.endsWith(RECOVERING);
       if (!recovering || monotonicMs() > deadline) throw error;
     }
     await sleep(RESET_RETRY_MS);
