@@ -173,8 +173,8 @@ export async function accessBench(settings: ModeSettings, benchmark: ValkeyBench
     for (const program of programs) sides.push(await start(program, settings, hasTls(program) ? pem : null));
     for (const { title, depth, words, tls, reconnects, login = [] } of workloads) {
       process.stderr.write(`${title}\n`);
-      const able = sides.filter(({ server }) => !tls || hasTls(server.program));
-      const samples = await sampleRounds(able, rounds, ({ server, tlsPort }) => {
+      const capable = sides.filter(({ server }) => !tls || hasTls(server.program));
+      const samples = await sampleRounds(capable, rounds, ({ server, tlsPort }) => {
         server.resume();
         const load = () =>
           benchmark.invoke(

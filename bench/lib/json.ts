@@ -13,7 +13,7 @@ import { compare } from './stats.js';
 
 const CLIENTS = 50;
 const DEPTH = 32;
-const MOST_KEYS = 100_000;
+const MAX_KEYS = 100_000;
 const KEY = 'doc:__rand_int__';
 
 const USER = {
@@ -55,7 +55,7 @@ const WORKLOADS = [
 
 export async function jsonBench(settings: ModeSettings, module: string): Promise<void> {
   const { programs, own, only, rounds, seconds, warmup, folder } = settings;
-  const keys = Math.min(settings.keys, MOST_KEYS);
+  const keys = Math.min(settings.keys, MAX_KEYS);
   const result = (title: string, metric: 'throughput' | 'bytesPerKey', target: number, samples: Sample[][]) =>
     compare(
       { name: title, section: '', title, metric, load: own.name, rate: null, target },

@@ -9,7 +9,7 @@ import { loadSeconds, watchTask } from './persistence.js';
 import { significant } from './report.js';
 import { commandStats } from './resp.js';
 import { EMPTY_SAMPLE, type Sample, type ScenarioResult } from './results.js';
-import { inTurn } from './rounds.js';
+import { inRoundOrder } from './rounds.js';
 import {
   type CommandTimeScenario,
   type ExpiryScenario,
@@ -198,7 +198,10 @@ class Measurement {
     const first = scenarios[0]!;
     const servers: BenchServer[] = [];
     try {
-      for (const program of inTurn(redis && headlineOf(first) ? [...programs, redis] : programs, round)) {
+      for (const program of inRoundOrder(
+        redis && headlineOf(first) ? [...programs, redis] : programs,
+        round,
+      )) {
         progress(`round ${round + 1}: ${program.id}: ${first.dataset.name}`);
         const server = await BenchServer.start(program, serverCore, first.serverArgs);
         servers.push(server);
@@ -230,7 +233,7 @@ class Measurement {
 
   private async fragmentation(scenario: FragmentationScenario, round: number): Promise<void> {
     const { programs, serverCore, own, progress } = this.settings;
-    for (const program of inTurn(programs, round)) {
+    for (const program of inRoundOrder(programs, round)) {
       const server = await BenchServer.start(program, serverCore, []);
       try {
         const sample = await measureFragmentation(scenario, server, own, progress);
@@ -243,7 +246,7 @@ class Measurement {
 
   private async memory(scenario: MemoryScenario, round: number): Promise<void> {
     const { programs, serverCore, own } = this.settings;
-    for (const program of inTurn(programs, round)) {
+    for (const program of inRoundOrder(programs, round)) {
       const server = await BenchServer.start(program, serverCore, []);
       try {
         // A load of misses first, so that connections, buffers and warmed-up code are not charged to the keys.
@@ -270,7 +273,7 @@ class Measurement {
     const { work, clients, hashes, fields } = first;
     const request: LoadRequest = { work, clients, pipeline: 1, seconds, warmup, seed: round + 1 };
     // Valkey goes first in the first round, since its peak sets the rate.
-    for (const program of inTurn([...programs].reverse(), round)) {
+    for (const program of inRoundOrder([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${fields} fields in ${hashes} hashes`);
       const server = await BenchServer.start(program, serverCore, []);
       try {
@@ -301,12 +304,12 @@ class Measurement {
     const first = scenarios[0]!;
     const { task, work, clients } = first;
     // Valkey goes first in the first round, since its peak sets the rate.
-    for (const program of inTurn([...programs].reverse(), round)) {
+    for (const program of inRoundOrder([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${task}, ${first.dataset.name}`);
       const aof = task === 'load-aof' ? ['--appendonly', 'yes'] : [];
       // The forked child or save thread runs on the load's core. On the server's core a child would take half the CPU.
-      const beside = ['--bgsave-cpulist', String(loadCore)];
-      let server = await BenchServer.start(program, serverCore, [...aof, ...beside]);
+      const saveCpuArguments = ['--bgsave-cpulist', String(loadCore)];
+      let server = await BenchServer.start(program, serverCore, [...aof, ...saveCpuArguments]);
       try {
         await fill(server, first.dataset, own);
         let sample: Sample;

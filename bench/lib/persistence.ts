@@ -114,14 +114,14 @@ function childrenOf(pid: number): number[] {
   return out;
 }
 
-export interface TaskFigures {
+export interface TaskStats {
   seconds: number;
   /** Peak memory growth during the task, as a percentage of the memory before it. */
   extraPercent: number;
 }
 
 /** Starts a BGSAVE or a full sync, and tracks time and memory until it ends. */
-export async function watchTask(server: BenchServer, task: 'bgsave' | 'sync'): Promise<TaskFigures> {
+export async function watchTask(server: BenchServer, task: 'bgsave' | 'sync'): Promise<TaskStats> {
   const before = privateBytes(server.pid);
   const began = performance.now();
   let over = false;

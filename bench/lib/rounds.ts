@@ -1,7 +1,7 @@
 /** The order in which compared servers run. A shared host drifts, so none may always run first. */
 
 /** The sides in the order of a round: reversed in every other round. */
-export function inTurn<T>(sides: readonly T[], round: number): T[] {
+export function inRoundOrder<T>(sides: readonly T[], round: number): T[] {
   return round % 2 === 0 ? [...sides] : sides.toReversed();
 }
 
@@ -10,7 +10,7 @@ export async function alternate<T>(sides: readonly AsyncGenerator<T, void>[]): P
   const values = sides.map((): T[] => []);
   try {
     for (let round = 0; values.some((list) => list.length === round); round++) {
-      for (const [i, side] of inTurn([...sides.entries()], round)) {
+      for (const [i, side] of inRoundOrder([...sides.entries()], round)) {
         const next = await side.next();
         if (!next.done) values[i]!.push(next.value);
       }
@@ -29,7 +29,8 @@ export async function sampleRounds<Side, T>(
 ): Promise<T[][]> {
   const samples = sides.map((): T[] => []);
   for (let round = 0; round < rounds; round++) {
-    for (const [i, side] of inTurn([...sides.entries()], round)) samples[i]!.push(await measure(side, round));
+    for (const [i, side] of inRoundOrder([...sides.entries()], round))
+      samples[i]!.push(await measure(side, round));
   }
   return samples;
 }

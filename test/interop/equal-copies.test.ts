@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { memberOptions } from '../support/cluster.js';
 import { freePort, startKvasir } from '../support/kvasir.js';
-import { figure, linked, until } from '../support/replication.js';
+import { infoField, linked, until } from '../support/replication.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
@@ -166,7 +166,7 @@ for (const kind of ['Kvasir', 'Valkey']) {
       await runScenarios(primary);
       await send(primary, 'WAIT 1 0');
       expect(await contents(replica)).toEqual(await contents(primary));
-      expect(await figure(replica, 'unexpected_error_replies')).toBe('0');
+      expect(await infoField(replica, 'unexpected_error_replies')).toBe('0');
     });
 
     test.each(['before', 'during'])('as a migration target, with writes %s the migration', async (when) => {

@@ -13,7 +13,7 @@ import {
   startServer,
 } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
-import { figure, linked } from '../support/replication.js';
+import { infoField, linked } from '../support/replication.js';
 import { RespClient } from '../support/resp-client.js';
 import { ToolProcess, temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -67,7 +67,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       const replica = await startReplica(kind, source);
       await forwarded(source.client, target.client, 'k');
       expect(await run(source.client, 'WAIT 1 0', 'WAIT 2 400', 'FAILOVER')).toEqual([1, 1, 'OK']);
-      await expect.poll(() => figure(replica.client, 'role')).toBe('master');
+      await expect.poll(() => infoField(replica.client, 'role')).toBe('master');
       await linked(source.client);
       await forwarded(replica.client, target.client, 'k');
       await tool.finish();
@@ -94,7 +94,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     await storeColdKeys(source.client, 'IDLETIME', DAY);
     await run(source.client, WITHOUT_NO_TOUCH);
     expect(await runImport(0, source.address, target.address, '--no-follow')).toContain('Verified: values');
-    expect(await figure(source.client, 'sync_full')).toBe('2');
+    expect(await infoField(source.client, 'sync_full')).toBe('2');
 
     await run(source.client, 'ACL SETUSER default -psync');
     expect(await runImport(1, source.address, target.address, '--flush')).toMatch(
@@ -122,7 +122,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       expect(await runImport(0, source.address, target.address)).toMatch(
         /min-replicas-to-write\. Copying by SCAN/,
       );
-      expect(await figure(source.client, 'sync_full')).toBe('0');
+      expect(await infoField(source.client, 'sync_full')).toBe('0');
 
       const replica = await startReplica(kind, source);
       await expect.poll(() => source.client.send('SET', 'k', 1)).toBe('OK');
@@ -140,10 +140,10 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
   test('Valkey stays the primary after a FAILOVER with only the importer, even if nothing was ever written', async () => {
     const [source, target] = await startPair('Valkey', '--repl-ping-replica-period', '50');
     const tool = await startFollowing(source.address, target.address);
-    await expect.poll(() => figure(source.client, 'master_repl_offset')).not.toBe('0');
+    await expect.poll(() => infoField(source.client, 'master_repl_offset')).not.toBe('0');
     await run(source.client, 'FAILOVER');
     await tool.printed('Run FAILOVER ABORT');
-    expect(await figure(source.client, 'role')).toBe('master');
+    expect(await infoField(source.client, 'role')).toBe('master');
     await run(source.client, 'FAILOVER ABORT');
     await forwarded(source.client, target.client, 'k');
   });

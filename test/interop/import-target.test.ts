@@ -14,7 +14,7 @@ import {
   startServer,
 } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
-import { figure } from '../support/replication.js';
+import { infoField } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -33,7 +33,7 @@ const fill = (client: RespClient, prefix = 'page') =>
 async function leaveRoom(client: RespClient, bytes: number) {
   await run(
     client,
-    `CONFIG SET maxmemory ${Math.round(Number(await figure(client, 'used_memory')) + bytes)}`,
+    `CONFIG SET maxmemory ${Math.round(Number(await infoField(client, 'used_memory')) + bytes)}`,
   );
 }
 

@@ -7,7 +7,7 @@ import { compareStates } from '../../src/cli/import/key-state.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { addressOf, expectEqualData, run, runImport, startFollowing } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
-import { figure } from '../support/replication.js';
+import { infoField } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import type { RunningValkey } from '../support/valkey.js';
 
@@ -185,9 +185,9 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
   test('copies back into Redis, with a value that exceeds one request', async () => {
     await run(target, ...EVERY_KIND, 'SETRANGE big 34000000 end', 'EXPIRE big 9000');
     await run(source, 'CONFIG SET client-query-buffer-limit 20mb');
-    const changes = await figure(target, 'rdb_changes_since_last_save');
+    const changes = await infoField(target, 'rdb_changes_since_last_save');
     await runImport(0, to, from, '--no-follow');
-    expect(await figure(target, 'rdb_changes_since_last_save')).toBe(changes);
+    expect(await infoField(target, 'rdb_changes_since_last_save')).toBe(changes);
     const probe = ['GETRANGE big 34000000 -1', 'PEXPIRETIME big', 'DEL big'];
     expect(await run(source, ...probe)).toEqual(await run(target, ...probe));
     await expectEqualData([target], [source]);

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { memberOptions } from '../support/cluster.js';
 import { ClusterLoad, glideClient, ioredisClient, nodeRedisClient } from '../support/cluster-clients.js';
 import { freePort, KvasirProcess } from '../support/kvasir-process.js';
-import { figure, linked, until } from '../support/replication.js';
+import { infoField, linked, until } from '../support/replication.js';
 import type { RespClient, RespValue } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
@@ -203,7 +203,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
         (now) => now === 'success' || now === '' || now.startsWith('failed'),
       );
       // A primary that gives away its last slot becomes a replica and forgets its migrations.
-      const forgotten = ended === '' && (await figure(node.client, 'role')) === 'slave';
+      const forgotten = ended === '' && (await infoField(node.client, 'role')) === 'slave';
       expect([node.name, ended]).toEqual([node.name, forgotten ? '' : 'success']);
     }
   }
@@ -288,10 +288,10 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
       [v[2]!, k[2]!],
       [k[0]!, r[2]!],
     ] as const) {
-      const offset = Number(await figure(primary.client, 'master_repl_offset'));
+      const offset = Number(await infoField(primary.client, 'master_repl_offset'));
       await until(
         'offset',
-        async () => Number(await figure(replica.client, 'slave_repl_offset')),
+        async () => Number(await infoField(replica.client, 'slave_repl_offset')),
         (at) => at >= offset,
       );
       const slots = await slotsOf(primary);

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePort, startKvasir } from '../support/kvasir.js';
-import { expired, figure, Load, linked, same, until } from '../support/replication.js';
+import { expired, infoField, Load, linked, same, until } from '../support/replication.js';
 import { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
@@ -66,8 +66,8 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
       await load.stop();
       await same(first.client, second.client);
       await same(first.client, third.client);
-      expect(await figure(first.client, 'sync_full')).toBe('1');
-      expect(await figure(second.client, 'sync_full')).toBe('1');
+      expect(await infoField(first.client, 'sync_full')).toBe('1');
+      expect(await infoField(second.client, 'sync_full')).toBe('1');
     });
   }
 
@@ -82,7 +82,7 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
       for (let round = 0; round < 3; round++) {
         const [primary, replica] = round % 2 === 0 ? [a, b] : [b, a];
         const load = new Load(primary.client);
-        await load.goOn(500);
+        await load.waitForCommands(500);
         await load.stop();
         // Neither server may add anything to the replication stream that the other has not received.
         await expired(primary.client);
@@ -93,7 +93,8 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
         await linked(primary.client);
         await same(replica.client, primary.client);
       }
-      const full = Number(await figure(a.client, 'sync_full')) + Number(await figure(b.client, 'sync_full'));
+      const full =
+        Number(await infoField(a.client, 'sync_full')) + Number(await infoField(b.client, 'sync_full'));
       expect(full).toBe(1);
     });
 
@@ -105,14 +106,14 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
       await a.client.send('FAILOVER');
       await until(
         'role',
-        async () => [await figure(a.client, 'role'), await figure(b.client, 'role')].join(),
+        async () => [await infoField(a.client, 'role'), await infoField(b.client, 'role')].join(),
         (roles) => roles === 'slave,master',
       );
       await b.client.send('SET', 'after', '1');
       await linked(a.client);
       await same(b.client, a.client);
-      expect(await figure(a.client, 'master_failover_state')).toBe('no-failover');
-      expect(await figure(b.client, 'sync_full')).toBe('0');
+      expect(await infoField(a.client, 'master_failover_state')).toBe('no-failover');
+      expect(await infoField(b.client, 'sync_full')).toBe('0');
     });
   }
 
@@ -198,7 +199,7 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
         ) as Promise<RespClient>;
       const ask = async (r: Member, name: string): Promise<string | undefined> => {
         const c = await fresh(r);
-        return figure(c, name)
+        return infoField(c, name)
           .catch(() => undefined)
           .finally(() => c.close());
       };

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
-import { figure, linked, same, until } from '../support/replication.js';
+import { infoField, linked, same, until } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
@@ -71,8 +71,8 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
       await linked(follower);
       await fill(client, 4000, 5000);
       await same(client, follower);
-      expect(await figure(client, 'sync_full')).toBe('1');
-      const row = await figure(client, 'slave0');
+      expect(await infoField(client, 'sync_full')).toBe('1');
+      const row = await infoField(client, 'slave0');
       expect(row).toMatch(/^ip=127\.0\.0\.1,port=\d+,state=online,offset=\d+,lag=\d+,type=replica$/);
       expect(await client.send('ROLE')).toEqual([
         'master',
@@ -92,11 +92,11 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     await fill(client, 400, 600);
     await until(
       'sync_partial_ok',
-      () => figure(client, 'sync_partial_ok'),
+      () => infoField(client, 'sync_partial_ok'),
       (n) => n === '1',
     );
     await same(client, follower);
-    expect(await figure(client, 'sync_full')).toBe('1');
+    expect(await infoField(client, 'sync_full')).toBe('1');
   });
 
   test('does a full sync when the backlog no longer covers its offset', async () => {
@@ -108,12 +108,12 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     await follower.send('REPLICAOF', '127.0.0.1', `${server.port}`);
     await until(
       'sync_full',
-      () => figure(client, 'sync_full'),
+      () => infoField(client, 'sync_full'),
       (n) => n === '2',
     );
     await linked(follower);
     await same(client, follower);
-    expect(await figure(client, 'sync_partial_err')).toBe('1');
+    expect(await infoField(client, 'sync_partial_err')).toBe('1');
   });
 
   test('is waited for by WAIT', async () => {

@@ -1,7 +1,7 @@
 /** The options of Valkey 9.2 and the commands of Redis 8.10 on older types, and Valkey 9.1 as their replica. */
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
-import { figure, linked, same } from '../support/replication.js';
+import { infoField, linked, same } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, startValkey } from '../support/valkey.js';
 
@@ -149,7 +149,7 @@ test.each([
   const waiter = await server.connect();
   onTestFinished(() => waiter.close());
   const moved = waiter.send(...'BLMOVEM l d LEFT RIGHT 0 EXACTLY 3 BULK'.split(' '));
-  await expect.poll(() => figure(client, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(client, 'blocked_clients')).toBe('1');
   await run('RPUSH feed 1 2 3', 'RPUSH l 1 2');
   expect(await client.send('LLEN', 'l')).toBe(2);
   await run(line);
@@ -170,5 +170,5 @@ test.skipIf(valkey === undefined)('Valkey 9.1 follows as a replica', async () =>
     ...['MULTI', 'SET a 1', 'SET b 1', 'EXEC NX a', 'MULTI', 'SET a 2', 'EXEC NX a'],
   );
   await same(client, replica);
-  expect(await figure(replica, 'unexpected_error_replies')).toBe('0');
+  expect(await infoField(replica, 'unexpected_error_replies')).toBe('0');
 });

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort, startKvasir } from '../support/kvasir.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
-import { figure, linked } from '../support/replication.js';
+import { infoField, linked } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { Random } from './differential/random.js';
 import { REDIS_ONLY_COMMANDS } from './valkey-commands.js';
@@ -66,16 +66,16 @@ describe.skipIf(findRedisServer() === undefined)('beside Redis', () => {
       'ZREMRANGEBYSCORE z 0x1 (0x10',
       'WAIT 1 0',
     );
-    expect(await figure(ours.client, 'unexpected_error_replies')).toBe('0');
+    expect(await infoField(ours.client, 'unexpected_error_replies')).toBe('0');
     await run(
       theirs.client,
       'XADD s IDMP producer one * f 1',
       'XADD s IDMP producer one * f 1',
       'XADD s IDMPAUTO producer * f 2',
     );
-    await expect.poll(() => figure(ours.client, 'unexpected_error_replies')).toBe('2');
+    await expect.poll(() => infoField(ours.client, 'unexpected_error_replies')).toBe('2');
     await run(theirs.client, 'XCFGSET s IDMP-MAXSIZE 5');
-    await expect.poll(() => figure(ours.client, 'unexpected_error_replies')).toBe('3');
+    await expect.poll(() => infoField(ours.client, 'unexpected_error_replies')).toBe('3');
     expect(await theirs.client.send('WAIT', 1, 100)).toBe(0);
 
     const reads = [
@@ -104,7 +104,7 @@ test('a blocked XREADGROUP CLAIM takes an entry once it is idle', async () => {
   const claimed = (idle: number, deliveries: number) => [
     [['s', [['1-0', ['f', 'v'], { asymmetricMatch: (ms: number) => ms >= idle }, deliveries]]]],
   ];
-  const blocked = () => expect.poll(() => figure(client, 'blocked_clients')).toBe('1');
+  const blocked = () => expect.poll(() => infoField(client, 'blocked_clients')).toBe('1');
   await run(
     client,
     'XGROUP CREATE empty g 0 MKSTREAM',

@@ -16,7 +16,7 @@ import {
   startFollowing,
 } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
-import { figure, until } from '../support/replication.js';
+import { infoField, until } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { TEST_MS } from '../support/timeouts.js';
 
@@ -80,7 +80,7 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
     const reaches = (client: RespClient, field: string, value: string) =>
       until(
         field,
-        () => figure(client, field),
+        () => infoField(client, field),
         (now) => now === value,
         timeout,
       );
@@ -90,7 +90,7 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
     await reaches(target, 'master_link_status', 'up');
     await stop();
     await run(source, 'WAIT 1 0');
-    expect(await figure(target, 'replica_failed_commands')).toBe('0');
+    expect(await infoField(target, 'replica_failed_commands')).toBe('0');
 
     await run(source, ['FAILOVER', 'TO', '127.0.0.1', kvasir.port]);
     await reaches(source, 'master_link_status', 'up');

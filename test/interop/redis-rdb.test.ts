@@ -6,7 +6,7 @@ import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../../bench/lib/redis
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { expectEqualData, run, startTool } from '../support/moving.js';
 import { findRedisServer, startRedis } from '../support/redis.js';
-import { figure, linked } from '../support/replication.js';
+import { infoField, linked } from '../support/replication.js';
 import { type RespClient, RespError } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
@@ -118,7 +118,7 @@ describe.skipIf(findRedisServer() === undefined)("Redis's RDB", () => {
   test('an AOF base loads, and check-rdb accepts the file', async () => {
     await run(source, ...EVERY_KIND, 'SAVE', 'CONFIG SET appendonly yes');
     expect(await checkRdb()).toEqual({ code: 0, output: expect.stringContaining('RDB looks OK!') });
-    await expect.poll(() => figure(source, 'aof_rewrite_in_progress')).toBe('0');
+    await expect.poll(() => infoField(source, 'aof_rewrite_in_progress')).toBe('0');
     await run(source, 'SET tail 1', 'CONFIG SET appendonly no');
     const server = await startKvasir(['--dir', redis.directory, '--appendonly', 'yes']);
     onTestFinished(() => server.kill());
@@ -147,7 +147,7 @@ describe.skipIf(findRedisServer() === undefined)("Redis's RDB", () => {
       const file = readFileSync(join(kvasir.directory, 'dump.rdb'));
       await run(target, ['REPLICAOF', '127.0.0.1', redis.port]);
       await expect
-        .poll(() => figure(target, 'replica_sync_error'))
+        .poll(() => infoField(target, 'replica_sync_error'))
         .toMatch("Key 'secret' in database 0 holds a vector set");
       await expect.poll(() => target.send('KEYS', '*')).toEqual(mode === 'flush-before-load' ? [] : ['own']);
       expect(readFileSync(join(kvasir.directory, 'dump.rdb'))).toEqual(file);
@@ -155,7 +155,7 @@ describe.skipIf(findRedisServer() === undefined)("Redis's RDB", () => {
       if (mode !== 'disabled') return;
       await run(source, 'DEL secret');
       await linked(target);
-      expect(await figure(target, 'replica_sync_error')).toBeUndefined();
+      expect(await infoField(target, 'replica_sync_error')).toBeUndefined();
       await expectEqualData([source], [target]);
     },
   );
@@ -165,18 +165,18 @@ describe.skipIf(findRedisServer() === undefined)("Redis's RDB", () => {
     const server = await startKvasir(['--replicaof', '127.0.0.1', `${redis.port}`]);
     onTestFinished(() => server.kill());
     let replica = await server.connect();
-    await expect.poll(() => figure(replica, 'replica_sync_error')).toMatch('database 20');
+    await expect.poll(() => infoField(replica, 'replica_sync_error')).toMatch('database 20');
     await run(source, 'FLUSHALL');
     await server.restart();
     replica = await server.connect();
     await linked(replica);
     await run(source, 'ARSET array 0 x', 'DEL array');
-    await expect.poll(() => figure(replica, 'replica_failed_commands')).toBe('1');
+    await expect.poll(() => infoField(replica, 'replica_failed_commands')).toBe('1');
     await run(replica, 'CONFIG RESETSTAT', 'SAVE');
-    expect(await figure(replica, 'replica_failed_commands')).toBe('1');
+    expect(await infoField(replica, 'replica_failed_commands')).toBe('1');
     await run(source, 'CONFIG RESETSTAT');
     await server.restart();
     await linked(await server.connect());
-    expect(await figure(source, 'sync_full')).toBe('1');
+    expect(await infoField(source, 'sync_full')).toBe('1');
   });
 });

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { dataset } from '../support/dataset.js';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
-import { expired, figure, Load, linked, same, until } from '../support/replication.js';
+import { expired, infoField, Load, linked, same, until } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 import { findValkeyServer, type RunningValkey, startValkey } from '../support/valkey.js';
 
@@ -28,8 +28,8 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
     return { server, client: await server.connect() };
   }
 
-  const partial = (primary: RespClient) => figure(primary, 'sync_partial_ok').then(Number);
-  const full = (primary: RespClient) => figure(primary, 'sync_full').then(Number);
+  const partial = (primary: RespClient) => infoField(primary, 'sync_partial_ok').then(Number);
+  const full = (primary: RespClient) => infoField(primary, 'sync_full').then(Number);
 
   for (const diskless of ['yes', 'no']) {
     for (const load of ['disabled', 'on-empty-db', 'swapdb', 'flush-before-load']) {
@@ -41,7 +41,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
         const writes = new Load(await primary.server.connect());
         expect(await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port)).toBe('OK');
         await linked(replica.client);
-        await writes.goOn(1000);
+        await writes.waitForCommands(1000);
         await writes.stop();
         expect(writes.commands).toBeGreaterThan(100);
         await same(primary.client, replica.client);
@@ -59,7 +59,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
         // Valkey treats it as a normal replica.
         await until(
           'replica as its primary sees it',
-          () => figure(primary.client, 'slave0'),
+          () => infoField(primary.client, 'slave0'),
           (line) => line?.includes('state=online') === true,
         );
         await primary.client.send('SET', 'acknowledged', 'x');
@@ -76,7 +76,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
       const writes = new Load(await primary.server.connect());
       await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
       await linked(replica.client);
-      await writes.goOn(600);
+      await writes.waitForCommands(600);
       await writes.stop();
       await expect
         .poll(() => replica.server.log)
@@ -103,7 +103,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
     const fullBefore = await full(primary.client);
     const writes = new Load(await primary.server.connect());
     for (let i = 1; i <= 5; i++) {
-      await writes.goOn(300);
+      await writes.waitForCommands(300);
       const killed =
         i % 2 === 0
           ? primary.client.send('CLIENT', 'KILL', 'TYPE', 'replica')
@@ -167,10 +167,10 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
     expect(await replica.client.send('SET', 'a', 'b')).toMatchObject({
       message: "READONLY You can't write against a read only replica.",
     });
-    const id = await figure(replica.client, 'master_replid');
+    const id = await infoField(replica.client, 'master_replid');
     expect(await replica.client.send('REPLICAOF', 'NO', 'ONE')).toBe('OK');
-    expect(await figure(replica.client, 'role')).toBe('master');
-    expect(await figure(replica.client, 'master_replid2')).toBe(id);
+    expect(await infoField(replica.client, 'role')).toBe('master');
+    expect(await infoField(replica.client, 'master_replid2')).toBe(id);
     expect(await replica.client.send('SET', 'a', 'b')).toBe('OK');
     expect(await replica.client.send('CONFIG', 'GET', 'replicaof')).toEqual(['replicaof', '']);
     await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
@@ -186,7 +186,7 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
     await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
     await linked(replica.client);
     const writes = new Load(await primary.server.connect());
-    await writes.goOn(600);
+    await writes.waitForCommands(600);
     await writes.stop();
     await expired(primary.client);
     await same(primary.client, replica.client);

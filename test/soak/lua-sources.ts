@@ -16,7 +16,7 @@ import { Generator } from '../interop/lua/generator.js';
 import { CallGenerator } from '../interop/lua/library-generator.js';
 import { programs } from '../interop/lua/programs.js';
 import { KvasirProcess } from '../support/kvasir-process.js';
-import { figure } from '../support/replication.js';
+import { infoField } from '../support/replication.js';
 import { type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 import { SourceMutator } from './source-mutator.js';
 
@@ -139,7 +139,7 @@ async function sample(from: readonly string[]): Promise<Map<string, string>> {
 
 async function settledMemory(): Promise<number> {
   await runner.pipeline([['SCRIPT', 'FLUSH', 'SYNC'], ['FLUSHALL'], ['SELECT', 0]]);
-  return Number(await figure(runner, 'used_memory_rss', 'memory'));
+  return Number(await infoField(runner, 'used_memory_rss', 'memory'));
 }
 
 /** Memory growth: the minimum of the last third of the rounds, less that of the first third. */

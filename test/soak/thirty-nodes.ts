@@ -15,7 +15,7 @@ import { Cluster } from 'ioredis';
 import { runCli } from '../support/cluster-cli.js';
 import { History } from '../support/history.js';
 import { freePort, KvasirProcess } from '../support/kvasir-process.js';
-import { figure, until as untilTime } from '../support/replication.js';
+import { infoField, until as untilTime } from '../support/replication.js';
 import type { RespClient } from '../support/resp-client.js';
 
 const { values } = parseArgs({
@@ -100,8 +100,8 @@ class Node {
     return { rss: megabytes('Rss'), own: megabytes('Private_Dirty') + megabytes('Private_Clean') };
   }
 
-  figure(name: string): Promise<string | undefined> {
-    return figure(this.#client!, name);
+  infoField(name: string): Promise<string | undefined> {
+    return infoField(this.#client!, name);
   }
 
   async cluster(command: string): Promise<string> {
@@ -161,10 +161,10 @@ async function agreed(expectedPrimaries: number, expectedReplicas: number): Prom
       () => node.cluster('INFO'),
       (info) => info.includes('cluster_state:ok') && info.includes(`cluster_slots_ok:${SLOTS}`),
     );
-    if ((await node.figure('role')) !== 'slave') continue;
+    if ((await node.infoField('role')) !== 'slave') continue;
     await until(
       `the link of ${node.address}`,
-      () => node.figure('master_link_status'),
+      () => node.infoField('master_link_status'),
       (status) => status === 'up',
     );
   }
@@ -251,12 +251,12 @@ class Writers {
 /** Waits until every replica has caught up with its primary. */
 async function caughtUp(): Promise<void> {
   for (const node of running()) {
-    if ((await node.figure('role')) !== 'slave') continue;
-    const port = Number(await node.figure('master_port'));
+    if ((await node.infoField('role')) !== 'slave') continue;
+    const port = Number(await node.infoField('master_port'));
     const primary = nodes.find((one) => one.port === port)!;
     await until(
       `the data of ${node.address}`,
-      async () => [await primary.figure('master_repl_offset'), await node.figure('slave_repl_offset')],
+      async () => [await primary.infoField('master_repl_offset'), await node.infoField('slave_repl_offset')],
       ([ahead, behind]) => Number(behind) >= Number(ahead),
     );
   }
@@ -300,7 +300,9 @@ async function runScenario(): Promise<void> {
     await writers.verify('before the loss');
     done(`${keys} keys and ${writers.count} list elements are written`);
 
-    const isPrimary = await Promise.all(nodes.map(async (node) => (await node.figure('role')) === 'master'));
+    const isPrimary = await Promise.all(
+      nodes.map(async (node) => (await node.infoField('role')) === 'master'),
+    );
     // Spares the first node, which is the seed for the commands.
     const lost = nodes.filter((node, i) => isPrimary[i] && node !== seed).slice(0, victims);
     await Promise.all(lost.map((node) => node.kill()));

@@ -28,7 +28,7 @@ export async function startMember(...options: string[]): Promise<Member> {
 export const nodesOf = (member: Member): Promise<string> =>
   member.client.send('CLUSTER', 'NODES').then(String);
 
-export async function clusterFigure(member: Member, name: string): Promise<string> {
+export async function clusterInfoField(member: Member, name: string): Promise<string> {
   const info = String(await member.client.send('CLUSTER', 'INFO'));
   return parseInfo(info)[name] ?? '';
 }
@@ -38,7 +38,7 @@ export async function meet(from: Member, to: Member): Promise<void> {
 }
 
 /** Waits until all nodes know each other and have finished the handshake. */
-export async function acquainted(members: readonly Member[]): Promise<void> {
+export async function waitUntilAllKnown(members: readonly Member[]): Promise<void> {
   for (const member of members) {
     await until(
       'acquaintance',
@@ -55,7 +55,7 @@ export async function up(members: readonly Member[], state = 'ok'): Promise<void
   for (const member of members) {
     await until(
       'cluster state',
-      () => clusterFigure(member, 'cluster_state'),
+      () => clusterInfoField(member, 'cluster_state'),
       (now) => now === state,
     );
   }
@@ -73,7 +73,7 @@ export async function startCluster(
   for (const [i, member] of members.slice(0, primaries).entries()) {
     await member.client.send('CLUSTER', 'SET-CONFIG-EPOCH', i + 1);
   }
-  await acquainted(members);
+  await waitUntilAllKnown(members);
   const first = (i: number) => Math.floor((i * 16384) / primaries);
   for (const [i, member] of members.slice(0, primaries).entries()) {
     await member.client.send('CLUSTER', 'ADDSLOTSRANGE', first(i), first(i + 1) - 1);

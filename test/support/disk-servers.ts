@@ -2,7 +2,7 @@
 import { expect, onTestFinished } from 'vitest';
 import { FaultyDisk, type PowerLoss } from './faulty-disk.js';
 import { KvasirProcess } from './kvasir-process.js';
-import { figure } from './replication.js';
+import { infoField } from './replication.js';
 import type { RespClient } from './resp-client.js';
 
 export class DiskServer {
@@ -42,7 +42,7 @@ export class DiskServer {
 
   /** A field of INFO. */
   info(name: string): Promise<string | undefined> {
-    return figure(this.client, name);
+    return infoField(this.client, name);
   }
 
   /** Waits until no AOF rewrite is running or scheduled. */

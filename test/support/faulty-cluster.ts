@@ -10,7 +10,7 @@ import { parseInfo } from '../../src/base/info-text.js';
 import { History } from './history.js';
 import { freePort, KvasirProcess } from './kvasir-process.js';
 import { Network } from './relays.js';
-import { figure, until as untilTime } from './replication.js';
+import { infoField, until as untilTime } from './replication.js';
 import type { RespArgument, RespClient, RespValue } from './resp-client.js';
 
 /** With a shorter timeout, nodes that are only waiting for a CPU would be marked as failed. */
@@ -99,9 +99,9 @@ export class FaultyNode {
     return String(await this.send(...args));
   }
 
-  async figure(name: string): Promise<string> {
+  async infoField(name: string): Promise<string> {
     await this.send('PING');
-    return (await figure(this.#client!, name)) ?? '';
+    return (await infoField(this.#client!, name)) ?? '';
   }
 
   /** Newest first. */
@@ -278,7 +278,7 @@ export class FaultyCluster {
       const { replica } = await this.shard(shard);
       await until(
         'a replica that follows',
-        () => replica.figure('master_link_status'),
+        () => replica.infoField('master_link_status'),
         (status) => status === 'up',
       );
     }

@@ -4,7 +4,7 @@ import type { RespArgument, RespClient } from './resp-client.js';
 import { WAIT_MS } from './timeouts.js';
 
 /** Reads one INFO field. */
-export async function figure(
+export async function infoField(
   client: RespClient,
   name: string,
   section = 'default',
@@ -32,16 +32,16 @@ export async function until<T>(
 export const linked = (client: RespClient) =>
   until(
     'link',
-    () => figure(client, 'master_link_status'),
+    () => infoField(client, 'master_link_status'),
     (status) => status === 'up',
   );
 
 /** Waits until the replica has caught up with the primary's offset and has the same data. */
 export async function same(primary: RespClient, replica: RespClient): Promise<void> {
-  const offset = Number(await figure(primary, 'master_repl_offset'));
+  const offset = Number(await infoField(primary, 'master_repl_offset'));
   await until(
     'offset',
-    async () => Number(await figure(replica, 'slave_repl_offset')),
+    async () => Number(await infoField(replica, 'slave_repl_offset')),
     (at) => at >= offset,
   );
   // Polls, because a replica keeps expired keys until the primary propagates their deletion.
@@ -106,7 +106,7 @@ export class Load {
   }
 
   /** Waits until `commands` more commands have been answered. */
-  async goOn(commands: number): Promise<void> {
+  async waitForCommands(commands: number): Promise<void> {
     const enough = this.commands + commands;
     await until(
       'load',

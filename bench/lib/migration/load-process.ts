@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface, type Interface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { LoadFigures, Order } from './load.js';
+import type { LoadStats, Order } from './load.js';
 
 /**
  * Runs the writers (load.ts) as a process pinned to a core that it shares with a server. It gets a higher priority, or its
@@ -24,7 +24,7 @@ export class LoadProcess {
     this.#lines = reader[Symbol.asyncIterator]();
   }
 
-  async order(order: Extract<Order, { order: 'stop' }>): Promise<LoadFigures>;
+  async order(order: Extract<Order, { order: 'stop' }>): Promise<LoadStats>;
   async order(order: Extract<Order, { order: 'verify' }>): Promise<number>;
   async order(order: Extract<Order, { order: 'fill' | 'start' }>): Promise<void>;
   async order(order: Order): Promise<unknown> {

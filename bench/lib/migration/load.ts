@@ -23,7 +23,7 @@ export type Order =
   | { order: 'stop' }
   | { order: 'verify' };
 
-export interface LoadFigures {
+export interface LoadStats {
   acknowledged: number;
   seconds: number;
   p99Ms: number;
@@ -74,17 +74,17 @@ function lines(socket: Socket, take: (line: string) => void): void {
 
 async function fill(): Promise<void> {
   const socket = await open(keys.ports[0]);
-  let underWay = 0;
+  let inFlight = 0;
   let wake: (() => void) | null = null;
   let failure: string | null = null;
   lines(socket, (line) => {
     if (line.startsWith('-')) failure = line;
-    if (--underWay < 2000) wake?.();
+    if (--inFlight < 2000) wake?.();
   });
   const send = async (text: string, replies: number) => {
-    underWay += replies;
+    inFlight += replies;
     socket.write(text);
-    while (underWay >= 4000) {
+    while (inFlight >= 4000) {
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
@@ -109,7 +109,7 @@ async function fill(): Promise<void> {
       await send(text.join(''), text.length);
     }
   }
-  while (underWay > 0) {
+  while (inFlight > 0) {
     await new Promise<void>((resolve) => {
       wake = resolve;
     });
@@ -150,13 +150,13 @@ class Writer {
     }
   }
 
-  get underWay(): number {
+  get inFlight(): number {
     return this.#open[0]!.length + this.#open[1]!.length;
   }
 
   /** `due` is the scheduled send time, on the performance.now() clock. */
   send(count: number, due: number): void {
-    if (this.underWay === 0) this.#lastReply = performance.now();
+    if (this.inFlight === 0) this.#lastReply = performance.now();
     let text = '';
     const node = Writer.owner;
     const mine = Math.floor((acknowledged.length - 1 - this.index) / this.of) + 1;
@@ -214,8 +214,8 @@ async function start(connections: number, depth: number, rate: number): Promise<
     if (running !== null && ms > running.gapMs) running.gapMs = ms;
   };
   const answered = (writer: Writer) => {
-    if (rate === 0 && running?.stopping === false && writer.underWay <= depth / 2) {
-      writer.send(depth - writer.underWay, performance.now());
+    if (rate === 0 && running?.stopping === false && writer.inFlight <= depth / 2) {
+      writer.send(depth - writer.inFlight, performance.now());
     }
   };
   const writers = Array.from(
@@ -244,13 +244,13 @@ async function start(connections: number, depth: number, rate: number): Promise<
   if (rate === 0) for (const writer of writers) writer.send(depth, performance.now());
 }
 
-async function stop(): Promise<LoadFigures> {
+async function stop(): Promise<LoadStats> {
   const { writers, timer, began, latencies } = running!;
   running!.stopping = true;
   const seconds = (performance.now() - began) / 1000;
   const { gapMs, stallMs } = running!;
   const deadline = performance.now() + LATE_MS;
-  while (writers.some((writer) => writer.underWay > 0) && Writer.failure === null) {
+  while (writers.some((writer) => writer.inFlight > 0) && Writer.failure === null) {
     if (performance.now() > deadline) Writer.failure = `writes went unanswered for ${LATE_MS / 1000} s`;
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
@@ -303,7 +303,7 @@ async function verify(): Promise<number> {
   return wrong;
 }
 
-async function obey(order: Order): Promise<unknown> {
+async function handleOrder(order: Order): Promise<unknown> {
   switch (order.order) {
     case 'fill':
       keys = order;
@@ -323,7 +323,7 @@ async function obey(order: Order): Promise<unknown> {
 for await (const line of createInterface({ input: process.stdin })) {
   let answer: unknown;
   try {
-    answer = { result: (await obey(JSON.parse(line) as Order)) ?? null };
+    answer = { result: (await handleOrder(JSON.parse(line) as Order)) ?? null };
   } catch (error) {
     answer = { error: error instanceof Error ? error.message : String(error) };
   }

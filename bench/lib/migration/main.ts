@@ -11,7 +11,7 @@ import { alternate } from '../rounds.js';
 import { named } from '../scenarios.js';
 import type { ServerProgram } from '../server.js';
 import { median } from '../stats.js';
-import type { LoadFigures } from './load.js';
+import type { LoadStats } from './load.js';
 import { LoadProcess } from './load-process.js';
 import { MOVING_SLOTS, Pair } from './pair.js';
 
@@ -26,20 +26,20 @@ interface Scenario {
   tries: number;
 }
 
-interface Try extends LoadFigures {
+interface Attempt extends LoadStats {
   /** null if the migration failed or timed out. */
   ms: number | null;
   /** Keys that lost their last acknowledged write; 0 if the writers failed, since nothing can be verified then. */
   wrong: number;
 }
 
-const writesPerSecond = ({ acknowledged, seconds }: LoadFigures) => Math.round(acknowledged / seconds);
+const writesPerSecond = ({ acknowledged, seconds }: LoadStats) => Math.round(acknowledged / seconds);
 
 const CONNECTIONS = 16;
 const DEPTH = 32;
 const LIMIT_SECONDS = 60;
 /** Stop after this many incomplete migrations in a row. */
-const MOST_IN_VAIN = 5;
+const MAX_INCOMPLETE = 5;
 /** How long the load runs before and after a migration. */
 const AROUND_MS = 200;
 
@@ -60,7 +60,7 @@ function scenarios(tries: number, rounds: number): Scenario[] {
   ];
 }
 
-async function oneTry(pair: Pair, load: LoadProcess, from: 0 | 1, rate: number): Promise<Try> {
+async function runAttempt(pair: Pair, load: LoadProcess, from: 0 | 1, rate: number): Promise<Attempt> {
   await load.order({ order: 'start', connections: CONNECTIONS, depth: DEPTH, rate });
   await sleep(AROUND_MS);
   const ms = await pair.move(from, LIMIT_SECONDS);
@@ -75,27 +75,27 @@ async function* measure(
   program: ServerProgram,
   scenario: Scenario,
   cores: [number, number],
-  say: (text: string) => void,
-): AsyncGenerator<Try, void> {
+  log: (text: string) => void,
+): AsyncGenerator<Attempt, void> {
   const pair = await Pair.start(program, cores);
   const load = new LoadProcess(cores[1]);
   try {
     const ports = pair.servers.map(({ port }) => port) as [number, number];
     const { perTag, valueBytes, collections } = scenario;
     await load.order({ order: 'fill', ports, tags: await pair.tags(), perTag, valueBytes, collections });
-    say(`${program.id}: ${((await pair.usedMemory(0)) / 2 ** 30).toFixed(2)} GB in ${MOVING_SLOTS} slots`);
-    const tries: Try[] = [];
+    log(`${program.id}: ${((await pair.usedMemory(0)) / 2 ** 30).toFixed(2)} GB in ${MOVING_SLOTS} slots`);
+    const tries: Attempt[] = [];
     let from: 0 | 1 = 0;
     for (let i = 0; i < scenario.tries; i++) {
-      const one = await oneTry(pair, load, from, scenario.rate);
+      const one = await runAttempt(pair, load, from, scenario.rate);
       tries.push(one);
-      say(`${program.id} ${i + 1}: ${describe(one)}`);
+      log(`${program.id} ${i + 1}: ${describe(one)}`);
       if (one.ms !== null) from = from === 0 ? 1 : 0;
       // The server without the slots drops its keys: the old source, or the target of a failed move.
       if (one.failure === null) await pair.cleared(from === 0 ? 1 : 0);
       yield one;
-      const incomplete = tries.slice(-MOST_IN_VAIN).filter(({ ms }) => ms === null).length;
-      if (one.failure !== null || incomplete === MOST_IN_VAIN) return;
+      const incomplete = tries.slice(-MAX_INCOMPLETE).filter(({ ms }) => ms === null).length;
+      if (one.failure !== null || incomplete === MAX_INCOMPLETE) return;
     }
   } finally {
     load.end();
@@ -103,23 +103,23 @@ async function* measure(
   }
 }
 
-const figure = (value: number) => (value < 10 ? value.toFixed(1) : value.toFixed(0));
+const formatValue = (value: number) => (value < 10 ? value.toFixed(1) : value.toFixed(0));
 
-function describe(one: Try): string {
-  const took = one.ms === null ? 'not completed' : `${figure(one.ms)} ms`;
+function describe(one: Attempt): string {
+  const took = one.ms === null ? 'not completed' : `${formatValue(one.ms)} ms`;
   return (
-    `${took}, p99 ${figure(one.p99Ms)} ms, longest gap ${figure(one.gapMs)} ms (of the load itself ` +
-    `${figure(one.stallMs)}), ${writesPerSecond(one)} writes/s, ${one.failure ?? `${one.wrong} wrong`}`
+    `${took}, p99 ${formatValue(one.p99Ms)} ms, longest gap ${formatValue(one.gapMs)} ms (of the load itself ` +
+    `${formatValue(one.stallMs)}), ${writesPerSecond(one)} writes/s, ${one.failure ?? `${one.wrong} wrong`}`
   );
 }
 
 /** A row of the table for one server. */
-function row(scenario: Scenario, id: string, tries: readonly Try[]): string {
+function row(scenario: Scenario, id: string, tries: readonly Attempt[]): string {
   const ended = tries.filter(({ ms }) => ms !== null);
   const of = (values: number[]) =>
     values.length === 0
       ? '-'
-      : `${figure(median(values))} (${figure(Math.min(...values))}–${figure(Math.max(...values))})`;
+      : `${formatValue(median(values))} (${formatValue(Math.min(...values))}–${formatValue(Math.max(...values))})`;
   const cells = [
     scenario.title,
     id,
@@ -134,8 +134,8 @@ function row(scenario: Scenario, id: string, tries: readonly Try[]): string {
 }
 
 /** Kvasir's medians over those of a peer. */
-function ratios(title: string, ours: readonly Try[], theirs: readonly Try[]): Record<string, string> {
-  const ratio = (of: (one: Try) => number | null): number | null => {
+function ratios(title: string, ours: readonly Attempt[], theirs: readonly Attempt[]): Record<string, string> {
+  const ratio = (of: (one: Attempt) => number | null): number | null => {
     const [a, b] = [ours.flatMap((one) => of(one) ?? []), theirs.flatMap((one) => of(one) ?? [])];
     return a.length > 0 && b.length > 0 ? median(a) / median(b) : null;
   };
@@ -165,11 +165,11 @@ export async function migrationBench(settings: {
   const chosen = named(scenarios(tries, rounds), only);
   const rows: string[] = [];
   const summary: Record<string, string>[] = [];
-  const results: { scenario: Scenario; server: string; tries: Try[] }[] = [];
+  const results: { scenario: Scenario; server: string; tries: Attempt[] }[] = [];
   for (const scenario of chosen) {
     process.stderr.write(`${scenario.title}\n`);
-    const say = (text: string) => process.stderr.write(`  ${text}\n`);
-    const lists = await alternate(programs.map((program) => measure(program, scenario, cores, say)));
+    const log = (text: string) => process.stderr.write(`  ${text}\n`);
+    const lists = await alternate(programs.map((program) => measure(program, scenario, cores, log)));
     summary.push(ratios(scenario.title, lists[0]!, lists[1]!));
     for (const [i, program] of programs.entries()) {
       const list = lists[i]!;

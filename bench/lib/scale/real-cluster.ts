@@ -111,22 +111,22 @@ async function idle(nodes: readonly BenchNode[]): Promise<Figures> {
 
 async function killAndRecover(shards: readonly Shard[]): Promise<void> {
   const hit = shards.slice(0, victimCount(shards.length));
-  const heirs = hit.map(({ replica }) => replica);
+  const successors = hit.map(({ replica }) => replica);
   for (const { primary } of hit) primary.server.kill();
   await untilAll(
     'a replica is promoted',
-    heirs,
+    successors,
     async (node) => (await replication(node, 'role')) === 'master',
   );
   await untilAll(
     'every node knows the new primaries',
-    [...heirs, ...nodesOf(shards.slice(hit.length))],
+    [...successors, ...nodesOf(shards.slice(hit.length))],
     async (node) => {
       const lines = (await cluster(node, 'NODES')).split('\n');
       const owners = new Set(
         lines.filter((line) => /connected \d/.test(line)).map((line) => line.split(' ')[0]),
       );
-      return heirs.every(({ id }) => owners.has(id)) && (await isUp(node));
+      return successors.every(({ id }) => owners.has(id)) && (await isUp(node));
     },
   );
 }

@@ -5,7 +5,7 @@ import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 
 test('the handshake selects a certificate, and outgoing connections present the first', async () => {
   const certificates = new Certificates();
@@ -44,12 +44,12 @@ test('the handshake selects a certificate, and outgoing connections present the 
   expect(await setAlternative('alt.crt', 'server.key')).toEqual(refused);
   expect(await setAlternative('client.crt', 'client.key')).toEqual(refused);
   await server.logged(/must use different key algorithms/);
-  expect(await figure(admin, 'tls_server_alt_cert_serial', 'tls')).toBe('none');
+  expect(await infoField(admin, 'tls_server_alt_cert_serial', 'tls')).toBe('none');
 
   expect(await setAlternative('alt.crt', 'alt.key')).toBe('OK');
   expect(await presented('ed25519:ECDSA+SHA256')).toBe('alt');
   expect(await presented('ECDSA+SHA256:ed25519')).toBe('server');
-  expect(await figure(admin, 'tls_server_alt_cert_serial', 'tls')).toMatch(/^[0-9A-F]+$/);
+  expect(await infoField(admin, 'tls_server_alt_cert_serial', 'tls')).toMatch(/^[0-9A-F]+$/);
 
   const primaryPort = await freePort();
   const primary = await startKvasir([

@@ -20,7 +20,7 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 
 const certificates = new Certificates();
 afterAll(() => certificates.remove());
@@ -115,7 +115,7 @@ async function startStuck(...options: string[]) {
     writeSync(fifo, readFileSync(certificates.ca));
     closeSync(fifo);
   };
-  const clients = () => figure(admin, 'connected_clients');
+  const clients = () => infoField(admin, 'connected_clients');
   const kill = (peer: Socket) => admin.send('CLIENT', 'KILL', `127.0.0.1:${peer.localPort}`);
   return { server, port, admin, socket, stuck, release, clients, kill };
 }

@@ -9,7 +9,7 @@ import { Certificates } from '../../support/certificates.js';
 import { startMember } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { freePort, type RunningKvasir, runKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same, until } from '../../support/replication.js';
+import { infoField, linked, same, until } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 
 const MEGABYTE = 1024 * 1024;
@@ -82,7 +82,7 @@ describe('clients', () => {
       const blocked = client.pipeline([['BLPOP', 'wake', '0'], ['ECHO', 'x'.repeat(size)], ['PING']]);
       await until(
         'blocked clients',
-        () => figure(plain, 'blocked_clients'),
+        () => infoField(plain, 'blocked_clients'),
         (n) => n === '1',
       );
       await plain.send('RPUSH', 'wake', 'up');
@@ -152,7 +152,7 @@ describe('client authentication', () => {
   });
 
   test("a name in the certificate selects the client's ACL user", async () => {
-    const denied = () => figure(plain, 'acl_access_denied_tls_cert');
+    const denied = () => infoField(plain, 'acl_access_denied_tls_cert');
     await plain.send('CONFIG', 'SET', 'requirepass', 'secret');
     await plain.send('AUTH', 'secret');
     expect((await (await secure()).send('PING')) as object).toMatchObject({ message: /^NOAUTH/ });
@@ -235,7 +235,7 @@ describe('configuration', () => {
     expect(await (await secure('client', other)).send('PING')).toBe('PONG');
     await expect(secure()).rejects.toThrow('ECONNREFUSED');
     await set('tls-port', '0');
-    expect(await figure(plain, 'tls_server_cert_serial', 'tls')).toBe('none');
+    expect(await infoField(plain, 'tls_server_cert_serial', 'tls')).toBe('none');
     await set('tls-port', `${port}`);
     expect(await refusal('client')).toBe('');
   });
@@ -244,13 +244,13 @@ describe('configuration', () => {
     const { server: other, port: at } = await startSecure('--tls-auto-reload-interval', '1');
     onTestFinished(() => other.stop());
     const control = await other.connect();
-    const before = await figure(control, 'tls_server_cert_serial', 'tls');
-    const expires = Number(await figure(control, 'tls_server_cert_expires_in_seconds', 'tls'));
+    const before = await infoField(control, 'tls_server_cert_serial', 'tls');
+    const expires = Number(await infoField(control, 'tls_server_cert_expires_in_seconds', 'tls'));
     expect(expires / 86_400).toBeCloseTo(20, 0);
     const old = await secure('client', at);
     certificates.issue('server', { days: 5 });
     await other.logged(/TLS materials reloaded successfully/);
-    expect(await figure(control, 'tls_server_cert_serial', 'tls')).not.toBe(before);
+    expect(await infoField(control, 'tls_server_cert_serial', 'tls')).not.toBe(before);
     expect(await old.send('PING')).toBe('PONG');
     expect(await (await secure('client', at)).send('PING')).toBe('PONG');
     old.close();
@@ -284,7 +284,7 @@ describe('replication', () => {
     await linked(to);
     await from.pipeline(Array.from({ length: 3000 }, (_, i) => ['SET', `k${i}`, 'x'.repeat(i)]));
     await same(from, to);
-    expect(await figure(from, 'slave0')).toMatch(`port=${replica.port}`);
+    expect(await infoField(from, 'slave0')).toMatch(`port=${replica.port}`);
     from.close();
     to.close();
   });

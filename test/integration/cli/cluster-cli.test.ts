@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type CliNode, type CliSettings, kvasirNode, runCli, valkeyNode } from '../../support/cluster-cli.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { figure, until } from '../../support/replication.js';
+import { infoField, until } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 import { findValkeyServer } from '../../support/valkey.js';
 
@@ -127,8 +127,8 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     expect(await cli(args, { stdin: 'yes\n' })).toContain('[OK] All 16384 slots are covered.');
     expect(await Promise.all(started.map(slotsOf))).toEqual([5461, 5462, 5461, 0, 0, 0]);
     const followed = started.slice(3).map(async ({ client }) => {
-      expect(await figure(client, 'role')).toBe('slave');
-      return Number(await figure(client, 'master_port'));
+      expect(await infoField(client, 'role')).toBe('slave');
+      return Number(await infoField(client, 'master_port'));
     });
     expect((await Promise.all(followed)).sort()).toEqual(
       started
@@ -403,9 +403,9 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     );
     expect(String(await d.client.send('CLUSTER', 'INFO'))).toContain('cluster_known_nodes:1\r\n');
     await cli(['add-node', d.address, a.address, '--replica-of', b.id]);
-    expect(await figure(d.client, 'master_port')).toBe(`${b.port}`);
+    expect(await infoField(d.client, 'master_port')).toBe(`${b.port}`);
     await cli(['add-node', e.address, d.address, '--replica']);
-    expect([a.port, c.port]).toContain(Number(await figure(e.client, 'master_port')));
+    expect([a.port, c.port]).toContain(Number(await infoField(e.client, 'master_port')));
     expect(await refused(['add-node', e.address, a.address])).toBe(
       `${e.address}: the node is already in a cluster\n`,
     );
@@ -421,16 +421,16 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     await cli(['reshard', a.address, '--from', a.id, '--to', f.id, '--slots', '2', '--yes', '--legacy']);
     expect(await refused(['del-node', a.address, f.id])).toContain(`${f.address} has 2 slots`);
     await cli(['reshard', a.address, '--from', f.id, '--to', a.id, '--slots', '2', '--yes', '--legacy']);
-    expect(await figure(g.client, 'master_port')).toBe(`${f.port}`);
+    expect(await infoField(g.client, 'master_port')).toBe(`${f.port}`);
     expect(await cli(['del-node', a.address, f.address])).toContain(`${g.address} becomes a replica of`);
-    expect(started.map(({ port }) => port)).toContain(Number(await figure(g.client, 'master_port')));
+    expect(started.map(({ port }) => port)).toContain(Number(await infoField(g.client, 'master_port')));
     for (const { client } of [a, b, c, d, e, g]) {
       expect(String(await client.send('CLUSTER', 'NODES'))).not.toContain(f.id);
     }
     expect(String(await f.client.send('CLUSTER', 'INFO'))).toContain('cluster_known_nodes:1\r\n');
 
     await cli(['del-node', a.address, e.id]);
-    expect(await figure(e.client, 'role')).toBe('master');
+    expect(await infoField(e.client, 'role')).toBe('master');
     expect(await cli(['check', c.address])).not.toContain('WARNING');
     expect(await refused(['del-node', f.address, f.id])).toContain('is the only node of its cluster');
   });

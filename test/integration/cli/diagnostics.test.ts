@@ -6,7 +6,7 @@ import { ReplyReader } from '../../../src/base/reply-reader.js';
 import { Certificates } from '../../support/certificates.js';
 import { startCluster } from '../../support/cluster.js';
 import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import type { RespArgument, RespClient } from '../../support/resp-client.js';
 import { addressOf, route } from '../../support/tool-cluster.js';
 import { KVASIR, ToolProcess } from '../../support/tool-process.js';
@@ -179,7 +179,7 @@ test('--stat and --latency-history go on after a lost connection', async () => {
     ['SET', 'c', 1],
   ]);
   await stat.printed('\n3    ');
-  await expect.poll(() => figure(client, 'connected_clients')).toBe('3');
+  await expect.poll(() => infoField(client, 'connected_clients')).toBe('3');
   for (const tool of [stat, history]) {
     tool.child.stdout.destroy();
     expect(await tool.exited).toMatchObject({ code: 141 });
@@ -237,7 +237,7 @@ test('-c covers every primary, follows a failover, and reports a node that is do
   );
   expect(await output(cli('-c', '--bigkeys'))).toContain('\nSampled 0 keys');
 
-  await expect.poll(() => figure(replica.client, 'db1')).toBe(await figure(first.client, 'db1'));
+  await expect.poll(() => infoField(replica.client, 'db1')).toBe(await infoField(first.client, 'db1'));
   expect(await output(cliAt(replica.server.port, '-n', 1, '--bigkeys'))).toMatch(
     /\nSampled [1-9]\d keys in the keyspace!\nTotal/,
   );

@@ -5,7 +5,7 @@ import { awaitedDurability, type DurableNode, parseDurableState } from '../../..
 import type { Member } from '../../support/cluster.js';
 import { httpClient } from '../../support/http.js';
 import { freePort } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { addressOf, createCluster as createProcesses, tool } from '../../support/tool-cluster.js';
 import { KVASIR, ToolProcess, temporaryDirectory } from '../../support/tool-process.js';
 
@@ -87,7 +87,7 @@ test('cluster restart waits until the node is in the in-sync set again', async (
   ];
   await restartReplica(0, primary, replica);
   expect(parseDurableState(`${await primary.client.send('INFO', 'replication')}`)).toMatchObject(PRIMARY);
-  expect(await figure(await replica.server.connect(), 'durable_in_sync')).toBe('1');
+  expect(await infoField(await replica.server.connect(), 'durable_in_sync')).toBe('1');
 });
 
 test('cluster restart stops at a node that comes back with the mode off', async () => {

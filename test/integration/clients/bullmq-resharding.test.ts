@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type Member, startCluster } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { range } from '../../support/dataset.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { findValkeyServer } from '../../support/valkey.js';
 
 /** Hash tags of the slots 0 and 1. Both tools move a node's lowest slots first. */
@@ -93,9 +93,9 @@ async function reshardUnderLoad(reshard: (from: Member, to: Member) => Promise<u
     await expect.poll(() => from.client.send('CLUSTER', 'COUNTKEYSINSLOT', slot)).toBe(0);
   }
   for (const { client } of members) {
-    expect(await figure(client, 'rdb_bgsave_in_progress')).toBe('1');
+    expect(await infoField(client, 'rdb_bgsave_in_progress')).toBe('1');
     await client.send('BGSAVE', 'CANCEL');
-    await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe('0');
+    await expect.poll(() => infoField(client, 'rdb_bgsave_in_progress')).toBe('0');
   }
   await Promise.all(workloads.map((workload) => workload.drain()));
 }

@@ -10,7 +10,7 @@ import { sleep } from '../../../src/base/timers.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { History } from '../../support/history.js';
 import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { type RespArgument, RespClient, RespError, type RespValue } from '../../support/resp-client.js';
 import { TEST_MS } from '../../support/timeouts.js';
 import { addressOf, tool } from '../../support/tool-cluster.js';
@@ -101,7 +101,7 @@ test('maintenance and crashes lose no confirmed write and no saved key', {
     Promise.all(
       servers.map(async (server) => {
         const client = await server.connect();
-        return figure(client, name).finally(() => client.close());
+        return infoField(client, name).finally(() => client.close());
       }),
     );
   const withRole = async (role: string) => {

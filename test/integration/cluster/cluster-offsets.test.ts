@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { acquainted, type Member, meet, nodesOf, startMember, up } from '../../support/cluster.js';
-import { figure, linked, until } from '../../support/replication.js';
+import { type Member, meet, nodesOf, startMember, up, waitUntilAllKnown } from '../../support/cluster.js';
+import { infoField, linked, until } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 
 const TIMEOUT_MS = 90_000;
@@ -29,7 +29,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
     for (const [i, member] of members.entries()) {
       for (const other of members.slice(0, i)) await meet(member, other);
     }
-    await acquainted(members);
+    await waitUntilAllKnown(members);
     await follow(replica, primary);
     await linked(replica.client);
     await up([primary]);
@@ -118,7 +118,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
     await logged(primary, /backlog freed/);
     await primary.client.pipeline([['SET', 'b', 'new'], ['SAVE']]);
     // A manual failover starts when these are equal.
-    const offset = async ({ client }: Member) => Number(await figure(client, 'master_repl_offset'));
+    const offset = async ({ client }: Member) => Number(await infoField(client, 'master_repl_offset'));
     expect(await offset(primary)).toBeGreaterThan(await offset(replica));
     await restart(primary, true);
     expect(await served(primary, replica)).toBe('new');

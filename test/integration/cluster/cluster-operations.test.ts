@@ -2,7 +2,13 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { acquainted, clusterFigure, type Member, meet, memberOptions } from '../../support/cluster.js';
+import {
+  clusterInfoField,
+  type Member,
+  meet,
+  memberOptions,
+  waitUntilAllKnown,
+} from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { freePort } from '../../support/kvasir.js';
 import { KvasirProcess } from '../../support/kvasir-process.js';
@@ -134,11 +140,11 @@ test('unequal settings are found before anything changes', async () => {
   expect(await tool(1, 'add-node', addressOf(b), addressOf(a!), '--replica')).toContain(differs);
   const c = await startNode('--cluster-databases', '4');
   expect(await tool(1, 'create', addressOf(b), addressOf(c), '--yes')).toContain('cluster-databases differs');
-  expect(await clusterFigure(b, 'cluster_known_nodes')).toBe('1');
+  expect(await clusterInfoField(b, 'cluster_known_nodes')).toBe('1');
 
   await meet(a!, b);
-  await acquainted([a!, b]);
-  await expect.poll(() => clusterFigure(b, 'cluster_slots_assigned')).toBe('16384');
+  await waitUntilAllKnown([a!, b]);
+  await expect.poll(() => clusterInfoField(b, 'cluster_slots_assigned')).toBe('16384');
   const check = await tool(1, 'check', addressOf(a!));
   expect(check).toContain(`[ERR] ${differs}`);
   expect(check).toContain('[WARNING] maxmemory-policy differs');
@@ -185,11 +191,11 @@ test('check, fix and CLUSTER INFO show the slots of an interrupted handover', as
   await expect.poll(() => jobs(source)).toContain('failover-granted');
   await source.server.restart({ crash: true });
   source.client = await source.server.connect();
-  expect(await clusterFigure(source, 'cluster_slots_in_doubt')).toBe('1000');
+  expect(await clusterInfoField(source, 'cluster_slots_in_doubt')).toBe('1000');
   for (const args of [['check'], ['fix', '--dry-run']])
     expect(await tool(1, ...args, addressOf(target))).toContain('has 1000 slots in doubt');
   await bystander.server.restart({ crash: true });
   expect(await runCli(['fix', addressOf(target)])).toMatchObject({ code: 0 });
-  expect(await clusterFigure(source, 'cluster_slots_in_doubt')).toBe('0');
+  expect(await clusterInfoField(source, 'cluster_slots_in_doubt')).toBe('0');
   await expect.poll(() => source.client.send('GET', 'b')).toBe('1');
 });

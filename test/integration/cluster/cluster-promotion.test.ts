@@ -1,7 +1,7 @@
 /** Role changes in a cluster during a load, a full sync or a restart. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, meet, nodesOf, startCluster, startMember, up } from '../../support/cluster.js';
-import { figure, linked, until } from '../../support/replication.js';
+import { infoField, linked, until } from '../../support/replication.js';
 
 const KEYS = 200;
 /** Loading KEYS keys takes 2 s, during which the bus runs. */
@@ -50,7 +50,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
   const shows = ({ client }: Member, name: string, value: string) =>
     until(
       name,
-      () => figure(client, name),
+      () => infoField(client, name),
       (now) => now === value,
     );
 
@@ -74,7 +74,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
     await follow(replica, other);
     process.kill(other.server.pid, 'SIGKILL');
     await expect.poll(() => replica.server.log).toContain('Disconnected from primary for longer');
-    expect(await figure(replica.client, 'role')).toBe('slave');
+    expect(await infoField(replica.client, 'role')).toBe('slave');
   });
 
   test('waits for the first sync in a manual failover', async () => {
@@ -114,7 +114,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
     await expect(primary.client.send('DEBUG', 'RESTART')).rejects.toThrow();
     await primary.server.logged(/Ready to accept/, from);
     await expect.poll(() => replica.client.send('DBSIZE')).toBe(0);
-    expect(await figure(replica.client, 'role')).toBe('slave');
+    expect(await infoField(replica.client, 'role')).toBe('slave');
   });
 
   test('does not bring back the file of an old full sync when a shard without persistence restarts', async () => {
@@ -154,15 +154,15 @@ describe('a cluster', { timeout: 120_000 }, () => {
     process.kill(primary.server.pid, 'SIGKILL');
     await restart(replica, true);
     expect(await replica.client.send('DBSIZE')).toBe(KEYS + 1);
-    expect(await figure(replica.client, 'master_repl_offset')).toBe('0');
+    expect(await infoField(replica.client, 'master_repl_offset')).toBe('0');
   });
 
   test('fails a SETSLOT that waits for replicas when its primary is demoted', async () => {
     const [primary, replica] = await shard(1);
     process.kill(replica.server.pid, 'SIGSTOP');
-    const offset = await figure(primary.client, 'master_repl_offset');
+    const offset = await infoField(primary.client, 'master_repl_offset');
     const reply = (await primary.server.connect()).send('CLUSTER', 'SETSLOT', 1, 'STABLE', 'TIMEOUT', 0);
-    await expect.poll(() => figure(primary.client, 'master_repl_offset')).not.toBe(offset);
+    await expect.poll(() => infoField(primary.client, 'master_repl_offset')).not.toBe(offset);
     await primary.client.send('ACL', 'SETUSER', 'default', '-psync', '-sync');
     await restart(replica, true);
     await replica.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { expandCommand } from '../../../src/cli/cluster/restart/node-command.js';
 import type { Member } from '../../support/cluster.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 import { addressOf, createCluster, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -35,7 +35,7 @@ test('no node is touched after a failure', async () => {
   expect(await restart(1, 'kill {pid}', '--yes', '--wait', 1)).toMatch(/Timed out.*\nStopped at/);
   expect(await restart(1, 'true', '--yes', '--wait', 1)).toContain('Nothing was restarted');
   expect(readFileSync(log, 'utf8')).toBe(`${replica.server.port}\n`.repeat(4));
-  expect(await figure(primary.client, 'role')).toBe('master');
+  expect(await infoField(primary.client, 'role')).toBe('master');
 });
 
 test('a primary without a replica needs --allow-downtime and persistence', async () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { packageRoot } from '../../../src/base/package-root.js';
 import type { Member } from '../../support/cluster.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { addressOf, createCluster, route, startNode, tool } from '../../support/tool-cluster.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -132,7 +132,7 @@ test('a restore that would drop data is refused', async () => {
   await expectContents([node!]);
 
   // Compressed strings are known to be too large beforehand, and sorted sets only while they are written.
-  const limit = Number(await figure(client, 'used_memory')) + 3_000_000;
+  const limit = Number(await infoField(client, 'used_memory')) + 3_000_000;
   await client.send('CONFIG', 'SET', 'maxmemory', limit, 'maxmemory-policy', 'allkeys-lru');
   const members = Array.from({ length: 500 }, (_, i) => [i, i]).flat();
   for (const [command, args, expected] of [
@@ -147,5 +147,5 @@ test('a restore that would drop data is refused', async () => {
     await tool(0, 'backup', addressOf(small!), directory);
     expect(await restore(1, directory)).toContain(expected);
   }
-  expect(await figure(client, 'evicted_keys')).toBe('0');
+  expect(await infoField(client, 'evicted_keys')).toBe('0');
 });

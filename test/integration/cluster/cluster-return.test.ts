@@ -1,17 +1,17 @@
 /** A cluster node that comes back is the same node, in the same shard. */
 import { expect, onTestFinished, test } from 'vitest';
 import {
-  acquainted,
   type Member,
   meet,
   memberOptions,
   nodesOf,
   startMember,
   up,
+  waitUntilAllKnown,
 } from '../../support/cluster.js';
 import { DiskServer } from '../../support/disk-servers.js';
 import { freePort } from '../../support/kvasir-process.js';
-import { figure, until } from '../../support/replication.js';
+import { infoField, until } from '../../support/replication.js';
 import { jobReaches, SLOT, startMigration } from '../../support/slot-migration.js';
 
 test('a power loss keeps a complete nodes.conf, also after a save that need not be durable', async () => {
@@ -38,7 +38,7 @@ test.each(['no', 'yes'])(
     await old.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 8000);
     await target.client.send('CLUSTER', 'ADDSLOTSRANGE', 8001, 16383);
     for (const member of [successor, target]) await meet(old, member);
-    await acquainted(members);
+    await waitUntilAllKnown(members);
     await successor.client.send('CLUSTER', 'REPLICATE', old.id);
     await up(members);
     expect(await old.client.send('SET', '{06S}stays', 'value')).toBe('OK');
@@ -66,7 +66,7 @@ test.each(['no', 'yes'])(
 
     await sees(old, `myself,slave`);
     expect(await nodesOf(old)).toContain(`myself,slave ${successor.id}`);
-    await expect.poll(() => figure(old.client, 'master_link_status')).toBe('up');
+    await expect.poll(() => infoField(old.client, 'master_link_status')).toBe('up');
     expect(await old.client.send('KEYS', '*')).toEqual(['{06S}stays']);
   },
 );

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster, up } from '../../support/cluster.js';
-import { figure, linked, until } from '../../support/replication.js';
+import { infoField, linked, until } from '../../support/replication.js';
 
 /** In the first shard. */
 const KEY = 'b';
@@ -33,7 +33,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
   const becomes = ({ client }: Member, role: string) =>
     until(
       role,
-      () => figure(client, 'role'),
+      () => infoField(client, 'role'),
       (now) => now === role,
     );
 

@@ -2,14 +2,14 @@
 import { Cluster as IoCluster } from 'ioredis';
 import { afterEach, describe, expect, test } from 'vitest';
 import {
-  acquainted,
-  clusterFigure,
+  clusterInfoField,
   type Member,
   meet,
   nodesOf,
   startCluster,
   startMember,
   up,
+  waitUntilAllKnown,
 } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { linked, until } from '../../support/replication.js';
@@ -206,7 +206,7 @@ describe('cluster mode', () => {
       (nodes) => /myself,master/.test(nodes),
     );
     await up(members);
-    expect(await clusterFigure(started[1]!, 'cluster_slots_ok')).toBe('16384');
+    expect(await clusterInfoField(started[1]!, 'cluster_slots_ok')).toBe('16384');
   });
 
   test('a manual failover loses nothing', async () => {
@@ -276,7 +276,7 @@ describe('cluster mode', () => {
   test('a node is forgotten, and met again', async () => {
     const [one, two] = [await single(), await single()];
     await meet(one, two);
-    await acquainted([one, two]);
+    await waitUntilAllKnown([one, two]);
     expect(await one.client.send('CLUSTER', 'FORGET', two.id)).toBe('OK');
     expect(await nodesOf(one)).not.toContain(two.id);
   });

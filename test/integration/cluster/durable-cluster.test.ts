@@ -1,7 +1,7 @@
 /** Failovers and restarts of a cluster with `durable-replication`. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, meet, nodesOf, startCluster, startMember } from '../../support/cluster.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import type { RespError } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
@@ -17,7 +17,7 @@ describe('a cluster with durable-replication', () => {
 
   const poll = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: WAIT_MS });
   const shows = ({ client }: Member, name: string, value: string | number) =>
-    poll(() => figure(client, name)).toBe(String(value));
+    poll(() => infoField(client, name)).toBe(String(value));
   const signal = ({ server }: Member, name: NodeJS.Signals) => process.kill(server.pid, name);
   const holds = ({ client }: Member, items: string[]) =>
     poll(() => client.send('LRANGE', KEY, 0, -1)).toEqual(items);
@@ -52,13 +52,13 @@ describe('a cluster with durable-replication', () => {
     const [primary, replica] = await start(3, ...DURABLE);
     signal(replica, 'SIGSTOP');
     await append(primary, 'only on the primary');
-    expect(await figure(primary.client, 'durable_in_sync_replicas')).toBe('0');
+    expect(await infoField(primary.client, 'durable_in_sync_replicas')).toBe('0');
     signal(primary, 'SIGKILL');
     signal(replica, 'SIGCONT');
     await replica.server.logged(/unable to failover: I am not in the in-sync set/);
     const refusal = (await replica.client.send('CLUSTER', 'FAILOVER', 'FORCE')) as RespError;
     expect(refusal.message).toMatch(/not in sync/);
-    expect(await figure(replica.client, 'role')).toBe('slave');
+    expect(await infoField(replica.client, 'role')).toBe('slave');
     expect(await replica.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER')).toBe('OK');
     await append(replica, 'after the takeover');
     await shows(replica, 'durable_replication', 'in-force');
@@ -82,8 +82,8 @@ describe('a cluster with durable-replication', () => {
     await append(primary, 'a');
     await primary.client.send('CONFIG', 'SET', 'durable-replication', 'yes');
     await append(primary, 'b');
-    expect(await figure(primary.client, 'durable_replication')).toBe('not-in-force');
-    expect(await figure(primary.client, 'durable_reason')).toContain(replica.id);
+    expect(await infoField(primary.client, 'durable_replication')).toBe('not-in-force');
+    expect(await infoField(primary.client, 'durable_reason')).toContain(replica.id);
     await primary.server.logged(/durable-replication is not in force/);
     await replica.client.send('CONFIG', 'SET', 'durable-replication', 'yes');
     await inSync(primary);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 
 const cleanups = [];
@@ -31,7 +31,7 @@ async function startPair(...replicaOptions) {
   await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
   await linked(replica.client);
   for (const field of ['aof_rewrite_scheduled', 'aof_rewrite_in_progress']) {
-    await expect.poll(() => figure(replica.client, field)).toBe('0');
+    await expect.poll(() => infoField(replica.client, field)).toBe('0');
   }
   return { primary: primary.client, replica: replica.client, replicaServer: replica.server };
 }
@@ -129,7 +129,7 @@ test('FLUSHALL reaches the AOF of a replica that has save points', async () => {
 test("a writable replica's AOF has the primary's push before the pop that it served", async () => {
   const { primary, replica, replicaServer } = await startPair(...AOF, '--replica-read-only', 'no');
   const popped = (await replicaServer.connect()).send('BLPOP', 'jobs', 0);
-  await expect.poll(() => figure(replica, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(replica, 'blocked_clients')).toBe('1');
   await primary.send('RPUSH', 'jobs', 'first', 'second');
   expect(await popped).toEqual(['jobs', 'first']);
   expect(await (await loadAof(replicaServer)).send('LRANGE', 'jobs', 0, -1)).toEqual(['second']);
@@ -139,7 +139,7 @@ test('a replica gives back the memory of a large transaction', async () => {
   const { primary, replica } = await startPair();
   const resident = async () => {
     await replica.send('MEMORY', 'PURGE');
-    return Number(await figure(replica, 'used_memory_rss')) / 2 ** 20;
+    return Number(await infoField(replica, 'used_memory_rss')) / 2 ** 20;
   };
   const idle = await resident();
   const value = 'v'.repeat(20_000);

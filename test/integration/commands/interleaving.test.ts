@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 
 const cleanups: (() => unknown)[] = [];
@@ -61,7 +61,7 @@ test('a pause holds a transaction whose function has become a writer since it wa
   await load("redis.call('INCR', 'n')", '');
   await run(other, 'CLIENT PAUSE 1000000 WRITE');
   const exec = client.send('EXEC');
-  await expect.poll(() => figure(other, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(other, 'blocked_clients')).toBe('1');
   expect(await run(other, 'GET n', 'CLIENT UNPAUSE')).toEqual([null, 'OK']);
   expect(await exec).toEqual([1]);
 });
@@ -70,7 +70,7 @@ test('demotion ends the WAIT of a READONLY client', async () => {
   const [{ client, other }, primary] = await Promise.all([start(), start()]);
   await run(client, 'READONLY', 'SET k v');
   const wait = client.send('WAIT', 1, 0);
-  await expect.poll(() => figure(other, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(other, 'blocked_clients')).toBe('1');
   await other.send('REPLICAOF', '127.0.0.1', primary.server.port);
   expect(await wait).toEqual(error('UNBLOCKED'));
 });
@@ -161,7 +161,7 @@ test('a monitor gets intact lines during its own busy script', async () => {
 test('a blocked command keeps its deadline when a pause postpones it', async () => {
   const { client, other } = await start();
   const popped = client.send('BLPOP', 'list', 3);
-  await expect.poll(() => figure(other, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(other, 'blocked_clients')).toBe('1');
   await run(other, 'MULTI', 'RPUSH list x', 'CLIENT PAUSE 1000000 WRITE', 'EXEC');
   await sleep(3000);
   await run(other, 'CLIENT UNPAUSE', 'DEL list');

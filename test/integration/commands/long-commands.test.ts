@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Random } from '../../interop/differential/random.js';
 import { range } from '../../support/dataset.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { encodeCommand, type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
 
 type Command = RespArgument[];
@@ -65,7 +65,7 @@ const LONG: [type: string, command: string][] = [
 
 /** Blocks each client on a gate and then opens it, so that their commands run in this order in one turn. */
 async function sendTogether(admin: RespClient, ...requests: [RespClient, ...Command[]][]) {
-  const listed = async () => Number(await figure(admin, 'blocked_clients'));
+  const listed = async () => Number(await infoField(admin, 'blocked_clients'));
   await admin.send('DEL', 'gate');
   const others = await listed();
   for (const [index, [client, ...commands]] of requests.entries()) {
@@ -164,7 +164,7 @@ test('readers that never read or never stop delay no writer for good', async () 
     reader.write(Buffer.concat(range(2000).map(() => encodeCommand(['LRANGE', 'list', 0, -1]))));
   }
   const reads = async () =>
-    Number(/calls=(\d+)/.exec((await figure(writer, 'cmdstat_lrange', 'commandstats')) ?? '')?.[1]);
+    Number(/calls=(\d+)/.exec((await infoField(writer, 'cmdstat_lrange', 'commandstats')) ?? '')?.[1]);
   await expect.poll(reads).toBeGreaterThan(0);
   for (const i of range(3)) expect(await writer.send('RPUSH', 'list', 'x')).toBe(2001 + i);
   expect(await reads()).toBeLessThan(6000);
@@ -185,7 +185,7 @@ test('a deletion completes when its client is killed, and an incomplete reply co
   other.write(encodeCommand(['HGETALL', 'hash']));
   await other.closed();
   expect(await admin.send('HSET', 'hash', 'new', 1)).toBe(1);
-  expect(await figure(admin, 'client_output_buffer_limit_disconnections', 'stats')).toBe('1');
+  expect(await infoField(admin, 'client_output_buffer_limit_disconnections', 'stats')).toBe('1');
 });
 
 test('a queued command is counted and logged once', async () => {
@@ -194,8 +194,8 @@ test('a queued command is counted and logged once', async () => {
   await admin.pipeline([fill('set', SIZE), ['CONFIG', 'RESETSTAT']]);
   await sendTogether(admin, [first, ['SMEMBERS', 'set']], [second, ['SMEMBERS', 'set']]);
   await Promise.all([first.readReply(), second.readReply()]);
-  expect(await figure(admin, 'cmdstat_smembers', 'commandstats')).toMatch(/^calls=2,/);
-  expect(await figure(admin, 'keyspace_hits', 'stats')).toBe('2');
+  expect(await infoField(admin, 'cmdstat_smembers', 'commandstats')).toMatch(/^calls=2,/);
+  expect(await infoField(admin, 'keyspace_hits', 'stats')).toBe('2');
   expect(JSON.stringify(await admin.send('SLOWLOG', 'GET', 50)).match(/SMEMBERS/g)).toHaveLength(2);
 });
 
@@ -205,9 +205,9 @@ test('blocked clients keep their order when the first one needs a held key', asy
   const [reader, writer, admin] = [await server.connect(), await server.connect(), await server.connect()];
   await admin.send(...fill('list', SIZE));
   first.write(encodeCommand(['BLMOVE', 'jobs', 'list', 'LEFT', 'RIGHT', 0]));
-  await expect.poll(() => figure(admin, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(admin, 'blocked_clients')).toBe('1');
   second.write(encodeCommand(['BLPOP', 'jobs', 0]));
-  await expect.poll(() => figure(admin, 'blocked_clients')).toBe('2');
+  await expect.poll(() => infoField(admin, 'blocked_clients')).toBe('2');
   await sendTogether(admin, [reader, ['LRANGE', 'list', 0, -1]], [writer, ['RPUSH', 'jobs', 'a', 'b']]);
   expect([await first.readReply(), await second.readReply()]).toEqual(['a', ['jobs', 'b']]);
   expect(await reader.readReply()).toHaveLength(SIZE);
@@ -218,7 +218,7 @@ async function readWithoutPause(server: Server, command: Command) {
   const requests = [['CLIENT', 'REPLY', 'OFF'], ...range(20_000).map(() => command)];
   for (const _ of range(3)) (await server.connect()).write(Buffer.concat(requests.map(encodeCommand)));
   const admin = await server.connect();
-  await expect.poll(() => figure(admin, 'blocked_clients')).toBe('3');
+  await expect.poll(() => infoField(admin, 'blocked_clients')).toBe('3');
 }
 
 test('fields expire and defragmentation runs while a hash is read without pause', async () => {
@@ -235,8 +235,8 @@ test('fields expire and defragmentation runs while a hash is read without pause'
     ['CONFIG', 'SET', 'activedefrag', 'yes'],
   ]);
   await expect.poll(() => admin.send('HLEN', 'hash')).toBe(SIZE - 2);
-  await expect.poll(() => figure(admin, 'active_defrag_hits')).not.toBe('0');
-  expect(await figure(admin, 'blocked_clients')).toBe('3');
+  await expect.poll(() => infoField(admin, 'active_defrag_hits')).not.toBe('0');
+  expect(await infoField(admin, 'blocked_clients')).toBe('3');
 });
 
 async function startPair() {
@@ -251,7 +251,7 @@ async function startPair() {
 
 test('a replica applies the postponed writes of a primary that has crashed', async () => {
   const { primary, onPrimary, onReplica } = await startPair();
-  const pid = Number(await figure(onReplica, 'process_id'));
+  const pid = Number(await infoField(onReplica, 'process_id'));
   process.kill(pid, 'SIGSTOP');
   await onPrimary.pipeline([
     ['LTRIM', 'list', 0, 0],
@@ -262,7 +262,7 @@ test('a replica applies the postponed writes of a primary that has crashed', asy
   await onPrimary.send('PING');
   await primary.kill();
   process.kill(pid, 'SIGCONT');
-  await expect.poll(() => figure(onReplica, 'master_link_status')).toBe('down');
+  await expect.poll(() => infoField(onReplica, 'master_link_status')).toBe('down');
   expect([await onReplica.send('LINDEX', 'list', -1), await onReplica.send('GET', 'other')]).toEqual([
     'last',
     '1',
@@ -273,7 +273,9 @@ test('a replica keeps up with writes to a key that its clients read without paus
   const { replica, onPrimary, onReplica } = await startPair();
   await readWithoutPause(replica, ['LRANGE', 'list', 0, -1]);
   const reads = async () =>
-    Number(/calls=(\d+)/.exec((await figure(onReplica, 'cmdstat_lrange', 'commandstats')) ?? '')?.[1] ?? 0);
+    Number(
+      /calls=(\d+)/.exec((await infoField(onReplica, 'cmdstat_lrange', 'commandstats')) ?? '')?.[1] ?? 0,
+    );
   await onPrimary.pipeline(range(1000).map((i) => ['LSET', 'list', 0, `${i}`.padEnd(8000)]));
   const before = await reads();
   await expect.poll(() => onReplica.send('LINDEX', 'list', 0)).toMatch(/^999 /);

@@ -6,7 +6,7 @@ import { startCluster } from '../../support/cluster.js';
 import { startHttpServer } from '../../support/http.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { addressOf, run, runImport } from '../../support/moving.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
 
@@ -76,7 +76,7 @@ test('snapshots hold the value as it was, while it is written to', async () => {
   ];
   const writeDuring = async (command: string, progress: string) => {
     await run(client, command, ...edits(0));
-    for (let round = 1; (await figure(client, progress, 'persistence')) === '1'; round++)
+    for (let round = 1; (await infoField(client, progress, 'persistence')) === '1'; round++)
       await run(client, ...edits(round % 80));
   };
   await run(client, ...FILL);
@@ -133,7 +133,7 @@ test('path hashes move with their slot', async () => {
 
 test('events, ACL, memory and defragmentation', async () => {
   const { server, client } = await start('--notify-keyspace-events', 'Kp');
-  const number = async (name: string) => Number(await figure(client, name, 'everything'));
+  const number = async (name: string) => Number(await infoField(client, name, 'everything'));
   const subscriber = await server.connect();
   await subscriber.send('SUBSCRIBE', '__keyspace@0__:k');
   await run(client, 'PHSET k a FIELDS 1 f 1', 'PHSET k a FNX FIELDS 1 f 1', 'PHDEL k a g');

@@ -1,7 +1,7 @@
 /** `maxclients-reserved` and `priority-subnets`. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 
 let server: RunningKvasir;
@@ -14,8 +14,8 @@ beforeAll(async () => {
 });
 afterEach(async () => {
   for (const client of open.splice(0)) client.close();
-  await expect.poll(() => figure(admin, 'connected_clients', 'clients')).toBe('1');
-  expect(await figure(admin, 'connected_priority_clients', 'clients')).toBe('0');
+  await expect.poll(() => infoField(admin, 'connected_clients', 'clients')).toBe('1');
+  expect(await infoField(admin, 'connected_priority_clients', 'clients')).toBe('0');
 });
 afterAll(() => server.kill());
 
@@ -42,16 +42,16 @@ test('other clients leave the reserved connections free, and maxclients limits a
   await configure(OPS, 2);
   expect(await admitted(APP, APP, APP, 'unix')).toEqual([true, true, false, false]);
   expect(await admitted(OPS, OPS, OPS)).toEqual([true, true, false]);
-  expect(await figure(admin, 'connected_priority_clients', 'clients')).toBe('2');
-  expect(await figure(admin, 'rejected_connections', 'stats')).toBe('3');
-  expect(await figure(admin, 'rejected_priority_connections', 'stats')).toBe('1');
+  expect(await infoField(admin, 'connected_priority_clients', 'clients')).toBe('2');
+  expect(await infoField(admin, 'rejected_connections', 'stats')).toBe('3');
+  expect(await infoField(admin, 'rejected_priority_connections', 'stats')).toBe('1');
 });
 
 test('priority clients may take more than is reserved, and keep their class after a change', async () => {
   await configure(OPS, 2);
   expect(await admitted(OPS, OPS, OPS, APP, APP)).toEqual([true, true, true, true, false]);
   await configure('', 2);
-  expect(await figure(admin, 'connected_priority_clients', 'clients')).toBe('3');
+  expect(await infoField(admin, 'connected_priority_clients', 'clients')).toBe('3');
 });
 
 test('nothing is reserved without subnets', async () => {

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { RespClient } from '../../support/resp-client.js';
 
 async function start(...options: string[]) {
@@ -48,5 +48,5 @@ test('a reset closes a TLS client that has half-closed and whose last record is 
   client.socket.end();
   await expect.poll(description).toContain('flags=c');
   client.socket.destroy();
-  await expect.poll(() => figure(admin, 'connected_clients')).toBe('1');
+  await expect.poll(() => infoField(admin, 'connected_clients')).toBe('1');
 });

@@ -5,7 +5,7 @@ import { createCluster } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { httpClient, startHttpServer } from '../../support/http.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { findValkeyServer, startValkey } from '../../support/valkey.js';
 
 const valkey = findValkeyServer();
@@ -264,10 +264,10 @@ describe("the server's state applies", () => {
     const replica = await startKvasir([...options, '--replicaof', '127.0.0.1', `${primary.port}`]);
     onTestFinished(() => replica.kill());
     const admin = await primary.connect();
-    await expect.poll(() => figure(admin, 'durable_in_sync_replicas')).toBe('1');
+    await expect.poll(() => infoField(admin, 'durable_in_sync_replicas')).toBe('1');
     process.kill(replica.pid, 'SIGSTOP');
     const outcome = actions(api).run('INCR counter').catch(String);
-    await expect.poll(() => figure(admin, 'durable_held_clients')).toBe('1');
+    await expect.poll(() => infoField(admin, 'durable_held_clients')).toBe('1');
     const id = /id=(\d+) .*name=kvasir-http/.exec(String(await admin.send('CLIENT', 'LIST')))![1];
     await admin.send('CLIENT', 'KILL', 'ID', id);
     expect(await outcome).toMatch(/504 The command may or may not take effect/);

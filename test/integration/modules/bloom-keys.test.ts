@@ -7,7 +7,7 @@ import { startCluster } from '../../support/cluster.js';
 import { startHttpServer } from '../../support/http.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { addressOf, run, runImport } from '../../support/moving.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
 
@@ -44,7 +44,7 @@ test('filters survive an RDB file, both forms of the AOF, and an import, whateve
   );
   for (const preamble of ['yes', 'no']) {
     await run(client, `CONFIG SET aof-use-rdb-preamble ${preamble}`, 'BGREWRITEAOF');
-    await expect.poll(() => figure(client, 'aof_rewrite_in_progress', 'persistence')).toBe('0');
+    await expect.poll(() => infoField(client, 'aof_rewrite_in_progress', 'persistence')).toBe('0');
     await run(client, 'DEBUG LOADAOF');
     expect(await read(client)).toEqual(expected);
   }
@@ -104,7 +104,7 @@ test('filters move with their slot', async () => {
 
 test('events, tracking, ACL and memory', async () => {
   const { server, client } = await start('--notify-keyspace-events', 'Eg');
-  const number = async (name: string) => Number(await figure(client, name, 'everything'));
+  const number = async (name: string) => Number(await infoField(client, name, 'everything'));
   const [observer, subscriber] = [await server.connect(), await server.connect()];
   await subscriber.send('PSUBSCRIBE', '__keyevent@0__:bloom.*');
   await run(client, 'BF.RESERVE k 0.01 5000000', 'BF.ADD k a');

@@ -6,7 +6,7 @@ import { startCluster } from '../../support/cluster.js';
 import { startHttpServer } from '../../support/http.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { addressOf, run, runImport } from '../../support/moving.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
 
@@ -36,7 +36,7 @@ test('documents survive an RDB file, both forms of the AOF, and an import', asyn
   await run(client, ...FILL, 'DEBUG LOADAOF', 'DEBUG RELOAD');
   for (const preamble of ['yes', 'no']) {
     await run(client, `CONFIG SET aof-use-rdb-preamble ${preamble}`, 'BGREWRITEAOF');
-    await expect.poll(() => figure(client, 'aof_rewrite_in_progress', 'persistence')).toBe('0');
+    await expect.poll(() => infoField(client, 'aof_rewrite_in_progress', 'persistence')).toBe('0');
     await run(client, 'DEBUG LOADAOF');
     expect(await read(client)).toEqual([SMALL, LARGE]);
   }
@@ -124,7 +124,7 @@ test('events, tracking, ACL and the commands for any key', async () => {
 
 test('memory is counted, defragmented, freed lazily and evicted', async () => {
   const { client } = await start();
-  const number = async (name: string) => Number(await figure(client, name, 'everything'));
+  const number = async (name: string) => Number(await infoField(client, name, 'everything'));
   await run(client, ...FILL);
   const before = await number('used_memory');
   await run(client, 'COPY {b}large copy');

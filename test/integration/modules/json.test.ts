@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { run } from '../../support/moving.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
 
 let server: RunningKvasir;
@@ -174,7 +174,7 @@ test('a change to a large document logs only itself and takes about the time tha
       'JSON.ARRINSERT k $.array 5 1',
       'JSON.ARRPOP k $.array 0',
     ];
-    const logged = async () => Number(await figure(client, 'aof_current_size', 'persistence'));
+    const logged = async () => Number(await infoField(client, 'aof_current_size', 'persistence'));
     const before = await logged();
     await run(client, 'CONFIG RESETSTAT', ...Array(200).fill(edits).flat());
     const medians = String(await client.send('INFO', 'latencystats')).matchAll(/json\.\w+:p50=([\d.]+)/g);

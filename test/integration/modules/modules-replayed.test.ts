@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
 import { addressOf, run, shardOf, startFollowing } from '../../support/moving.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 
 async function start(...options: string[]) {
   const server = await startKvasir([
@@ -25,7 +25,7 @@ test("a replica accepts what Valkey's modules propagate", async () => {
   const failuresAfter = async (command: string) => {
     await run(primary.client, `DEBUG REPLICATE ${command}`, ['SET', 'last', command]);
     await expect.poll(() => replica.client.send('GET', 'last')).toBe(command);
-    return figure(replica.client, 'replica_failed_commands', 'everything');
+    return infoField(replica.client, 'replica_failed_commands', 'everything');
   };
   expect.soft(await failuresAfter('BF.MADD full added refused')).toBe('0');
   await failuresAfter('JSON.SET k $ [1]\0rest');

@@ -10,11 +10,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { openAddon } from '../../../src/native/addon.js';
 import { RdbFormatError, readRdb } from '../../../src/persistence/rdb-records.js';
+import { type FakeTarget, withFakeTarget } from '../../support/fake-target.js';
 import { type RunningKvasir, runKvasir, startKvasir } from '../../support/kvasir.js';
 import { addressOf, run, runImport, startTool } from '../../support/moving.js';
-import { type Puppet, withPuppet } from '../../support/puppet.js';
 import { byte, dumpPayload, listpack, rdbFile, string } from '../../support/rdb-bytes.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 
 const KEYS = 300;
@@ -71,7 +71,7 @@ async function readInPieces(file: Buffer, piece: number) {
 }
 
 /** Answers the handshake, and returns the commands that it consisted of. */
-async function serveFullSync(primary: Puppet, payload: Buffer): Promise<string> {
+async function serveFullSync(primary: FakeTarget, payload: Buffer): Promise<string> {
   let handshake = '';
   for (let words = await primary.next(); words[0] !== 'PSYNC'; words = await primary.next()) {
     handshake += `${words.join(' ')}\n`;
@@ -114,7 +114,7 @@ describe('version 81', () => {
   });
 
   test('with an unknown type is refused by its key, and a replica keeps its data', () =>
-    withPuppet(async (primary, port) => {
+    withFakeTarget(async (primary, port) => {
       const file = rdbFile('VALKEY081', `${byte(40)}${string('k')}\0`);
       const reason = "Key 'k' in database 0 holds a value of RDB type 40,";
       expect(check(file)).toMatchObject({ verdict: 'bad', text: expect.stringContaining(reason) });
@@ -213,14 +213,14 @@ describe('a compressed RDB', () => {
     ['disabled', 'lz4-linked'],
     ['swapdb', 'zstd-small-window'],
   ])('arrives in a full sync with repl-diskless-load %s', (mode, name) =>
-    withPuppet(async (primary, port) => {
+    withFakeTarget(async (primary, port) => {
       await run(client, 'SET old 1', `CONFIG SET repl-diskless-load ${mode}`, `REPLICAOF 127.0.0.1 ${port}`);
       const handshake = await serveFullSync(primary, fixture(name));
       expect(handshake).toContain('REPLCONF version 9.2.0');
       expect(handshake).not.toMatch(/lz4|zstd|inband/);
       await linked(client);
       await expectFixtureKeys();
-      expect(await figure(client, 'db0')).toMatch(`keys=${KEYS},`);
+      expect(await infoField(client, 'db0')).toMatch(`keys=${KEYS},`);
     }),
   );
 

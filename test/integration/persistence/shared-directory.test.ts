@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type KvasirSettings, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 
 async function start(options: string[] = [], settings: KvasirSettings = {}) {
   const server = await startKvasir(options, settings);
@@ -46,15 +46,15 @@ test.each([
   const nodes = [];
   for (const name of ['a', 'b']) {
     const node = await start(options(name), { env });
-    expect(await figure(node.client, 'process_id')).toBe('1');
+    expect(await infoField(node.client, 'process_id')).toBe('1');
     for (let key = 0; key < 10; key++) await node.client.send('SET', key, name);
     await node.client.send('CONFIG', 'SET', 'rdb-key-save-delay', 100_000);
     nodes.push({ name, ...node });
   }
   await Promise.all(nodes.map(({ client }) => client.send(job.command)));
   for (const { name, server, client } of nodes) {
-    await expect.poll(() => figure(client, job.running)).toBe('0');
-    expect(await figure(client, job.status)).toBe('ok');
+    await expect.poll(() => infoField(client, job.running)).toBe('0');
+    expect(await infoField(client, job.status)).toBe('ok');
     await server.kill();
     const restarted = await start(options(name));
     expect(`${await restarted.client.send('GET', 0)}`).toBe(name);
@@ -78,8 +78,8 @@ test('CONFIG SET dir recovers from a renamed directory', async () => {
   await client.send('INCR', 'count');
   expect(await client.send('CONFIG', 'SET', 'dir', after)).toBe('OK');
   await client.send('BGREWRITEAOF');
-  await expect.poll(() => figure(client, 'aof_rewrite_in_progress')).toBe('0');
-  expect(await figure(client, 'aof_last_bgrewrite_status')).toBe('ok');
+  await expect.poll(() => infoField(client, 'aof_rewrite_in_progress')).toBe('0');
+  expect(await infoField(client, 'aof_last_bgrewrite_status')).toBe('ok');
   await client.send('INCR', 'count');
   await client.send('WAITAOF', 1, 0, 0);
   await server.kill();
@@ -93,6 +93,6 @@ test('a full sync works from a file system without sendfile', async () => {
   const primary = await start(['--repl-diskless-sync', 'no', '--rdbcompression', 'no'], { env });
   await primary.client.send('SETRANGE', 'key', 1_000_000, 'end');
   const { client } = await start(['--replicaof', '127.0.0.1', `${primary.server.port}`]);
-  await expect.poll(() => figure(client, 'master_link_status')).toBe('up');
+  await expect.poll(() => infoField(client, 'master_link_status')).toBe('up');
   expect(`${await client.send('GETRANGE', 'key', 1_000_000, -1)}`).toBe('end');
 });

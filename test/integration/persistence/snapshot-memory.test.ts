@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, until } from '../../support/replication.js';
+import { infoField, until } from '../../support/replication.js';
 import { encodeCommand, type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
 
 const MB = 2 ** 20;
@@ -32,7 +32,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-const info = async (name: string) => Number(await figure(client, name));
+const info = async (name: string) => Number(await infoField(client, name));
 const untilInfo = (name: string, good: (value: number) => boolean) =>
   until(name, () => info(name), good, 60_000);
 const resident = () =>
@@ -182,7 +182,7 @@ describe('maxmemory', () => {
       await until('the new keys to count', counted, (bytes) => bytes > 380 * 100_000);
       await untilInfo('lazyfree_pending_objects', (objects) => objects === 0);
       await expect(times(100, write('more'))).rejects.toThrow();
-      expect(await figure(client, 'errorstat_OOM', 'errorstats')).toMatch(/^count=[1-9]/);
+      expect(await infoField(client, 'errorstat_OOM', 'errorstats')).toMatch(/^count=[1-9]/);
     });
   });
 

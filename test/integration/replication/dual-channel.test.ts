@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, until } from '../../support/replication.js';
+import { infoField, until } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 
 /** A raw connection that sends commands and collects all received bytes in one string. */
@@ -77,7 +77,7 @@ async function receive(): Promise<Received> {
   const [, offset, id, number] = await link.ask('SYNC', /\$ENDOFF:(\d+) (\w{40}) \d+ (\d+)\r\n/);
   const [, mark] = await link.get(/\$EOF:(\w{40})\r\n/);
   await link.get(new RegExp(`\\$EOF:${mark}\r\n[\\s\\S]*${mark}`));
-  expect(await figure(client, 'replicas_waiting_psync')).toBe('1');
+  expect(await infoField(client, 'replicas_waiting_psync')).toBe('1');
   link.close();
   await server.logged(/Postpone RDB client id=\d+ \(127\.0\.0\.1:7000\) free for \d+ seconds/);
   return { id: id!, offset: Number(offset), client: number! };
@@ -95,7 +95,7 @@ async function join(received: Received): Promise<RegExpExecArray> {
 const gone = () =>
   until(
     'place',
-    () => figure(client, 'replicas_waiting_psync'),
+    () => infoField(client, 'replicas_waiting_psync'),
     (n) => n === '0',
   );
 
@@ -111,7 +111,7 @@ describe('a replica that has received the RDB and not yet sent PSYNC', () => {
       .poll(() => server.log)
       .toMatch(/Remove psync waiting replica 127\.0\.0\.1:7000 with cid \d+, repl buffer block ref count/);
     await gone();
-    expect(await figure(client, 'sync_partial_ok')).toBe('1');
+    expect(await infoField(client, 'sync_partial_ok')).toBe('1');
   });
 
   test('is dropped after the grace period', async () => {

@@ -1,14 +1,14 @@
 /** `durable-replication` while a primary takes over, restarts or idles. */
 import { afterEach, describe, expect, test } from 'vitest';
 import {
-  clusterFigure,
+  clusterInfoField,
   type Member,
   meet,
   nodesOf,
   startCluster,
   startMember,
 } from '../../support/cluster.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 /** In the first shard. */
@@ -23,7 +23,7 @@ describe('a shard with durable-replication', () => {
 
   const poll = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: WAIT_MS });
   const shows = ({ client }: Member, name: string, value: string | number) =>
-    poll(() => figure(client, name)).toBe(String(value));
+    poll(() => infoField(client, name)).toBe(String(value));
   const signal = ({ server }: Member, name: NodeJS.Signals) => process.kill(server.pid, name);
   const set = ({ client }: Member, value: string) => poll(() => client.send('SET', KEY, value)).toBe('OK');
   const holds = ({ client }: Member, value: string | null) => poll(() => client.send('GET', KEY)).toBe(value);
@@ -48,8 +48,8 @@ describe('a shard with durable-replication', () => {
     await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
     expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');
     await shows(first, 'master_link_status', 'up');
-    await poll(() => figure(second.client, 'slave0')).toContain('state=online');
-    const before = Number(await figure(second.client, 'master_repl_offset'));
+    await poll(() => infoField(second.client, 'slave0')).toContain('state=online');
+    const before = Number(await infoField(second.client, 'master_repl_offset'));
     signal(first, 'SIGSTOP');
     const writes = [];
     for (const count of [1, 2]) {
@@ -58,8 +58,8 @@ describe('a shard with durable-replication', () => {
     }
     await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -1);
     await shows(second, 'durable_replication', 'in-force');
-    expect(await figure(second.client, 'durable_held_clients')).toBe('2');
-    expect(Number(await figure(second.client, 'durable_commit_offset'))).toBeLessThanOrEqual(before);
+    expect(await infoField(second.client, 'durable_held_clients')).toBe('2');
+    expect(Number(await infoField(second.client, 'durable_commit_offset'))).toBeLessThanOrEqual(before);
     signal(first, 'SIGCONT');
     expect(await Promise.all(writes)).toEqual([1, 2]);
   });
@@ -72,7 +72,7 @@ describe('a shard with durable-replication', () => {
     await stranger.client.send('CLUSTER', 'SET-CONFIG-EPOCH', 100);
     await stranger.client.send('CLUSTER', 'ADDSLOTS', 16383);
     await meet(stranger, primary);
-    for (const member of members) await poll(() => clusterFigure(member, 'cluster_size')).toBe('3');
+    for (const member of members) await poll(() => clusterInfoField(member, 'cluster_size')).toBe('3');
     await poll(() => nodesOf(stranger)).toContain(`slave ${primary.id}`);
     await set(primary, 'value');
     await shows(replica, 'durable_in_sync', 1);
@@ -105,7 +105,7 @@ describe('a shard with durable-replication', () => {
     await meet(replica, primary);
     await poll(() => replica.client.send('CLUSTER', 'REPLICATE', primary.id)).toBe('OK');
     await shows(primary, 'durable_in_sync_replicas', 1);
-    expect(await figure(replica.client, 'aof_rewrite_in_progress')).toBe('0');
+    expect(await infoField(replica.client, 'aof_rewrite_in_progress')).toBe('0');
   });
 
   test('keeps the deletion of its last key through a crash of the only copy', async () => {
@@ -125,7 +125,7 @@ describe('a shard with durable-replication', () => {
     await set(primary, 'old');
     await replica.client.send('CONFIG', 'SET', 'primaryauth', 'wrong', 'primaryuser', 'nobody');
     await primary.client.send('CLIENT', 'KILL', 'TYPE', 'replica');
-    const uptime = async () => Number(await figure(primary.client, 'uptime_in_seconds'));
+    const uptime = async () => Number(await infoField(primary.client, 'uptime_in_seconds'));
     const since = await uptime();
     await poll(uptime).toBeGreaterThan(since + 3);
     await set(primary, 'new');

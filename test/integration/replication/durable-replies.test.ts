@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 import { findValkeyServer, startValkey } from '../../support/valkey.js';
@@ -23,7 +23,7 @@ describe('durable-replication outside a cluster', () => {
   }
 
   const shows = (client: RespClient, name: string, value: string | number) =>
-    expect.poll(() => figure(client, name), { timeout: WAIT_MS }).toBe(String(value));
+    expect.poll(() => infoField(client, name), { timeout: WAIT_MS }).toBe(String(value));
 
   async function shard(replicaCount: number, ...options: string[]) {
     const primary = await start(...DURABLE, ...options);
@@ -71,8 +71,8 @@ describe('durable-replication outside a cluster', () => {
       'value',
     ]);
     expect(await subscriber!.readReply()).toEqual(['message', '__keyspace@0__:key', 'set']);
-    expect(await figure(admin, 'durable_held_bytes')).toBe('0');
-    expect(Number(await figure(admin, 'durable_wait_usec'))).toBeGreaterThan(0);
+    expect(await infoField(admin, 'durable_held_bytes')).toBe('0');
+    expect(Number(await infoField(admin, 'durable_wait_usec'))).toBeGreaterThan(0);
   });
 
   test.each([
@@ -124,7 +124,7 @@ describe('durable-replication outside a cluster', () => {
     const written = writer.pipeline(
       Array.from({ length: 2000 }, (_, i) => ['SET', `k${i}`, 'x'.repeat(1000)]),
     );
-    const keys = async () => Number(/keys=(\d+)/.exec((await figure(admin, 'db0')) ?? '')?.[1]);
+    const keys = async () => Number(/keys=(\d+)/.exec((await infoField(admin, 'db0')) ?? '')?.[1]);
     await expect.poll(keys).toBeGreaterThan(60);
     for (let i = 0; i < 100; i++) await admin.send('PING');
     expect(await keys()).toBeLessThan(200);
@@ -137,7 +137,7 @@ describe('durable-replication outside a cluster', () => {
     await admin.send('CONFIG', 'SET', 'cluster-node-timeout', 500);
     stall();
     expect(await (await server.connect()).send('SET', 'key', 'value')).toBe('OK');
-    expect(await figure(admin, 'slave0')).toMatch(/,in_sync=0$/);
+    expect(await infoField(admin, 'slave0')).toMatch(/,in_sync=0$/);
     resume();
     await shows(admin, 'durable_in_sync_replicas', 1);
   });
@@ -171,20 +171,20 @@ describe('durable-replication outside a cluster', () => {
     await shows(admin, 'durable_held_clients', 1);
     await admin.send('CONFIG', 'SET', 'durable-replication', 'no');
     expect(await written).toBe('OK');
-    expect(await figure(admin, 'durable_replication')).toBe('off');
+    expect(await infoField(admin, 'durable_replication')).toBe('off');
   });
 
   test('keeps a replica from showing a write that another one lacks', async () => {
     const { server, admin, replicas, stall, resume } = await shard(2);
     const other = replicas[1]!;
     await admin.send('SET', 'key', 'old');
-    const committed = Number(await figure(admin, 'durable_commit_offset'));
+    const committed = Number(await infoField(admin, 'durable_commit_offset'));
     await expect
-      .poll(async () => Number(await figure(other.admin, 'durable_commit_offset')))
+      .poll(async () => Number(await infoField(other.admin, 'durable_commit_offset')))
       .toBeGreaterThanOrEqual(committed);
     stall();
     const written = (await server.connect()).send('SET', 'new', 'value');
-    await expect.poll(() => figure(other.admin, 'db0')).toMatch(/^keys=2,/);
+    await expect.poll(() => infoField(other.admin, 'db0')).toMatch(/^keys=2,/);
     const read = (await other.server.connect()).send('GET', 'new');
     await shows(other.admin, 'durable_held_clients', 1);
     resume();
@@ -197,11 +197,11 @@ describe('durable-replication outside a cluster', () => {
     await admin.send('SET', 'key', 'old');
     expect(await other.admin.send('GET', 'key')).toBe('old');
     await expect
-      .poll(async () => Number(await figure(other.admin, 'durable_commit_offset')), { timeout: WAIT_MS })
+      .poll(async () => Number(await infoField(other.admin, 'durable_commit_offset')), { timeout: WAIT_MS })
       .toBeGreaterThan(0);
     stall();
     (await server.connect()).send('SET', 'new', 'value').catch(() => {});
-    await expect.poll(() => figure(other.admin, 'db0'), { timeout: WAIT_MS }).toMatch(/^keys=2,/);
+    await expect.poll(() => infoField(other.admin, 'db0'), { timeout: WAIT_MS }).toMatch(/^keys=2,/);
     await server.kill();
     await shows(other.admin, 'master_link_status', 'down');
     expect(await other.admin.pipeline([['PUBLISH', '__sentinel__:hello', 'x'], ['PING']])).toEqual([
@@ -261,10 +261,12 @@ describe('durable-replication outside a cluster', () => {
       await linked(remote);
       const chained = await start(...DURABLE, '--replicaof', '127.0.0.1', `${peer.port}`);
       await linked(chained.admin);
-      const offset = Number(await figure(admin, 'master_repl_offset'));
+      const offset = Number(await infoField(admin, 'master_repl_offset'));
       await admin.send('SET', 'key', 'old');
       await expect
-        .poll(async () => Number(await figure(chained.admin, 'durable_commit_offset')), { timeout: WAIT_MS })
+        .poll(async () => Number(await infoField(chained.admin, 'durable_commit_offset')), {
+          timeout: WAIT_MS,
+        })
         .toBeGreaterThan(offset);
       await remote.send('REPLICAOF', 'NO', 'ONE');
       await remote.send('CONFIG', 'SET', 'repl-ping-replica-period', 1);

@@ -1,7 +1,7 @@
 /** A full sync ends with the primary's data, ID and database, whatever happens around its last steps. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same, until } from '../../support/replication.js';
+import { infoField, linked, same, until } from '../../support/replication.js';
 
 const OPTIONS = [
   ...['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'],
@@ -94,7 +94,7 @@ test('a dual-channel replica takes the ID of a primary that was promoted after t
   await promote(b);
   await resume(c);
   await linked(c.client);
-  expect(await figure(c.client, 'master_replid')).toBe(await figure(b.client, 'master_replid'));
+  expect(await infoField(c.client, 'master_replid')).toBe(await infoField(b.client, 'master_replid'));
 });
 
 test('a disconnected replica tells its own dual-channel replica the selected database', async () => {

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { memberOptions, startCluster } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 
 async function pair(...replicaOptions: string[]) {
   const options = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
@@ -29,7 +29,7 @@ test.each([
   async (_name, commands) => {
     const { primary, replica } = await pair('--databases', '2');
     await primary.pipeline(commands);
-    await expect.poll(() => figure(replica, 'replica_sync_error')).toMatch('database 5');
+    await expect.poll(() => infoField(replica, 'replica_sync_error')).toMatch('database 5');
     expect(await primary.send('WAIT', 1, 200)).toBe(0);
     expect(await replica.send('GET', 'k')).toBe('in 0');
 
@@ -40,7 +40,7 @@ test.each([
       ['SET', 'k', 'again'],
     ]);
     expect(await primary.send('WAIT', 1, 0)).toBe(1);
-    expect(await figure(replica, 'replica_failed_commands')).toBe('0');
+    expect(await infoField(replica, 'replica_failed_commands')).toBe('0');
     await same(primary, replica);
   },
 );

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same, until } from '../../support/replication.js';
+import { infoField, linked, same, until } from '../../support/replication.js';
 
 const OPTIONS = [
   ...['--enable-debug-command', 'yes', '--enable-protected-configs', 'yes', '--save', ''],
@@ -28,7 +28,7 @@ function directory(): string {
 const reaches = ({ client }: Node, name: string, wanted: string) =>
   until(
     name,
-    () => figure(client, name),
+    () => infoField(client, name),
     (value) => value === wanted,
   );
 
@@ -96,5 +96,5 @@ test('a restarted replica saves its position before it has reconnected', async (
   const third = await start(...following);
   await linked(third.client);
   await same(a.client, third.client);
-  expect(await figure(a.client, 'sync_full')).toBe('1');
+  expect(await infoField(a.client, 'sync_full')).toBe('1');
 });

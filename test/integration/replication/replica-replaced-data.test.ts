@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, until } from '../../support/replication.js';
+import { infoField, linked, until } from '../../support/replication.js';
 
 async function start(...options: string[]) {
   const server = await startKvasir(['--save', '', '--repl-diskless-sync-delay', '0', ...options]);
@@ -67,7 +67,7 @@ test.each(['swapdb', 'disabled'])(
     await server.logged(/Failed creating the library: Engine 'other' not found/);
     await until(
       'refusal',
-      () => figure(client, 'replica_sync_error'),
+      () => infoField(client, 'replica_sync_error'),
       (error) => error !== undefined,
     );
     await client.send('REPLICAOF', 'NO', 'ONE');

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, type KvasirSettings, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 
 interface Node {
@@ -24,7 +24,7 @@ async function start(options: string[] = [], settings: KvasirSettings = {}): Pro
 }
 
 const follow = (replica: Node, port: number) => replica.client.send('REPLICAOF', '127.0.0.1', port);
-const count = async ({ client }: Node, name: string) => Number(await figure(client, name));
+const count = async ({ client }: Node, name: string) => Number(await infoField(client, name));
 
 describe.concurrent('a replica that loads for longer than repl-timeout comes online', () => {
   test.for([
@@ -49,7 +49,7 @@ describe.concurrent('a replica that loads for longer than repl-timeout comes onl
     await replica.send('REPLICAOF', '127.0.0.1', servers[0].port);
     await linked(replica);
     await same(primary, replica);
-    expect(await figure(primary, 'sync_full')).toBe('1');
+    expect(await infoField(primary, 'sync_full')).toBe('1');
     expect(servers[0].log).not.toContain('Disconnecting timedout replica');
   });
 });

@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 
 const MB = 1024 * 1024;
@@ -23,7 +23,7 @@ beforeEach(async () => {
   admin = await primary.connect();
   replica = connect(primary.port, '127.0.0.1').on('error', () => {});
   replica.resume().write('SYNC\r\n');
-  await expect.poll(() => figure(admin, 'slave0')).toContain('state=online');
+  await expect.poll(() => infoField(admin, 'slave0')).toContain('state=online');
   replica.pause();
 });
 afterEach(async () => {
@@ -35,13 +35,13 @@ afterEach(async () => {
 async function flood(): Promise<{ done: Promise<unknown> }> {
   const writer = await primary.connect();
   const writes = writer.pipeline(Array.from({ length: WRITES }, () => ['SET', 'k', VALUE]));
-  await expect.poll(() => figure(admin, 'repl_throttle_active')).toBe('1');
+  await expect.poll(() => infoField(admin, 'repl_throttle_active')).toBe('1');
   return { done: expect(writes).resolves.toEqual(Array(WRITES).fill('OK')) };
 }
 
 test('a replica that stalls keeps its link, while reads and a few writes are served', async () => {
   const { done } = await flood();
-  const offset = async () => Number(await figure(admin, 'master_repl_offset'));
+  const offset = async () => Number(await infoField(admin, 'master_repl_offset'));
   const before = await offset();
   expect(await admin.send('STRLEN', 'k')).toBe(VALUE.length);
   expect(await admin.send('SET', 'other', 1)).toBe('OK');
@@ -49,21 +49,21 @@ test('a replica that stalls keeps its link, while reads and a few writes are ser
   expect(await offset()).toBeLessThan(24 * MB);
   replica.resume();
   await done;
-  await expect.poll(() => figure(admin, 'repl_throttle_active')).toBe('0');
-  expect(await figure(admin, 'connected_slaves')).toBe('1');
-  expect(await figure(admin, 'client_output_buffer_limit_disconnections')).toBe('0');
+  await expect.poll(() => infoField(admin, 'repl_throttle_active')).toBe('0');
+  expect(await infoField(admin, 'connected_slaves')).toBe('1');
+  expect(await infoField(admin, 'client_output_buffer_limit_disconnections')).toBe('0');
 });
 
 test('switching it off releases the writers, and the limit applies again', async () => {
   const { done } = await flood();
   await admin.send('CONFIG', 'SET', 'repl-throttling-enabled', 'no');
   await done;
-  expect(await figure(admin, 'client_output_buffer_limit_disconnections')).toBe('1');
+  expect(await infoField(admin, 'client_output_buffer_limit_disconnections')).toBe('1');
 });
 
 test('the loss of the replica releases the writers', async () => {
   const { done } = await flood();
   replica.destroy();
   await done;
-  expect(await figure(admin, 'repl_throttle_active')).toBe('0');
+  expect(await infoField(admin, 'repl_throttle_active')).toBe('0');
 });

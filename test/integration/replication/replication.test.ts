@@ -4,7 +4,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { dataset } from '../../support/dataset.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, Load, linked, same, until } from '../../support/replication.js';
+import { infoField, Load, linked, same, until } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 
 interface Member {
@@ -98,7 +98,7 @@ describe('a replica of Kvasir', () => {
     await follow(replica, primary);
     await until(
       'loading',
-      () => figure(replica.client, 'async_loading'),
+      () => infoField(replica.client, 'async_loading'),
       (loading) => loading === '1',
     );
     expect(await replica.client.send('GET', 'mark')).toBe('old');
@@ -106,7 +106,7 @@ describe('a replica of Kvasir', () => {
       message: 'LOADING Valkey is loading the dataset in memory',
     });
     await linked(replica.client);
-    expect(await figure(replica.client, 'async_loading')).toBe('0');
+    expect(await infoField(replica.client, 'async_loading')).toBe('0');
     await same(primary.client, replica.client);
     expect(await replica.client.send('GET', 'mark')).toBe('new');
   });
@@ -117,7 +117,7 @@ describe('a replica of Kvasir', () => {
     await linked(replica.client);
     await primary.client.send('SET', 'key', 'before');
     await same(primary.client, replica.client);
-    const offset = async (member: Member, name: string) => Number(await figure(member.client, name));
+    const offset = async (member: Member, name: string) => Number(await infoField(member.client, name));
     // A single postponed command, and a transaction that is postponed as a whole.
     for (const batch of [[['SET', 'key', 'after']], [['MULTI'], ['INCR', 'n'], ['INCR', 'n'], ['EXEC']]]) {
       const before = await offset(replica, 'slave_repl_offset');
@@ -143,19 +143,21 @@ describe('a replica of Kvasir', () => {
     const third = await start('--replicaof', `127.0.0.1 ${second.server.port}`);
     await linked(third.client);
     const writes = new Load(await first.server.connect());
-    await writes.goOn(400);
+    await writes.waitForCommands(400);
     await second.client.send('CLIENT', 'KILL', 'TYPE', 'primary');
     await linked(second.client);
     await writes.stop();
     await same(first.client, second.client);
     await same(first.client, third.client);
-    expect(await figure(third.client, 'master_replid')).toBe(await figure(first.client, 'master_replid'));
+    expect(await infoField(third.client, 'master_replid')).toBe(
+      await infoField(first.client, 'master_replid'),
+    );
     // The promoted replica continues the history, and so does its own replica.
     await second.client.send('REPLICAOF', 'NO', 'ONE');
     await linked(third.client);
     await second.client.send('SET', 'promoted', 'yes');
     await same(second.client, third.client);
-    expect(await figure(second.client, 'sync_full')).toBe('1');
+    expect(await infoField(second.client, 'sync_full')).toBe('1');
   });
 
   test('misses nothing while a script keeps it busy', async () => {
@@ -171,7 +173,7 @@ describe('a replica of Kvasir', () => {
     await writes.stop();
     await same(primary.client, replica.client);
     expect(replica.server.log).not.toContain('CRITICAL');
-    expect(await figure(replica.client, 'unexpected_error_replies')).toBe('0');
+    expect(await infoField(replica.client, 'unexpected_error_replies')).toBe('0');
   });
 
   test('counts for min-replicas-to-write as soon as it is online', async () => {
@@ -183,7 +185,7 @@ describe('a replica of Kvasir', () => {
       while (!/state=online/.test(String(await primary.client.send('INFO', 'replication'))));
       expect(await primary.client.send('SET', 'k', round)).toBe('OK');
       await replica.server.kill();
-      await expect.poll(() => figure(primary.client, 'connected_slaves')).toBe('0');
+      await expect.poll(() => infoField(primary.client, 'connected_slaves')).toBe('0');
     }
   });
 
@@ -212,8 +214,8 @@ describe('a replica of Kvasir', () => {
     const replica = await start();
     await replica.client.send('REPLICAOF', 'localhost', '1');
     expect(await replica.client.send('CONFIG', 'GET', 'replicaof')).toEqual(['replicaof', 'localhost 1']);
-    expect(await figure(replica.client, 'role')).toBe('slave');
-    expect(await figure(replica.client, 'master_link_status')).toBe('down');
+    expect(await infoField(replica.client, 'role')).toBe('slave');
+    expect(await infoField(replica.client, 'master_link_status')).toBe('down');
     expect(await replica.client.send('REPLICAOF', 'localhost', '1')).toBe(
       'OK Already connected to specified master',
     );
@@ -250,13 +252,13 @@ describe('a replica of Kvasir', () => {
     await replica.client.send('REPLICAOF', '127.0.0.1', '1');
     await replica.client.send('DEBUG', 'SET-ACTIVE-EXPIRE', '0');
     for (let i = 0; i < 10; i++) await replica.client.send('SET', `key:${i}`, 'v', 'EX', '100');
-    expect(await figure(replica.client, 'slave_expires_tracked_keys')).toBe('10');
+    expect(await infoField(replica.client, 'slave_expires_tracked_keys')).toBe('10');
     await replica.client.send('REPLICAOF', 'NO', 'ONE');
-    expect(await figure(replica.client, 'slave_expires_tracked_keys')).toBe('10');
+    expect(await infoField(replica.client, 'slave_expires_tracked_keys')).toBe('10');
     await replica.client.send('DEBUG', 'SET-ACTIVE-EXPIRE', '1');
     await until(
       'keys',
-      () => figure(replica.client, 'slave_expires_tracked_keys'),
+      () => infoField(replica.client, 'slave_expires_tracked_keys'),
       (n) => n === '0',
     );
   });
@@ -270,28 +272,28 @@ describe('a replica of Kvasir', () => {
     await follow(replica, primary);
     await until(
       'channel',
-      () => figure(primary.client, 'slave1'),
+      () => infoField(primary.client, 'slave1'),
       (line) => line?.includes('state=bg_transfer') === true,
     );
     for (let i = 0; i < 10; i++) await primary.client.send('SET', 'key', 'x'.repeat(100_000));
     const kept = (name: string) =>
       until(
         name,
-        async () => Number(await figure(replica.client, name)),
+        async () => Number(await infoField(replica.client, name)),
         (n) => n > 1_000_000,
       );
     for (const name of ['replicas_repl_buffer_size', 'mem_replicas_repl_buffer', 'used_memory_overhead'])
       await kept(name);
-    expect(await figure(replica.client, 'mem_total_replication_buffers')).toBe(
-      await figure(replica.client, 'mem_replicas_repl_buffer'),
+    expect(await infoField(replica.client, 'mem_total_replication_buffers')).toBe(
+      await infoField(replica.client, 'mem_replicas_repl_buffer'),
     );
     await replica.client.send('REPLICAOF', 'NO', 'ONE');
     await until(
       'freed',
-      async () => Number(await figure(replica.client, 'lazyfreed_objects')),
+      async () => Number(await infoField(replica.client, 'lazyfreed_objects')),
       (n) => n > 0,
     );
-    expect(await figure(replica.client, 'mem_replicas_repl_buffer')).toBe('0');
+    expect(await infoField(replica.client, 'mem_replicas_repl_buffer')).toBe('0');
     await primary.server.logged(/Background RDB transfer error/);
   });
 
@@ -419,7 +421,7 @@ describe('a replica of a fake primary', () => {
       await linked(client);
       await until(
         'offset',
-        () => figure(client, 'slave_repl_offset'),
+        () => infoField(client, 'slave_repl_offset'),
         (offset) => offset === '1050',
       );
       await client.send('SELECT', '2');

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 
 async function start(...options: string[]) {
   const server = await startKvasir(options);
@@ -14,7 +14,7 @@ test('a replica without primaryauth tries about once a second, and links once it
   const [primary, replica] = await Promise.all([start('--repl-diskless-sync-delay', '0'), start()]);
   await primary.client.send('CONFIG', 'SET', 'requirepass', 'secret');
   await primary.client.send('CONFIG', 'RESETSTAT');
-  const attempts = async () => Number(await figure(primary.client, 'total_connections_received'));
+  const attempts = async () => Number(await infoField(primary.client, 'total_connections_received'));
   const began = performance.now();
   await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
   await expect.poll(attempts).toBeGreaterThan(3);

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same, until } from '../../support/replication.js';
+import { infoField, linked, same, until } from '../../support/replication.js';
 import type { RespArgument } from '../../support/resp-client.js';
 
 const OPTIONS = [
@@ -27,7 +27,7 @@ const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const reaches = ({ client }: Node, name: string, wanted: string) =>
   until(
     name,
-    () => figure(client, name),
+    () => infoField(client, name),
     (value) => value === wanted,
   );
 
@@ -49,7 +49,7 @@ test.each([
   await a.client.pipeline([['MULTI'], ...before, replicaOf(b), ...after, ['EXEC']]);
   await linked(a.client);
   expect(await a.client.send('GET', 'x')).toBeNull();
-  expect(await figure(b.client, 'sync_full')).toBe(fullSyncs);
+  expect(await infoField(b.client, 'sync_full')).toBe(fullSyncs);
   expect(await a.client.send('SET', 'y', '1')).toMatchObject({ message: expect.stringMatching(/^READONLY/) });
 });
 
@@ -59,7 +59,7 @@ test('repl-backlog-ttl counts from the promotion', async () => {
   await sleep(5000);
   await promote(b);
   await sleep(1500);
-  expect(await figure(b.client, 'repl_backlog_active')).toBe('1');
+  expect(await infoField(b.client, 'repl_backlog_active')).toBe('1');
 });
 
 test('REPLICAOF is refused during FAILOVER', async () => {
@@ -81,9 +81,9 @@ test('WAIT during CLUSTER FAILOVER leaves the offset alone', async () => {
   await primary!.client.send('SET', 'k', 'v');
   await replica!.client.send('CLUSTER', 'FAILOVER');
   await replica!.server.logged(/Received replication offset for paused primary/);
-  const offset = await figure(primary!.client, 'master_repl_offset');
+  const offset = await infoField(primary!.client, 'master_repl_offset');
   await primary!.client.send('WAIT', 1, 50);
-  expect(await figure(primary!.client, 'master_repl_offset')).toBe(offset);
+  expect(await infoField(primary!.client, 'master_repl_offset')).toBe(offset);
 });
 
 async function divergedPair(): Promise<[Node, Node, Node]> {

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 
 interface Node {
@@ -27,7 +27,7 @@ async function slowSnapshots({ client }: Node, seconds = 1000): Promise<void> {
 }
 
 const FAST = ['CONFIG', 'SET', 'rdb-key-save-delay', '0'];
-const saving = ({ client }: Node) => figure(client, 'rdb_bgsave_in_progress');
+const saving = ({ client }: Node) => infoField(client, 'rdb_bgsave_in_progress');
 const temporaryFiles = ({ server }: Node) =>
   readdirSync(server.directory).filter((n) => n.startsWith('temp-'));
 
@@ -44,7 +44,7 @@ async function expectRecovery(primary: Node, replica: Node): Promise<void> {
   await same(primary.client, replica.client);
   expect(await replica.client.send('GET', 'counter')).toBe('1');
   await expect.poll(() => saving(primary)).toBe('0');
-  expect(await figure(primary.client, 'rdb_last_bgsave_status')).toBe('ok');
+  expect(await infoField(primary.client, 'rdb_last_bgsave_status')).toBe('ok');
   expect(temporaryFiles(primary)).toEqual([]);
 }
 
@@ -68,7 +68,7 @@ describe('a full sync whose snapshot ends early starts again', () => {
     const [, reply] = await primary.client.pipeline([FAST, command.split(' ')]);
     expect(reply).not.toBeInstanceOf(RespError);
     await expectRecovery(primary, replica);
-    expect(await figure(primary.client, 'sync_full')).toBe('2');
+    expect(await infoField(primary.client, 'sync_full')).toBe('2');
   });
 
   test('a SHUTDOWN that cancels it and then fails', async () => {
@@ -134,7 +134,7 @@ test.each(['disabled', 'flush-before-load', 'swapdb'])(
     await primary.client.send('SET', 'k', 'v');
     expect(await primary.client.send('WAIT', 1, 0)).toBe(1);
     expect(await saving(replica)).toBe('0');
-    expect(await figure(replica.client, 'rdb_last_bgsave_status')).toBe('ok');
+    expect(await infoField(replica.client, 'rdb_last_bgsave_status')).toBe('ok');
     expect(temporaryFiles(replica)).toEqual([]);
   },
 );
@@ -145,7 +145,7 @@ test('a replica that is being sent a snapshot keeps its data when the primary is
   await slowSnapshots(primary);
   await beginSync(primary, replica);
   await primary.server.kill();
-  await expect.poll(() => figure(replica.client, 'master_sync_in_progress')).toBe('0');
+  await expect.poll(() => infoField(replica.client, 'master_sync_in_progress')).toBe('0');
   expect(await replica.client.send('KEYS', '*')).toEqual(['own']);
   expect(temporaryFiles(replica)).toEqual([]);
 });
@@ -157,7 +157,7 @@ test('FLUSHALL during a diskless sync reaches the replica after the snapshot', a
   await primary.client.pipeline([FAST, ['FLUSHALL']]);
   await expectRecovery(primary, replica);
   expect(await replica.client.send('DBSIZE')).toBe(2);
-  expect(await figure(primary.client, 'sync_full')).toBe('1');
+  expect(await infoField(primary.client, 'sync_full')).toBe('1');
 });
 
 test('a replica keeps its data when its primary falls silent in the middle of a swapdb load', async () => {
@@ -181,7 +181,7 @@ test('a replica that is repointed as its link is killed connects once', async ()
     ['REPLICAOF', '127.0.0.1', second.server.port],
   ]);
   await linked(replica.client);
-  await expect.poll(() => figure(first.client, 'connected_slaves')).toBe('0');
-  expect(await figure(second.client, 'connected_slaves')).toBe('1');
-  expect(await figure(second.client, 'sync_full')).toBe('1');
+  await expect.poll(() => infoField(first.client, 'connected_slaves')).toBe('0');
+  expect(await infoField(second.client, 'connected_slaves')).toBe('1');
+  expect(await infoField(second.client, 'sync_full')).toBe('1');
 });

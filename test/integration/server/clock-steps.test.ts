@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 
 const HOUR = 3600;
@@ -50,9 +50,9 @@ async function startPair(seconds: number) {
 
 /** Waits for the periodic work of both servers: a PING of the primary, and the replica's ACK of it. */
 async function heartbeat(primary: RespClient) {
-  const offset = Number(await figure(primary, 'master_repl_offset'));
+  const offset = Number(await infoField(primary, 'master_repl_offset'));
   await expect
-    .poll(async () => Number(/offset=(\d+)/.exec((await figure(primary, 'slave0')) ?? '')?.[1]))
+    .poll(async () => Number(/offset=(\d+)/.exec((await infoField(primary, 'slave0')) ?? '')?.[1]))
     .toBeGreaterThan(offset);
 }
 
@@ -83,14 +83,14 @@ test('after a step forward, only keys expire', async () => {
   await primary.send('CONFIG', 'SET', 'timeout', HOUR);
   await primary.send('SET', 'k', 'v', 'EX', HOUR);
   const popped = popper.send('BLPOP', 'list', HOUR);
-  await expect.poll(() => figure(primary, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(primary, 'blocked_clients')).toBe('1');
   await replica.send('CLIENT', 'PAUSE', HOUR * 1000, 'WRITE');
   await step();
-  expect(await figure(replica, 'paused_actions')).toBe('write');
+  expect(await infoField(replica, 'paused_actions')).toBe('write');
   await replica.send('CLIENT', 'UNPAUSE');
   expect(await primary.send('GET', 'k')).toBeNull();
   await heartbeat(primary);
-  expect(await figure(primary, 'sync_partial_ok')).toBe('0');
+  expect(await infoField(primary, 'sync_partial_ok')).toBe('0');
   expect(await idler.send('RPUSH', 'list', 'x')).toBe(1);
   expect(await popped).toEqual(['list', 'x']);
 });

@@ -22,7 +22,7 @@ import { Framer, MAX_CONTROL_MESSAGE, MAX_DATA_MESSAGE } from '../../../src/clus
 import { LIGHT, MessageType } from '../../../src/cluster/bus/wire.js';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, type KvasirSettings, startKvasir } from '../../support/kvasir.js';
-import { figure, linked } from '../../support/replication.js';
+import { infoField, linked } from '../../support/replication.js';
 
 let dir: string;
 beforeEach(() => {
@@ -53,14 +53,14 @@ async function startNode(options: string[] = [], settings: KvasirSettings = {}) 
 
 test('scripts and memory statistics work without a free file descriptor', async () => {
   const { server, client } = await start();
-  const rss = async () => Number(await figure(client, 'used_memory_rss'));
+  const rss = async () => Number(await infoField(client, 'used_memory_rss'));
   await expect.poll(rss).toBeGreaterThan(0);
   execFileSync('prlimit', [`--pid=${server.pid}`, '--nofile=3:']);
   const source = `redis.call('set', 'a', ARGV[1]) collectgarbage('count')
     return redis.call('incrby', 'b', #redis.call('get', 'a'):rep(2))`;
   expect(await client.send('EVAL', source, 0, Buffer.alloc(20e6))).toBe(40e6);
   // The allocator and the resident set are sampled together.
-  await expect.poll(async () => Number(await figure(client, 'allocator_allocated'))).toBeGreaterThan(20e6);
+  await expect.poll(async () => Number(await infoField(client, 'allocator_allocated'))).toBeGreaterThan(20e6);
   expect(await rss()).toBeGreaterThan(0);
 });
 
@@ -87,7 +87,7 @@ test('repl-disable-tcp-nodelay applies to replicas that connect afterwards', asy
     const calls = readFileSync(env.NODELAY_LOG, 'latin1').split('\n');
     expect(calls.findLast((call) => call.startsWith(`${fd} `))).toBe(`${fd} ${nodelay}`);
     await replica.send('REPLICAOF', 'NO', 'ONE');
-    await expect.poll(() => figure(client, 'connected_slaves')).toBe('0');
+    await expect.poll(() => infoField(client, 'connected_slaves')).toBe('0');
   }
 });
 
@@ -254,10 +254,10 @@ describe('TLS', () => {
       '--tls-ca-cert-dir',
       folder,
     ]);
-    expect(await figure(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(certificates.ca));
+    expect(await infoField(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(certificates.ca));
     execFileSync('openssl', ['rehash', folder]);
     await client.send('CONFIG', 'SET', 'tls-ca-cert-dir', folder);
-    expect(await figure(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(early));
+    expect(await infoField(client, 'tls_ca_cert_serial', 'tls')).toBe(serialOf(early));
   });
 
   test('all links trust the same authorities, whatever the environment says', async () => {

@@ -1,7 +1,7 @@
 /** The values of statistics. test/interop/moving-statistics.test.ts checks that none is constant. */
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { encodeCommand, type RespArgument, type RespClient } from '../../support/resp-client.js';
 import { infoNumbers, memoryStatsNumbers, numbersOf } from '../../support/statistics.js';
 
@@ -62,7 +62,7 @@ test('a parameter without effect logs a notice, at start-up and in CONFIG SET', 
 
 test('multiplexing_api is epoll, and io-uring is still accepted', async () => {
   expect(await client.send('CONFIG', 'SET', 'io-uring', 'yes')).toBe('OK');
-  expect(await figure(client, 'multiplexing_api')).toBe('epoll');
+  expect(await infoField(client, 'multiplexing_api')).toBe('epoll');
 });
 
 test('the thresholds for zero-copy replies follow io-threads', async () => {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, KVASIR_SERVER, type KvasirSettings, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 
 async function start(options: string[] = [], settings: KvasirSettings = {}) {
   const server = await startKvasir(options, settings);
@@ -64,11 +64,11 @@ test('a replica that stalls at the end of a diskless sync does not make the serv
     replica.write('REPLCONF capa eof\r\n');
     await once(replica, 'data');
     replica.pause().write('PSYNC ? -1\r\n');
-    await expect.poll(() => figure(client, 'connected_slaves')).toBe('1');
+    await expect.poll(() => infoField(client, 'connected_slaves')).toBe('1');
     await new Promise((resolve) => setTimeout(resolve, 150));
     await expect.poll(sleeps).toBe(true);
     replica.destroy();
-    await expect.poll(() => figure(client, 'connected_slaves')).toBe('0');
+    await expect.poll(() => infoField(client, 'connected_slaves')).toBe('0');
   }
 });
 

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort, KVASIR_SERVER, type KvasirSettings, startKvasir } from '../../support/kvasir.js';
-import { figure } from '../../support/replication.js';
+import { infoField } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 import { temporaryDirectory } from '../../support/tool-process.js';
 
@@ -37,7 +37,7 @@ test('the OOM score follows the role, and a save does not change it', async () =
   await client.send('REPLICAOF', 'NO', 'ONE');
   await client.send('DEBUG', 'POPULATE', 10_000);
   await client.send('BGSAVE');
-  expect(await figure(client, 'rdb_bgsave_in_progress')).toBe('1');
+  expect(await infoField(client, 'rdb_bgsave_in_progress')).toBe('1');
   expect(score()).toBe(expected(base, 10));
 });
 
@@ -56,7 +56,7 @@ test('the keyspace grows during a save, and the file has the keys from before', 
   ]);
   expect(tableSize(after)).toBeGreaterThan(tableSize(before));
   expect(info).toContain('rdb_bgsave_in_progress:1');
-  await expect.poll(() => figure(client, 'rdb_bgsave_in_progress')).toBe('0');
+  await expect.poll(() => infoField(client, 'rdb_bgsave_in_progress')).toBe('0');
   expect(await client.send('DEBUG', 'RELOAD', 'NOSAVE')).toBe('OK');
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });
@@ -104,7 +104,7 @@ test('a client can list all clients right after ACL LOAD has removed their users
   subscribed.write('SUBSCRIBE channel\r\n');
   await subscribed.readReply();
   blocked.write('BLPOP list 0\r\n');
-  await expect.poll(() => figure(client, 'blocked_clients')).toBe('1');
+  await expect.poll(() => infoField(client, 'blocked_clients')).toBe('1');
   writeFileSync(aclfile, permanent);
   loading.write('MULTI\r\nACL LOAD\r\nCLIENT LIST\r\nEXEC\r\n');
   await Promise.all([blocked, subscribed, loading].map((each) => each.closed()));
@@ -119,9 +119,9 @@ test('signals do not break a diskless load', async () => {
   await expect
     .poll(() => {
       process.kill(replica.server.pid, 'SIGALRM');
-      return figure(replica.client, 'master_link_status');
+      return infoField(replica.client, 'master_link_status');
     })
     .toBe('up');
   expect(await replica.client.send('DEBUG', 'DIGEST')).toBe(await primary.client.send('DEBUG', 'DIGEST'));
-  expect(await figure(primary.client, 'sync_full')).toBe('1');
+  expect(await infoField(primary.client, 'sync_full')).toBe('1');
 });

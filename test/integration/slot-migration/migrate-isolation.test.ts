@@ -1,9 +1,9 @@
 /** MIGRATE is atomic: what other clients can do while a key is in flight. */
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
+import { FakeTarget } from '../../support/fake-target.js';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { Puppet } from '../../support/puppet.js';
-import { figure, linked, same } from '../../support/replication.js';
+import { infoField, linked, same } from '../../support/replication.js';
 import { type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
 
 const OPTIONS = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0', '--save', ''];
@@ -12,7 +12,7 @@ let source: RunningKvasir;
 let mover: RespClient;
 let other: RespClient;
 let admin: RespClient;
-let target: Puppet;
+let target: FakeTarget;
 let port: string;
 
 beforeAll(async () => {
@@ -22,7 +22,7 @@ afterAll(() => source.stop());
 beforeEach(async () => {
   [mover, other, admin] = await Promise.all([source.connect(), source.connect(), source.connect()]);
   await admin.pipeline([['FLUSHALL'], ['RPUSH', 'k', 'old']]);
-  target = new Puppet();
+  target = new FakeTarget();
   port = await target.listen();
   return () => {
     for (const end of [mover, other, admin, target]) end.close();
@@ -39,7 +39,7 @@ async function startMigration() {
 }
 
 const blocked = (count: number) =>
-  expect.poll(() => figure(admin, 'blocked_clients', 'clients')).toBe(`${count}`);
+  expect.poll(() => infoField(admin, 'blocked_clients', 'clients')).toBe(`${count}`);
 const run = (commands: string) => other.pipeline(commands.split('; ').map((command) => command.split(' ')));
 
 test.each([

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../support/certificates.js';
+import { FakeTarget, withFakeTarget } from '../../support/fake-target.js';
 import { freePort, type RunningKvasir, startKvasir } from '../../support/kvasir.js';
-import { Puppet, withPuppet } from '../../support/puppet.js';
 import { encodeCommand, type RespClient, RespError } from '../../support/resp-client.js';
 
 let source: RunningKvasir;
@@ -136,7 +136,7 @@ test('a password is used and never shown', async () => {
 });
 
 test('a silent target causes a timeout and loses no key', async () => {
-  await withPuppet(async (_puppet, port) => {
+  await withFakeTarget(async (_target, port) => {
     await a.send('SET', 'k', 'v');
     expect(await a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '50')).toEqual(
       new RespError('IOERR error or timeout reading to target instance'),
@@ -146,32 +146,32 @@ test('a silent target causes a timeout and loses no key', async () => {
 });
 
 test('a cached connection that the target has closed is reopened', async () => {
-  await withPuppet(async (puppet, port) => {
+  await withFakeTarget(async (fakeTarget, port) => {
     for (let round = 0; round < 2; round++) {
       await a.send('SET', 'k', 'v');
       const moved = a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '5000');
-      expect(await puppet.next()).toEqual(['SELECT', '0']);
-      puppet.answer('+OK');
-      expect((await puppet.next())[1]).toBe('k');
-      puppet.answer('+OK');
+      expect(await fakeTarget.next()).toEqual(['SELECT', '0']);
+      fakeTarget.answer('+OK');
+      expect((await fakeTarget.next())[1]).toBe('k');
+      fakeTarget.answer('+OK');
       expect(await moved).toBe('OK');
-      const closed = new Promise((done) => puppet.sockets.at(-1)!.on('close', done));
-      puppet.sockets.at(-1)!.destroy();
+      const closed = new Promise((done) => fakeTarget.sockets.at(-1)!.on('close', done));
+      fakeTarget.sockets.at(-1)!.destroy();
       await closed;
     }
-    expect(puppet.sockets.length).toBe(2);
+    expect(fakeTarget.sockets.length).toBe(2);
   });
 });
 
 test('fails when the target closes the connection twice', async () => {
-  const puppet = new Puppet((socket) => socket.once('data', () => socket.destroy()));
-  const port = await puppet.listen();
+  const fakeTarget = new FakeTarget((socket) => socket.once('data', () => socket.destroy()));
+  const port = await fakeTarget.listen();
   await a.send('SET', 'k', 'v');
   expect(await a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '5000')).toEqual(
     new RespError('IOERR error or timeout reading to target instance'),
   );
-  expect(puppet.sockets.length).toBe(2);
-  puppet.close();
+  expect(fakeTarget.sockets.length).toBe(2);
+  fakeTarget.close();
   expect(await a.send('MIGRATE', '127.0.0.1', port, 'k', '0', '5000')).toEqual(
     new RespError('IOERR error or timeout writing to target instance'),
   );
@@ -182,10 +182,14 @@ test('fails when the target closes the connection twice', async () => {
 });
 
 test('a peer that does not speak RESP causes no key loss', async () => {
-  const puppet = new Puppet((socket) => socket.write('HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n'));
-  onTestFinished(() => puppet.close());
+  const fakeTarget = new FakeTarget((socket) =>
+    socket.write('HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n'),
+  );
+  onTestFinished(() => fakeTarget.close());
   await a.send('SET', 'k', 'v');
-  expect(await a.send('MIGRATE', '127.0.0.1', await puppet.listen(), 'k', 0, 5000)).toBeInstanceOf(RespError);
+  expect(await a.send('MIGRATE', '127.0.0.1', await fakeTarget.listen(), 'k', 0, 5000)).toBeInstanceOf(
+    RespError,
+  );
   expect(await a.send('GET', 'k')).toBe('v');
 });
 

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Member, startCluster } from '../../support/cluster.js';
-import { figure, until } from '../../support/replication.js';
+import { infoField, until } from '../../support/replication.js';
 
 const MB = 2 ** 20;
 /** The slot of {b}, which the first node owns. */
@@ -95,10 +95,10 @@ test('twelve exports and a save at once', async () => {
     expect(await source.client.send('BGSAVE')).toBe('Background saving started');
     await until(
       'the save',
-      () => figure(source.client, 'rdb_bgsave_in_progress'),
+      () => infoField(source.client, 'rdb_bgsave_in_progress'),
       (saving) => saving === '0',
     );
-    expect(await figure(source.client, 'rdb_last_bgsave_status')).toBe('ok');
+    expect(await infoField(source.client, 'rdb_last_bgsave_status')).toBe('ok');
     expect(await source.client.send('SET', '{b}', 1)).toBe('OK');
   });
 });

@@ -1,7 +1,7 @@
 /** Atomic slot migrations that are interrupted after the grant, or refused by the target. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster } from '../../support/cluster.js';
-import { figure, linked, until } from '../../support/replication.js';
+import { infoField, linked, until } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
 import { jobReaches, SLOT, startMigration } from '../../support/slot-migration.js';
 
@@ -30,7 +30,7 @@ async function grant(source: Member, target: Member): Promise<void> {
 const blocked = ({ client }: Member, count: number) =>
   until(
     'blocked clients',
-    () => figure(client, 'blocked_clients'),
+    () => infoField(client, 'blocked_clients'),
     (now) => now === `${count}`,
   );
 
@@ -44,7 +44,7 @@ test("the target's replica has the imported keys before the source gives them up
   const sleep = replica.client.send('DEBUG', 'SLEEP', 0.7);
   await startMigration(source, target);
   await jobReaches(source, /^success/);
-  const acknowledged = /offset=(\d+)/.exec(`${await figure(target.client, 'slave0')}`)![1];
+  const acknowledged = /offset=(\d+)/.exec(`${await infoField(target.client, 'slave0')}`)![1];
   expect(Number(acknowledged)).toBeGreaterThan(40_000_000);
   await sleep;
 });
@@ -69,7 +69,7 @@ describe('after the grant', () => {
       await replica.client.send('CLUSTER', 'FAILOVER', how);
       await until(
         'promotion',
-        () => figure(replica.client, 'role'),
+        () => infoField(replica.client, 'role'),
         (role) => role === 'master',
       );
       expect(await replica.client.send('SET', 'b', 'new')).toEqual(

@@ -1,10 +1,17 @@
 /** Slot migrations that meet earlier state or other work on their nodes. */
 import { randomBytes } from 'node:crypto';
 import { afterEach, expect, test } from 'vitest';
-import { acquainted, type Member, meet, memberOptions, startCluster, up } from '../../support/cluster.js';
+import {
+  type Member,
+  meet,
+  memberOptions,
+  startCluster,
+  up,
+  waitUntilAllKnown,
+} from '../../support/cluster.js';
 import { DiskServer } from '../../support/disk-servers.js';
 import { freePort } from '../../support/kvasir.js';
-import { figure, linked, same, until } from '../../support/replication.js';
+import { infoField, linked, same, until } from '../../support/replication.js';
 import { jobReaches, SLOT, startMigration } from '../../support/slot-migration.js';
 
 let members: Member[] = [];
@@ -27,7 +34,7 @@ const hold = ({ client }: Member, step: 'PAUSE' | 'FAILOVER', on: number) =>
 const reaches = ({ client }: Member, name: string, value: string) =>
   until(
     name,
-    () => figure(client, name),
+    () => infoField(client, name),
     (now) => now === value,
   );
 
@@ -97,16 +104,16 @@ test('a key that was sampled for eviction before its slot left is not evicted wh
   const fill = (tag: string) =>
     a.client.pipeline(Array.from({ length: 100 }, (_, i) => ['SET', `${tag}${i}`, Buffer.alloc(10_000)]));
   const evict = async () => {
-    const before = Number(await figure(a.client, 'evicted_keys'));
+    const before = Number(await infoField(a.client, 'evicted_keys'));
     await a.client.send(
       'CONFIG',
       'SET',
       'maxmemory',
-      Number(await figure(a.client, 'used_memory')) - 400_000,
+      Number(await infoField(a.client, 'used_memory')) - 400_000,
     );
     await until(
       'evictions',
-      () => figure(a.client, 'evicted_keys'),
+      () => infoField(a.client, 'evicted_keys'),
       (now) => Number(now) > before + 16,
     );
     await a.client.send('CONFIG', 'SET', 'maxmemory', 0);
@@ -195,7 +202,7 @@ test('an export fails, and the source goes on, when a spill file cannot be read'
   const source = { client, id: String(await client.send('CLUSTER', 'MYID')) } as Member;
   await client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
   await meet(source, target);
-  await acquainted([source, target]);
+  await waitUntilAllKnown([source, target]);
   await up([source, target]);
   const fill = () =>
     client.pipeline(Array.from({ length: 400 }, (_, i) => ['SET', `{b}${i}`, randomBytes(50_000)]));
@@ -209,7 +216,7 @@ test('an export fails, and the source goes on, when a spill file cannot be read'
   await jobReaches(source, /^waiting-to-pause/);
   process.kill(target.server.pid, 'SIGSTOP');
   await fill();
-  expect(Number(await figure(client, 'snapshot_spilled_bytes'))).toBeGreaterThan(0);
+  expect(Number(await infoField(client, 'snapshot_spilled_bytes'))).toBeGreaterThan(0);
   disk.fail('write-back', { path: '#*' });
   process.kill(target.server.pid, 'SIGCONT');
   await until(

@@ -1,7 +1,6 @@
 /** The shard that receives a slot keeps its keys through disk faults, full syncs and changes of role. */
 import { afterEach, expect, test } from 'vitest';
 import {
-  acquainted,
   type Member,
   meet,
   memberOptions,
@@ -9,10 +8,11 @@ import {
   startCluster,
   startMember,
   up,
+  waitUntilAllKnown,
 } from '../../support/cluster.js';
 import { DiskServer } from '../../support/disk-servers.js';
 import { freePort } from '../../support/kvasir.js';
-import { figure, linked, same, until } from '../../support/replication.js';
+import { infoField, linked, same, until } from '../../support/replication.js';
 import { jobReaches, SLOT, startMigration } from '../../support/slot-migration.js';
 
 type Node = Pick<Member, 'client' | 'id'>;
@@ -28,7 +28,7 @@ async function addMember(): Promise<Member> {
   const member = await startMember(...OPTIONS);
   members.push(member);
   if (members.length > 1) await meet(members[0]!, member);
-  await acquainted(members);
+  await waitUntilAllKnown(members);
   return member;
 }
 
@@ -58,7 +58,7 @@ async function startWithDisk(...options: string[]): Promise<[Member, Node, DiskS
   await source.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
   await target.client.send('CLUSTER', 'ADDSLOTSRANGE', 8192, 16383);
   await meet(target, source);
-  await acquainted([source, target]);
+  await waitUntilAllKnown([source, target]);
   await up([source, target]);
   await source.client.send('SET', 'b', 'value');
   return [source, target, server];
@@ -72,7 +72,7 @@ const keysInSlot = ({ client }: Node) => client.send('CLUSTER', 'COUNTKEYSINSLOT
 const reaches = ({ client }: Node, name: string, value: string) =>
   until(
     name,
-    () => figure(client, name),
+    () => infoField(client, name),
     (now) => now === value,
   );
 
@@ -186,10 +186,10 @@ test('a manual failover of the target succeeds while an import receives writes',
   process.kill(replica.server.pid, 'SIGSTOP');
   process.kill(target.server.pid, 'SIGCONT');
   await reaches(target, 'paused_actions', 'write');
-  const offset = await figure(target.client, 'master_repl_offset');
+  const offset = await infoField(target.client, 'master_repl_offset');
   await source.client.send('SET', 'b', 'later');
   await jobReaches(source, /^failed .*failover occurred/);
-  expect(await figure(target.client, 'master_repl_offset')).toBe(offset);
+  expect(await infoField(target.client, 'master_repl_offset')).toBe(offset);
   process.kill(replica.server.pid, 'SIGCONT');
   await reaches(replica, 'role', 'master');
   for (const node of [replica, target]) {

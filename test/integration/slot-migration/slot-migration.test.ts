@@ -3,7 +3,7 @@ import { Cluster as IoCluster } from 'ioredis';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Member, meet, nodesOf, startCluster, startMember, up } from '../../support/cluster.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { figure, linked, until } from '../../support/replication.js';
+import { infoField, linked, until } from '../../support/replication.js';
 import { type RespClient, RespError } from '../../support/resp-client.js';
 
 /** Slot 12182, owned by the second of two primaries. */
@@ -135,7 +135,7 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
     return { one, two, replica, n };
   }
 
-  const goOn = ({ client }: Member) => client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', '0');
+  const waitForCommands = ({ client }: Member) => client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', '0');
 
   async function fill(client: RespClient): Promise<string[]> {
     await client.pipeline([
@@ -266,7 +266,8 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
       await until(
         'offset',
         async () =>
-          (await figure(a.client, 'master_repl_offset')) === (await figure(b.client, 'slave_repl_offset')),
+          (await infoField(a.client, 'master_repl_offset')) ===
+          (await infoField(b.client, 'slave_repl_offset')),
         (equal) => equal,
       );
     };
@@ -312,13 +313,13 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
   ])('a replica that is synced in the middle of an import follows it: %s', async (_how, ...options) => {
     // The backlog is too small for a partial resync.
     const { one, two, replica, n } = await halfway(...options, '--repl-backlog-size', '16384');
-    const syncs = Number(await figure(one.client, 'sync_full'));
+    const syncs = Number(await infoField(one.client, 'sync_full'));
     await restart(replica);
     await linked(replica.client);
-    expect(Number(await figure(one.client, 'sync_full'))).toBe(syncs + 1);
+    expect(Number(await infoField(one.client, 'sync_full'))).toBe(syncs + 1);
     await reached(replica, 'occurring-on-primary');
     await shows(replica, n, 0);
-    await goOn(two);
+    await waitForCommands(two);
     await reached(one, 'success');
     await reached(replica, 'success');
     await shows(replica, n, n);
@@ -351,13 +352,13 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
   test('a replica that restarts from a file saved during an import follows the import', async () => {
     const { one, two, replica, n } = await halfway();
     await replica.client.send('SAVE');
-    const syncs = await figure(one.client, 'sync_full');
+    const syncs = await infoField(one.client, 'sync_full');
     await restart(replica);
     await reached(replica, 'occurring-on-primary');
     await shows(replica, n, 0);
     await linked(replica.client);
-    expect(await figure(one.client, 'sync_full')).toBe(syncs);
-    await goOn(two);
+    expect(await infoField(one.client, 'sync_full')).toBe(syncs);
+    await waitForCommands(two);
     await reached(replica, 'success');
     await shows(replica, n, n);
   });
@@ -390,7 +391,7 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
     await replica.client.send('BGREWRITEAOF');
     await until(
       'the rewrite',
-      () => figure(replica.client, 'aof_rewrite_in_progress'),
+      () => infoField(replica.client, 'aof_rewrite_in_progress'),
       (now) => now === '0',
     );
     await reload(replica);
@@ -404,7 +405,7 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
     await reached(two, 'failed');
     await reached(replica, 'failed');
     await shows(replica, 0, 0);
-    await goOn(two);
+    await waitForCommands(two);
     await move(two, one);
     await reached(replica, 'success');
     await reload(replica);
@@ -462,7 +463,7 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
 
   test('INFO counts the cost of running migrations', async () => {
     const { one, two } = await halfway();
-    const bytes = async ({ client }: Member, name: string) => Number(await figure(client, name));
+    const bytes = async ({ client }: Member, name: string) => Number(await infoField(client, name));
     expect(await bytes(two, 'mem_cluster_slot_export')).toBeGreaterThan(0);
     expect(await bytes(two, 'mem_cluster_slot_import')).toBe(0);
     expect(await bytes(one, 'mem_cluster_slot_import')).toBeGreaterThan(0);
@@ -473,7 +474,7 @@ describe('atomic slot migration', { timeout: 60_000 }, () => {
     const got = await bytes(one, 'total_net_cluster_slot_import_bytes');
     expect(got).toBeGreaterThan(100_000);
     expect(await bytes(one, 'total_net_input_bytes')).toBeGreaterThan(got);
-    await goOn(two);
+    await waitForCommands(two);
     await reached(two, 'success');
     for (const member of [one, two]) {
       expect(await bytes(member, 'mem_cluster_slot_export')).toBe(0);

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 
 /** A fake target server whose replies the test controls. `next` returns the words of the next command. */
-export class Puppet {
+export class FakeTarget {
   readonly #server: Server;
   readonly #commands: string[][] = [];
   readonly #wanted: ((words: string[]) => void)[] = [];
@@ -61,12 +61,14 @@ export class Puppet {
   }
 }
 
-export async function withPuppet(work: (puppet: Puppet, port: string) => Promise<void>): Promise<void> {
-  const puppet = new Puppet();
-  const port = await puppet.listen();
+export async function withFakeTarget(
+  work: (fakeTarget: FakeTarget, port: string) => Promise<void>,
+): Promise<void> {
+  const fakeTarget = new FakeTarget();
+  const port = await fakeTarget.listen();
   try {
-    await work(puppet, port);
+    await work(fakeTarget, port);
   } finally {
-    puppet.close();
+    fakeTarget.close();
   }
 }
