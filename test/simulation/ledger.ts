@@ -160,7 +160,7 @@ export class Ledger {
       const hasKeys =
         keyspace.offset >= offset && keyspace.id !== divergedId && keyspace.secondId !== divergedId;
       if (hasKeys && (bus.table.find(primary)?.configEpoch ?? 0) >= epoch) return false;
-      if (bus.myself.isReplica) return bus.myself.primary?.id === primary;
+      if (bus.myself.isReplica) return bus.myself.shardId === bus.table.find(primary)?.shardId;
       for (const entry of this.entries.values())
         if (slots.includes(entry.slot)) this.#excuse(entry, 'handover');
       return false;
