@@ -15,6 +15,7 @@
  *
  * With durable-replication, a write is acknowledged when it is committed, and nothing is excused.
  */
+import type { ClusterNode } from '../../src/cluster/bus/node.js';
 import { Flag } from '../../src/cluster/bus/wire.js';
 import { ExportJob } from '../../src/cluster/migration/export.js';
 import type { Confirmed, KeyedData } from './keyed-data.js';
@@ -196,8 +197,11 @@ export class Ledger {
   replacedWithOldFiles(node: SimNode): void {
     const { myself, table } = node.bus!;
     const { primary, shardId } = myself;
+    const answers = (peer: ClusterNode | undefined) =>
+      peer === myself ||
+      (peer !== undefined && !peer.is(Flag.fail | Flag.pfail) && (peer.link?.pongs ?? 0) > 0);
     const copies = this.simulation.live
-      .filter(({ id, bus }) => bus!.myself.shardId === shardId && !table.find(id)?.is(Flag.fail | Flag.pfail))
+      .filter(({ id, bus }) => bus!.myself.shardId === shardId && answers(table.find(id)))
       .map((other) => (other.data as KeyedData).keyspace);
     for (const [key, entry] of this.entries) {
       if (!primary?.slots.has(entry.slot)) continue;

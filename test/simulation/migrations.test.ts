@@ -32,6 +32,10 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
     },
   );
 
+  test.each([10797, 10881])('survive fewer faults during handovers, seed %i', (seed) => {
+    expect(runMigrations(seed, 60_000).violation).toBeNull();
+  });
+
   test('count the election of a replica that was cut off before its primary was promoted', () => {
     const { violation, excuses } = runMigrations(10449, 60_000);
     expect([violation, excuses.handover > 0]).toEqual([null, true]);

@@ -34,7 +34,7 @@ export class CededImports {
     const silent = table.nodes.filter(
       (node) => node.isPrimary && node !== myself && (!barrier.answered(node.link) || node.link!.unsettled),
     );
-    if (silent.some((node) => mustAnswer(context, node))) return;
+    if (context.mayBeReplaced || silent.some((node) => mustAnswer(context, node))) return;
     for (const [slot, source] of ceded) {
       context.notice(
         `Slot ${slot} is no longer being imported from node ${context.name(source)} in shard ${source.shardId}; Clear ` +

@@ -49,6 +49,8 @@ export class BusContext {
   safeToVote = false;
   /** We neither suspect nor have marked as failed a majority of the primaries that own slots. */
   reachesMajority = true;
+  /** The end of the write lease (write-lease.ts). */
+  leaseUntil = Number.POSITIVE_INFINITY;
   /** We are a primary whose replicas may have newer data: see recovery.ts. */
   recovering = false;
   /** While recovering, the replication offset of the loaded data. */
@@ -96,6 +98,11 @@ export class BusContext {
   /** The primary of our shard: this node, or the one it replicates. */
   get myPrimary(): ClusterNode | null {
     return this.myself.isPrimary ? this.myself : this.myself.primary;
+  }
+
+  /** The write lease has expired, so a new epoch might take the shard back from our successor. */
+  get mayBeReplaced(): boolean {
+    return this.now > this.leaseUntil;
   }
 
   /** Our replicas, and the nodes of our shard that have yet to become our replicas after our promotion. */

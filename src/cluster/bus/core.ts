@@ -161,7 +161,7 @@ export class ClusterBus {
 
   /** Whether a majority has answered since our last stall or partition. Otherwise a node may look failed only to us. */
   get isInTouch(): boolean {
-    return this.#context.reachesMajority && this.#lease.isValid;
+    return this.#context.reachesMajority && !this.#context.mayBeReplaced;
   }
 
   // ------------------------------------------------------------------ time

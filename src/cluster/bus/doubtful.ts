@@ -56,16 +56,25 @@ export class DoubtfulSlots {
       this.#inquiry = null;
     } else if (this.#inquiry === null) {
       this.#inquire(now + Math.max(HANDOVER_PAUSE * settings.manualFailoverTimeout, SHORTEST_GRANT));
-    } else if (now >= this.#inquiry.notBefore) {
+    } else if (now >= this.#inquiry.notBefore && !this.context.mayBeReplaced) {
       const { barrier } = this.#inquiry;
       const silent = table.nodes.filter(
         (node) =>
           node.isPrimary &&
           node !== myself &&
-          (!barrier.answered(node.link) || node.link!.unsettled || node.contests),
+          (!barrier.answered(node.link) || node.link!.unsettled || node.contests || this.#mayHold(node)),
       );
       if (!silent.some((node) => mustAnswer(this.context, node))) this.#reclaim(slots, silent);
     }
+  }
+
+  /**
+   * A target that took our slots may have them in doubt itself, after an interrupted migration of its own. It has a newer epoch
+   * than the grant, and that order keeps two nodes from waiting for each other. With durable-replication, see `contests`.
+   */
+  #mayHold(node: ClusterNode): boolean {
+    const { myself, settings } = this.context;
+    return !settings.durable && node.withholds && node.configEpoch > myself.configEpoch;
   }
 
   #reclaim(slots: readonly number[], silent: readonly ClusterNode[]): void {

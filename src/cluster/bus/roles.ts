@@ -133,8 +133,8 @@ export class Roles {
     const { myself } = context;
     if (other.configEpoch !== myself.configEpoch || !other.isPrimary || !myself.isPrimary) return;
     if (other.id <= myself.id) return;
-    // We have just started and may have been replaced. A new epoch would take back slots that other nodes now own.
-    if (!context.safeToVote) return;
+    // After a start, a stall or a partition we may have been replaced. A new epoch would take back slots that other nodes now own.
+    if (!context.safeToVote || context.mayBeReplaced) return;
     context.currentEpoch++;
     myself.configEpoch = context.currentEpoch;
     context.save(true);

@@ -26,7 +26,6 @@ interface Inquiry {
 }
 
 export class WriteLease {
-  #until = UNLIMITED;
   #renewedAt: number;
   /** The current epoch at the last renewal. */
   #epoch: number;
@@ -48,13 +47,9 @@ export class WriteLease {
     return Math.max(nodeTimeout, 2 * pingInterval, SHORTEST_LEASE);
   }
 
-  get isValid(): boolean {
-    return this.#inquiry === null && this.context.now <= this.#until;
-  }
-
   /** Whether the lease needs attention at that time, apart from the renewal once a second. */
   isDue(time: number): boolean {
-    return this.#inquiry !== null || time > this.#until - this.#duration / 4;
+    return this.#inquiry !== null || time > this.context.leaseUntil - this.#duration / 4;
   }
 
   renew(): void {
@@ -64,8 +59,8 @@ export class WriteLease {
     this.#renewedAt = now;
     if (!myself.votes || context.size <= 1) {
       this.#inquiry = null;
-      this.#until = UNLIMITED;
-    } else if (this.#inquiry === null && now <= this.#until) {
+      context.leaseUntil = UNLIMITED;
+    } else if (this.#inquiry === null && now <= context.leaseUntil) {
       this.#extend();
     } else {
       if (this.#inquiry === null)
@@ -74,7 +69,7 @@ export class WriteLease {
       if (this.#isConfirmed(this.#inquiry!)) this.#extend();
     }
     // While the cluster is down, writers get an error and do not wait.
-    const until = context.up ? this.#until : UNLIMITED;
+    const until = context.up ? context.leaseUntil : UNLIMITED;
     // Withholding a reply closes the connection, so it requires a full timeout of silence and a replica that could replace us.
     const replaceable = until !== UNLIMITED && myself.replicas.length > 0;
     world.setWriteLease(until, replaceable ? now + this.#duration : UNLIMITED);
@@ -83,7 +78,7 @@ export class WriteLease {
   #inquire(began: number): void {
     const barrier = new PingBarrier(this.context, this.sender);
     this.#inquiry = { began, barrier, epoch: this.#epoch, majorityAt: 0 };
-    this.#until = 0;
+    this.context.leaseUntil = 0;
   }
 
   #otherVoters(): ClusterNode[] {
@@ -102,8 +97,8 @@ export class WriteLease {
     const heard = Float64Array.from(voters, (node) => node.pongReceived).sort();
     const until = Math.min(heard[heard.length - (quorum - 1)] ?? 0, lastPong) + this.#duration;
     // The timeout may have been lowered since the last renewal.
-    const granted = Math.min(this.#until, now + this.#duration);
-    this.#until = this.#until === UNLIMITED ? until : Math.max(granted, until);
+    const granted = Math.min(context.leaseUntil, now + this.#duration);
+    context.leaseUntil = context.leaseUntil === UNLIMITED ? until : Math.max(granted, until);
     this.#epoch = context.currentEpoch;
     this.#inquiry = null;
     if (now - lastPong < this.#duration / 2) return;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { updateBody } from '../../../src/cluster/bus/codec.js';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
-import { MessageType } from '../../../src/cluster/bus/wire.js';
+import { MessageFlag, MessageType } from '../../../src/cluster/bus/wire.js';
 import { Bench, id, saved, slotRange } from './bench.js';
 
 const CLUSTER = [
@@ -46,6 +46,22 @@ describe('a slot that our former primary had given up', () => {
     expect(bench.bus.table.owner(7)).toBe(bench.node('b'));
     expect(bench.done).toContain('delete 7');
     expect(bench.myself.slots.count).toBe(5000);
+  });
+
+  test.each([
+    [9, true],
+    [2, false],
+  ])('while a primary of epoch %i has slots in doubt too, stays in doubt: %s', (configEpoch, stays) => {
+    const bench = inDoubt();
+    const messageFlags = MessageFlag.extensions | MessageFlag.withholds;
+    for (let i = 0; i < 40; i++) {
+      bench.pass(100, ['b']);
+      bench.say('b', MessageType.pong, { configEpoch, messageFlags });
+    }
+    expect(bench.bus.table.isUnclaimed(7)).toBe(stays);
+    bench.say('b', MessageType.pong);
+    bench.pass(1000);
+    expect(bench.bus.table.isUnclaimed(7)).toBe(false);
   });
 
   test('is ours once every primary has had time to claim it', () => {

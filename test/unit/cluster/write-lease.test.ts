@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { MessageType } from '../../../src/cluster/bus/wire.js';
 import { Bench, TIMEOUT } from './bench.js';
 
 const CLUSTER = [
@@ -16,4 +17,15 @@ test('a lower node timeout shortens the write lease at once', () => {
     expect(bench.leaseUntil).toBeGreaterThan(bench.now);
     expect(bench.leaseUntil).toBeLessThanOrEqual(bench.now + TIMEOUT);
   }
+});
+
+test('an epoch collision is resolved only under a valid lease', () => {
+  const bench = Bench.up('a', CLUSTER);
+  bench.now += 3 * TIMEOUT;
+  bench.node('b').configEpoch = 1;
+  bench.sayIn('b', MessageType.ping);
+  expect(bench.myself.configEpoch).toBe(1);
+  bench.pass(2000);
+  bench.sayIn('b', MessageType.ping);
+  expect(bench.myself.configEpoch).toBe(3);
 });
