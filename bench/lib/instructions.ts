@@ -11,8 +11,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { infoField, RespClient } from './resp.js';
-import { BenchServer, describeProgram, freePort, killAllServers } from './server.js';
+import { infoField, RespClient } from './servers/resp.js';
+import { BenchServer, describeProgram, freePort, killAllServers } from './servers/server.js';
 
 const DEPTH = 32;
 const REQUESTS = 3000 * DEPTH;

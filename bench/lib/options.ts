@@ -1,8 +1,8 @@
 /** The benchmark's command line. */
 import { parseArgs } from 'node:util';
-import type { OwnLoad } from './load.js';
-import type { BenchSettings } from './results.js';
-import type { ServerProgram } from './server.js';
+import type { OwnLoad } from './load/generator.js';
+import type { BenchSettings } from './report/results.js';
+import type { ServerProgram } from './servers/server.js';
 
 export const USAGE = `Usage: npm run bench -- [options]
 

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../../bench/lib/redis-dataset.js';
+import { KINDS, keyCommands, keyName, SMALL_LIMITS } from '../../bench/lib/modes/redis-dataset.js';
 import { startCluster } from '../support/cluster.js';
 import { valkeyNode } from '../support/cluster-cli.js';
 import { startKvasir } from '../support/kvasir.js';

@@ -52,15 +52,28 @@ test('a folder imports only from lower layers', () => {
   expect(upward).toEqual([]);
 });
 
-test('no files import each other in a cycle', () => {
+function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
   const cycles: string[] = [];
   const visited = new Set<string>();
   const visit = (file: string, path: string[]) => {
     if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(' -> '));
     if (visited.has(file)) return;
     visited.add(file);
-    for (const target of imports.get(file)!) visit(target, [...path, file]);
+    for (const target of graph.get(file) ?? []) visit(target, [...path, file]);
   };
-  for (const file of files) visit(file, []);
-  expect(cycles).toEqual([]);
+  for (const file of graph.keys()) visit(file, []);
+  return cycles;
+}
+
+test('no files import each other in a cycle', () => {
+  expect(cyclesIn(imports)).toEqual([]);
+});
+
+test('the benchmarks have no import cycle either', () => {
+  const benchFiles = readdirSync(join(packageRoot, 'bench/lib'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => join('../bench/lib', file));
+  const graph = new Map(benchFiles.map((file) => [file, importsOf(file)]));
+  expect(graph.get('../bench/lib/main.ts')).toContain('../bench/lib/options.ts');
+  expect(cyclesIn(graph)).toEqual([]);
 });

@@ -1,0 +1,93 @@
+/** The paragraphs of the result pages of --costs and --sweep. */
+import { meets, ratioCell } from '../../report/comparison.js';
+import { markdownTable, provenance, significant, versions } from '../../report/format.js';
+import { median } from '../../report/stats.js';
+import { NOT_SWEPT } from './sweep-requests.js';
+import type { CostSettings } from './workload.js';
+
+export const SWEEP_SIZES = [100, 1000];
+const SWEEP_TARGET = 2;
+
+/** Microseconds per operation. */
+export interface Cost {
+  readonly ours: number;
+  readonly theirs: number;
+}
+
+export interface CostRow extends Cost {
+  readonly title: string;
+  readonly target: number;
+}
+
+interface SweepRow {
+  readonly title: string;
+  /** One for each of SWEEP_SIZES. */
+  readonly costs: readonly Cost[];
+}
+
+const ratio = ({ ours, theirs }: Cost): number => ours / theirs;
+const missesSweepTarget = (cost: Cost): boolean => !meets('commandUs', ratio(cost), SWEEP_TARGET);
+const excess = ({ costs }: SweepRow): number => Math.max(...costs.map(({ ours, theirs }) => ours - theirs));
+
+function caption(mode: string, { programs, only, rounds, seconds }: CostSettings): string {
+  const selection = only.length === 0 ? '' : ` --only '${only.join()}'`;
+  return `${provenance(`${mode} --rounds ${rounds} --seconds ${seconds}${selection}`)}; ${versions(programs)}.`;
+}
+
+export function costsPage(settings: CostSettings, warmUpRounds: number, rows: readonly CostRow[]): string[] {
+  return [
+    '# The cost of administrative commands, the cluster bus and scripts',
+    caption('--costs', settings),
+    'CPU time of all threads of the server per operation, medians of alternating rounds ' +
+      `after ${warmUpRounds} rounds of warm-up. The rows for a new server and for memory start a server in each round. ` +
+      '▼: the ratio misses its target.',
+    markdownTable(
+      rows.map((row) => ({
+        operation: row.title,
+        'Kvasir, µs': significant(row.ours),
+        'Valkey, µs': significant(row.theirs),
+        ratio: ratioCell('commandUs', ratio(row), row.target),
+        target: `${row.target}`,
+      })),
+    ),
+  ];
+}
+
+function sweepCells({ title, costs }: SweepRow): Record<string, string> {
+  const cells: Record<string, string> = { request: title };
+  for (const [i, cost] of costs.entries()) {
+    cells[`size ${SWEEP_SIZES[i]}: Kvasir / Valkey`] =
+      `${significant(cost.ours)} / ${significant(cost.theirs)}`;
+    cells[`ratio at ${SWEEP_SIZES[i]}`] = ratioCell('commandUs', ratio(cost), SWEEP_TARGET);
+  }
+  return cells;
+}
+
+export function sweepPage(settings: CostSettings, calls: number, rows: readonly SweepRow[]): string[] {
+  const summary = SWEEP_SIZES.map((size, i) => {
+    const costs = rows.map((row) => row.costs[i]!);
+    return {
+      size: `${size}`,
+      requests: `${costs.length}`,
+      'median ratio': median(costs.map(ratio)).toFixed(2),
+      'at most 1': `${costs.filter((cost) => meets('commandUs', ratio(cost), 1)).length}`,
+      [`above ${SWEEP_TARGET}`]: `${costs.filter(missesSweepTarget).length}`,
+    };
+  });
+  const listed = rows
+    .filter(({ costs }) => settings.only.length > 0 || costs.some(missesSweepTarget))
+    .sort((a, b) => excess(b) - excess(a));
+  return [
+    '# The time inside each command',
+    caption('--sweep', settings),
+    `µs per call from INFO commandstats, the best of alternating rounds of ${calls} calls. Ratios are Kvasir ÷ Valkey, ` +
+      'and say little below 1 µs: Kvasir times a pipelined command from the end of the previous one, which includes its dispatch. ' +
+      'The size counts keys, elements and string bytes.',
+    markdownTable(summary),
+    `▼: the ratio misses the target of ${SWEEP_TARGET}. Other requests are listed only if \`--only\` selects them. ` +
+      'The largest excess comes first. Keys with `~` are restored before each call.',
+    listed.length === 0 ? 'Every request meets the target.' : markdownTable(listed.map(sweepCells)),
+    'Not measured:',
+    NOT_SWEPT.map(([reason, patterns]) => `- ${reason}: \`${patterns}\`.`).join('\n'),
+  ];
+}

@@ -1,0 +1,67 @@
+/** The performance features of Valkey 9.0, each on and off: the feature table of docs/benchmarks.md. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { named } from '../../filter.js';
+import type { ModeSettings } from '../../options.js';
+import {
+  joinFigures,
+  markdownTable,
+  provenance,
+  publish,
+  serverName,
+  versions,
+} from '../../report/format.js';
+import { medianSample } from '../../report/stats.js';
+import { killAllServers } from '../../servers/server.js';
+import type { FeatureRow } from './feature.js';
+import { mptcp } from './mptcp.js';
+import { prefetch, simd, zeroCopy } from './switches.js';
+
+const BEGIN = '<!-- features: written by npm run bench -->';
+const END = '<!-- end of features -->';
+
+export function featureCells(feature: string, row: FeatureRow): Record<string, string> {
+  const [on, off] = [medianSample(row.on), medianSample(row.off)];
+  const ratio = (field: 'throughput' | 'p99Us' | 'meanUs'): string => (on[field]! / off[field]!).toFixed(2);
+  return {
+    Feature: `${feature}: ${row.workload}`,
+    Server: serverName(row.server),
+    'req/s on ÷ off': ratio('throughput'),
+    'p99 on ÷ off': ratio('p99Us'),
+    'mean latency on ÷ off': ratio('meanUs'),
+    'k req/s on / off': joinFigures([on, off], 'throughput', 1e-3),
+    'p99 ms': joinFigures([on, off], 'p99Us', 1e-3),
+    'mean ms': joinFigures([on, off], 'meanUs', 1e-3),
+    'CPU µs/req': joinFigures([on, off], 'cpuUs'),
+    'resident MB': joinFigures([on, off], 'residentMb'),
+  };
+}
+
+export function replaceFeatureTable(page: string, text: string): string {
+  const [begin, end] = [page.indexOf(BEGIN), page.indexOf(END)];
+  if (begin < 0 || end < begin) throw new Error(`the page lacks the markers ${BEGIN} and ${END}`);
+  return `${page.slice(0, begin)}${BEGIN}\n\n${text}\n\n${page.slice(end)}`;
+}
+
+export async function featuresBench(settings: ModeSettings): Promise<void> {
+  const { programs, only, rounds, seconds, folder, manualPage } = settings;
+  const cells: Record<string, string>[] = [];
+  const notes: string[] = [];
+  for (const feature of named([prefetch, zeroCopy, simd, mptcp], only)) {
+    process.stderr.write(`${feature.title}\n`);
+    const { rows, note } = await feature.measure(settings).finally(killAllServers);
+    cells.push(...rows.map((row) => featureCells(feature.title, row)));
+    notes.push(`- ${feature.title}: ${note}`);
+  }
+  if (cells.length === 0) throw new Error(notes.join('\n'));
+  const text = [
+    `${provenance(`--features --rounds ${rounds} --seconds ${seconds}`)}; ${versions(programs)}. ` +
+      '50 clients of kvasir-load; medians of rounds that alternate between on and off.',
+    markdownTable(cells),
+    notes.join('\n'),
+  ].join('\n\n');
+  if (manualPage === null) return publish(folder, 'features.md', ['# Features on and off', text]);
+  process.stdout.write(`\n${text}\n`);
+  // Part of the table must not replace the whole.
+  if (only.length === 0)
+    writeFileSync(manualPage, replaceFeatureTable(readFileSync(manualPage, 'utf8'), text));
+}

@@ -1,0 +1,66 @@
+/** The benchmarks that run in place of the scenarios, each with a page of its own. */
+
+import { wholeSeconds } from '../load/valkey-benchmark.js';
+import type { Flags, ModeName, ModeSettings, Settings } from '../options.js';
+import { requireBenchmark, secondPeer } from '../servers/programs.js';
+import { accessBench } from './access.js';
+import { clusterBench } from './cluster.js';
+import { consoleBench } from './console.js';
+import { costsBench } from './costs/main.js';
+import { sweepBench } from './costs/sweep.js';
+import { durableBench } from './durable.js';
+import { featuresBench } from './features/main.js';
+import { jsonBench } from './json.js';
+import { memoryBench } from './memory.js';
+import { migrationBench } from './migration/main.js';
+import { redisLoadBench } from './redis-load.js';
+import { peersBench } from './scale/peers.js';
+import { scaleBench } from './scale/real-cluster.js';
+import { stallsBench } from './stalls.js';
+import { threadsBench } from './threads.js';
+
+interface Mode {
+  run(settings: ModeSettings, flags: Flags): Promise<void>;
+  /** A rough duration of all rows beside one peer: the set-up, and the runs of each round. */
+  seconds(settings: Settings): number;
+}
+
+export const MODES: Readonly<Record<ModeName, Mode>> = {
+  features: { run: featuresBench, seconds: (s) => 26 + s.rounds * (23 + 26 * (s.seconds + s.warmup)) },
+  threads: { run: threadsBench, seconds: (s) => 15 + s.rounds * 8 * (s.seconds + s.warmup) },
+  migration: {
+    run: migrationBench,
+    seconds: (s) => 100 + s.rounds * 130 + s.tries * 55 + Math.min(s.tries, 5) * 60,
+  },
+  cluster: {
+    run: (s) => clusterBench(s, requireBenchmark(s)),
+    seconds: (s) => 50 + s.rounds * 34 * wholeSeconds(s.seconds),
+  },
+  peers: { run: peersBench, seconds: (s) => s.rounds * 15 },
+  scale: { run: scaleBench, seconds: (s) => s.rounds * (80 + 0.7 * s.nodes) },
+  durable: { run: durableBench, seconds: (s) => 20 + s.rounds * 6 * (s.seconds + s.warmup) },
+  access: {
+    run: (s) => accessBench(s, requireBenchmark(s)),
+    seconds: (s) => 5 + s.rounds * (12 + 16 * wholeSeconds(s.seconds)),
+  },
+  console: { run: consoleBench, seconds: (s) => 55 + s.rounds * 81 },
+  memory: { run: (s, flags) => memoryBench(s, secondPeer(flags['redis-server'])), seconds: () => 90 },
+  redis: {
+    run(settings, flags) {
+      const redis = secondPeer(flags['redis-server']);
+      if (redis === null) throw new Error('--redis needs a Redis server');
+      return redisLoadBench(settings, redis);
+    },
+    seconds: (s) => 30 + s.rounds * 6,
+  },
+  json: {
+    run(settings, flags) {
+      if (flags['json-module'] === undefined) throw new Error('--json needs --json-module');
+      return jsonBench(settings, flags['json-module']);
+    },
+    seconds: (s) => 5 + s.rounds * 8 * (s.seconds + s.warmup),
+  },
+  stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
+  costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
+  sweep: { run: sweepBench, seconds: (s) => 10 + s.rounds * 20 * s.seconds },
+};

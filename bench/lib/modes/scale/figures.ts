@@ -1,0 +1,21 @@
+import { markdownTable, serverName, significant } from '../../report/format.js';
+import { median } from '../../report/stats.js';
+
+/** The result of one round, by row title. Less is better. */
+export type Figures = Readonly<Record<string, number>>;
+
+/** Medians with their ranges. `rounds` is in the order of `programs`: Kvasir, then its peers, of which the best counts. */
+export function figuresTable(programs: readonly { id: string }[], rounds: readonly Figures[][]): string {
+  const rows = Object.keys(rounds[0]![0]!).map((title) => {
+    const sides = rounds.map((side) => side.map((figures) => figures[title]!));
+    const row: Record<string, string> = { Measure: title };
+    for (const [i, values] of sides.entries()) {
+      const range = ` (${significant(Math.min(...values))} to ${significant(Math.max(...values))})`;
+      row[serverName(programs[i]!.id)] = significant(median(values)) + (values.length > 1 ? range : '');
+    }
+    const [ours, ...theirs] = sides.map(median);
+    row['÷ Valkey'] = theirs.length === 0 ? '' : (ours! / Math.min(...theirs)).toFixed(2);
+    return row;
+  });
+  return markdownTable(rows);
+}

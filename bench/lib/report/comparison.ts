@@ -1,0 +1,87 @@
+/** The table that compares Kvasir with its peers: ratios first, then the figures, then a list of the lost rows. */
+import { joinFigures, markdownTable, significant } from './format.js';
+import type { Metric, Sample, ScenarioResult } from './results.js';
+
+export const METRIC_LABEL: Record<Metric, string> = {
+  throughput: 'req/s',
+  commandUs: 'µs/call',
+  p99Us: 'p99 µs',
+  p999Us: 'p99.9 µs',
+  maxUs: 'max µs',
+  bytesPerKey: 'B/key',
+  bytesPerElement: 'B/element',
+  residentMb: 'MB',
+  taskSeconds: 's',
+  extraPercent: '% of the data',
+};
+
+export const LEGEND =
+  'K, V, R: Kvasir, Valkey, Redis. Ratios are Kvasir ÷ peer, of medians: higher is better for req/s, lower for the rest. ' +
+  '▼: Kvasir loses. busy: CPU time of the server over elapsed time; well below 100%, the load generator or the round trip is the limit. ' +
+  'rounds and target refer to the metric, or without one to req/s K ÷ V; rounds is the range over single rounds. ~: noisy samples.';
+
+/** Compares the ratio as printed: the measurement resolves only two decimals. */
+export function meets(metric: Metric, ratio: number, target: number): boolean {
+  const printed = Number(ratio.toFixed(2));
+  return metric === 'throughput' ? printed >= target : printed <= target;
+}
+
+/** The ratio, marked if it misses the target. */
+export function ratioCell(metric: Metric, ratio: number | null, target = 1): string {
+  if (ratio === null) return '';
+  return `${meets(metric, ratio, target) ? '' : '▼ '}${ratio.toFixed(2)}`;
+}
+
+function ratioTo(peer: 'valkey' | 'redis', r: ScenarioResult, metric: Metric): number | null {
+  const [ours, theirs] = [r.kvasir.median[metric], r[peer]?.median[metric]];
+  return ours === null || !theirs ? null : ours / theirs;
+}
+
+function cells(r: ScenarioResult): Record<string, string> {
+  const medians = [r.kvasir, r.valkey, r.redis].flatMap((side) => side?.median ?? []);
+  const sides = r.redis ? 'K / V / R' : 'K / V';
+  const figures = (field: keyof Sample, scale = 1): string => joinFigures(medians, field, scale);
+  const byRate = r.metric === 'throughput';
+  return {
+    Scenario: r.title + (r.rate === null ? '' : ` at ${r.rate} req/s`),
+    'req/s K ÷ V': ratioCell('throughput', ratioTo('valkey', r, 'throughput')),
+    'p99 K ÷ V': ratioCell('p99Us', ratioTo('valkey', r, 'p99Us')),
+    'req/s K ÷ R': ratioCell('throughput', ratioTo('redis', r, 'throughput')),
+    'p99 K ÷ R': ratioCell('p99Us', ratioTo('redis', r, 'p99Us')),
+    [`k req/s ${sides}`]: figures('throughput', 1e-3),
+    [`p99 µs ${sides}`]: r.metric === 'p99Us' ? '' : figures('p99Us'),
+    'CPU µs/req': figures('cpuUs'),
+    'resident MB': r.metric === 'residentMb' ? '' : figures('residentMb'),
+    'above idle ÷ used': figures('residentRatio'),
+    'longest PING µs': r.metric === 'residentMb' ? figures('maxUs') : '',
+    'busy %': figures('busy', 100),
+    metric: byRate ? '' : METRIC_LABEL[r.metric],
+    [sides]: byRate ? '' : figures(r.metric),
+    ratio: byRate || r.metric === 'p99Us' ? '' : ratioCell(r.metric, r.ratio),
+    rounds: `${r.ratioMin.toFixed(2)}..${r.ratioMax.toFixed(2)}${r.noisy ? ' ~' : ''}`,
+    target:
+      r.target === null
+        ? ''
+        : `${r.target.toFixed(2)} ${meets(r.metric, r.ratio, r.target) ? 'met' : 'missed'}`,
+  };
+}
+
+/** A list item for each peer that is ahead in this row. */
+function losses(r: ScenarioResult): string[] {
+  return (['valkey', 'redis'] as const).flatMap((peer) => {
+    const lost = [...new Set<Metric>(['throughput', 'p99Us', r.metric])].flatMap((metric) => {
+      const ratio = ratioTo(peer, r, metric);
+      if (ratio === null || meets(metric, ratio, 1)) return [];
+      const [ours, theirs] = [r.kvasir, r[peer]!].map(({ median }) => significant(median[metric]));
+      return `${METRIC_LABEL[metric]} ${ours} against ${theirs}`;
+    });
+    return lost.length === 0
+      ? []
+      : `- ${r.title}, to ${peer === 'redis' ? 'Redis' : 'Valkey'}: ${lost.join('; ')}`;
+  });
+}
+
+export function comparisonTable(results: readonly ScenarioResult[], format = markdownTable): string {
+  const lost = results.flatMap(losses);
+  return format(results.map(cells)) + (lost.length === 0 ? '' : `\n\nKvasir loses:\n\n${lost.join('\n')}`);
+}

@@ -1,0 +1,52 @@
+/** All scenarios, and the selection of those to run. */
+
+import { named, words } from '../filter.js';
+import { collectionMemoryScenarios, collectionScenarios } from './collections.js';
+import { commandTimeScenarios } from './command-times.js';
+import { expiryScenarios } from './expiry.js';
+import { fragmentationScenarios } from './fragmentation.js';
+import { headlineScenarios } from './headlines.js';
+import { appendOnlyScenarios, persistenceScenarios } from './persistence.js';
+import { scriptScenarios } from './scripts.js';
+import { keyMemoryScenarios, stringScenarios } from './strings.js';
+import type { Scenario, ScenarioSettings } from './types.js';
+
+export function allScenarios(settings: ScenarioSettings): Scenario[] {
+  const { keys, valueSize } = settings;
+  return [
+    ...headlineScenarios(keys, valueSize),
+    ...stringScenarios(keys, valueSize),
+    ...collectionScenarios(settings),
+    ...scriptScenarios(keys, valueSize),
+    ...commandTimeScenarios(settings.avx512),
+    ...expiryScenarios(keys, valueSize),
+    ...appendOnlyScenarios(keys, valueSize),
+    ...persistenceScenarios(settings.savedKeys),
+    ...keyMemoryScenarios(),
+    ...collectionMemoryScenarios(),
+    ...fragmentationScenarios(),
+  ];
+}
+
+export interface Selection {
+  /** Comma-separated names; `*` stands for anything. */
+  only?: string | undefined;
+  /** Comma-separated prefixes of section titles. */
+  section?: string | undefined;
+  full: boolean;
+}
+
+/**
+ * The scenarios to run: those named by `only`, or else those in the sections matching `section` (default: all), limited to the
+ * standard ones unless `full`. Throws if a name matches nothing.
+ */
+export function selectScenarios(all: readonly Scenario[], selection: Selection): Scenario[] {
+  if (selection.only !== undefined) return named(all, words(selection.only), '--list shows them');
+  const chosen = new Set<Scenario>();
+  for (const beginning of selection.section === undefined ? [''] : words(selection.section)) {
+    const matches = all.filter((s) => s.section.toLowerCase().startsWith(beginning.toLowerCase()));
+    if (matches.length === 0) throw new Error(`no section begins with ${beginning} (--list shows them)`);
+    for (const s of matches) if (selection.full || s.standard) chosen.add(s);
+  }
+  return all.filter((s) => chosen.has(s));
+}

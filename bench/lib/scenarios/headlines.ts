@@ -1,0 +1,67 @@
+/** The workloads that a new user tries first, under both load generators and beside Redis as well as Valkey. */
+import { type Dataset, numbered, oneCommandEach, strings } from '../load/dataset.js';
+import { GENERATORS } from '../load/generator.js';
+import type { LoadScenario } from './types.js';
+
+const LARGE_VALUES = 10_000;
+const LARGE_VALUE_BYTES = 16_384;
+const LISTS = 1000;
+
+/** The rows of the README's chart. */
+export const CHART_ROWS = ['get-c50', 'set-c50', 'get-p32', 'set-p32'];
+
+export function headlineName(row: string, generator: string): string {
+  return `headline-${row}${generator === 'kvasir-load' ? '-own' : ''}`;
+}
+
+export function headlineScenarios(keys: number, valueSize: number): LoadScenario[] {
+  const small = (send: string): Pick<LoadScenario, 'work' | 'dataset'> => ({
+    work: { send, keyspace: keys, valueSize },
+    dataset: strings(keys, valueSize),
+  });
+  const lists: Dataset = {
+    name: 'lists of 100',
+    keys: LISTS,
+    steps: [oneCommandEach(LISTS, ['RPUSH', 'list:__rand_int__', ...numbered(100, () => ['__data__'])], 32)],
+  };
+  const rows = [
+    ...[1, 4, 50, 500].flatMap((clients) =>
+      ['get', 'set'].map((command) => ({
+        name: `${command}-c${clients}`,
+        title: `${command.toUpperCase()}, ${clients} client${clients === 1 ? '' : 's'}`,
+        clients,
+        ...small(command),
+      })),
+    ),
+    {
+      name: 'get-16k',
+      title: 'GET of 16 KB',
+      work: { send: 'get', keyspace: LARGE_VALUES, valueSize: LARGE_VALUE_BYTES },
+      dataset: strings(LARGE_VALUES, LARGE_VALUE_BYTES),
+    },
+    {
+      name: 'lrange-100',
+      title: 'LRANGE of 100 × 32 B',
+      work: { send: ['LRANGE', 'list:__rand_int__', '0', '99'], keyspace: LISTS, valueSize: 0 },
+      dataset: lists,
+    },
+    { name: 'get-p32', title: 'GET, depth 32', pipeline: 32, ...small('get') },
+    { name: 'set-p32', title: 'SET, depth 32', pipeline: 32, target: 2.5, ...small('set') },
+  ];
+  return GENERATORS.flatMap((generator) =>
+    rows.map(
+      (row): LoadScenario => ({
+        kind: 'load',
+        section: `Headlines with ${generator}`,
+        standard: true,
+        target: null,
+        clients: 50,
+        pipeline: 1,
+        serverArgs: [],
+        ...row,
+        name: headlineName(row.name, generator),
+        headline: generator,
+      }),
+    ),
+  );
+}

@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { named } from '../../../bench/lib/filter.js';
+import { costsPage, sweepPage } from '../../../bench/lib/modes/costs/pages.js';
+import type { CostSettings } from '../../../bench/lib/modes/costs/workload.js';
+
+const settings: CostSettings = { programs: [], cores: [0, 1], only: [], rounds: 3, seconds: 1, folder: '' };
+const all = ['get', 'getex', 'cluster|info', 'info'].map((name) => ({ name }));
+const select = (...only: string[]) => named(all, only).map(({ name }) => name);
+
+test('--only takes names and wildcards', () => {
+  expect(select()).toHaveLength(4);
+  expect(select('info', 'get*', 'get')).toEqual(['get', 'getex', 'info']);
+  expect(select('cluster|*')).toEqual(['cluster|info']);
+});
+
+test.each(['set', 'set*', 'g.t', ''])('--only rejects "%s" beside a known name', (name) => {
+  expect(() => select('get', name)).toThrow(`no scenario is named ${name} (the names are get, getex,`);
+});
+
+test('the costs page gives its origin and marks missed targets', () => {
+  const page = costsPage(settings, 3, [
+    { title: 'met', ours: 4, theirs: 2, target: 2 },
+    { title: 'missed', ours: 4, theirs: 5, target: 0.7 },
+  ]).join('\n');
+  expect(page).toMatch(/--costs --rounds 3 --seconds 1`, \d{4}-\d\d-\d\d, .* \d+ cores/);
+  expect(page).toContain('| met | 4.00 | 2.00 | 2.00 | 2 |');
+  expect(page).toContain('| missed | 4.00 | 5.00 | ▼ 0.80 | 0.7 |');
+});
+
+test('the sweep page counts all requests and lists the slow or selected ones', () => {
+  const row = (title: string, ...times: number[]) => ({
+    title,
+    costs: times.map((ours) => ({ ours, theirs: 1 })),
+  });
+  const rows = [row('fast', 1, 1), row('close', 2, 2), row('slow', 1, 3)];
+  const page = sweepPage(settings, 500, rows).join('\n');
+  expect(page).toContain('| 1000 | 3 | 2.00 | 1 | 1 |');
+  expect(page).toContain('| slow | 1.00 / 1.00 | 1.00 | 3.00 / 1.00 | ▼ 3.00 |');
+  expect(page).not.toMatch(/\| (fast|close) /);
+  expect(sweepPage({ ...settings, only: ['*'] }, 500, rows).join('\n')).toMatch(/--only '\*'.*\| fast /s);
+  expect(sweepPage(settings, 500, rows.slice(0, 2))).toContain('Every request meets the target.');
+});
