@@ -29,7 +29,7 @@ export interface BusLinks {
   linkDown(link: Link): void;
   received(link: Link, bytes: Buffer): void;
   receivedPublishes(link: Link, bytes: Buffer): number;
-  garbled(link: Link): void;
+  invalidFrame(link: Link): void;
 }
 
 export class BusSockets {
@@ -42,7 +42,7 @@ export class BusSockets {
   readonly #unknown = new UnknownPeers();
   readonly #outgoing = new SendQueue<Link>();
   /** Messages queued for links that have no socket yet. */
-  readonly #early = new Map<Link, Buffer[]>();
+  readonly #queuedBeforeConnect = new Map<Link, Buffer[]>();
   readonly #tls: () => PeerTls | null;
   /** Performs the TLS handshake on accepted connections. `tls` holds the settings it was created with. */
   #secured: { server: TlsServer; tls: PeerTls } | null = null;
@@ -110,7 +110,7 @@ export class BusSockets {
   /** `source`: the local address or host name to bind to; '' for any. */
   connect(link: Link, host: string, port: number, source: string): void {
     const to = { host, port, noDelay: true };
-    this.#early.set(link, []);
+    this.#queuedBeforeConnect.set(link, []);
     this.#guard(link, () => {
       if (source === '') return this.#open(link, to);
       if (isIP(source) !== 0) return this.#open(link, { ...to, localAddress: source });
@@ -147,9 +147,9 @@ export class BusSockets {
 
   /** Returns null if the link was closed while it waited. */
   #openSocket(link: Link, to: TcpNetConnectOpts, tls: PeerTls | null): Socket | null {
-    const early = this.#early.get(link);
+    const early = this.#queuedBeforeConnect.get(link);
     if (early === undefined) return null;
-    this.#early.delete(link);
+    this.#queuedBeforeConnect.delete(link);
     const socket = tls === null ? connect(to) : tlsConnect({ ...to, ...tls.client });
     this.#serve(link, socket);
     socket.once(tls === null ? 'connect' : 'secureConnect', () =>
@@ -188,7 +188,7 @@ export class BusSockets {
         const wellFormed = framer.push(chunk, takeMessage, takePublishes);
         if (unknownId !== null) limitUnknown(unknownId);
         if (wellFormed || link.closed) return;
-        links.garbled(link);
+        links.invalidFrame(link);
         this.#settleSoon();
       }),
     );
@@ -213,14 +213,14 @@ export class BusSockets {
   flush(): void {
     this.#outgoing.drain((link, bytes) => {
       const socket = link.handle as Socket | null;
-      if (socket === null) this.#early.get(link)?.push(bytes);
+      if (socket === null) this.#queuedBeforeConnect.get(link)?.push(bytes);
       else if (!socket.destroyed) this.#guard(link, () => socket.write(bytes));
     });
   }
 
   close(link: Link): void {
     (link.handle as Socket | null)?.destroy();
-    this.#early.delete(link);
+    this.#queuedBeforeConnect.delete(link);
   }
 
   /** The number of unsent bytes. */
@@ -228,7 +228,7 @@ export class BusSockets {
     const socket = link.handle as Socket | null;
     let bytes = this.#outgoing.bytesFor(link);
     if (socket !== null) bytes += socket.writableLength;
-    else for (const early of this.#early.get(link) ?? []) bytes += early.length;
+    else for (const early of this.#queuedBeforeConnect.get(link) ?? []) bytes += early.length;
     return bytes;
   }
 
@@ -248,7 +248,7 @@ export class BusSockets {
     for (const socket of this.#sockets) socket.destroy();
     this.#unknown.closeAll();
     this.#outgoing.clear();
-    this.#early.clear();
+    this.#queuedBeforeConnect.clear();
   }
 }
 

@@ -37,7 +37,7 @@ const BUS_CLOCK_START = 2 ** 40;
 /** The minimum interval between log lines about tolerated nodes.conf write errors, in ms. */
 const SAVE_ERROR_PERIOD = 30_000;
 /** Log lines written per event loop iteration. Each takes 25 µs. */
-const LINES_A_SLICE = 32;
+const LINES_PER_BATCH = 32;
 /** The default bus port is the client port plus this. */
 const BUS_PORT_OFFSET = 10_000;
 const HIGHEST_PORT = 65_535;
@@ -51,7 +51,7 @@ export class ClusterFatal extends ServerError {
   }
 }
 
-export interface ClusterSurroundings {
+export interface ClusterDependencies {
   config: Config;
   log: Log;
   boundary: ErrorBoundary;
@@ -68,7 +68,7 @@ export interface ClusterSurroundings {
 }
 
 export class Cluster {
-  readonly #around: ClusterSurroundings;
+  readonly #deps: ClusterDependencies;
   /** Null on a server that keeps no files. */
   readonly #file: NodesFile | null;
   readonly #sockets: BusSockets;
@@ -85,7 +85,7 @@ export class Cluster {
   readonly #deferred: (() => void)[] = [];
   #mapChanged = false;
   /** A change of the map waits for the next tick. */
-  #mapWaits = false;
+  #mapUpdateDeferred = false;
   #settling = false;
   #closed = false;
   #wallOffset = 0;
@@ -94,14 +94,14 @@ export class Cluster {
   #saveErrorLogged = Number.NEGATIVE_INFINITY;
 
   /** @throws ClusterFatal */
-  constructor(around: ClusterSurroundings) {
-    this.#around = around;
+  constructor(deps: ClusterDependencies) {
+    this.#deps = deps;
     this.ticker = new Ticker(
       TICK,
-      () => around.boundary.run('the cluster cron', 'continue', () => this.#idleTicks()) ?? 0,
-      around.boundary.wrap('the slot migration cron', 'stop', (skipped: number) => this.#tick(skipped)),
+      () => deps.boundary.run('the cluster cron', 'continue', () => this.#idleTicks()) ?? 0,
+      deps.boundary.wrap('the slot migration cron', 'stop', (skipped: number) => this.#tick(skipped)),
     );
-    const { config, log, native } = around;
+    const { config, log, native } = deps;
     this.#file =
       config.directory.scratch !== null
         ? null
@@ -111,7 +111,7 @@ export class Cluster {
           });
     const saved = this.#load();
     this.dataFiles = new DataFiles(
-      { ...around, bus: () => this.bus, isRestored: () => this.#restored },
+      { ...deps, bus: () => this.bus, isRestored: () => this.#restored },
       saved?.durability ?? null,
     );
     this.#map = new ClusterMapWriter(native);
@@ -123,24 +123,24 @@ export class Cluster {
         linkDown: (link) => this.bus.linkDown(link),
         received: (link, bytes) => this.bus.received(link, bytes),
         receivedPublishes: (link, bytes) => this.bus.receivedPublishes(link, bytes),
-        garbled: (link) => this.bus.garbled(link),
+        invalidFrame: (link) => this.bus.invalidFrame(link),
       },
       () => this.#settleSoon(),
-      around.tls,
-      around.boundary,
+      deps.tls,
+      deps.boundary,
     );
-    this.durable = new DurableNode({ ...around, bus: () => this.bus, settle: () => this.settle() });
+    this.durable = new DurableNode({ ...deps, bus: () => this.bus, settle: () => this.settle() });
     this.bus = new ClusterBus(this.#world(), this.settings(), saved);
     this.topology = new TopologyReplies(this.bus.views);
     this.#wasPrimary = this.bus.myself.isPrimary;
     this.migrations = new Migrations(
       migrationWorld({
-        boundary: around.boundary,
+        boundary: deps.boundary,
         config,
         log,
         native,
-        aof: around.aof,
-        rdb: around.rdb,
+        aof: deps.aof,
+        rdb: deps.rdb,
         bus: this.bus,
         settle: () => this.settle(),
         settleSoon: () => this.#settleSoon(),
@@ -158,7 +158,7 @@ export class Cluster {
         this.dataFiles.update();
         this.#settleSoon();
       }
-      if (!names.some(concernsTheBus)) return;
+      if (!names.some(isBusParameter)) return;
       this.bus.configured(this.settings());
       // The bus itself changes parameters mid-turn when it switches primaries, so defer the settle.
       this.#settleSoon();
@@ -166,7 +166,7 @@ export class Cluster {
   }
 
   #load(): SavedCluster | null {
-    const { config, log } = this.#around;
+    const { config, log } = this.#deps;
     let text: string | null;
     try {
       text = this.#file?.open() ?? null;
@@ -189,7 +189,7 @@ export class Cluster {
     // The file that stays behind loses its `durability`. A failure must not keep the node on a broken disk.
     this.save();
     try {
-      if (!this.#file?.moveTo(this.#around.config.directory.path)) return undefined;
+      if (!this.#file?.moveTo(this.#deps.config.directory.path)) return undefined;
     } catch (error) {
       if (!(error instanceof NodesFileError)) throw error;
       return error.message;
@@ -203,7 +203,7 @@ export class Cluster {
 
   /** @throws ClusterFatal */
   async start(): Promise<void> {
-    const { config, log } = this.#around;
+    const { config, log } = this.#deps;
     const port = this.#busPort();
     if (port > HIGHEST_PORT) {
       throw new ClusterFatal(
@@ -257,7 +257,7 @@ export class Cluster {
    * extended their TTLs.
    */
   configureReplica(): void {
-    const { config, replication } = this.#around;
+    const { config, replication } = this.#deps;
     const { isReplica, primary } = this.bus.myself;
     if (!isReplica || primary === null || primary.ip === '' || replication.following) return;
     const port = config.bool('tls-replication') ? primary.tlsPort : primary.tcpPort;
@@ -267,14 +267,14 @@ export class Cluster {
   }
 
   #idleTicks(): number {
-    return this.migrations.isIdle && !this.#mapWaits ? this.bus.idleTicks : 0;
+    return this.migrations.isIdle && !this.#mapUpdateDeferred ? this.bus.idleTicks : 0;
   }
 
   #tick(skipped: number): void {
-    this.#around.boundary.run('the cluster cron', 'continue', () => this.bus.tick(skipped));
+    this.#deps.boundary.run('the cluster cron', 'continue', () => this.bus.tick(skipped));
     this.dataFiles.update();
     this.settle();
-    if (this.#mapWaits && !this.#closed) this.#writeMap();
+    if (this.#mapUpdateDeferred && !this.#closed) this.#writeMap();
     this.migrations.tick();
   }
 
@@ -291,7 +291,7 @@ export class Cluster {
 
   /** An RDB file is loaded; commands may follow. */
   rdbLoaded(fromPrimary: boolean): void {
-    const { imports, open } = this.#around.native.cluster.loadedSlots();
+    const { imports, open } = this.#deps.native.cluster.loadedSlots();
     this.migrations.adopt(imports);
     if (fromPrimary) this.order(({ commands }) => commands.adoptOpenSlots(open));
   }
@@ -303,7 +303,7 @@ export class Cluster {
 
   /** Prepares for shutdown. `handOver`: a replica that has caught up should take over at once. */
   leave(handOver: boolean): void {
-    const { log } = this.#around;
+    const { log } = this.#deps;
     if (handOver && this.bus.myself.isPrimary) this.#handOver();
     log.notice('Saving the cluster configuration file before exiting.');
     if (this.#restored) this.dataFiles.shutDown();
@@ -313,7 +313,7 @@ export class Cluster {
   }
 
   #handOver(): void {
-    const { log, native, replication } = this.#around;
+    const { log, native, replication } = this.#deps;
     const { replicas } = replication.primarySide;
     if (replicas.some(({ version }) => version < FIRST_VERSION_TO_HAND_OVER)) {
       log.notice('Unable to perform auto failover on shutdown since there are legacy replicas.');
@@ -363,8 +363,7 @@ export class Cluster {
 
   /** After a failure here, the slot map or nodes.conf might contradict what the bus tells other nodes. */
   #decide(): void {
-    if (!this.#closed)
-      this.#around.boundary.run('a cluster state change', 'stop', () => this.#applyChanges());
+    if (!this.#closed) this.#deps.boundary.run('a cluster state change', 'stop', () => this.#applyChanges());
   }
 
   #applyChanges(): void {
@@ -372,20 +371,20 @@ export class Cluster {
     this.topology.invalidate();
     if (this.#mapChanged) {
       this.#mapChanged = false;
-      if (this.#map.mayWait(this.bus)) this.#mapWaits = true;
+      if (this.#map.mayWait(this.bus)) this.#mapUpdateDeferred = true;
       else this.#writeMap();
-      this.#tellMigrations();
+      this.#notifyMigrations();
     }
     this.migrations.busSettled();
     if (this.#restored) this.durable.busSettled();
   }
 
   #writeMap(): void {
-    this.#mapWaits = false;
-    this.#map.write(this.bus, this.#around.config.choice('cluster-preferred-endpoint-type'));
+    this.#mapUpdateDeferred = false;
+    this.#map.write(this.bus, this.#deps.config.choice('cluster-preferred-endpoint-type'));
   }
 
-  #tellMigrations(): void {
+  #notifyMigrations(): void {
     const { isPrimary } = this.bus.myself;
     if (isPrimary && !this.#wasPrimary) this.migrations.promoted();
     this.#wasPrimary = isPrimary;
@@ -397,7 +396,7 @@ export class Cluster {
     if (this.#settling || this.#closed) return;
     this.#settling = true;
     setImmediate(
-      this.#around.boundary.wrap('the cluster bus', 'continue', () => {
+      this.#deps.boundary.wrap('the cluster bus', 'continue', () => {
         this.#settling = false;
         this.settle();
       }),
@@ -415,7 +414,7 @@ export class Cluster {
 
   /** Data are being loaded. */
   get restoring(): boolean {
-    return !this.#restored || this.#around.native.rdb.loading().active;
+    return !this.#restored || this.#deps.native.rdb.loading().active;
   }
 
   /** A sync could replace a replica's data with older data. */
@@ -432,14 +431,14 @@ export class Cluster {
   }
 
   #busPort(): number {
-    const { config, port } = this.#around;
+    const { config, port } = this.#deps;
     const tlsPort = config.int('tls-port');
     const clients = (config.bool('tls-cluster') && tlsPort) || port() || tlsPort;
     return config.int('cluster-port') || clients + BUS_PORT_OFFSET;
   }
 
   settings(): BusSettings {
-    const { config, port } = this.#around;
+    const { config, port } = this.#deps;
     const busPort = config.int('cluster-announce-bus-port') || this.#boundPort || this.#busPort();
     return {
       nodeTimeout: config.int('cluster-node-timeout'),
@@ -480,7 +479,7 @@ export class Cluster {
   // ------------------------------------------------------------------ the BusWorld implementation
 
   #world(): BusWorld {
-    const { config, log, native, replication, rdb } = this.#around;
+    const { config, log, native, replication, rdb } = this.#deps;
     const changed = () => {
       this.#mapChanged = true;
     };
@@ -533,7 +532,7 @@ export class Cluster {
       },
       deleteKeys: (slots, line) => {
         native.cluster.sweep(slots);
-        if (log.enabled('notice')) this.#sayInSlices(slots, line);
+        if (log.enabled('notice')) this.#logInBatches(slots, line);
       },
       pauseWrites: () => {
         native.replication.pause('failover');
@@ -548,7 +547,7 @@ export class Cluster {
   }
 
   #setWriteLease(until: number, repliesUntil: number): void {
-    const { cluster } = this.#around.native;
+    const { cluster } = this.#deps.native;
     // In this order, a freeze between the two readings shortens the lease.
     const offset = cluster.clockMs() - (BUS_CLOCK_START + monotonicMs());
     const inCore = (time: number) => (Number.isFinite(time) ? Math.max(0, Math.floor(time + offset)) : -1);
@@ -561,7 +560,7 @@ export class Cluster {
       this.bus.resolved(id, error === null ? found.map(({ address }) => address) : []);
       this.#settleSoon();
     };
-    lookup(hostname, { all: true }, this.#around.boundary.wrap('a host lookup', 'continue', done));
+    lookup(hostname, { all: true }, this.#deps.boundary.wrap('a host lookup', 'continue', done));
   }
 
   /** Ignores the rounding of the two clocks, so that replies show the same Unix time for the same event. */
@@ -578,7 +577,7 @@ export class Cluster {
   }
 
   #follow({ host, port }: PrimaryAddress, unrelated: boolean): void {
-    const { replicaSide } = this.#around.replication;
+    const { replicaSide } = this.#deps.replication;
     const { primary } = replicaSide;
     if (unrelated || primary?.host !== host || primary.port !== port)
       replicaSide.follow(host, port, { unrelated });
@@ -586,16 +585,16 @@ export class Cluster {
   }
 
   /** Logs in batches, because a thousand lines would block the event loop for too long. */
-  #sayInSlices(slots: readonly number[], line: (slot: number) => string): void {
-    const { log } = this.#around;
-    for (const slot of slots.slice(0, LINES_A_SLICE)) log.notice(line(slot));
-    const rest = slots.slice(LINES_A_SLICE);
+  #logInBatches(slots: readonly number[], line: (slot: number) => string): void {
+    const { log } = this.#deps;
+    for (const slot of slots.slice(0, LINES_PER_BATCH)) log.notice(line(slot));
+    const rest = slots.slice(LINES_PER_BATCH);
     if (rest.length > 0)
-      setImmediate(this.#around.boundary.wrap('the log', 'continue', () => this.#sayInSlices(rest, line)));
+      setImmediate(this.#deps.boundary.wrap('the log', 'continue', () => this.#logInBatches(rest, line)));
   }
 
   #save(fsync: boolean): void {
-    const { config, log, fatal } = this.#around;
+    const { config, log, fatal } = this.#deps;
     if (this.save(fsync) === null) return;
     if (config.choice('cluster-config-save-behavior') === 'best-effort') {
       const now = monotonicMs();
@@ -609,7 +608,7 @@ export class Cluster {
   }
 }
 
-const CONCERNED = new Set([
+const BUS_PARAMETERS = new Set([
   'port',
   'tls-port',
   'tls-replication',
@@ -618,8 +617,8 @@ const CONCERNED = new Set([
   'repl-ping-replica-period',
 ]);
 
-function concernsTheBus(name: string): boolean {
-  return name.startsWith('cluster-') || name === 'tls-cluster' || CONCERNED.has(name);
+function isBusParameter(name: string): boolean {
+  return name.startsWith('cluster-') || name === 'tls-cluster' || BUS_PARAMETERS.has(name);
 }
 
 /** Whether a listen error is tolerable: the address family is unsupported, or an optional address does not exist. */

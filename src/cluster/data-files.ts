@@ -34,7 +34,7 @@ export class DataFiles {
   #loadedOffset = 0;
   #trusted = false;
   /** The `dir` that holds the current nodes.conf. */
-  #home: string;
+  #nodesConfDirectory: string;
   /** `dir` or `dbfilename` has changed, so the next start may load an older RDB file. */
   #rdbRenamed = false;
 
@@ -42,7 +42,7 @@ export class DataFiles {
     this.#deps = deps;
     this.#durability = saved;
     this.#offsetLimit = saved === OTHER_SHARD ? 0 : Infinity;
-    this.#home = deps.config.value('dir');
+    this.#nodesConfDirectory = deps.config.value('dir');
     deps.config.onChange((names) => {
       this.#rdbRenamed ||= names.includes('dir') || names.includes('dbfilename');
     });
@@ -50,12 +50,12 @@ export class DataFiles {
 
   /** For nodes.conf, which must not vouch for the files of a directory that the server has left. */
   get durability(): string | null {
-    const left = this.#home !== this.#deps.config.value('dir');
+    const left = this.#nodesConfDirectory !== this.#deps.config.value('dir');
     return left && this.#durability !== OTHER_SHARD ? null : this.#durability;
   }
 
   nodesConfMoved(): void {
-    this.#home = this.#deps.config.value('dir');
+    this.#nodesConfDirectory = this.#deps.config.value('dir');
   }
 
   /** Called after the load, before any change of role. */

@@ -6,9 +6,9 @@
  */
 import type { Socket } from 'node:net';
 
-const AT_A_TIME = 2;
+const BASE_CONCURRENCY = 2;
 /** Allow one more handshake per this many queued, because latency rather than CPU is then the bottleneck. */
-const MORE_FOR = 64;
+const QUEUED_PER_EXTRA_HANDSHAKE = 64;
 /** A connection stops counting against the limit if TCP has not connected within this time. */
 const REACHED_WITHIN_MS = 200;
 /** The same, for a TLS handshake that has stalled. */
@@ -26,7 +26,10 @@ export class Handshakes {
 
   #next(): void {
     const waiting = this.#waiting;
-    while (waiting.length > 0 && this.#running < AT_A_TIME + Math.floor(waiting.length / MORE_FOR)) {
+    while (
+      waiting.length > 0 &&
+      this.#running < BASE_CONCURRENCY + Math.floor(waiting.length / QUEUED_PER_EXTRA_HANDSHAKE)
+    ) {
       const socket = waiting.shift()!();
       if (socket !== null) this.#follow(socket);
     }

@@ -5,7 +5,7 @@ import type { ClusterNode } from './bus/node.js';
 import type { Endpoint } from './bus/views.js';
 import { Flag, SLOTS } from './bus/wire.js';
 
-const NOBODY = -1;
+const NO_NODE = -1;
 /** With more nodes than this, writing the map is slow enough that changes in other shards are batched. */
 const MAX_NODES_WRITTEN_AT_ONCE = 200;
 
@@ -43,14 +43,14 @@ export class ClusterMapWriter {
       }
       return at;
     };
-    const owners = this.#owners.fill(NOBODY);
+    const owners = this.#owners.fill(NO_NODE);
     for (const node of table.nodes) {
       // Clients cannot be redirected to a node without an address.
       if (node.slots.count === 0 || (node.is(Flag.noaddr) && node !== myself.primary)) continue;
       const at = place(node);
       for (const [first, last] of node.slots.cachedRanges()) owners.fill(at, first, last + 1);
     }
-    for (const slot of table.unclaimedOf(myself)) owners[slot] = NOBODY;
+    for (const slot of table.unclaimedOf(myself)) owners[slot] = NO_NODE;
     const moving = (slots: ReadonlyMap<number, ClusterNode>) =>
       [...slots].flatMap(([slot, node]) => [slot, place(node)]);
     const migrating = moving(table.migrating);
@@ -58,7 +58,7 @@ export class ClusterMapWriter {
     const primary = myself.isPrimary ? myself : myself.primary;
     this.#native.cluster.setMap({
       myself: place(myself),
-      primary: primary === null ? NOBODY : place(primary),
+      primary: primary === null ? NO_NODE : place(primary),
       up: bus.up,
       owners,
       migrating,

@@ -13,7 +13,7 @@ import type { MigrationWorld, Peer } from './migration/world.js';
 /** How often an import checks its replicas while the source's writers are paused, in ms. */
 const PROCEED_SOON = 2;
 
-export interface MigrationSurroundings extends PersistenceDependencies {
+export interface MigrationDependencies extends PersistenceDependencies {
   log: Log;
   boundary: ErrorBoundary;
   bus: ClusterBus;
@@ -26,8 +26,8 @@ export interface MigrationSurroundings extends PersistenceDependencies {
   proceed: () => void;
 }
 
-export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
-  const { config, log, native, bus, settle, restoring, swept } = around;
+export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
+  const { config, log, native, bus, settle, restoring, swept } = deps;
   const peer = (node: ClusterNode): Peer => ({
     id: node.id,
     nodename: node.announced.nodename,
@@ -38,10 +38,10 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
   let isProceedDue = false;
   const proceed = (): void => {
     isProceedDue = false;
-    around.proceed();
+    deps.proceed();
   };
   return {
-    ...migrationBus(bus, around.settleSoon),
+    ...migrationBus(bus, deps.settleSoon),
     now: monotonicMs,
     wallClock: () => Date.now(),
     randomId: () => randomBytes(20).toString('hex'),
@@ -59,10 +59,10 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
       const node = known(id);
       return node === undefined ? undefined : peer(node);
     },
-    get importingByHand() {
+    get importingByKey() {
       return bus.table.importing.size > 0;
     },
-    get migratingByHand() {
+    get migratingByKey() {
       return bus.table.migrating.size > 0;
     },
     get configEpoch() {
@@ -77,10 +77,10 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     get replicationTimeout() {
       return config.int('repl-timeout') * 1000;
     },
-    get longestLog() {
+    get logMaxLength() {
       return config.int('cluster-slot-migration-log-max-len');
     },
-    get mostRest() {
+    get maxFailoverBytes() {
       return config.int('slot-migration-max-failover-repl-bytes');
     },
     get user() {
@@ -104,7 +104,7 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     becomeClient: (link) => native.migration.convertLink(link),
     exportSlots: (client, slots, mark) => native.migration.beginExport(client, slots, mark),
     send: (client, bytes) => native.migration.send(client, bytes),
-    awaitLow: (client, bytes) => native.migration.awaitDrain(client, bytes),
+    awaitDrain: (client, bytes) => native.migration.awaitDrain(client, bytes),
     applied: (client, place) => native.migration.setApplied(client, place),
     closeGate: (client) => native.migration.closeGate(client),
     endExport: (client) => native.migration.endExport(client),
@@ -126,10 +126,10 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
         .replicas()
         .filter(({ rdbOnly, rdbChannel, observer }) => !rdbOnly && !rdbChannel && !observer)
         .map(({ nodeId, stage, ackOffset }) => ({ id: nodeId, online: stage === 'online', ackOffset })),
-    persist: (slots, phase) => persistImport(around, slots, phase),
+    persist: (slots, phase) => persistImport(deps, slots, phase),
     proceedSoon: () => {
       if (!isProceedDue)
-        setTimeout(around.boundary.wrap('a slot migration', 'stop', proceed), PROCEED_SOON).unref();
+        setTimeout(deps.boundary.wrap('a slot migration', 'stop', proceed), PROCEED_SOON).unref();
       isProceedDue = true;
     },
     selectDatabaseZero: (client) => native.migration.selectFirstDatabase(client),
@@ -138,7 +138,7 @@ export function migrationWorld(around: MigrationSurroundings): MigrationWorld {
     countKeys: (slot) => native.cluster.countKeys(slot),
     deleteKeys: (slots) => {
       if (slots.length > 0) native.cluster.sweep(slots);
-      else setImmediate(around.boundary.wrap('a slot migration', 'stop', swept));
+      else setImmediate(deps.boundary.wrap('a slot migration', 'stop', swept));
     },
     finishSweeps: () => native.cluster.finishSweeps(),
     propagateCommand: () => native.cluster.propagateCommand(),

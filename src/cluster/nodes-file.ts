@@ -21,7 +21,7 @@ const FAILURES: Record<ReplaceStep, string> = {
 /** The file cannot be locked or read. The message is for the log. */
 export class NodesFileError extends Error {}
 
-export interface NodesFileSurroundings {
+export interface NodesFileDependencies {
   /** Returns '' on success, 'busy' if the file is already locked, or the errno text. */
   lock(path: string): string;
   warn(text: string): void;
@@ -36,7 +36,7 @@ export class NodesFile {
   constructor(
     directory: string,
     readonly name: string,
-    private readonly around: NodesFileSurroundings,
+    private readonly deps: NodesFileDependencies,
   ) {
     this.#path = joinPath(directory, name);
   }
@@ -68,7 +68,7 @@ export class NodesFile {
   }
 
   #tryLock(path: string): string {
-    const error = this.around.lock(path);
+    const error = this.deps.lock(path);
     if (error === '') this.#locked = fileId(path);
     return error;
   }
@@ -96,7 +96,7 @@ export class NodesFile {
     if (failure === null) return null;
     // The lock has moved to the temporary file.
     if (failure.step === 'rename') this.#tryLock(this.#path);
-    this.around.warn(`${FAILURES[failure.step]}: ${failure.reason}`);
+    this.deps.warn(`${FAILURES[failure.step]}: ${failure.reason}`);
     return failure.reason;
   }
 }

@@ -5,7 +5,7 @@
 import { encodeReply, MapReply, Raw, type Reply, type RespVersion } from '../base/reply.js';
 import { detach } from '../native/joined.js';
 import type { SlotRange } from './bus/slot-set.js';
-import type { Asker, Endpoint, SlotsNode, SlotsOwner, Views } from './bus/views.js';
+import type { Endpoint, RequestingClient, SlotsNode, SlotsOwner, Views } from './bus/views.js';
 
 interface CachedSlots {
   readonly generation: number;
@@ -28,8 +28,8 @@ export class TopologyReplies {
     this.#generation++;
   }
 
-  slots(asker: Asker, endpoint: Endpoint, resp: RespVersion): Reply {
-    const kind = (resp === 3 ? 4 : 0) + (asker.tls ? 2 : 0) + (asker.ipv6 ? 1 : 0);
+  slots(requester: RequestingClient, endpoint: Endpoint, resp: RespVersion): Reply {
+    const kind = (resp === 3 ? 4 : 0) + (requester.tls ? 2 : 0) + (requester.ipv6 ? 1 : 0);
     const cached = this.#slots[kind];
     const generation = this.#generation;
     const { isAvailableReplica } = this.views;
@@ -39,7 +39,7 @@ export class TopologyReplies {
       cached.isAvailableReplica === isAvailableReplica
     )
       return cached.reply;
-    const owners = this.views.slots(asker, endpoint);
+    const owners = this.views.slots(requester, endpoint);
     const reply =
       cached !== undefined && isEqual(cached.owners, owners) ? cached.reply : encodeSlots(owners, resp);
     // Equal ranges may be in a new array, which the next request can compare by identity.
@@ -47,8 +47,8 @@ export class TopologyReplies {
     return reply;
   }
 
-  shards(asker: Asker, endpoint: Endpoint): Reply {
-    return this.views.shards(asker, endpoint).map(
+  shards(requester: RequestingClient, endpoint: Endpoint): Reply {
+    return this.views.shards(requester, endpoint).map(
       ({ slots, nodes, id }) =>
         new MapReply([
           ['slots', this.#encodeRanges(slots)],

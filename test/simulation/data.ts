@@ -94,7 +94,7 @@ export class CountedData implements NodeData {
 
   loaded(): void {
     const { node } = this;
-    if (node.life > 1) node.turn((bus) => bus.loaded(0));
+    if (node.incarnation > 1) node.turn((bus) => bus.loaded(0));
   }
 
   end(): void {

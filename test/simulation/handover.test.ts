@@ -20,7 +20,7 @@ function start() {
     ...migrationSettings(1),
     replicas: 2,
     bus: { nodeTimeout: 2000, allowReplicaMigration: false, manualFailoverTimeout: 1000 },
-    keys: { pauseTimeout: 2000, replicationTimeout: 10_000, mostRest: 0 },
+    keys: { pauseTimeout: 2000, replicationTimeout: 10_000, maxFailoverBytes: 0 },
   });
   const { nodes } = simulation;
   simulation.until(() => simulation.covered() && simulation.agreed(), 30_000);
@@ -39,7 +39,7 @@ function start() {
     writers.stop();
     simulation.run(3000);
     expect(simulation.agreed()).toBe(true);
-    const lost = ledger.judge(owner);
+    const lost = ledger.findViolation(owner);
     if (lost !== null) throw new Violation(lost);
   };
   return { simulation, ledger, source, target, replicas, migrations, begin, finish };
@@ -109,7 +109,7 @@ describe('a migration that is interrupted after the grant', () => {
 describe('a replica that was down when its primary gained a slot, and is promoted while the slot is offered', () => {
   function ownsSlotAfterPromotion(): boolean {
     // Simulates a full sync, which does not carry the record that the primary took the slot.
-    vi.spyOn(Claims.prototype, 'primaryTook').mockReturnValue();
+    vi.spyOn(Claims.prototype, 'applyPrimaryClaim').mockReturnValue();
     const { simulation, ledger, source, target, migrations, begin } = start();
     const replica = simulation.nodes.find((node) => node.bus!.myself.primary?.id === target.id)!;
     replica.kill(false);

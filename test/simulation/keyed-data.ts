@@ -4,7 +4,7 @@ import { slotsIn } from '../../src/cluster/migration/ranges.js';
 import { Commits } from './commits.js';
 import type { DataWorld, NodeData } from './data.js';
 import { type Change, type DataSet, Keyspace } from './keyspace.js';
-import { type Doorman, migrationWorld } from './migration-world.js';
+import { type MigrationAcceptor, migrationWorld } from './migration-world.js';
 import type { End, Holder } from './network.js';
 import type { SimNode } from './node.js';
 import { ReplicaStream } from './replica-stream.js';
@@ -55,7 +55,7 @@ export class KeyedData implements NodeData {
   #saved: DataSet | null = null;
   /** The data are from an old file, and no full sync has replaced them yet. */
   #outdated = false;
-  #doorman: Doorman | null = null;
+  #acceptor: MigrationAcceptor | null = null;
   /** The files have every change of the previous run. */
   #intact = true;
   /** The command being executed, for propagateRunning(). */
@@ -113,14 +113,14 @@ export class KeyedData implements NodeData {
       },
       resumeWrites: () => {
         this.#paused = false;
-        this.judgeWaiting();
+        this.retryWaiting();
       },
       setWriteLease: (until) => {
         const expired = node.now > this.leaseUntil;
         this.leaseUntil = until;
         // Not within the bus's turn.
         if (expired && node.now <= until)
-          node.simulation.clock.after(0, () => node.turn(() => this.judgeWaiting()));
+          node.simulation.clock.after(0, () => node.turn(() => this.retryWaiting()));
       },
     };
   }
@@ -159,10 +159,10 @@ export class KeyedData implements NodeData {
     const { node } = this;
     const { bus } = node;
     this.#wasPrimary = bus!.myself.isPrimary;
-    const { world, doorman } = migrationWorld(this);
+    const { world, acceptor } = migrationWorld(this);
     const migrations = new Migrations(world);
     this.migrations = migrations;
-    this.#doorman = doorman;
+    this.#acceptor = acceptor;
     this.loading = true;
     this.#adopt();
     for (const argv of this.keyspace.imports.values()) migrations.establish(argv, 0);
@@ -212,12 +212,12 @@ export class KeyedData implements NodeData {
     this.#reportOutdated();
     if (!isPrimary) this.#unconfirmed = [];
     this.migrations.ownershipChanged();
-    this.judgeWaiting();
+    this.retryWaiting();
   }
 
   serve(peer: () => End): Holder {
     const replica = this.stream.serve(peer);
-    const migration = this.#doorman!.serve(peer);
+    const migration = this.#acceptor!.serve(peer);
     let who: Holder | null = null;
     return {
       up: () => {},
@@ -248,7 +248,7 @@ export class KeyedData implements NodeData {
   }
 
   /** Runs `run` with `argv` as the current command, which propagateRunning() propagates. */
-  obey<T>(argv: readonly string[], run: () => T): T {
+  runAsCommand<T>(argv: readonly string[], run: () => T): T {
     this.#running = argv;
     const result = run();
     this.#running = null;
@@ -261,12 +261,12 @@ export class KeyedData implements NodeData {
 
   /** Deletes the slots' keys incrementally, and calls `swept` when none are left. */
   sweep(slots: readonly number[]): void {
-    const { simulation, life } = this.node;
+    const { simulation, incarnation } = this.node;
     const idle = this.#sweeping.size === 0;
     for (const slot of slots) this.#sweeping.add(slot);
     if (!idle) return;
     const slice = () => {
-      if (this.node.life !== life || this.node.bus === null) return;
+      if (this.node.incarnation !== incarnation || this.node.bus === null) return;
       this.node.turn(() => {
         const [slot] = this.#sweeping;
         if (slot !== undefined) this.#sweepNow(slot);
@@ -330,7 +330,7 @@ export class KeyedData implements NodeData {
     this.#unconfirmed.push({ offset: this.keyspace.offset, write, answer });
   }
 
-  judgeWaiting(): void {
+  retryWaiting(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const write of waiting) this.write(write);
@@ -345,8 +345,10 @@ export class KeyedData implements NodeData {
       table.shards
         .get(myself.shardId)
         ?.filter((node) => node !== myself && (node.isReplica || !node.failed)) ?? [];
-    const hasIt = ({ id }: { id: string }) => this.stream.acknowledgedBy(id) >= offset;
-    return myself.replicas.length > 0 && myself.replicas.every(hasIt) && others.every(hasIt);
+    const hasAcknowledged = ({ id }: { id: string }) => this.stream.acknowledgedBy(id) >= offset;
+    return (
+      myself.replicas.length > 0 && myself.replicas.every(hasAcknowledged) && others.every(hasAcknowledged)
+    );
   }
 
   /** Answers the writes that are now replicated, like WAIT. */

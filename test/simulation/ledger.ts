@@ -48,7 +48,7 @@ interface UnawareReplica {
   readonly slots: readonly number[];
 }
 
-const LOOK_EVERY = 10;
+const CHECK_INTERVAL = 10;
 
 export class Ledger {
   readonly entries = new Map<string, Entry>();
@@ -56,18 +56,18 @@ export class Ledger {
   readonly excuses: Record<Excuse, number> = { doomed: 0, handover: 0, files: 0, empty: 0, stale: 0 };
   /** The number of completed slot handovers. */
   handovers = 0;
-  #unaware: UnawareReplica[] = [];
+  #missedClaims: UnawareReplica[] = [];
   /** Replicas that do not know of a grant. */
-  #uninformed: { readonly node: SimNode; readonly slot: number }[] = [];
+  #missedGrants: { readonly node: SimNode; readonly slot: number }[] = [];
 
   constructor(private readonly simulation: Simulation) {
     simulation.ledger = this;
-    const look = () => {
+    const poll = () => {
       this.#excuseStale();
       this.#excuseUnaware();
-      simulation.clock.after(LOOK_EVERY, look);
+      simulation.clock.after(CHECK_INTERVAL, poll);
     };
-    if (!this.#isStrict) look();
+    if (!this.#isStrict) poll();
   }
 
   get #isStrict(): boolean {
@@ -110,13 +110,13 @@ export class Ledger {
   granted(source: SimNode, slots: readonly number[]): void {
     for (const { id, failed } of source.bus!.myself.replicas) {
       const node = this.simulation.nodes.find((one) => one.id === id)!;
-      if (failed) this.#uninformed.push(...slots.map((slot) => ({ node, slot })));
+      if (failed) this.#missedGrants.push(...slots.map((slot) => ({ node, slot })));
     }
   }
 
   /** Excuses a slot's keys from the promotion of an uninformed replica until it is the only node that claims the slot. */
   #excuseStale(): void {
-    this.#uninformed = this.#uninformed.filter(({ node, slot }) => {
+    this.#missedGrants = this.#missedGrants.filter(({ node, slot }) => {
       if (node.bus === null) return true;
       const { myself, table } = node.bus;
       if (table.isUnclaimed(slot) || table.owner(slot)!.shardId !== myself.shardId) return false;
@@ -140,7 +140,7 @@ export class Ledger {
       const copy = (replica.data as KeyedData).keyspace;
       const divergedId = failed && !keyspace.continues(copy.id, copy.offset) ? copy.id : null;
       const formerEpoch = isPrimary ? ownEpoch : null;
-      this.#unaware.push({
+      this.#missedClaims.push({
         replica,
         primary: node.id,
         epoch: configEpoch,
@@ -153,7 +153,7 @@ export class Ledger {
   }
 
   #excuseUnaware(): void {
-    this.#unaware = this.#unaware.filter((unaware) => {
+    this.#missedClaims = this.#missedClaims.filter((unaware) => {
       const { replica, primary, epoch, offset, divergedId, formerEpoch, slots } = unaware;
       const { bus, data } = replica;
       if (bus === null || (bus.myself.isPrimary && bus.myself.configEpoch === formerEpoch)) return true;
@@ -225,14 +225,14 @@ export class Ledger {
   }
 
   /** Checks the keys of a settled cluster. Returns the first violation, or null. */
-  judge(owners: (slot: number) => SimNode): string | null {
+  findViolation(owners: (slot: number) => SimNode): string | null {
     for (const [key, { slot, value, open, excused }] of this.entries) {
       if (excused !== null) continue;
       const owner = owners(slot);
       const found = (owner.data as KeyedData).keyspace.get(slot, key);
       if (found === value || (open !== undefined && found === open)) continue;
-      const may = open === undefined ? `${value}` : `${value} or ${open}`;
-      return `key ${key} of slot ${slot} is ${found} at node ${owner.number}, and should be ${may}`;
+      const allowedValues = open === undefined ? `${value}` : `${value} or ${open}`;
+      return `key ${key} of slot ${slot} is ${found} at node ${owner.number}, and should be ${allowedValues}`;
     }
     return null;
   }

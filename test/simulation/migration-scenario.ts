@@ -11,7 +11,7 @@ import { type Excuse, Ledger } from './ledger.js';
 import { migrate } from './migration-world.js';
 import type { SimNode } from './node.js';
 import { Random } from './random.js';
-import { likeRealOnes } from './scenario.js';
+import { realisticSettings } from './scenario.js';
 import { expected, Simulation, type SimulationSettings, Violation } from './simulation.js';
 import { Writers } from './writers.js';
 
@@ -29,7 +29,7 @@ export interface MigrationOutcome {
   /** Counts of keys excused from the checks, by reason (ledger.ts). */
   readonly excuses: Readonly<Record<Excuse, number>>;
   /** The time from the end of the faults until the cluster settled, in ms. */
-  readonly rested: number | null;
+  readonly settleMs: number | null;
 }
 
 const SHARDS = 4;
@@ -51,12 +51,12 @@ export function migrationSettings(seed: number, durable = false): SimulationSett
       allowReplicaMigration: random.chance(0.3),
       manualFailoverTimeout: pauseTimeout / HANDOVER_PAUSE,
     },
-    ...likeRealOnes(random),
+    ...realisticSettings(random),
     longestOverlap: Number.POSITIVE_INFINITY,
     keys: {
       pauseTimeout,
       replicationTimeout: random.pick([3000, 10_000, 60_000]),
-      mostRest: random.pick([0, 0, 3, -1]),
+      maxFailoverBytes: random.pick([0, 0, 3, -1]),
     },
   };
 }
@@ -68,17 +68,17 @@ export class MigrationScenario {
   readonly #slots: number[];
   #begun = 0;
   #succeeded = 0;
-  #calm = false;
+  #faultsEnded = false;
 
   constructor(
     readonly simulation: Simulation,
     private readonly faultTime: number,
     /** The probability of a fault after each migration state transition. */
-    private readonly malice: number,
+    private readonly faultProbability: number,
   ) {
     this.#random = new Random(simulation.settings.seed ^ 0x5107);
     this.#ledger = new Ledger(simulation);
-    simulation.migrationSays = (node, text) => this.#hear(node, text);
+    simulation.onMigrationLog = (node, text) => this.#onLogLine(node, text);
     this.#slots = Array.from({ length: WRITTEN_SLOTS }, (_, i) =>
       Math.floor(((i + 0.5) * 16384) / WRITTEN_SLOTS),
     );
@@ -88,7 +88,7 @@ export class MigrationScenario {
     const { simulation } = this;
     const random = this.#random;
     let violation: string | null = null;
-    let rested: number | null = null;
+    let settleMs: number | null = null;
     try {
       expected(
         simulation.until(() => simulation.covered() && simulation.agreed(), 30_000),
@@ -103,19 +103,19 @@ export class MigrationScenario {
         (random.pick(simulation.live).data as KeyedData).save();
         simulation.run(random.between(100, 3000));
       }
-      this.#peace();
-      rested = expected(
-        simulation.until(() => this.#atRest(), 200_000),
+      this.#endFaults();
+      settleMs = expected(
+        simulation.until(() => this.#isSettled(), 200_000),
         'it does not come to rest',
       );
       simulation.run(1000);
       writers.stop();
       simulation.run(5000);
       expected(
-        simulation.until(() => this.#atRest() && this.#caughtUp(), 60_000),
+        simulation.until(() => this.#isSettled() && this.#caughtUp(), 60_000),
         'it does not stay at rest',
       );
-      this.#judge();
+      this.#findViolation();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       violation = `${error.message}, at ${this.#time} ms`;
@@ -131,7 +131,7 @@ export class MigrationScenario {
       acknowledged: ledger.acknowledged,
       keys: ledger.entries.size,
       excuses: ledger.excuses,
-      rested,
+      settleMs,
     };
   }
 
@@ -159,13 +159,13 @@ export class MigrationScenario {
     });
   }
 
-  #hear(node: SimNode, text: string): void {
+  #onLogLine(node: SimNode, text: string): void {
     const step = LOG.exec(text);
     if (step === null) return;
     const [, , state] = step;
     const exporting = text.includes('operation: export');
     if (exporting && state === 'success') this.#succeeded++;
-    if (this.#calm || !this.#random.chance(this.malice)) return;
+    if (this.#faultsEnded || !this.#random.chance(this.faultProbability)) return;
     // A node cannot die mid-turn. Inject the fault right after the turn, or a little later when the peer has received the
     // message.
     const other = /(?:source|target)_node_id: (\w+)/.exec(text)?.[1];
@@ -197,7 +197,7 @@ export class MigrationScenario {
     const { simulation } = this;
     const { network, clock } = simulation;
     const random = this.#random;
-    if (this.#calm) return;
+    if (this.#faultsEnded) return;
     const later = (undo: () => void) => {
       const [least, most] = random.pick([
         [10, 300],
@@ -205,7 +205,7 @@ export class MigrationScenario {
         [3000, 20_000],
       ] as const);
       clock.after(random.between(least, most), () => {
-        if (!this.#calm) undo();
+        if (!this.#faultsEnded) undo();
       });
     };
     switch (random.below(12)) {
@@ -338,9 +338,9 @@ export class MigrationScenario {
     );
   }
 
-  #peace(): void {
+  #endFaults(): void {
     const { simulation } = this;
-    this.#calm = true;
+    this.#faultsEnded = true;
     this.#note('peace');
     simulation.network.heal();
     for (const node of simulation.nodes) {
@@ -353,7 +353,7 @@ export class MigrationScenario {
   // ------------------------------------------------------------------ invariants
 
   /** Whether all nodes agree, replicas are connected, and no migration is running. */
-  #atRest(): boolean {
+  #isSettled(): boolean {
     const { simulation } = this;
     if (!simulation.covered() || !simulation.agreed() || !simulation.epochsDiffer()) return false;
     return simulation.nodes.every((node) => {
@@ -378,13 +378,13 @@ export class MigrationScenario {
     });
   }
 
-  #judge(): void {
+  #findViolation(): void {
     const { simulation } = this;
     const owner = (slot: number): SimNode => {
       const id = simulation.nodes[0]!.bus!.table.owner(slot)!.id;
       return simulation.nodes.find((node) => node.id === id)!;
     };
-    const wrong = this.#ledger.judge(owner);
+    const wrong = this.#ledger.findViolation(owner);
     if (wrong !== null) throw new Violation(wrong);
     for (const node of simulation.nodes) {
       const { keyspace, hidden, exports } = node.data as KeyedData;
@@ -414,8 +414,12 @@ export class MigrationScenario {
 export function runMigrations(
   seed: number,
   faultTime: number,
-  malice = 0.15,
+  faultProbability = 0.15,
   durable = false,
 ): MigrationOutcome {
-  return new MigrationScenario(new Simulation(migrationSettings(seed, durable)), faultTime, malice).run();
+  return new MigrationScenario(
+    new Simulation(migrationSettings(seed, durable)),
+    faultTime,
+    faultProbability,
+  ).run();
 }

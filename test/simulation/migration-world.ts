@@ -4,10 +4,10 @@ import type { MigrationWorld, Peer } from '../../src/cluster/migration/world.js'
 import type { KeyedData } from './keyed-data.js';
 import type { End, Holder } from './network.js';
 import { BUS_PORT } from './node.js';
-import { type Parcel, SlotExport } from './slot-export.js';
+import { type ExportItem, SlotExport } from './slot-export.js';
 
 /** Accepts migration connections on the client port. */
-export interface Doorman {
+export interface MigrationAcceptor {
   serve(peer: () => End): Holder;
 }
 
@@ -27,7 +27,7 @@ function command(argv: readonly string[]): string {
   return `*${argv.length}\r\n${argv.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }
 
-export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorman: Doorman } {
+export function migrationWorld(data: KeyedData): { world: MigrationWorld; acceptor: MigrationAcceptor } {
   const { node, keyspace } = data;
   const { simulation } = node;
   const { network, random, hosts } = simulation;
@@ -48,7 +48,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     data.exports.get(client)?.forget();
     data.migrations!.clientGone(client);
   };
-  const received = (client: number, what: Parcel) => {
+  const received = (client: number, what: ExportItem) => {
     const { migrations } = data;
     const known = clients.get(client);
     if (known === undefined) return;
@@ -64,19 +64,19 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     if (bus.myself.isReplica && word !== 'establish') return;
     const refusal =
       word === 'establish'
-        ? data.obey(argv, () => migrations!.establish(argv, client))
+        ? data.runAsCommand(argv, () => migrations!.establish(argv, client))
         : migrations!.message(word, client, argv.slice(3));
     if (refusal !== undefined) network.pass(known.end, refusal === null ? '+OK' : `-ERR ${refusal}`);
   };
 
-  const doorman: Doorman = {
+  const acceptor: MigrationAcceptor = {
     serve: (peer) => {
       let client = 0;
       return {
         up: () => {},
         received: (what) => {
           if (client === 0) client = newClient(peer());
-          received(client, what as Parcel);
+          received(client, what as ExportItem);
         },
         down: () => gone(client),
       };
@@ -100,7 +100,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
         up: () => data.migrations!.linkEvent(number, 'connected', ''),
         received: (what) => {
           const who = client();
-          if (who !== undefined) received(who, what as Parcel);
+          if (who !== undefined) received(who, what as ExportItem);
           else data.migrations!.linkEvent(number, 'line', what as string);
         },
         down: (error) => {
@@ -125,7 +125,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
     randomId: () => random.id(),
     log: (level, text) => {
       simulation.trace?.(node, level, text);
-      simulation.migrationSays?.(node, text);
+      simulation.onMigrationLog?.(node, text);
     },
     get myId() {
       return bus.myself.id;
@@ -137,16 +137,16 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       return data.loading;
     },
     find: peerOf,
-    importingByHand: false,
-    migratingByHand: false,
+    importingByKey: false,
+    migratingByKey: false,
     get configEpoch() {
       return bus.myself.configEpoch;
     },
     nodeTimeout: simulation.settings.bus.nodeTimeout ?? 15_000,
     pauseTimeout: settings.pauseTimeout,
     replicationTimeout: settings.replicationTimeout,
-    longestLog: 20,
-    mostRest: settings.mostRest,
+    logMaxLength: 20,
+    maxFailoverBytes: settings.maxFailoverBytes,
     user: null,
     password: null,
 
@@ -168,7 +168,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       const job = new SlotExport(node, end, new Set(slots), keyspace, mark, {
         snapshotDone: () => data.migrations!.snapshotDone(client),
         low: (rest) => data.migrations!.low(client, rest),
-        opened: () => data.judgeWaiting(),
+        opened: () => data.retryWaiting(),
       });
       data.exports.set(client, job);
       return '';
@@ -178,7 +178,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       if (job !== undefined) job.send(bytes);
       else if (clients.has(client)) network.pass(clients.get(client)!.end, bytes);
     },
-    awaitLow: (client, bytes) => data.exports.get(client)?.awaitLow(bytes),
+    awaitDrain: (client, bytes) => data.exports.get(client)?.awaitDrain(bytes),
     applied: (client, place) => data.exports.get(client)?.applied(place),
     closeGate: (client) => data.exports.get(client)?.closeGate(),
     endExport: (client) => {
@@ -231,7 +231,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; doorma
       simulation.ledger?.took(node, slots);
     },
   };
-  return { world, doorman };
+  return { world, acceptor };
 }
 
 /** CLUSTER MIGRATESLOTS */

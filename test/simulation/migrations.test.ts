@@ -66,9 +66,9 @@ describe('with durable-replication', { timeout: 180_000 }, () => {
 
 describe('the migration simulator detects', { timeout: 180_000 }, () => {
   /** The first violation among a few seeds. */
-  function violation(malice: number): string | null {
+  function violation(faultProbability: number): string | null {
     for (const seed of [1, 3, 4, 5, 6]) {
-      const outcome = runMigrations(seed, 30_000, malice);
+      const outcome = runMigrations(seed, 30_000, faultProbability);
       if (outcome.violation !== null) return outcome.violation;
     }
     return null;
@@ -113,7 +113,7 @@ test('the ledger finds acknowledged writes, and reports missing ones', () => {
   simulation.run(2000);
   expect(ledger.acknowledged).toBeGreaterThan(50);
   const owner = (slot: number) => simulation.nodes.find((node) => node.bus!.myself.slots.has(slot))!;
-  expect(ledger.judge(owner)).toBeNull();
+  expect(ledger.findViolation(owner)).toBeNull();
   for (const slot of [100, 9000]) (owner(slot).data as KeyedData).keyspace.slots.delete(slot);
-  expect(ledger.judge(owner)).toMatch(/^key k\d+ of slot (100|9000) is null/);
+  expect(ledger.findViolation(owner)).toMatch(/^key k\d+ of slot (100|9000) is null/);
 });

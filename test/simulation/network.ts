@@ -13,8 +13,8 @@ import type { Ring } from './ring.js';
 
 export interface NetworkSettings {
   /** ms */
-  readonly leastDelay: number;
-  readonly mostDelay: number;
+  readonly minDelay: number;
+  readonly maxDelay: number;
 }
 
 const SYN_RETRY = 1000;
@@ -33,7 +33,7 @@ export interface Holder {
 export interface End {
   readonly node: SimNode;
   /** The node's run number: a restarted process has none of the old connections. */
-  readonly life: number;
+  readonly incarnation: number;
   /** The bus link, or the handler of a non-bus connection. */
   readonly holder: Link | Holder;
   /** The node being connected to; undefined if no node has that address, or if this is the accepting end. */
@@ -85,7 +85,7 @@ export class Network {
   connect(node: SimNode, link: Link, host: string, port: number): void {
     const end = this.#end(node, link);
     link.handle = end;
-    this.#knock(end, this.hosts.get(`${host}:${port}`), (target) => {
+    this.#sendSyn(end, this.hosts.get(`${host}:${port}`), (target) => {
       const accepted = target.bus!.accepted(node.ip, target.ip, null);
       const peer = this.#end(target, accepted);
       accepted.handle = peer;
@@ -96,7 +96,7 @@ export class Network {
   /** Opens a non-bus connection. `accept` returns the handler of the target's end. */
   open(node: SimNode, holder: Holder, target: SimNode, accept: (peer: () => End) => Holder): End {
     const end = this.#end(node, holder);
-    this.#knock(end, target, () => {
+    this.#sendSyn(end, target, () => {
       const peer: End = this.#end(
         target,
         accept(() => peer),
@@ -109,7 +109,7 @@ export class Network {
   #end(node: SimNode, holder: Link | Holder): End {
     const end = {
       node,
-      life: node.life,
+      incarnation: node.incarnation,
       holder,
       target: undefined,
       peer: null,
@@ -123,7 +123,7 @@ export class Network {
     return end;
   }
 
-  #knock(end: End, target: SimNode | undefined, accept: (target: SimNode) => End): void {
+  #sendSyn(end: End, target: SimNode | undefined, accept: (target: SimNode) => End): void {
     end.target = target;
     this.clock.after(this.#delay(end.node), () => {
       if (end.closed || !this.#alive(end)) return;
@@ -135,7 +135,7 @@ export class Network {
       }
       if (target.bus === null || this.#cutBetween(end.node, target)) {
         this.clock.after(SYN_RETRY, () => {
-          if (!end.closed && this.#alive(end)) this.#knock(end, target, accept);
+          if (!end.closed && this.#alive(end)) this.#sendSyn(end, target, accept);
         });
         return;
       }
@@ -284,12 +284,12 @@ export class Network {
   }
 
   #alive(end: End): boolean {
-    return end.node.life === end.life && end.node.bus !== null;
+    return end.node.incarnation === end.incarnation && end.node.bus !== null;
   }
 
   #delay(from: SimNode, to: SimNode = from): number {
-    const { leastDelay, mostDelay } = this.settings;
-    return this.random.between(leastDelay, mostDelay) + Math.max(from.lag, to.lag);
+    const { minDelay, maxDelay } = this.settings;
+    return this.random.between(minDelay, maxDelay) + Math.max(from.lag, to.lag);
   }
 
   // ------------------------------------------------------------------ cuts

@@ -20,7 +20,7 @@ export class SimNode {
   /** The host runs, whether or not its process does. */
   powered = true;
   /** Counts starts of the process. */
-  life = 0;
+  incarnation = 0;
   ip: string;
   /** The contents of nodes.conf as of the last write, and as of the last fsync. */
   disk = '';
@@ -96,9 +96,9 @@ export class SimNode {
 
   start(): void {
     const { simulation } = this;
-    let saved = this.life === 0 ? this.saved : null;
+    let saved = this.incarnation === 0 ? this.saved : null;
     if (this.disk !== '') saved = parsedNodes(this.disk, this.number);
-    this.life++;
+    this.incarnation++;
     this.powered = true;
     this.ends = new Set();
     this.log.length = 0;
@@ -106,9 +106,9 @@ export class SimNode {
     this.bus = new ClusterBus(this.#world(), this.#settings(), saved);
     this.settle();
     this.data.loaded();
-    const { life } = this;
+    const { incarnation } = this;
     const tick = () => {
-      if (this.life !== life || this.bus === null) return;
+      if (this.incarnation !== incarnation || this.bus === null) return;
       simulation.clock.after(TICK / this.#drift, tick);
       if (this.frozen) return;
       this.data.tick();
@@ -199,10 +199,10 @@ export class SimNode {
   /** As in a server, the bus settles once per batch of events. KeyedData needs a turn for each event. */
   #readInbox(): void {
     const events = this.#inbox;
-    const { life } = this;
+    const { incarnation } = this;
     this.#inbox = [];
     if (this.data instanceof KeyedData) {
-      for (const event of events) if (this.life === life) this.turn(event);
+      for (const event of events) if (this.incarnation === incarnation) this.turn(event);
     } else {
       this.turn((bus) => {
         for (const event of events) event(bus);
@@ -261,10 +261,10 @@ export class SimNode {
       allocate: (bytes) => simulation.ring?.allocate(bytes) ?? Buffer.allocUnsafe(bytes),
       connect: (link, host, port) => network.connect(this, link, host, port),
       resolve: (id, hostname) => {
-        const { life } = this;
+        const { incarnation } = this;
         simulation.clock.after(random.between(1, 50), () => {
           const found = simulation.nodes.filter((node) => node.hostname === hostname).map(({ ip }) => ip);
-          if (this.life === life) this.turn((bus) => bus.resolved(id, found));
+          if (this.incarnation === incarnation) this.turn((bus) => bus.resolved(id, found));
         });
       },
       send: (link, bytes) => {

@@ -19,7 +19,7 @@ type Message =
   | { readonly type: 'ping' };
 
 /** A connection with a replica. */
-interface Fed {
+interface ReplicaFeed {
   readonly end: End;
   readonly node: string;
   /** The replica has finished its sync. */
@@ -51,7 +51,7 @@ export class ReplicaStream {
   #heard = 0;
   #downSince = 0;
   #tried = 0;
-  #fed = new Map<End, Fed>();
+  #feeds = new Map<End, ReplicaFeed>();
   #clients = 0;
 
   constructor(
@@ -68,7 +68,7 @@ export class ReplicaStream {
     this.#heard = 0;
     this.#downSince = 0;
     this.#tried = 0;
-    this.#fed = new Map();
+    this.#feeds = new Map();
   }
 
   get age(): number {
@@ -138,7 +138,7 @@ export class ReplicaStream {
         },
       },
       target,
-      (peer) => target.data.serve?.(peer) ?? DEAF,
+      (peer) => target.data.serve?.(peer) ?? IGNORING_HOLDER,
     );
     this.#link = end;
   }
@@ -186,7 +186,7 @@ export class ReplicaStream {
   /** Every 100 ms. */
   tick(timeout: number): void {
     const { node } = this;
-    for (const [end, fed] of this.#fed) if (fed.online) this.#say(end, { type: 'ping' });
+    for (const [end, fed] of this.#feeds) if (fed.online) this.#send(end, { type: 'ping' });
     if (this.source === null) return;
     if (this.#link !== null && node.now - Math.max(this.#heard, this.#tried) > timeout) this.#leave();
     if (this.#link === null && node.now - this.#tried >= RETRY) this.#connect();
@@ -199,14 +199,14 @@ export class ReplicaStream {
     return {
       up: () => {},
       received: (what) => this.#asked(peer(), what as Message),
-      down: () => this.#fed.delete(peer()),
+      down: () => this.#feeds.delete(peer()),
     };
   }
 
   #asked(end: End, message: Message): void {
     const { node, keyspace } = this;
     if (message.type === 'ack') {
-      const fed = this.#fed.get(end);
+      const fed = this.#feeds.get(end);
       if (fed === undefined) return;
       fed.acknowledged = message.offset;
       fed.copyId = message.copyId;
@@ -215,10 +215,10 @@ export class ReplicaStream {
     }
     if (message.type !== 'psync') return;
     if (!node.bus!.myself.isPrimary || node.bus!.recovering || node.bus!.durable.refusesSyncs) {
-      this.#say(end, { type: 'not-now' });
+      this.#send(end, { type: 'not-now' });
       return;
     }
-    const fed: Fed = {
+    const fed: ReplicaFeed = {
       end,
       node: message.node,
       online: false,
@@ -226,38 +226,38 @@ export class ReplicaStream {
       client: ++this.#clients,
       copyId: 0,
     };
-    this.#fed.set(end, fed);
+    this.#feeds.set(end, fed);
     const missing = keyspace.since(message.id, message.offset);
     if (missing !== null) {
       fed.online = true;
-      this.#say(end, { type: 'continue', id: keyspace.id });
-      for (const change of missing) this.#say(end, { type: 'change', change });
+      this.#send(end, { type: 'continue', id: keyspace.id });
+      for (const change of missing) this.#send(end, { type: 'change', change });
       return;
     }
     node.simulation.clock.after(FULL_SYNC, () =>
       node.turn(() => {
-        if (this.#fed.get(end) !== fed || end.closed) return;
+        if (this.#feeds.get(end) !== fed || end.closed) return;
         fed.online = true;
-        this.#say(end, { type: 'full', data: keyspace.copy(this.events.imports()) });
+        this.#send(end, { type: 'full', data: keyspace.copy(this.events.imports()) });
       }),
     );
   }
 
   feed(change: Change): void {
-    for (const [end, { online }] of this.#fed) if (online) this.#say(end, { type: 'change', change });
+    for (const [end, { online }] of this.#feeds) if (online) this.#send(end, { type: 'change', change });
   }
 
-  #say(end: End, message: Message): void {
+  #send(end: End, message: Message): void {
     this.node.simulation.network.pass(end, message);
   }
 
   #dropReplicas(): void {
-    for (const end of this.#fed.keys()) this.node.simulation.network.shut(end);
-    this.#fed.clear();
+    for (const end of this.#feeds.keys()) this.node.simulation.network.shut(end);
+    this.#feeds.clear();
   }
 
   get links(): ReplicaLink[] {
-    return [...this.#fed.values()].map(({ node, online, acknowledged }) => ({
+    return [...this.#feeds.values()].map(({ node, online, acknowledged }) => ({
       id: node,
       online,
       ackOffset: acknowledged,
@@ -265,7 +265,7 @@ export class ReplicaStream {
   }
 
   get connections(): ReplicaConnection[] {
-    return [...this.#fed.values()].map(({ client, node, copyId, online, acknowledged }) => ({
+    return [...this.#feeds.values()].map(({ client, node, copyId, online, acknowledged }) => ({
       client,
       nodeId: node,
       copyId,
@@ -277,10 +277,10 @@ export class ReplicaStream {
   /** The offset that the replica has acknowledged; -1 if there is none. */
   acknowledgedBy(id: string): number {
     let most = -1;
-    for (const { node, acknowledged } of this.#fed.values())
+    for (const { node, acknowledged } of this.#feeds.values())
       if (node === id) most = Math.max(most, acknowledged);
     return most;
   }
 }
 
-const DEAF: Holder = { up: () => {}, received: () => {}, down: () => {} };
+const IGNORING_HOLDER: Holder = { up: () => {}, received: () => {}, down: () => {} };

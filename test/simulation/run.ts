@@ -16,7 +16,7 @@ import { type MigrationOutcome, runMigrations } from './migration-scenario.js';
 import { withResult } from './record.js';
 import { type Outcome, runSeed } from './scenario.js';
 
-type Told = Pick<Outcome, 'seed' | 'violation' | 'faults'>;
+type Reportable = Pick<Outcome, 'seed' | 'violation' | 'faults'>;
 
 const { values } = parseArgs({
   options: {
@@ -73,7 +73,7 @@ function seeds(): void {
     const outcome = runSeed(seed, Number(values.nodes), Number(values.time));
     if (outcome.converged !== null) converged.push(outcome.converged);
     if (outcome.recovered !== null) recovered.push(outcome.recovered);
-    if (tell(outcome)) violations++;
+    if (reportViolation(outcome)) violations++;
   }
   report(`${count} seeds of ${values.nodes} nodes in ${seconds()} s`);
   report(`violations: ${violations}`);
@@ -83,7 +83,7 @@ function seeds(): void {
 }
 
 /** Reports a violation. Returns true if there was one. */
-function tell({ seed, violation, faults }: Told): boolean {
+function reportViolation({ seed, violation, faults }: Reportable): boolean {
   if (violation === null) return false;
   report(`seed ${seed}: ${violation}`);
   if (values.verbose) for (const fault of faults) console.log(`  ${fault}`);
@@ -96,7 +96,7 @@ function migrations(): void {
   for (let seed = first; seed <= last; seed++) {
     const outcome = runMigrations(seed, Number(values.time), Number(values.malice), values.durable);
     outcomes.push(outcome);
-    if (tell(outcome)) violations++;
+    if (reportViolation(outcome)) violations++;
   }
   const sum = (of: (outcome: MigrationOutcome) => number) =>
     outcomes.reduce((total, outcome) => total + of(outcome), 0);
@@ -113,7 +113,7 @@ function migrations(): void {
       `${sum(({ excuses }) => excuses.files)} files, ` +
       `${sum(({ excuses }) => excuses.empty)} empty, ${sum(({ excuses }) => excuses.stale)} stale`,
   );
-  report(`at rest within (ms): ${spread(outcomes.flatMap(({ rested }) => rested ?? []))}`);
+  report(`at rest within (ms): ${spread(outcomes.flatMap(({ settleMs }) => settleMs ?? []))}`);
   if (violations > 0) process.exitCode = 1;
 }
 

@@ -21,7 +21,7 @@ export interface Outcome {
 type Delay = SimulationSettings['delay'];
 
 /** Settings common to all scenarios, with the clock errors and network delays of real clusters. */
-export function likeRealOnes(random: Random, ...slower: readonly Delay[]) {
+export function realisticSettings(random: Random, ...slower: readonly Delay[]) {
   return {
     skew: random.pick([0, 100, 2000]),
     drift: random.pick([0, 1e-4, 1e-3]),
@@ -51,7 +51,7 @@ export function settingsOf(seed: number, nodes: number): SimulationSettings {
     shards: Math.max(3, Math.floor(nodes / (replicas + 1))),
     replicas,
     bus: { nodeTimeout, allowReplicaMigration: random.chance(0.5) },
-    ...likeRealOnes(random, [20, 300]),
+    ...realisticSettings(random, [20, 300]),
     // With a buffer for each message, garbage collection would take half of the time.
     messageRing: nodes < LARGE ? 0 : 3 * 2 ** 30,
     // If all nodes started at once, the messages in flight would overflow the ring.
@@ -91,7 +91,7 @@ export class Scenario {
         this.#fault();
         simulation.run(this.#random.between(100, 2 * this.#timeout));
       }
-      this.#peace();
+      this.#endFaults();
       converged = expected(
         simulation.until(() => simulation.covered() && simulation.agreed(), 60_000 + 20 * this.#timeout),
         'it does not converge when all is well again',
@@ -243,7 +243,7 @@ export class Scenario {
     }
   }
 
-  #peace(): void {
+  #endFaults(): void {
     const { simulation } = this;
     simulation.network.heal();
     for (const node of simulation.nodes) {

@@ -49,7 +49,7 @@ export interface KeySettings {
   /** repl-timeout */
   readonly replicationTimeout: number;
   /** slot-migration-max-failover-repl-bytes, here in changes. */
-  readonly mostRest: number;
+  readonly maxFailoverBytes: number;
 }
 
 /** An invariant was violated, which ends the run. */
@@ -77,14 +77,14 @@ export class Simulation {
   readonly #bitmap = new Uint8Array(BITMAP_BYTES);
   trace: ((node: SimNode, level: Level, text: string) => void) | null = null;
   /** Receives the log lines of migrations. */
-  migrationSays: ((node: SimNode, text: string) => void) | null = null;
+  onMigrationLog: ((node: SimNode, text: string) => void) | null = null;
   ledger: Ledger | null = null;
 
   constructor(readonly settings: SimulationSettings) {
     this.random = new Random(settings.seed);
-    const [leastDelay, mostDelay] = settings.delay;
+    const [minDelay, maxDelay] = settings.delay;
     this.ring = settings.messageRing === 0 ? null : new Ring(settings.messageRing);
-    this.network = new Network(this.clock, this.random, { leastDelay, mostDelay }, this.hosts, this.ring);
+    this.network = new Network(this.clock, this.random, { minDelay, maxDelay }, this.hosts, this.ring);
     const saved = this.#formed();
     for (const [number, { id }] of saved.nodes.entries()) {
       const node = new SimNode(this, number, { ...saved, myself: id });

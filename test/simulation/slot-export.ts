@@ -2,20 +2,20 @@
  * A small model of slot_export.h. On one connection, it sends a snapshot of the slots in slices, then the end marker, then
  * every later change.
  */
-import { PLACE, syncSlots } from '../../src/cluster/migration/job.js';
+import { PROBE, syncSlots } from '../../src/cluster/migration/job.js';
 import type { Change, Keyspace } from './keyspace.js';
 import type { End } from './network.js';
 import type { SimNode } from './node.js';
 
 /** A change, or a protocol command. */
-export type Parcel = Change | string;
+export type ExportItem = Change | string;
 
 const SLICE_KEYS = 4;
 /** The interval between slices, in ms. */
 const SLICE_EVERY = 10;
 /** A backlog of this many changes is sent in one slice and applied quickly. */
-const CLOSE_ENOUGH = 4;
-const ASK_EVERY = 4;
+const SMALL_BACKLOG = 4;
+const PROBE_INTERVAL = 4;
 /** How long each temporary closing of the write gate lasts before the final one, in ms. */
 const CLOSING = 30;
 
@@ -24,7 +24,7 @@ export class SlotExport {
   gate = false;
   #closed = false;
   #snapshot: Change[] | null;
-  #queue: Parcel[] = [];
+  #queue: ExportItem[] = [];
   #awaiting: number | null = null;
   #gone = false;
   /** Positions in parcels: sent, last asked about, and applied by the target (null until it reports). */
@@ -69,7 +69,7 @@ export class SlotExport {
     this.#applied = Math.max(place, this.#applied ?? 0);
   }
 
-  awaitLow(limit: number): void {
+  awaitDrain(limit: number): void {
     this.#awaiting = limit;
   }
 
@@ -93,22 +93,22 @@ export class SlotExport {
   }
 
   #sliceSoon(): void {
-    const { life, simulation } = this.node;
+    const { incarnation, simulation } = this.node;
     simulation.clock.after(SLICE_EVERY, () => {
-      if (this.#gone || this.node.life !== life) return;
+      if (this.#gone || this.node.incarnation !== incarnation) return;
       if (!this.node.frozen) this.node.turn(() => this.#slice());
       this.#sliceSoon();
     });
   }
 
-  #pass(parcel: Parcel): void {
-    this.node.simulation.network.pass(this.end, parcel);
+  #pass(item: ExportItem): void {
+    this.node.simulation.network.pass(this.end, item);
     this.#given++;
   }
 
   #ask(): void {
     this.#asked = this.#given;
-    this.#pass(syncSlots('CAPA', PLACE, `${this.#asked}`));
+    this.#pass(syncSlots('CAPA', PROBE, `${this.#asked}`));
   }
 
   /** The parcels that the target has yet to apply, not counting the PLACE marker. */
@@ -128,11 +128,11 @@ export class SlotExport {
       this.events.snapshotDone();
       return;
     }
-    for (const parcel of this.#queue.splice(0, 2 * CLOSE_ENOUGH)) this.#pass(parcel);
-    if (this.#applied !== null && this.#given - this.#asked > ASK_EVERY) this.#ask();
+    for (const item of this.#queue.splice(0, 2 * SMALL_BACKLOG)) this.#pass(item);
+    if (this.#applied !== null && this.#given - this.#asked > PROBE_INTERVAL) this.#ask();
     if (this.#awaiting === null || this.#closed) return;
     const { now } = this.node.simulation.clock;
-    if (this.#awaiting < 0 || (this.remaining <= this.#awaiting && this.#ahead <= CLOSE_ENOUGH)) {
+    if (this.#awaiting < 0 || (this.remaining <= this.#awaiting && this.#ahead <= SMALL_BACKLOG)) {
       const rest = this.remaining;
       this.#awaiting = null;
       this.events.low(rest);

@@ -29,7 +29,7 @@ function start(shards = 3, replicas = 1) {
     replicas,
     delay: [5, 5],
     bus: { nodeTimeout: TIMEOUT, allowReplicaMigration: false, manualFailoverTimeout: MANUAL_TIMEOUT },
-    keys: { pauseTimeout: 2 * MANUAL_TIMEOUT, replicationTimeout: 60_000, mostRest: 0 },
+    keys: { pauseTimeout: 2 * MANUAL_TIMEOUT, replicationTimeout: 60_000, maxFailoverBytes: 0 },
   });
   const settle = () =>
     expect(simulation.until(() => simulation.covered() && simulation.agreed(), 60_000)).not.toBeNull();
@@ -217,7 +217,7 @@ describe("a target's replica", () => {
 
   test('learns of the takeover from the replication log', () => {
     expect(keysAfterTakeover()).toBe(1);
-    vi.spyOn(Claims.prototype, 'primaryTook').mockReturnValue();
+    vi.spyOn(Claims.prototype, 'applyPrimaryClaim').mockReturnValue();
     expect(keysAfterTakeover()).toBe(0);
   });
 });

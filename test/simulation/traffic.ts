@@ -59,8 +59,8 @@ function pingRate(observers: number, nodeTimeout: number, mentions: number): num
     }
     for (let told = mentions * TICK * observers; told > random.next(); told--) {
       const heard = Math.floor(pongs[random.below(observers)]!);
-      const hearer = random.below(observers);
-      pongs[hearer] = Math.max(pongs[hearer]!, heard);
+      const observer = random.below(observers);
+      pongs[observer] = Math.max(pongs[observer]!, heard);
     }
   }
   return pings / observers / (COUNT * nodeTimeout);

@@ -5,7 +5,7 @@ import type { Random } from './random.js';
 import type { Simulation } from './simulation.js';
 
 /** ms */
-const PATIENCE = 2000;
+const REPLY_TIMEOUT = 2000;
 const GAP = [5, 150] as const;
 const AFTER_DOWN = [20, 200] as const;
 const DELETIONS = 0.15;
@@ -62,16 +62,16 @@ export class Writers {
       if (known) this.#later(GAP, () => this.#write(key, entry, left - 1));
       else this.#takeKey();
     };
-    this.simulation.clock.after(PATIENCE, () => end(false));
+    this.simulation.clock.after(REPLY_TIMEOUT, () => end(false));
     const write: Order = { slot: entry.slot, key, value, gone: () => ended };
-    this.#send(write, this.#anybody(), (answer) => {
+    this.#send(write, this.#randomNode(), (answer) => {
       if (ended) return;
       this.ledger.confirmed(key, entry, value, answer);
       end(true);
     });
   }
 
-  #anybody(): number {
+  #randomNode(): number {
     return this.random.below(this.simulation.nodes.length);
   }
 
@@ -83,7 +83,7 @@ export class Writers {
       // An acknowledgement counts from when it is sent, not from when it arrives.
       if (given.type === 'confirmed') return done(given);
       const moved = given.type === 'moved';
-      const next = moved ? nodes.findIndex(({ id }) => id === given.to) : this.#anybody();
+      const next = moved ? nodes.findIndex(({ id }) => id === given.to) : this.#randomNode();
       this.#later(moved ? settings.delay : AFTER_DOWN, () => {
         if (!order.gone()) this.#send(order, next, done);
       });

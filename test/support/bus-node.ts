@@ -57,7 +57,7 @@ export async function startBusNode(
         bus.received(link, bytes);
         return !link.closed;
       });
-      if (!sound) bus.garbled(link);
+      if (!sound) bus.invalidFrame(link);
       settleSoon();
     });
     socket.on('close', () => {

@@ -3,7 +3,7 @@
  * them, unless another node may own them: our new epoch would make that node delete its keys.
  */
 import type { BusContext } from './context.js';
-import { mustAnswer } from './doubtful.js';
+import { isReplyRequired } from './doubtful.js';
 import type { ClusterNode } from './node.js';
 import { PingBarrier } from './ping-barrier.js';
 import type { Sender } from './sender.js';
@@ -34,7 +34,7 @@ export class CededImports {
     const silent = table.nodes.filter(
       (node) => node.isPrimary && node !== myself && (!barrier.answered(node.link) || node.link!.unsettled),
     );
-    if (context.mayBeReplaced || silent.some((node) => mustAnswer(context, node))) return;
+    if (context.mayBeReplaced || silent.some((node) => isReplyRequired(context, node))) return;
     for (const [slot, source] of ceded) {
       context.notice(
         `Slot ${slot} is no longer being imported from node ${context.name(source)} in shard ${source.shardId}; Clear ` +
@@ -44,8 +44,8 @@ export class CededImports {
       context.setOwner(slot, myself);
     }
     context.bumpEpoch();
-    context.saveAndJudge(true);
-    context.todo.slots = context.todo.broadcast = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.slots = context.pendingWork.broadcast = true;
   }
 
   #isCeded(slot: number, source: ClusterNode): boolean {

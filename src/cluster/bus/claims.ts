@@ -34,7 +34,7 @@ export class Claims {
         if (!table.isUnclaimed(slot) && table.owner(slot)!.configEpoch >= primary.configEpoch) continue;
         context.setOwner(slot, primary);
         table.unclaim(slot);
-        context.saveAndJudge(true);
+        context.saveAndUpdateState(true);
       }
     }
   }
@@ -50,23 +50,23 @@ export class Claims {
     for (const slot of context.table.unclaimedOf(primary)) {
       if (bitmapHas(slots, slot)) continue;
       context.setOwner(slot, null);
-      context.saveAndJudge(true);
+      context.saveAndUpdateState(true);
     }
   }
 
   /** Applies a claim from the replication log, which may be ahead of the bus or far behind. Does not override a newer claim. */
-  primaryTook(slots: readonly number[], epoch: number): void {
+  applyPrimaryClaim(slots: readonly number[], epoch: number): void {
     const { context } = this;
     const { table } = context;
     const { primary } = context.myself;
     if (primary === null) return;
-    const isNews = primary.configEpoch <= epoch;
+    const isNewer = primary.configEpoch <= epoch;
     for (const slot of slots) {
       const owner = table.owner(slot);
       if (owner === primary) continue;
-      if (owner === null || owner.configEpoch < epoch || (isNews && table.isUnclaimed(slot))) {
+      if (owner === null || owner.configEpoch < epoch || (isNewer && table.isUnclaimed(slot))) {
         context.setOwner(slot, primary);
-        context.saveAndJudge(true);
+        context.saveAndUpdateState(true);
       }
     }
     primary.configEpoch = Math.max(primary.configEpoch, epoch);
@@ -74,10 +74,10 @@ export class Claims {
   }
 
   /** An owner claims these slots, some of which it may have left out before. */
-  claimAgain(owner: ClusterNode, slots: Uint8Array): void {
+  reclaimSlots(owner: ClusterNode, slots: Uint8Array): void {
     const { context } = this;
     const { count } = context.table.unclaimed;
-    context.table.claimAgain(owner, slots);
+    context.table.reclaimSlots(owner, slots);
     if (context.table.unclaimed.count !== count) context.saveLater();
   }
 }
@@ -112,7 +112,7 @@ class Claim {
     this.#claimed = claimer.slots.count + countOf(gained) - countOf(ceded);
     for (const [first, last] of gained) {
       for (let from = first; from <= last; ) {
-        const to = this.#lastAlike(from, last);
+        const to = this.#endOfRun(from, last);
         this.#areClaimed(from, to);
         from = to + 1;
       }
@@ -121,14 +121,14 @@ class Claim {
     for (const [first, last] of ceded) table.unclaim(first, last);
     // A replica has to remember across a restart which slots its primary has offered.
     if (ceded.length > 0 && claimer === this.#ours) this.context.save(this.context.settings.durable);
-    this.#passOnDoubts();
+    this.#inheritDoubtfulSlots();
     this.#logRun();
-    this.#movedByHand();
-    this.#consequences();
+    this.#updateOpenSlots();
+    this.#applyRoleChanges();
   }
 
   /** A new primary of our shard inherits the slots in doubt, although it does not claim them (doubtful.ts). */
-  #passOnDoubts(): void {
+  #inheritDoubtfulSlots(): void {
     const { context, claimer } = this;
     const old = this.#ours;
     if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
@@ -141,27 +141,27 @@ class Claim {
     for (const slot of left) {
       context.setOwner(slot, claimer);
       context.table.unclaim(slot);
-      context.saveAndJudge(true);
+      context.saveAndUpdateState(true);
       this.#lost++;
       if (old === context.myself) this.#given.push([slot, slot]);
     }
   }
 
   /** The end, at most `end`, of the run of slots from `first` that have the same state. An open slot is a run of its own. */
-  #lastAlike(first: number, end: number): number {
+  #endOfRun(first: number, end: number): number {
     const { granted, table } = this.context;
     const { migrating, importing } = table;
-    const byHand = (slot: number) => migrating.has(slot) || importing.has(slot);
-    if (byHand(first)) return first;
-    const alike = table.lastAlike(first, end);
-    if (granted.size + migrating.size + importing.size === 0) return alike;
+    const isOpen = (slot: number) => migrating.has(slot) || importing.has(slot);
+    if (isOpen(first)) return first;
+    const runEnd = table.endOfRun(first, end);
+    if (granted.size + migrating.size + importing.size === 0) return runEnd;
     const grant = granted.get(first);
     let last = first;
-    while (last < alike && granted.get(last + 1) === grant && !byHand(last + 1)) last++;
+    while (last < runEnd && granted.get(last + 1) === grant && !isOpen(last + 1)) last++;
     return last;
   }
 
-  /** Applies the claim to a run of slots (see #lastAlike) that are unassigned or belong to another node. */
+  /** Applies the claim to a run of slots (see #endOfRun) that are unassigned or belong to another node. */
   #areClaimed(first: number, last: number): void {
     const { context, claimer } = this;
     const { table } = context;
@@ -177,7 +177,7 @@ class Claim {
       if (!granted && table.rivalEpoch(claimer) > this.epoch && !this.#wasHandedOver(owner, first, last))
         return;
     }
-    if (!granted && this.#mayBeOurSource(owner)) {
+    if (!granted && this.#mayBeImportSource(owner)) {
       claimer.contests = true;
       return;
     }
@@ -190,7 +190,7 @@ class Claim {
     if (context.granted.size > 0) for (let slot = first; slot <= last; slot++) context.granted.delete(slot);
     this.#endMoves(first);
     context.setOwners(first, last, claimer);
-    context.todo.state = true;
+    context.pendingWork.state = true;
     if (owner !== null && owner === this.#ours) context.save(!given);
     // A replica that forgot its primary's new slots would delete their keys when promoted.
     else if (claimer === this.#ours) context.save(true);
@@ -216,10 +216,10 @@ class Claim {
   }
 
   /**
-   * A replaced durable primary keeps slots in doubt that it has imported (#passOnDoubts). Their source claims them until it
+   * A replaced durable primary keeps slots in doubt that it has imported (#inheritDoubtfulSlots). Their source claims them until it
    * hears of the takeover, so an older claim has to wait until its sender has no open grant.
    */
-  #mayBeOurSource(owner: ClusterNode | null): boolean {
+  #mayBeImportSource(owner: ClusterNode | null): boolean {
     if (!this.context.settings.durable || this.#sameShard || !this.claimer.withholds) return false;
     return owner !== null && owner === this.#ours && owner.configEpoch > this.epoch;
   }
@@ -253,7 +253,7 @@ class Claim {
   }
 
   /** Updates the migrating and importing slots that the claim does not include. */
-  #movedByHand(): void {
+  #updateOpenSlots(): void {
     const { context, claimer } = this;
     const { migrating, importing } = context.table;
     for (const [slot, target] of migrating) {
@@ -265,8 +265,8 @@ class Claim {
           `shard ${claimer.shardId}.`,
       );
       migrating.set(slot, claimer);
-      context.todo.slots = true;
-      context.saveAndJudge(true);
+      context.pendingWork.slots = true;
+      context.saveAndUpdateState(true);
     }
     if (!context.myself.isPrimary) return;
     for (const [slot, source] of importing) {
@@ -274,11 +274,11 @@ class Claim {
       // The primary that we have replaced took it. For a slot that is not ours yet, see ceded-imports.ts.
       if (context.table.owner(slot) !== context.myself) continue;
       importing.delete(slot);
-      context.todo.slots = true;
+      context.pendingWork.slots = true;
     }
   }
 
-  #consequences(): void {
+  #applyRoleChanges(): void {
     const { context, claimer } = this;
     const { myself } = context;
     const dirty = this.#given.length === 0 ? [] : context.world.slotsWithKeys(this.#given);
@@ -304,8 +304,8 @@ class Claim {
         );
         // Within the shard, the replication history is shared and open slots stay open.
         this.roles.follow(leader, !this.#sameShard, !this.#sameShard);
-        context.saveAndJudge(true);
-        context.todo.broadcast = true;
+        context.saveAndUpdateState(true);
+        context.pendingWork.broadcast = true;
       } else if (myself.isPrimary && this.#claimed >= this.#lost) {
         context.notice(
           `My last slot was migrated to node ${context.name(claimer)} in shard ${claimer.shardId}. I am now an empty ` +

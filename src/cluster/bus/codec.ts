@@ -124,8 +124,8 @@ export function decode(bytes: Buffer): Decoded {
       const count = bytes.readUInt16BE(Field.count);
       const end = head + count * GOSSIP_ENTRY;
       if (bytes.length < end) return exceeds(`gossip count ${count} that exceeds total packet length`);
-      const carries = (header!.messageFlags & MessageFlag.extensions) !== 0;
-      const found = scanExtensions(bytes, end, carries ? bytes.readUInt16BE(Field.extensions) : 0);
+      const hasExtensions = (header!.messageFlags & MessageFlag.extensions) !== 0;
+      const found = scanExtensions(bytes, end, hasExtensions ? bytes.readUInt16BE(Field.extensions) : 0);
       if ('broken' in found) {
         return found.broken === 'padding'
           ? invalid(`Received a ${name} packet without proper padding (${found.length} bytes)`)

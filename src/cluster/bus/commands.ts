@@ -59,7 +59,7 @@ export class Commands {
     context.notice(`Cluster forget ${id} (user request from '${by}').`);
     table.forget(id, now + context.settings.blacklistTtl, now);
     this.parts.links.delete(node);
-    context.saveAndJudge();
+    context.saveAndUpdateState();
     return null;
   }
 
@@ -99,7 +99,7 @@ export class Commands {
       table.importing.delete(slot);
       context.setOwner(slot, owner);
     }
-    context.saveAndJudge();
+    context.saveAndUpdateState();
     return null;
   }
 
@@ -108,8 +108,8 @@ export class Commands {
     if (context.world.hasKeys()) return 'DB must be empty to perform CLUSTER FLUSHSLOTS.';
     if (this.#awaitsReplica) return RECOVERING;
     this.#dropOwnSlots();
-    context.todo.slots = true;
-    context.saveAndJudge();
+    context.pendingWork.slots = true;
+    context.saveAndUpdateState();
     return null;
   }
 
@@ -171,9 +171,9 @@ export class Commands {
         this.#assign(slot, node);
       }
     }
-    context.todo.slots = true;
+    context.pendingWork.slots = true;
     // After a power loss, a target that had forgotten the open slot would delete its keys, and a source would miss them.
-    context.saveAndJudge(order.action === 'importing' || order.action === 'migrating');
+    context.saveAndUpdateState(order.action === 'importing' || order.action === 'migrating');
     return null;
   }
 
@@ -195,7 +195,7 @@ export class Commands {
         );
         parts.roles.follow(node, true, true);
         context.save(true);
-        context.todo.broadcast = true;
+        context.pendingWork.broadcast = true;
       } else if (myself.isPrimary) {
         context.notice(
           `My last slot was migrated to node ${context.name(node)} in shard ${node.shardId}. I am now an empty primary.`,
@@ -206,7 +206,7 @@ export class Commands {
     if (node !== myself) return;
     // No other node has agreed to this epoch. If another one picks the same, collision resolution separates them.
     if (context.bumpEpoch()) context.notice(`ConfigEpoch updated after importing slot ${slot}`);
-    context.todo.broadcast = true;
+    context.pendingWork.broadcast = true;
   }
 
   /** Replaces our open slots with those recorded in our primary's snapshot (native/core/persist/load_types.h). */
@@ -224,8 +224,8 @@ export class Commands {
       }
       (direction === '<' ? table.importing : table.migrating).set(Number(slot), node);
     }
-    context.todo.slots = true;
-    context.saveAndJudge(true);
+    context.pendingWork.slots = true;
+    context.saveAndUpdateState(true);
   }
 
   // ------------------------------------------------------------------ epochs
@@ -246,7 +246,7 @@ export class Commands {
     myself.configEpoch = epoch;
     context.notice(`configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
-    context.saveAndJudge();
+    context.saveAndUpdateState();
     return null;
   }
 
@@ -264,8 +264,8 @@ export class Commands {
     }
     if (myself.primary === node) return null;
     parts.roles.follow(node, true, true);
-    context.saveAndJudge();
-    context.todo.broadcast = true;
+    context.saveAndUpdateState();
+    context.pendingWork.broadcast = true;
     return null;
   }
 
@@ -279,9 +279,9 @@ export class Commands {
     table.closeSlots();
     manual.reset();
     this.#newShard();
-    context.saveAndJudge();
-    context.todo.broadcast = true;
-    context.todo.slots = true;
+    context.saveAndUpdateState();
+    context.pendingWork.broadcast = true;
+    context.pendingWork.slots = true;
     return null;
   }
 
@@ -306,12 +306,12 @@ export class Commands {
     const { failover, roles, sender } = parts;
     if (how === 'takeover' && context.durable.lacksData) {
       context.warn(`Serving without the writes that only replicas have (user request from '${by}').`);
-      context.durable.forced = context.todo.durable = true;
+      context.durable.forced = context.pendingWork.durable = true;
       return null;
     }
     if (how === 'takeover' && context.durable.awaitsMajority) {
       context.warn(`Leading the shard without a majority of primaries (user request from '${by}').`);
-      context.durable.forced = context.todo.durable = true;
+      context.durable.forced = context.pendingWork.durable = true;
       return null;
     }
     if (myself.isPrimary) return 'You should send CLUSTER FAILOVER to a replica';
@@ -339,9 +339,9 @@ export class Commands {
         context.durable.forced = settings.durable;
         break;
       case 'force': {
-        const who = fromPrimary ? 'primary' : 'user';
-        context.notice(`Forced failover ${who} request accepted (${who} request from '${by}').`);
-        if (fromPrimary) failover.orderedAtShutdown();
+        const origin = fromPrimary ? 'primary' : 'user';
+        context.notice(`Forced failover ${origin} request accepted (${origin} request from '${by}').`);
+        if (fromPrimary) failover.requestedByShutdown();
         else failover.manualCanStart();
         break;
       }
@@ -380,8 +380,8 @@ export class Commands {
     }
     this.#newShard();
     if (wasReplica) this.#becomeEmptyPrimary();
-    context.todo.slots = true;
-    context.saveAndJudge(true);
+    context.pendingWork.slots = true;
+    context.saveAndUpdateState(true);
     return null;
   }
 

@@ -20,7 +20,7 @@ export interface BusDebug {
 }
 
 /** Work that runs once at the end of a turn, however often it was requested. */
-export interface Todo {
+export interface PendingWork {
   save: boolean;
   fsync: boolean;
   /** With the next save, or within a second. */
@@ -57,7 +57,7 @@ export class BusContext {
   loadedOffset = 0;
   /** When any node last answered a ping of ours. */
   lastPong = 0;
-  readonly todo: Todo = noTodo();
+  readonly pendingWork: PendingWork = noPendingWork();
   readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
   readonly election = new Election();
   readonly manual: ManualFailover;
@@ -143,7 +143,7 @@ export class BusContext {
   }
 
   /** The node's human-readable name, or else its address. */
-  human(node: ClusterNode): string {
+  displayName(node: ClusterNode): string {
     if (node.announced.nodename !== '') return node.announced.nodename;
     const port = this.table.port(node);
     return node.ip.includes(':') ? `[${node.ip}]:${port}` : `${node.ip}:${port}`;
@@ -151,7 +151,7 @@ export class BusContext {
 
   /** The form that most log lines use for a node. */
   name(node: ClusterNode): string {
-    return `${node.id} (${this.human(node)})`;
+    return `${node.id} (${this.displayName(node)})`;
   }
 
   linkName(link: Link): string {
@@ -162,8 +162,8 @@ export class BusContext {
 
   /** Schedules a save of nodes.conf, including all earlier changes. */
   save(fsync = false): void {
-    this.todo.save = true;
-    if (fsync) this.todo.fsync = true;
+    this.pendingWork.save = true;
+    if (fsync) this.pendingWork.fsync = true;
   }
 
   /**
@@ -171,17 +171,17 @@ export class BusContext {
    * every node learns of every moved slot, and most nodes are not involved.
    */
   saveLater(): void {
-    this.todo.saveLater = true;
+    this.pendingWork.saveLater = true;
   }
 
-  saveLaterAndJudge(): void {
+  saveLaterAndUpdateState(): void {
     this.saveLater();
-    this.todo.state = true;
+    this.pendingWork.state = true;
   }
 
-  saveAndJudge(fsync = false): void {
+  saveAndUpdateState(fsync = false): void {
     this.save(fsync);
-    this.todo.state = true;
+    this.pendingWork.state = true;
   }
 
   setOwner(slot: number, node: ClusterNode | null): void {
@@ -192,24 +192,24 @@ export class BusContext {
   setOwners(first: number, last: number, node: ClusterNode | null): void {
     this.table.setOwners(first, last, node);
     this.offered.deleteRange(first, last);
-    this.todo.slots = true;
+    this.pendingWork.slots = true;
   }
 
   /** Takes a new config epoch without consensus. Returns false if ours is already the greatest. */
   bumpEpoch(): boolean {
     const { myself } = this;
-    const most = this.table.maxEpoch(this.currentEpoch);
-    if (myself.configEpoch !== 0 && myself.configEpoch === most) return false;
-    this.currentEpoch = most + 1;
+    const newestEpoch = this.table.maxEpoch(this.currentEpoch);
+    if (myself.configEpoch !== 0 && myself.configEpoch === newestEpoch) return false;
+    this.currentEpoch = newestEpoch + 1;
     myself.configEpoch = this.currentEpoch;
     this.save(true);
-    this.todo.broadcast = true;
+    this.pendingWork.broadcast = true;
     this.notice(`New configEpoch set to ${myself.configEpoch}`);
     return true;
   }
 }
 
-export function noTodo(): Todo {
+export function noPendingWork(): PendingWork {
   return {
     save: false,
     fsync: false,

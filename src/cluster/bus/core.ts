@@ -38,7 +38,7 @@ const TICKS_PER_SECOND = 10;
 const NODES_SAVED_PER_TICK = 200;
 /** A larger cluster saves once per tick, apart from saves with fsync. While it forms, most messages bring a change. */
 const MAX_NODES_SAVED_AT_ONCE = 32;
-const OURS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
+const SUPPORTED_FLAGS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
 
 export class ClusterBus {
   readonly commands: Commands;
@@ -109,8 +109,8 @@ export class ClusterBus {
     });
     this.views = new Views(context, this.#sender.stats);
     this.configured(settings);
-    context.saveAndJudge(true);
-    context.todo.slots = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.slots = true;
   }
 
   // ------------------------------------------------------------------ state
@@ -168,8 +168,8 @@ export class ClusterBus {
 
   /** How many ticks after the last one would do nothing. Any other call may lower it. Must cover all that tick() does. */
   get idleTicks(): number {
-    const { up, todo, manual, myself, world, now } = this.#context;
-    if (!up || todo.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
+    const { up, pendingWork, manual, myself, world, now } = this.#context;
+    if (!up || pendingWork.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
     if (!this.#rediscovery.isIdle || !this.durable.isIdle || this.#lease.isDue(now + 1000)) return 0;
     if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
     return this.#failures.isIdleUntil(now + 1000)
@@ -183,9 +183,10 @@ export class ClusterBus {
     const context = this.#context;
     const { myself, world } = context;
     const everySecond = ++this.#ticks % TICKS_PER_SECOND === 0;
-    if (context.todo.saveLater && this.#ticks - this.#savedAtTick >= this.#ticksBetweenSaves) context.save();
+    if (context.pendingWork.saveLater && this.#ticks - this.#savedAtTick >= this.#ticksBetweenSaves)
+      context.save();
     if (everySecond) this.#failures.pingOneAtRandom();
-    this.#failures.tendAll();
+    this.#failures.checkNodes();
     this.#rediscovery.tick();
     const primary = myself.primary;
     if (myself.isReplica && primary !== null && !primary.is(Flag.noaddr) && !world.replicates()) {
@@ -203,7 +204,7 @@ export class ClusterBus {
     this.#recovery.tick();
     this.durable.tick();
     if (everySecond || this.#lease.isDue(context.now)) this.#lease.renew();
-    if (!context.up) context.todo.state = true;
+    if (!context.up) context.pendingWork.state = true;
   }
 
   /** Changes that may be saved later wait longer for a larger file, but at most a second. */
@@ -213,58 +214,58 @@ export class ClusterBus {
 
   /** Ends a turn and runs the pending work. */
   settle(): void {
-    const { todo, world, myself } = this.#context;
+    const { pendingWork, world, myself } = this.#context;
     const wasUp = this.up;
     this.#ceded.proceed();
-    let judged = todo.state;
-    if (todo.state) this.#state.judge();
-    if (todo.manualFailover && myself.isReplica) this.#failover.proceedManual();
-    if (todo.failover && myself.isReplica) this.#failover.proceed();
-    todo.manualFailover = false;
-    todo.failover = false;
-    if (todo.durable || todo.slots) this.durable.proceed();
+    let stateIsStale = pendingWork.state;
+    if (pendingWork.state) this.#state.update();
+    if (pendingWork.manualFailover && myself.isReplica) this.#failover.proceedManual();
+    if (pendingWork.failover && myself.isReplica) this.#failover.proceed();
+    pendingWork.manualFailover = false;
+    pendingWork.failover = false;
+    if (pendingWork.durable || pendingWork.slots) this.durable.proceed();
     // Evaluate the state again after an election, so that a new primary serves at once.
-    judged ||= todo.state;
-    if (todo.state) this.#state.judge();
-    if (judged && (wasUp || this.up)) this.#lease.renew();
-    if (todo.slots) {
-      todo.slots = false;
+    stateIsStale ||= pendingWork.state;
+    if (pendingWork.state) this.#state.update();
+    if (stateIsStale && (wasUp || this.up)) this.#lease.renew();
+    if (pendingWork.slots) {
+      pendingWork.slots = false;
       world.slotsChanged();
     }
     if (
-      todo.save &&
-      !todo.fsync &&
+      pendingWork.save &&
+      !pendingWork.fsync &&
       this.#savedAtTick === this.#ticks &&
       this.table.count > MAX_NODES_SAVED_AT_ONCE
     ) {
-      todo.save = false;
-      todo.saveLater = true;
+      pendingWork.save = false;
+      pendingWork.saveLater = true;
     }
-    if (todo.save) {
-      const { fsync } = todo;
-      todo.save = false;
-      todo.saveLater = false;
-      todo.fsync = false;
+    if (pendingWork.save) {
+      const { fsync } = pendingWork;
+      pendingWork.save = false;
+      pendingWork.saveLater = false;
+      pendingWork.fsync = false;
       this.#savedAtTick = this.#ticks;
       world.saveNodes(fsync);
     }
-    if (todo.broadcast) {
-      todo.broadcast = false;
+    if (pendingWork.broadcast) {
+      pendingWork.broadcast = false;
       this.#sender.broadcastPong();
     }
   }
 
   /** Whether work is pending for `settle`. */
   get unsettled(): boolean {
-    const { todo } = this.#context;
+    const { pendingWork } = this.#context;
     return (
-      todo.state ||
-      todo.durable ||
-      todo.failover ||
-      todo.manualFailover ||
-      todo.slots ||
-      todo.save ||
-      todo.broadcast
+      pendingWork.state ||
+      pendingWork.durable ||
+      pendingWork.failover ||
+      pendingWork.manualFailover ||
+      pendingWork.slots ||
+      pendingWork.save ||
+      pendingWork.broadcast
     );
   }
 
@@ -324,7 +325,7 @@ export class ClusterBus {
   }
 
   /** Closes a link whose input has an invalid signature or length (framer.ts). */
-  garbled(link: Link): void {
+  invalidFrame(link: Link): void {
     const from = link.peerIp === '' ? '' : ` from ${link.peerIp}`;
     this.#context.warn(`Bad message length or signature received on the Cluster bus${from}`);
     this.#links.close(link);
@@ -352,13 +353,13 @@ export class ClusterBus {
     table.setAddress(myself, ip, settings.tcpPort, settings.tlsPort, settings.busPort);
     myself.announced = acceptable(settings.announced);
     myself.flags &= ~Flag.nofailover;
-    myself.flags |= OURS | (settings.replicaNoFailover ? Flag.nofailover : 0);
+    myself.flags |= SUPPORTED_FLAGS | (settings.replicaNoFailover ? Flag.nofailover : 0);
     // Save only on a change, because a failed save stops the server.
     if (savedLine(context, myself) !== line) context.save();
     if (otherReplicationPort && myself.primary !== null && !myself.primary.is(Flag.noaddr))
       this.#roles.replicate(myself.primary, false, true);
-    context.todo.state = true;
-    context.todo.slots = true;
+    context.pendingWork.state = true;
+    context.pendingWork.slots = true;
   }
 
   /** Reconciles keys and slots after the data set has loaded. `outdatedAt`: its offset, if it may lack writes. */
@@ -381,7 +382,7 @@ export class ClusterBus {
   }
 
   /** Records the epoch of an import's source, so that we take the slots with a newer one. */
-  heardOfEpoch(epoch: number): void {
+  observeEpoch(epoch: number): void {
     const context = this.#context;
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
   }
@@ -392,13 +393,13 @@ export class ClusterBus {
     context.bumpEpoch();
     for (const [first, last] of ranges(slots)) context.setOwners(first, last, context.myself);
     this.durable.slotsTaken();
-    context.saveAndJudge(true);
-    context.todo.broadcast = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.broadcast = true;
   }
 
   /** The replication log says that our primary has taken these slots with this epoch. */
-  primaryTook(slots: readonly number[], epoch: number): void {
-    this.#claims.primaryTook(slots, epoch);
+  applyPrimaryClaim(slots: readonly number[], epoch: number): void {
+    this.#claims.applyPrimaryClaim(slots, epoch);
   }
 
   // ------------------------------------------------------------------ pub/sub and module messages

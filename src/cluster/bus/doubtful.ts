@@ -16,7 +16,7 @@ export const SHORTEST_GRANT = 2000;
 export const HANDOVER_PAUSE = 2;
 
 /** A failed primary is awaited until a replica has replaced it, unless it has neither slots nor a working replica. */
-export function mustAnswer({ table, settings }: BusContext, node: ClusterNode): boolean {
+export function isReplyRequired({ table, settings }: BusContext, node: ClusterNode): boolean {
   if (!node.failed) return true;
   if (table.rivalEpoch(node) > node.configEpoch) return false;
   return settings.durable || node.slots.count > 0 || node.workingReplicas > 0;
@@ -36,7 +36,7 @@ export class DoubtfulSlots {
     const { context } = this;
     for (const slot of slots) if (context.myself.slots.has(slot)) context.table.unclaim(slot);
     this.#inquire(this.#inquiry?.notBefore ?? context.now);
-    context.todo.slots = true;
+    context.pendingWork.slots = true;
   }
 
   #inquire(notBefore: number): void {
@@ -64,7 +64,7 @@ export class DoubtfulSlots {
           node !== myself &&
           (!barrier.answered(node.link) || node.link!.unsettled || node.contests || this.#mayHold(node)),
       );
-      if (!silent.some((node) => mustAnswer(this.context, node))) this.#reclaim(slots, silent);
+      if (!silent.some((node) => isReplyRequired(this.context, node))) this.#reclaim(slots, silent);
     }
   }
 
@@ -89,7 +89,7 @@ export class DoubtfulSlots {
       context.bumpEpoch();
     }
     for (const slot of slots) context.setOwner(slot, myself);
-    context.saveAndJudge(true);
-    context.todo.broadcast = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.broadcast = true;
   }
 }

@@ -15,7 +15,7 @@ import { Flag, KvasirEvent, MessageFlag, MessageType } from './wire.js';
 
 /** The minimum time to wait for votes, in ms. */
 const SHORTEST_ELECTION = 2000;
-const MOST_SPLIT = 4;
+const MAX_SPLIT = 4;
 const LONGEST_DELAY = 500;
 /** The extra election delay of a replica without data, in ms. */
 const NO_DATA_DELAY = 500;
@@ -24,7 +24,7 @@ const ORPHANED_FOR = 5000;
 /** A primary's write pause during a manual failover, in manual failover timeouts. */
 const PAUSE_TIMEOUTS = 2;
 /** How long elections wait after another node's TAKEOVER, in ms: the operator may have more commands to send. */
-const ORDERS_FIRST = 1000;
+const TAKEOVER_GRACE = 1000;
 /** A primary that is silent for this many ticks after its shutdown has exited. Ticks do not advance while we are stalled. */
 const EXIT_CHECK_TICKS = 10;
 /** The maximum interval between ticks of an idle bus, in ms. */
@@ -59,11 +59,11 @@ const OBSTACLES: Record<Exclude<Obstacle, 'none'>, string> = {
 export class Failover {
   #obstacle: Obstacle = 'none';
   #obstacleLogged = 0;
-  /** We start no election before this time (see ORDERS_FIRST). */
-  #ordersUntil = 0;
+  /** We start no election before this time (see TAKEOVER_GRACE). */
+  #takeoverGraceEnd = 0;
   #tickedAt = 0;
   /** When we last came out of a stall, or were in a minority. */
-  #outOfTouchAt = 0;
+  #isolatedAt = 0;
 
   constructor(
     private readonly context: BusContext,
@@ -75,11 +75,11 @@ export class Failover {
 
   /** Every tick, in either role. */
   tick(): void {
-    if (this.#isOutOfTouch) this.#outOfTouchAt = this.context.now;
+    if (this.#wasRecentlyIsolated) this.#isolatedAt = this.context.now;
     this.#tickedAt = this.context.now;
   }
 
-  get #isOutOfTouch(): boolean {
+  get #wasRecentlyIsolated(): boolean {
     const { now, settings, reachesMajority } = this.context;
     return !reachesMajority || now - this.#tickedAt > settings.nodeTimeout + LONGEST_TICK;
   }
@@ -91,14 +91,14 @@ export class Failover {
   #mayHaveRecovered(primary: ClusterNode): boolean {
     const { now, settings } = this.context;
     if (primary.pongReceived > primary.failTime) return true;
-    return this.#isOutOfTouch || now - this.#outOfTouchAt < settings.nodeTimeout;
+    return this.#wasRecentlyIsolated || now - this.#isolatedAt < settings.nodeTimeout;
   }
 
   /** Advances the election as far as possible. */
   proceed(): void {
     const { context } = this;
     const { now, myself, settings, election, manual } = context;
-    context.todo.failover = false;
+    context.pendingWork.failover = false;
     const wanted = manual.active && manual.canStart;
     const primary = myself.isReplica ? myself.primary : null;
     if (primary === null || (!wanted && (!primary.failed || settings.replicaNoFailover))) {
@@ -106,31 +106,31 @@ export class Failover {
       return;
     }
     if (context.world.diverged()) {
-      this.#cannot('diverged');
+      this.#logCantFailover('diverged');
       return;
     }
     if (context.world.dataIncomplete()) {
-      this.#cannot('incomplete');
+      this.#logCantFailover('incomplete');
       return;
     }
     if (!mayBeElected(context, myself)) {
-      this.#cannot('out-of-sync');
+      this.#logCantFailover('out-of-sync');
       return;
     }
     if (!wanted && settings.noFailoverIfEmpty && context.world.offset() === 0) {
-      this.#cannot('empty');
+      this.#logCantFailover('empty');
       return;
     }
     if (!wanted && !isMember(context, myself) && this.#dataTooOld()) {
-      this.#cannot('age');
+      this.#logCantFailover('age');
       return;
     }
     if (election.abandoned) election.at = 0;
     const timeout = Math.max(2 * settings.nodeTimeout, SHORTEST_ELECTION);
     const isUnderWay = election.asked && now - election.at <= timeout;
-    if (!wanted && !isUnderWay && now < this.#ordersUntil) {
+    if (!wanted && !isUnderWay && now < this.#takeoverGraceEnd) {
       election.at = 0;
-      this.#cannot('delay');
+      this.#logCantFailover('delay');
       return;
     }
     if (now - election.at > 2 * timeout) {
@@ -142,13 +142,13 @@ export class Failover {
       this.#reschedule(primary);
     }
     if (now < election.at) {
-      this.#cannot('delay');
+      this.#logCantFailover('delay');
     } else if (now - election.at > timeout) {
-      this.#cannot('expired');
+      this.#logCantFailover('expired');
     } else if (!election.asked) {
       this.#ask(primary);
     } else if (election.voters.size < context.quorum) {
-      this.#cannot('votes');
+      this.#logCantFailover('votes');
     } else {
       this.#win();
     }
@@ -228,8 +228,8 @@ export class Failover {
    */
   get #delay(): number {
     const { settings, election } = this.context;
-    const apart = 1 + Math.min(election.split, MOST_SPLIT);
-    return Math.floor(Math.min((settings.nodeTimeout / 30) * apart, LONGEST_DELAY));
+    const spacing = 1 + Math.min(election.split, MAX_SPLIT);
+    return Math.floor(Math.min((settings.nodeTimeout / 30) * spacing, LONGEST_DELAY));
   }
 
   /** The number of sibling replicas ranked ahead of us: by greater offset, then lower priority, then smaller ID. */
@@ -283,7 +283,7 @@ export class Failover {
     // Voters may not have heard yet that our primary failed.
     this.sender.requestVotes(manual.active || this.#isBest(primary));
     election.asked = true;
-    context.saveAndJudge(true);
+    context.saveAndUpdateState(true);
   }
 
   #win(): void {
@@ -293,18 +293,18 @@ export class Failover {
     if (myself.configEpoch < election.epoch) {
       myself.configEpoch = election.epoch;
       context.save(true);
-      context.todo.broadcast = true;
+      context.pendingWork.broadcast = true;
       context.notice(`configEpoch set to ${myself.configEpoch} after successful failover`);
     }
     this.roles.takeOver();
   }
 
   /** Logs why no failover is possible, when the reason changes and periodically. */
-  #cannot(obstacle: Exclude<Obstacle, 'none'>): void {
+  #logCantFailover(obstacle: Exclude<Obstacle, 'none'>): void {
     const { context } = this;
     const { now, election } = context;
-    const lasting = obstacle !== 'delay' && obstacle !== 'expired' && obstacle !== 'votes';
-    const period = lasting ? 10 * LOG_PERIOD : LOG_PERIOD;
+    const isPersistent = obstacle !== 'delay' && obstacle !== 'expired' && obstacle !== 'votes';
+    const period = isPersistent ? 10 * LOG_PERIOD : LOG_PERIOD;
     if (obstacle === this.#obstacle && now - this.#obstacleLogged < period) return;
     this.#obstacle = obstacle;
     this.#obstacleLogged = now;
@@ -322,7 +322,7 @@ export class Failover {
     // Late votes for an election that was given up do not count for the next one.
     if (!voter.votes || !election.asked || epoch < election.epoch) return;
     election.voters.add(voter.shardId);
-    this.context.todo.failover = true;
+    this.context.pendingWork.failover = true;
   }
 
   /** Restarts our election if a primary has claimed an equal or higher epoch, because we can no longer win it. */
@@ -336,7 +336,7 @@ export class Failover {
         `${context.name(claimer)} with an equal or higher epoch ${claimer.configEpoch}. Resetting the election since we ` +
         'cannot win an election in the past.',
     );
-    context.todo.failover = true;
+    context.pendingWork.failover = true;
   }
 
   /**
@@ -345,18 +345,18 @@ export class Failover {
    * wait briefly: otherwise they would race with the operator's commands and make them fail.
    */
   promoted(replica: ClusterNode, epoch: number): void {
-    if (epoch > replica.candidacy) this.#ordersUntil = this.context.now + ORDERS_FIRST;
+    if (epoch > replica.candidacy) this.#takeoverGraceEnd = this.context.now + TAKEOVER_GRACE;
   }
 
   // ------------------------------------------------------------------ votes
 
   /** Handles a vote request. Votes at most once per epoch, and only if the replica may take its primary's slots. */
-  judge(replica: ClusterNode, request: Header): void {
+  handleVoteRequest(replica: ClusterNode, request: Header): void {
     const { context } = this;
     const { table } = context;
     replica.candidacy = request.currentEpoch;
     if (!context.myself.votes) return;
-    const deny = (why: string) => context.warn(`Failover auth denied to ${context.name(replica)}${why}`);
+    const deny = (cause: string) => context.warn(`Failover auth denied to ${context.name(replica)}${cause}`);
     if (!context.safeToVote) {
       deny(': it is not safe to vote in this moment)');
       return;
@@ -371,8 +371,8 @@ export class Failover {
     }
     const { primary } = replica;
     const forced = (request.messageFlags & MessageFlag.forceAck) !== 0;
-    const abdicates = primary === context.myself && context.recovering;
-    if (replica.isPrimary || primary === null || (!primary.failed && !forced && !abdicates)) {
+    const isSteppingDown = primary === context.myself && context.recovering;
+    if (replica.isPrimary || primary === null || (!primary.failed && !forced && !isSteppingDown)) {
       const up = primary === null ? "I don't know its primary" : 'its primary is up';
       deny(` for epoch ${request.currentEpoch}: ${replica.isPrimary ? 'it is a primary node' : up}`);
       return;
@@ -446,7 +446,7 @@ export class Failover {
   }
 
   /** Our primary is not in the in-sync set, so it commits nothing that we would have to wait for. */
-  standRequested(primary: ClusterNode): void {
+  candidacyRequested(primary: ClusterNode): void {
     const { context } = this;
     const { manual, myself, settings, now } = context;
     if (myself.primary !== primary || settings.replicaNoFailover || !isMember(context, myself)) return;
@@ -462,7 +462,7 @@ export class Failover {
    * Our primary has named us as its successor at shutdown. The request may be stale: we were stalled, or read it from a
    * backlog. A forced failover would then lose the writes of a running primary, so it starts only once the primary has exited.
    */
-  orderedAtShutdown(): void {
+  requestedByShutdown(): void {
     const { context } = this;
     const barrier = new PingBarrier(context, this.sender);
     context.manual.exitCheck = { began: context.now, barrier, ticksLeft: EXIT_CHECK_TICKS };
@@ -491,13 +491,13 @@ export class Failover {
   }
 
   /** Records the offset at which our primary paused. */
-  heardOffset(primary: ClusterNode, header: Header): void {
+  recordPausedOffset(primary: ClusterNode, header: Header): void {
     const { context } = this;
     const { manual, myself } = context;
     if (!manual.active || manual.canStart || manual.primaryOffset !== null) return;
     if (myself.primary !== primary || (header.messageFlags & MessageFlag.paused) === 0) return;
     manual.primaryOffset = primary.offset;
-    context.todo.manualFailover = true;
+    context.pendingWork.manualFailover = true;
     context.notice(`Received replication offset for paused primary manual failover: ${primary.offset}`);
   }
 
@@ -514,7 +514,7 @@ export class Failover {
   proceedManual(): void {
     const { context } = this;
     const { manual, world } = context;
-    context.todo.manualFailover = false;
+    context.pendingWork.manualFailover = false;
     if (!manual.active || manual.canStart || manual.primaryOffset === null) return;
     if (manual.primaryOffset !== world.offset()) return;
     // A primary can have data at offset 0, which is also the offset of a replica before its first sync.
@@ -535,7 +535,7 @@ export class Failover {
       );
     }
     manual.canStart = true;
-    context.todo.failover = true;
+    context.pendingWork.failover = true;
   }
 
   /**
@@ -566,9 +566,10 @@ export class Failover {
     const primary = myself.isReplica ? myself.primary : null;
     if (!settings.allowReplicaMigration || !context.up || primary === null || primary.failed) return;
     if (!mayLeaveShard(context)) return;
-    const most = primary.workingReplicas;
+    const replicaCount = primary.workingReplicas;
     const reachable = primary.replicas.filter((replica) => !replica.is(Flag.fail | Flag.pfail)).length;
-    if (most < 2 || reachable <= settings.migrationBarrier || !this.#areNeeded(most)) return;
+    if (replicaCount < 2 || reachable <= settings.migrationBarrier || !this.#hasOrphanedPrimary(replicaCount))
+      return;
     let target: ClusterNode | null = null;
     let candidate = myself;
     for (const node of table.nodes) {
@@ -579,23 +580,23 @@ export class Failover {
       } else {
         node.orphanedSince = 0;
       }
-      if (replicas !== most) continue;
+      if (replicas !== replicaCount) continue;
       for (const replica of node.replicas) if (replica.id < candidate.id) candidate = replica;
     }
     if (target === null || candidate !== myself || now - target.orphanedSince < ORPHANED_FOR) return;
     context.notice(`Migrating to orphaned primary ${context.name(target)} in shard ${target.shardId}`);
     this.roles.follow(target, true, true);
     context.save(true);
-    context.todo.broadcast = true;
+    context.pendingWork.broadcast = true;
   }
 
   /** Whether our primary has the most replicas, and a primary eligible for replica migration has none. */
-  #areNeeded(most: number): boolean {
+  #hasOrphanedPrimary(replicaCount: number): boolean {
     let orphaned = false;
     for (const node of this.context.table.nodes) {
       if (!node.isPrimary || node.is(Flag.fail | Flag.noaddr)) continue;
       const working = node.workingReplicas;
-      if (working > most) return false;
+      if (working > replicaCount) return false;
       if (working === 0 && node.slots.count > 0 && node.is(Flag.migrateTo)) orphaned = true;
     }
     return orphaned;

@@ -13,12 +13,12 @@ const ADDRESS_CURRENT_FOR = 2;
 /** The random ping goes to the node with the oldest pong among this many samples. */
 const RANDOM_PING_SAMPLES = 5;
 
-const PATIENCE_STEPS = 1024;
-const NODES_IN_STEP = 800;
+const PING_FACTOR_STEPS = 1024;
+const PING_SPREAD_DIVISOR = 800;
 const TICK_MS = 100;
 
 export class Failures {
-  /** The table position that #tellPrimaries() has reached. */
+  /** The table position that #notifyPrimaries() has reached. */
   #told = 0;
 
   constructor(
@@ -47,7 +47,7 @@ export class Failures {
   }
 
   /** Every tick: connects to nodes, pings silent ones, and flags unreachable ones. */
-  tendAll(): void {
+  checkNodes(): void {
     const { context } = this;
     const { table, now, manual } = context;
     const { nodes } = table;
@@ -55,16 +55,16 @@ export class Failures {
     // Iterate backwards: a deleted node's position is filled with a node that was already visited.
     for (let at = table.lastAwake(nodes.length, now); at >= 0; at = table.lastAwake(at, now)) {
       const node = nodes[at]!;
-      this.links.tend(node, now);
+      this.links.maintain(node, now);
       this.rediscovery.watch(node, now);
       if (!node.is(Flag.myself | Flag.noaddr | Flag.handshake)) this.#watch(node, now);
       else if (node.is(Flag.noaddr)) this.#awaitAddress(node, now);
-      if (this.#mayRest(node)) table.rest(node, this.#pingDue(node));
+      if (this.#canSkip(node)) table.rest(node, this.#pingDue(node));
     }
-    if (table.pfail.size > 0 && context.myself.votes) this.#tellPrimaries();
+    if (table.pfail.size > 0 && context.myself.votes) this.#notifyPrimaries();
   }
 
-  /** Whether tendAll() has nothing to do up to `time`, unless something else happens. */
+  /** Whether checkNodes() has nothing to do up to `time`, unless something else happens. */
   isIdleUntil(time: number): boolean {
     const { table, myself, settings } = this.context;
     const { nodes } = table;
@@ -72,7 +72,7 @@ export class Failures {
       const node = nodes[at]!;
       if (node === myself) continue;
       const due = node.pingSent === 0 ? this.#pingDue(node) : node.pingSent + settings.nodeTimeout / 2;
-      if (due <= time || this.#linksNeedTending(node)) return false;
+      if (due <= time || this.#linksNeedMaintenance(node)) return false;
     }
     return table.pfail.size === 0;
   }
@@ -81,7 +81,7 @@ export class Failures {
    * FAIL needs reports from a majority within two node timeouts, but among thousands of nodes a given pair exchanges a message
    * only every few minutes. So a node that suspects another pings all primaries, spread evenly over the ping interval.
    */
-  #tellPrimaries(): void {
+  #notifyPrimaries(): void {
     const { nodes } = this.context.table;
     for (let left = Math.ceil((nodes.length * TICK_MS) / this.#pingInterval); left > 0; left--) {
       this.#told = (this.#told + 1) % nodes.length;
@@ -93,11 +93,11 @@ export class Failures {
   }
 
   /** Whether the node can be skipped until its next ping: both links are up and no pong is outstanding. Any change wakes it. */
-  #mayRest(node: ClusterNode): boolean {
-    return node.pingSent === 0 && !this.#linksNeedTending(node);
+  #canSkip(node: ClusterNode): boolean {
+    return node.pingSent === 0 && !this.#linksNeedMaintenance(node);
   }
 
-  #linksNeedTending(node: ClusterNode): boolean {
+  #linksNeedMaintenance(node: ClusterNode): boolean {
     if (!node.link?.up || node.inbound === null) return true;
     return node.is(Flag.handshake) || this.context.settings.sendBufferLimit !== 0;
   }
@@ -108,7 +108,7 @@ export class Failures {
   }
 
   #pingDue(node: ClusterNode): number {
-    return node.pongReceived + this.#pingInterval * node.patience;
+    return node.pongReceived + this.#pingInterval * node.pingFactor;
   }
 
   /**
@@ -116,17 +116,17 @@ export class Failures {
    * thousands would ping it at once. With jitter, a few ping it and the rest learn the result by gossip. Small clusters use
    * little jitter, which avoids early pings.
    */
-  newPatience(): number {
+  drawPingFactor(): number {
     const { table, world } = this.context;
-    const spread = Math.min(0.5, table.count / NODES_IN_STEP);
-    return 1 - (spread * world.random(PATIENCE_STEPS)) / PATIENCE_STEPS;
+    const spread = Math.min(0.5, table.count / PING_SPREAD_DIVISOR);
+    return 1 - (spread * world.random(PING_FACTOR_STEPS)) / PING_FACTOR_STEPS;
   }
 
   #watch(node: ClusterNode, now: number): void {
     const { myself, settings, manual } = this.context;
     const { nodeTimeout } = settings;
-    if (node.link !== null && !node.link.up) this.links.giveUp(node.link);
-    else if (node.pingSent !== 0) this.#breakSilent(node, now, nodeTimeout);
+    if (node.link !== null && !node.link.up) this.links.closeTimedOutHandshake(node.link);
+    else if (node.pingSent !== 0) this.#closeSilentLink(node, now, nodeTimeout);
     if (node.link !== null) {
       const due = node.pingSent === 0 && now > this.#pingDue(node);
       // A replica in a manual failover waits for the offset at which we paused.
@@ -142,9 +142,9 @@ export class Failures {
    * Closes a silent link, because the node may be healthy and only the connection broken. With TLS this waits longer: if the
    * node is just busy, a new handshake also delays its answers to other nodes.
    */
-  #breakSilent(node: ClusterNode, now: number, nodeTimeout: number): void {
-    const patience = this.context.settings.tls ? nodeTimeout : nodeTimeout / 2;
-    const silent = now - node.pingSent > patience && now - node.dataReceived > patience;
+  #closeSilentLink(node: ClusterNode, now: number, nodeTimeout: number): void {
+    const silenceLimit = this.context.settings.tls ? nodeTimeout : nodeTimeout / 2;
+    const silent = now - node.pingSent > silenceLimit && now - node.dataReceived > silenceLimit;
     if (silent && node.link !== null && now - node.link.createdAt > nodeTimeout) this.links.close(node.link);
   }
 
@@ -154,7 +154,7 @@ export class Failures {
     const delay = Math.min(now - node.pingSent, now - node.dataReceived);
     if (delay <= nodeTimeout || node.is(Flag.pfail | Flag.fail)) return;
     context.table.markPfail(node);
-    context.todo.state = true;
+    context.pendingWork.state = true;
     if (context.myself.votes) this.failIfAgreed(node);
     else context.notice(`NODE ${context.name(node)} possibly failing.`);
   }
@@ -179,8 +179,8 @@ export class Failures {
   addressLost(node: ClusterNode): void {
     const { now, settings } = this.context;
     if (node.failed) return;
-    const wasJustThere = now - node.dataReceived <= settings.nodeTimeout * ADDRESS_CURRENT_FOR;
-    if (wasJustThere && node.inbound === null) this.#declareFailed(node);
+    const recentlyActive = now - node.dataReceived <= settings.nodeTimeout * ADDRESS_CURRENT_FOR;
+    if (recentlyActive && node.inbound === null) this.#declareFailed(node);
     else node.pingSent = now;
   }
 
@@ -206,13 +206,13 @@ export class Failures {
     if (myself.isReplica && myself.primary === node) {
       // The flag tells the sibling replicas that our offset is final.
       myself.flags |= Flag.myPrimaryFail;
-      context.todo.failover = true;
+      context.pendingWork.failover = true;
     }
-    context.saveLaterAndJudge();
+    context.saveLaterAndUpdateState();
   }
 
   /** A node that has failed answers again. */
-  reachableAgain(node: ClusterNode): void {
+  clearFailureIfNeeded(node: ClusterNode): void {
     const { context } = this;
     const { myself, settings } = context;
     if (!node.votes) {
@@ -228,7 +228,7 @@ export class Failures {
     }
     node.flags &= ~Flag.fail;
     if (myself.primary === node) myself.flags &= ~Flag.myPrimaryFail;
-    context.saveLaterAndJudge();
+    context.saveLaterAndUpdateState();
   }
 
   /** The number of other primaries that report the node as unreachable. */

@@ -67,10 +67,10 @@ export class Framer {
     const prefix = this.#held === 0 ? rest : this.#join(rest.subarray(0, PREFIX));
     const length = prefix.readUInt32BE(Field.length);
     const type = prefix.readUInt16BE(Field.type);
-    const most =
+    const maxLength =
       DATA_TYPES.includes(type & ~LIGHT) && this.isFromKnownNode() ? MAX_DATA_MESSAGE : MAX_CONTROL_MESSAGE;
-    const least = (type & LIGHT) !== 0 ? LIGHT_HEADER : FULL_HEADER;
-    if (prefix.readUInt32BE(0) !== SIGNATURE || length < least || length > most) {
+    const minLength = (type & LIGHT) !== 0 ? LIGHT_HEADER : FULL_HEADER;
+    if (prefix.readUInt32BE(0) !== SIGNATURE || length < minLength || length > maxLength) {
       this.#broken = true;
       return false;
     }

@@ -30,7 +30,7 @@ export class GossipReader {
   /** If `sender` is null (unknown), no new nodes or failure reports are accepted. */
   gossip(gossip: Buffer, sender: ClusterNode | null): void {
     const { context } = this;
-    if (!this.#sound(gossip, sender)) return;
+    if (!this.#resolveEntries(gossip, sender)) return;
     const wallOffset = context.world.wallOffset();
     const debugging = context.logs('debug');
     for (let i = 0, at = 0; at < gossip.length; i++, at += GOSSIP_ENTRY) {
@@ -45,7 +45,7 @@ export class GossipReader {
   }
 
   /** Looks up the node of each entry. Returns false if an ID is invalid, which means that the sender's memory is corrupt. */
-  #sound(gossip: Buffer, sender: ClusterNode | null): boolean {
+  #resolveEntries(gossip: Buffer, sender: ClusterNode | null): boolean {
     const { context } = this;
     const { table } = context;
     let bad = 0;
@@ -58,8 +58,8 @@ export class GossipReader {
       this.#found.push(node);
     }
     if (bad === 0) return true;
-    const who = sender === null ? 'Unknown node' : `Node ${context.name(sender)}`;
-    context.warn(`${who} gossiped ${bad} nodes with invalid IDs.`);
+    const origin = sender === null ? 'Unknown node' : `Node ${context.name(sender)}`;
+    context.warn(`${origin} gossiped ${bad} nodes with invalid IDs.`);
     return false;
   }
 
@@ -78,9 +78,9 @@ export class GossipReader {
     if (node.pingSent === 0 && !node.is(unsettled)) {
       // Another node has had a recent pong from it, so our own ping can wait.
       const seconds = gossip.readUInt32BE(at + Gossip.pongReceived);
-      const heard = seconds * 1000 - wallOffset;
-      const credible = seconds !== 0 && heard > node.pongReceived && heard <= context.now + CLOCK_TOLERANCE;
-      if (credible && this.failures.reports(node) === 0) node.pongReceived = heard;
+      const pongAt = seconds * 1000 - wallOffset;
+      const credible = seconds !== 0 && pongAt > node.pongReceived && pongAt <= context.now + CLOCK_TOLERANCE;
+      if (credible && this.failures.reports(node) === 0) node.pongReceived = pongAt;
     }
     // If we cannot reach the node but the sender can, use the sender's address for it. A node that has answered at a new
     // address stays marked as failed for a while.
@@ -140,7 +140,7 @@ export class GossipReader {
       if (node === undefined || node === myself || node === myself.primary || node === sender) continue;
       table.forget(id, context.now + ttl * 1000, context.now);
       this.links.delete(node);
-      context.saveAndJudge();
+      context.saveAndUpdateState();
     }
     if (!withheld) {
       this.#announced(sender, acceptable(extensions.announced));
@@ -158,7 +158,7 @@ export class GossipReader {
       if (known[key] === announced[key]) continue;
       node.announced = announced;
       this.context.save();
-      this.context.todo.slots = true;
+      this.context.pendingWork.slots = true;
       return;
     }
   }

@@ -45,7 +45,7 @@ export class Handover {
     if (context.isUnsettled(myself) || context.durable.changing) return 'the in-sync set is changing';
     if (!this.shareEpoch(target)) return 'the target does not answer on the cluster bus';
     if (silent !== undefined) return `replica ${silent.id} does not answer on the cluster bus`;
-    return context.todo.fsync ? 'the cluster configuration file is not saved yet' : null;
+    return context.pendingWork.fsync ? 'the cluster configuration file is not saved yet' : null;
   }
 
   /**

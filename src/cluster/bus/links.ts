@@ -116,7 +116,7 @@ export class Links {
     context.table.delete(node);
     if (node.link !== null) this.close(node.link);
     if (node.inbound !== null) this.close(node.inbound);
-    context.todo.slots = true;
+    context.pendingWork.slots = true;
   }
 
   /** The IP that the sender announces, or else the connection's peer address. */
@@ -156,8 +156,8 @@ export class Links {
     node.flags &= ~Flag.noaddr;
     context.notice(`Address updated for node ${context.name(node)}, now ${ip}:${context.table.port(node)}`);
     if (context.myself.isReplica && context.myself.primary === node) this.roles.replicate(node, false, true);
-    context.todo.slots = true;
-    context.saveAndJudge();
+    context.pendingWork.slots = true;
+    context.saveAndUpdateState();
     return true;
   }
 
@@ -175,7 +175,7 @@ export class Links {
    * Whether a TLS handshake is in progress and may continue. The peer may be busy with many handshakes: if all nodes retried
    * after one node timeout, it would spend all its time on abandoned ones.
    */
-  #mayComeYet(link: Link | null): boolean {
+  #isStillConnecting(link: Link | null): boolean {
     const { now, settings } = this.context;
     return link !== null && !link.up && now - link.createdAt <= settings.nodeTimeout * SECURED_WITHIN;
   }
@@ -187,12 +187,12 @@ export class Links {
   }
 
   /** Closes a link whose TLS handshake has timed out. */
-  giveUp(link: Link): void {
-    if (!this.#mayComeYet(link)) this.close(link);
+  closeTimedOutHandshake(link: Link): void {
+    if (!this.#isStillConnecting(link)) this.close(link);
   }
 
   /** Closes links over the send buffer limit, drops timed-out handshakes, repeats MEET where needed, and connects. */
-  tend(node: ClusterNode, now: number): void {
+  maintain(node: ClusterNode, now: number): void {
     const { context } = this;
     const { settings } = context;
     if (settings.sendBufferLimit !== 0) {
@@ -200,13 +200,13 @@ export class Links {
       this.#limit(node.inbound);
     }
     if (node.is(Flag.myself | Flag.noaddr) || context.debug.noReconnection) return;
-    if (node.is(Flag.handshake) && this.isPastHandshake(node) && !this.#mayComeYet(node.link)) {
+    if (node.is(Flag.handshake) && this.isPastHandshake(node) && !this.#isStillConnecting(node.link)) {
       context.warn(`Clusterbus handshake timeout ${node.ip}:${node.busPort}`);
       this.delete(node);
       return;
     }
     if (node.link !== null) {
-      if (node.inbound === null) this.#meetAgain(node, node.link);
+      if (node.inbound === null) this.#resendMeet(node, node.link);
       return;
     }
     const backingOff = now - node.connectAttempt < settings.nodeTimeout / 2 / TRIES_PER_TIMEOUT;
@@ -233,7 +233,7 @@ export class Links {
   }
 
   /** A node that accepts our connection but opens none to us probably does not know us, so send it a MEET. */
-  #meetAgain(node: ClusterNode, link: Link): void {
+  #resendMeet(node: ClusterNode, link: Link): void {
     const { context } = this;
     if (node.is(Flag.handshake | Flag.meet | Flag.pfail | Flag.fail) || !node.is(Flag.multiMeet)) return;
     // Only a PONG shows that the link leads to this node.

@@ -26,7 +26,7 @@ export class NodeTable {
   readonly #blacklist = new Map<string, number>();
   readonly #records = new GossipRecords();
   /** By position: the time in ms until which ticks skip the node; 0: not skipped. */
-  #rests = new Float64Array(16);
+  #skipUntil = new Float64Array(16);
 
   readonly pfail = new Set<ClusterNode>();
   readonly migrating = new Map<number, ClusterNode>();
@@ -155,27 +155,27 @@ export class NodeTable {
    * visiting them all would evict client data from the CPU cache.
    */
   rest(node: ClusterNode, until: number): void {
-    this.#rests[node.position] = until;
+    this.#skipUntil[node.position] = until;
   }
 
   wake(node: ClusterNode): void {
     if (node.position < 0) return;
-    if (node.position >= this.#rests.length) {
+    if (node.position >= this.#skipUntil.length) {
       const more = new Float64Array(2 * node.position);
-      more.set(this.#rests);
-      this.#rests = more;
+      more.set(this.#skipUntil);
+      this.#skipUntil = more;
     }
-    this.#rests[node.position] = 0;
+    this.#skipUntil[node.position] = 0;
   }
 
   wakeAll(): void {
-    this.#rests.fill(0);
+    this.#skipUntil.fill(0);
   }
 
   /** The position of the last node before `end` that is not skipped; -1 if there is none. */
   lastAwake(end: number, now: number): number {
     let position = end - 1;
-    while (position >= 0 && this.#rests[position]! > now) position--;
+    while (position >= 0 && this.#skipUntil[position]! > now) position--;
     return position;
   }
 
@@ -238,7 +238,7 @@ export class NodeTable {
   /** The first of the slots whose owner claims it with an epoch greater than `epoch`. */
   newerOwner(slots: readonly SlotRange[], epoch: number): { slot: number; owner: ClusterNode } | null {
     for (const [first, last] of slots) {
-      for (let slot = first; slot <= last; slot = this.lastAlike(slot, last) + 1) {
+      for (let slot = first; slot <= last; slot = this.endOfRun(slot, last) + 1) {
         const owner = this.owner(slot);
         if (owner !== null && owner.configEpoch > epoch && !this.isUnclaimed(slot)) return { slot, owner };
       }
@@ -247,7 +247,7 @@ export class NodeTable {
   }
 
   /** The end, at most `end`, of the run of slots from `first` that have the same owner and the same unclaimed state. */
-  lastAlike(first: number, end: number): number {
+  endOfRun(first: number, end: number): number {
     const owner = this.#owners[first]!;
     const unclaimed = this.#unclaimed.has(first);
     let last = first;
@@ -264,7 +264,7 @@ export class NodeTable {
   }
 
   /** An owner claims these slots, of which it may have left out some before. */
-  claimAgain(owner: ClusterNode, bitmap: Uint8Array): void {
+  reclaimSlots(owner: ClusterNode, bitmap: Uint8Array): void {
     if (this.#unclaimed.count === 0) return;
     for (const slot of this.#unclaimed) {
       if (this.owner(slot) === owner && bitmapHas(bitmap, slot)) this.#unclaimed.delete(slot);
@@ -274,7 +274,7 @@ export class NodeTable {
   /** A null `node` unassigns the slots. */
   setOwners(first: number, last: number, node: ClusterNode | null): void {
     for (let from = first; from <= last; ) {
-      const to = this.lastAlike(from, last);
+      const to = this.endOfRun(from, last);
       this.owner(from)?.slots.deleteRange(from, to);
       from = to + 1;
     }

@@ -56,8 +56,8 @@ export class ClusterNode {
   /** When the oldest unanswered ping was sent. */
   pingSent = 0;
   pongReceived = 0;
-  /** The fraction of the ping interval after which it is pinged: see Failures.newPatience(). */
-  patience = 1;
+  /** The fraction of the ping interval after which it is pinged: see Failures.drawPingFactor(). */
+  pingFactor = 1;
   dataReceived = 0;
   /** The current epoch in its last message. */
   currentEpoch = 0;

@@ -4,7 +4,7 @@ import type { Sender } from './sender.js';
 import { MessageType } from './wire.js';
 
 /** Interval between repeated pings on a link, in ms. */
-const PING_AGAIN = 1000;
+const PING_RETRY = 1000;
 
 /**
  * Tells whether a link has answered a ping that was sent after the barrier was created. The peer has then read and saved
@@ -26,7 +26,7 @@ export class PingBarrier {
     const { now } = this.context;
     const ping = this.#pings.get(link);
     if (ping !== undefined && link.pongs >= ping.number) return true;
-    if (ping !== undefined && now - ping.sentAt < PING_AGAIN) return false;
+    if (ping !== undefined && now - ping.sentAt < PING_RETRY) return false;
     this.sender.ping(link, MessageType.ping);
     this.#pings.set(link, { number: ping?.number ?? link.pings, sentAt: now });
     return false;

@@ -25,7 +25,7 @@ import {
 } from './wire.js';
 
 /** The flags that are copied from each of a node's own messages. */
-const TOLD = Flag.lightPublish | Flag.lightModule | Flag.myPrimaryFail;
+const COPIED_FLAGS = Flag.lightPublish | Flag.lightModule | Flag.myPrimaryFail;
 
 function isLoopback(ip: string): boolean {
   return ip.startsWith('127.') || ip === '::1';
@@ -124,7 +124,7 @@ export class Receiver {
       parts.rediscovery.answered(link, header);
       return;
     }
-    if (header.sender === context.myself.id && this.#ourselves(link, message)) return;
+    if (header.sender === context.myself.id && this.#handleOwnMessage(link, message)) return;
     // Check this before anything in the header is attributed to the node.
     if (!link.inbound && !link.node!.is(Flag.handshake) && link.node!.id !== header.sender) {
       this.#addressTaken(link, link.node!);
@@ -132,7 +132,7 @@ export class Receiver {
     }
     const sender = this.#senderOf(link, header.sender);
     if ((header.messageFlags & MessageFlag.extensions) !== 0) link.extensions = true;
-    if (sender !== null) this.#heardFrom(sender, link, header);
+    if (sender !== null) this.#updateSender(sender, link, header);
     if (context.logs('debug')) {
       const from = `${context.linkName(link)} from client: ${link.peerIp}`;
       context.log('debug', `${messageName(message.type)} packet received from: ${from}`);
@@ -153,7 +153,7 @@ export class Receiver {
         if (sender !== null) this.#deliver(message, sender);
         return;
       case 'auth-req':
-        if (sender !== null) parts.failover.judge(sender, header);
+        if (sender !== null) parts.failover.handleVoteRequest(sender, header);
         return;
       case 'auth-ack':
         if (sender !== null) parts.failover.voted(sender, header.currentEpoch);
@@ -174,7 +174,7 @@ export class Receiver {
    * Handles a message from this node itself, after a MEET to our own address. Returns false if the link was meant for another
    * node.
    */
-  #ourselves(link: Link, message: Message): boolean {
+  #handleOwnMessage(link: Link, message: Message): boolean {
     const { links, sender } = this.parts;
     if (!link.inbound) {
       if (!link.node!.is(Flag.handshake)) return false;
@@ -194,10 +194,10 @@ export class Receiver {
     return sender;
   }
 
-  #heardFrom(sender: ClusterNode, link: Link, header: Header): void {
+  #updateSender(sender: ClusterNode, link: Link, header: Header): void {
     const { context, parts } = this;
     if (link.extensions) sender.flags |= Flag.extensions;
-    sender.flags = (sender.flags & ~TOLD) | (header.flags & TOLD);
+    sender.flags = (sender.flags & ~COPIED_FLAGS) | (header.flags & COPIED_FLAGS);
     sender.dataReceived = context.now;
     if (sender.is(Flag.handshake)) return;
     sender.currentEpoch = header.currentEpoch;
@@ -211,7 +211,7 @@ export class Receiver {
       parts.failover.overtaken(sender);
     }
     sender.offset = header.offset;
-    parts.failover.heardOffset(sender, header);
+    parts.failover.recordPausedOffset(sender, header);
   }
 
   // ------------------------------------------------------------------ PING, PONG, MEET
@@ -230,7 +230,7 @@ export class Receiver {
       sender.flags &= ~Flag.meet;
       context.notice(`Successfully completed handshake with ${context.name(sender)}`);
     }
-    if (!link.inbound && !this.#isWho(link, header, sender)) return;
+    if (!link.inbound && !this.#completeHandshake(link, header, sender)) return;
     if (sender !== null) {
       const nofailover = header.flags & Flag.nofailover;
       if ((sender.flags & Flag.nofailover) !== nofailover) {
@@ -281,7 +281,7 @@ export class Receiver {
     table.setAddress(myself, link.localIp, myself.tcpPort, myself.tlsPort, myself.busPort);
     context.notice(`IP address for this node updated to ${myself.ip}`);
     context.save();
-    context.todo.slots = true;
+    context.pendingWork.slots = true;
   }
 
   /** Handles a MEET. Returns false if it closed the link. */
@@ -325,7 +325,7 @@ export class Receiver {
   }
 
   /** Completes a handshake on a link that we opened. False: the node was known already, and the link is closed. */
-  #isWho(link: Link, header: Header, sender: ClusterNode | null): boolean {
+  #completeHandshake(link: Link, header: Header, sender: ClusterNode | null): boolean {
     const { context, parts } = this;
     const node = link.node!;
     if (node.is(Flag.handshake)) {
@@ -363,20 +363,20 @@ export class Receiver {
     node.formerBusPort = node.busPort;
     context.table.setAddress(node, '', 0, 0, 0);
     parts.failures.addressLost(node);
-    context.todo.slots = true;
-    context.saveAndJudge();
+    context.pendingWork.slots = true;
+    context.saveAndUpdateState();
   }
 
   #ponged(node: ClusterNode): void {
     node.pongReceived = this.context.now;
     this.context.lastPong = node.pongReceived;
     node.pingSent = 0;
-    node.patience = this.parts.failures.newPatience();
+    node.pingFactor = this.parts.failures.drawPingFactor();
     if (node.is(Flag.pfail)) {
       this.context.table.clearPfail(node);
-      this.context.saveLaterAndJudge();
+      this.context.saveLaterAndUpdateState();
     } else if (node.failed) {
-      this.parts.failures.reachableAgain(node);
+      this.parts.failures.clearFailureIfNeeded(node);
     }
   }
 
@@ -411,7 +411,7 @@ export class Receiver {
         }
       } else {
         const slots = context.table.removeSlots(sender);
-        context.todo.slots = true;
+        context.pendingWork.slots = true;
         context.notice(
           `Node ${context.name(sender)} is no longer primary of shard ${sender.shardId}; removed all ${slots} slot(s) ` +
             'it used to own',
@@ -421,7 +421,7 @@ export class Receiver {
         }
       }
       sender.flags = (sender.flags & ~(Flag.primary | Flag.migrateTo)) | Flag.replica;
-      context.saveAndJudge(true);
+      context.saveAndUpdateState(true);
     } else if (!sender.isReplica) {
       // The node was known only from gossip that did not include its role.
       sender.flags |= Flag.replica;
@@ -437,7 +437,7 @@ export class Receiver {
     roles.updateShard(sender, primary.shardId);
     // After a power loss we must know which replicas to ask (recovery.ts).
     context.save(primary === context.myself);
-    context.todo.slots = true;
+    context.pendingWork.slots = true;
     return true;
   }
 
@@ -492,8 +492,8 @@ export class Receiver {
     // Within the shard the open slots stay: a partial resync would not bring them back.
     const otherShard = !sameShard(head, myself);
     parts.roles.follow(head, otherShard, otherShard);
-    context.saveAndJudge(true);
-    context.todo.broadcast = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.broadcast = true;
   }
 
   /** Applies a primary's slot claims, and sends it an UPDATE if they are outdated. */
@@ -501,7 +501,7 @@ export class Receiver {
     const { context, parts } = this;
     if (header.replicaOf !== null) return;
     // Our primary offers slots on the link that it opened (handover.ts). A claim on the other link may be older than that.
-    if (link.inbound || sender !== context.myPrimary) parts.claims.claimAgain(sender, header.slots);
+    if (link.inbound || sender !== context.myPrimary) parts.claims.reclaimSlots(sender, header.slots);
     if (!wasReplica && sender.slots.equals(header.slots)) return;
     context.notice(
       `Mismatch in topology information for sender node ${context.name(sender)} in shard ${sender.shardId}`,
@@ -536,7 +536,7 @@ export class Receiver {
     const node = context.table.find(about);
     if (node === undefined) return;
     if (node.configEpoch >= epoch) {
-      this.#missed(node, epoch, slots, unsettled);
+      this.#applyMissedClaim(node, epoch, slots, unsettled);
       return;
     }
     context.notice(
@@ -547,7 +547,7 @@ export class Receiver {
     node.configEpoch = epoch;
     context.save(true);
     // Other nodes do not know which slots our primary has offered (handover.ts).
-    if (node !== context.myPrimary) parts.claims.claimAgain(node, slots);
+    if (node !== context.myPrimary) parts.claims.reclaimSlots(node, slots);
     node.unsettled = unsettled;
     parts.claims.claim(node, epoch, slots, unsettled);
   }
@@ -556,7 +556,7 @@ export class Receiver {
    * Handles an UPDATE whose epoch we already know second-hand, but which includes slots that we still claim. If their owner is
    * down, no other message will tell us, and our next epoch would take the slots back from it.
    */
-  #missed(owner: ClusterNode, epoch: number, slots: Uint8Array, unsettled: boolean): void {
+  #applyMissedClaim(owner: ClusterNode, epoch: number, slots: Uint8Array, unsettled: boolean): void {
     const { context, parts } = this;
     const { myself } = context;
     if (owner === myself || !owner.isPrimary || owner.configEpoch !== epoch || myself.epoch >= epoch) return;
@@ -593,7 +593,7 @@ export class Receiver {
         failover.takeOverRequested(sender);
         return true;
       case KvasirEvent.stand:
-        failover.standRequested(sender);
+        failover.candidacyRequested(sender);
         return true;
       case KvasirEvent.withheld:
         if (payload.length === BITMAP_BYTES) claims.withheld(sender, payload);

@@ -18,7 +18,7 @@ export const RECOVERING = 'This node has restarted and is waiting for its replic
 const SHORTEST_INQUIRY = 2000;
 const SHORTEST_HANDOVER = 10_000;
 /** The request is repeated after one to two times this, in ms. Shards that restart together split the votes. */
-const ASK_AGAIN = 2000;
+const REQUEST_RETRY = 2000;
 
 export class Recovery {
   #phase: 'inquiry' | 'handover' = 'inquiry';
@@ -43,7 +43,7 @@ export class Recovery {
     context.loadedOffset = offset;
     this.#phaseBegan = context.now;
     context.recovering = true;
-    context.todo.state = true;
+    context.pendingWork.state = true;
   }
 
   /** Every 100 ms. */
@@ -108,7 +108,7 @@ export class Recovery {
     // Valkey and earlier releases ignore the request. They start an election when their primary has failed.
     if (this.#nextRequest !== 0 && replica.candidacy === 0) sender.fail(myself.id);
     sender.module(replica, KVASIR_MODULE, KvasirEvent.takeOver, Buffer.alloc(0));
-    this.#nextRequest = now + ASK_AGAIN + world.random(ASK_AGAIN);
+    this.#nextRequest = now + REQUEST_RETRY + world.random(REQUEST_RETRY);
   }
 
   #serve(warning: string | null): void {
@@ -123,7 +123,7 @@ export class Recovery {
   #end(): void {
     this.#working = [];
     this.context.recovering = false;
-    this.context.saveAndJudge(true);
+    this.context.saveAndUpdateState(true);
   }
 }
 

@@ -13,9 +13,9 @@ import { Flag } from './wire.js';
 
 /** The first lookup follows this many ms without an answer. The interval then doubles up to the node timeout. */
 const FIRST_LOOKUP = 1000;
-const MOST_LOOKUPS = 2;
+const MAX_LOOKUPS = 2;
 /** The maximum number of addresses probed per hostname. */
-const MOST_PROBES = 4;
+const MAX_PROBES = 4;
 
 interface Search {
   due: number;
@@ -40,7 +40,7 @@ export class Rediscovery {
 
   /** Every tick, for each node that needs attention. */
   watch(node: ClusterNode, now: number): void {
-    if (!isSought(node) || this.#searches.has(node)) return;
+    if (!needsRediscovery(node) || this.#searches.has(node)) return;
     this.#searches.set(node, { due: now + FIRST_LOOKUP, interval: FIRST_LOOKUP, probes: [] });
   }
 
@@ -48,7 +48,7 @@ export class Rediscovery {
   tick(): void {
     const { now, world, debug } = this.context;
     for (const [node, search] of this.#searches) {
-      if (!isSought(node)) {
+      if (!needsRediscovery(node)) {
         this.#closeProbes(search);
         this.#searches.delete(node);
         this.#queue.delete(node);
@@ -57,7 +57,7 @@ export class Rediscovery {
       }
     }
     for (const node of this.#queue) {
-      if (this.#lookups >= MOST_LOOKUPS) return;
+      if (this.#lookups >= MAX_LOOKUPS) return;
       this.#queue.delete(node);
       this.#searches.get(node)!.due = Number.POSITIVE_INFINITY;
       this.#lookups++;
@@ -76,14 +76,14 @@ export class Rediscovery {
     search.due = now + search.interval;
     this.#closeProbes(search);
     const port = node.busPort || node.formerBusPort || settings.busPort;
-    const others = addresses.filter((ip) => isIP(ip) !== 0 && ip !== node.ip).slice(0, MOST_PROBES);
+    const others = addresses.filter((ip) => isIP(ip) !== 0 && ip !== node.ip).slice(0, MAX_PROBES);
     search.probes = others.map((ip) => this.links.probe(node, ip, port));
   }
 
   /** The first message on a probe. */
   answered(link: Link, header: Header): void {
     const node = link.node!;
-    const isFound = header.sender === node.id && isSought(node);
+    const isFound = header.sender === node.id && needsRediscovery(node);
     this.links.close(link);
     if (isFound) this.links.updateAddress(node, link, header);
   }
@@ -93,7 +93,7 @@ export class Rediscovery {
   }
 }
 
-function isSought(node: ClusterNode): boolean {
+function needsRediscovery(node: ClusterNode): boolean {
   if (node.announced.hostname === '' || node.position < 0 || node.is(Flag.myself | Flag.handshake))
     return false;
   return node.link === null || node.link.pongs === 0;

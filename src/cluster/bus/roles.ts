@@ -29,10 +29,10 @@ export class Roles {
     if (node === context.myself) {
       node.flags &= ~Flag.myPrimaryFail;
       context.world.becomePrimary();
-      context.todo.slots = true;
+      context.pendingWork.slots = true;
     }
-    if (node.shardId === context.myself.shardId) context.saveAndJudge();
-    else context.saveLaterAndJudge();
+    if (node.shardId === context.myself.shardId) context.saveAndUpdateState();
+    else context.saveLaterAndUpdateState();
   }
 
   /** Makes this node, which must own no slots, a replica of `primary`. */
@@ -55,7 +55,7 @@ export class Roles {
     context.manual.reset();
     context.granted.clear();
     context.election.at = 0;
-    context.todo.slots = true;
+    context.pendingWork.slots = true;
   }
 
   /** A node that joined our shard while we were away may claim its slots before we learn that this was a failover. */
@@ -66,8 +66,8 @@ export class Roles {
     context.notice(`Node ${context.name(node)} leads my shard now. Reconfiguring myself as its replica.`);
     // We may have deleted the keys of those slots, so our offset means nothing.
     this.follow(node, true, true);
-    context.saveAndJudge(true);
-    context.todo.broadcast = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.broadcast = true;
   }
 
   replicate(primary: ClusterNode, fullSync: boolean, moved: boolean): void {
@@ -138,7 +138,7 @@ export class Roles {
     context.currentEpoch++;
     myself.configEpoch = context.currentEpoch;
     context.save(true);
-    context.todo.broadcast = true;
+    context.pendingWork.broadcast = true;
     context.notice(
       `configEpoch collision with node ${context.name(other)}. configEpoch set to ${myself.configEpoch}`,
     );
@@ -152,7 +152,7 @@ export class Roles {
     const { context } = this;
     const { table, myself, world } = context;
     if (myself.isReplica) return;
-    const strange: number[] = [];
+    const foreignSlots: number[] = [];
     let changed = false;
     for (const slot of world.slotsWithKeys(myself.slots.missing(EVERY_SLOT))) {
       if (table.importing.has(slot)) continue;
@@ -162,14 +162,14 @@ export class Roles {
         context.notice(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
         context.setOwner(slot, myself);
       } else {
-        strange.push(slot);
+        foreignSlots.push(slot);
       }
     }
-    if (strange.length > 0) {
-      const why = 'but the slot is assigned to another node. Deleting keys in the slot.';
-      world.deleteKeys(strange, (slot) => `I have keys for slot ${slot}, ${why}`);
+    if (foreignSlots.length > 0) {
+      const cause = 'but the slot is assigned to another node. Deleting keys in the slot.';
+      world.deleteKeys(foreignSlots, (slot) => `I have keys for slot ${slot}, ${cause}`);
     }
-    if (changed) context.saveAndJudge(true);
+    if (changed) context.saveAndUpdateState(true);
   }
 
   /** Promotes this node and takes its primary's slots. The caller has already set the new epoch. */
@@ -189,8 +189,8 @@ export class Roles {
       context.setOwner(slot, myself);
       context.table.unclaim(slot);
     }
-    context.saveAndJudge(true);
-    context.todo.broadcast = true;
+    context.saveAndUpdateState(true);
+    context.pendingWork.broadcast = true;
     context.manual.reset();
     this.verifySlots();
     context.election.at = 0;

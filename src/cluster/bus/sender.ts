@@ -19,7 +19,7 @@ import {
 
 const KINDS = 11;
 /** The minimum number of gossip entries in a ping, if there are that many other nodes. */
-const LEAST_GOSSIP = 3;
+const MIN_GOSSIP = 3;
 
 /** Statistics for CLUSTER INFO. The arrays are indexed by message type. */
 export interface BusStats {
@@ -88,11 +88,7 @@ export class Sender {
       }
     }
     const gossip = Math.floor((context.table.count * context.settings.gossipPercent) / 100);
-    this.#send(
-      link,
-      type,
-      this.#buildPing(type, node, Math.max(LEAST_GOSSIP, gossip), takesExtensions(link)),
-    );
+    this.#send(link, type, this.#buildPing(type, node, Math.max(MIN_GOSSIP, gossip), takesExtensions(link)));
   }
 
   #logPing(link: Link, type: PingType): void {
@@ -173,7 +169,7 @@ export class Sender {
     for (let i = 0; i < candidates && count < wanted; i++) {
       const place = start + i;
       const node = nodes[place < nodes.length ? place : place - nodes.length]!;
-      if (node === myself || node === receiver || !worthGossip(node) || node.gossipedIn === number) continue;
+      if (node === myself || node === receiver || !shouldGossip(node) || node.gossipedIn === number) continue;
       node.gossipedIn = number;
       table.writeGossip(this.#scratch, end, node, wallOffset);
       end += GOSSIP_ENTRY;
@@ -206,7 +202,7 @@ export class Sender {
       }
       const withExtensions = takesExtensions(link);
       const kind = withExtensions ? 1 : 0;
-      shared[kind] ??= this.#buildPing(MessageType.pong, null, LEAST_GOSSIP, withExtensions);
+      shared[kind] ??= this.#buildPing(MessageType.pong, null, MIN_GOSSIP, withExtensions);
       this.#logPing(link, MessageType.pong);
       this.#send(link, MessageType.pong, shared[kind]);
     }
@@ -330,13 +326,13 @@ export class Sender {
    */
   #writeClaims(target: Uint8Array, at: number, receiver: ClusterNode | null): void {
     const { granted, offered, myself, table } = this.context;
-    const leaveOut = (slot: number) => {
+    const omitSlot = (slot: number) => {
       target[at + (slot >> 3)]! &= ~(1 << (slot & 7));
     };
     myself.slots.writeTo(target, at);
-    for (const [slot, { epoch }] of granted) if (epoch < myself.configEpoch) leaveOut(slot);
-    for (const slot of table.unclaimedOf(myself)) leaveOut(slot);
-    if (receiver?.primary === myself) for (const slot of offered) leaveOut(slot);
+    for (const [slot, { epoch }] of granted) if (epoch < myself.configEpoch) omitSlot(slot);
+    for (const slot of table.unclaimedOf(myself)) omitSlot(slot);
+    if (receiver?.primary === myself) for (const slot of offered) omitSlot(slot);
   }
 
   /**
@@ -416,7 +412,7 @@ function takesExtensions(link: Link): boolean {
 }
 
 /** A node in a handshake has no real ID yet. One without an address, or with neither a link nor slots, is of no use to others. */
-function worthGossip(node: ClusterNode): boolean {
+function shouldGossip(node: ClusterNode): boolean {
   if (node.is(Flag.handshake | Flag.noaddr | Flag.pfail)) return false;
   return node.link !== null || node.slots.count > 0;
 }

@@ -24,16 +24,16 @@ export function rejoinDelay({ nodeTimeout }: BusSettings): number {
 }
 
 export class ClusterState {
-  #firstJudged = 0;
+  #firstEvaluatedAt = 0;
   #inMinority = 0;
   #reason: Reason = 'none';
 
   constructor(private readonly context: BusContext) {}
 
-  judge(): void {
+  update(): void {
     const { context } = this;
     const { now, myself } = context;
-    context.todo.state = false;
+    context.pendingWork.state = false;
     let reachable = 0;
     context.size = 0;
     for (const node of context.table.nodes) {
@@ -43,8 +43,8 @@ export class ClusterState {
     }
     context.reachesMajority = reachable >= context.quorum;
     // Count from the first evaluation rather than from startup, because loading the data takes time.
-    if (this.#firstJudged === 0) this.#firstJudged = now;
-    const starting = myself.isPrimary && !context.up && now - this.#firstJudged < WRITABLE_AFTER;
+    if (this.#firstEvaluatedAt === 0) this.#firstEvaluatedAt = now;
+    const starting = myself.isPrimary && !context.up && now - this.#firstEvaluatedAt < WRITABLE_AFTER;
     if (starting && !(context.settings.ephemeral && this.#covered())) {
       context.safeToVote = false;
       return;
@@ -57,7 +57,7 @@ export class ClusterState {
       reason = 'minority';
       this.#inMinority = now;
     }
-    this.#become(reason, now);
+    this.#setState(reason, now);
   }
 
   #covered(): boolean {
@@ -67,7 +67,7 @@ export class ClusterState {
     return covered === SLOTS;
   }
 
-  #become(reason: Reason, now: number): void {
+  #setState(reason: Reason, now: number): void {
     const { context } = this;
     const up = reason === 'none';
     if (up !== context.up) {

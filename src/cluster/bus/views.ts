@@ -7,7 +7,7 @@ import type { SlotRange } from './slot-set.js';
 import { Flag, MESSAGE_NAMES } from './wire.js';
 
 /** How the requesting client is connected, which selects the addresses and ports in the reply. */
-export interface Asker {
+export interface RequestingClient {
   readonly tls: boolean;
   readonly ipv6: boolean;
 }
@@ -72,24 +72,24 @@ export class Views {
 
   // ------------------------------------------------------------------ NODES, REPLICAS
 
-  nodes(asker: Asker): string {
-    return this.context.table.nodes.map((node) => `${this.line(node, asker)}\n`).join('');
+  nodes(requester: RequestingClient): string {
+    return this.context.table.nodes.map((node) => `${this.line(node, requester)}\n`).join('');
   }
 
   /** The lines have no line terminators. */
-  replicas(primary: ClusterNode, asker: Asker): string[] {
-    return primary.replicas.map((node) => this.line(node, asker));
+  replicas(primary: ClusterNode, requester: RequestingClient): string[] {
+    return primary.replicas.map((node) => this.line(node, requester));
   }
 
-  line(node: ClusterNode, asker: Asker): string {
+  line(node: ClusterNode, requester: RequestingClient): string {
     const { hostname } = node.announced;
-    const address = `${ipFor(node, asker)}:${portFor(node, asker.tls)}@${node.busPort}`;
+    const address = `${ipFor(node, requester)}:${portFor(node, requester.tls)}@${node.busPort}`;
     return `${node.id} ${address}${hostname === '' ? '' : `,${hostname}`} ${nodeState(this.context, node)}`;
   }
 
   /** The "host:port" of a redirect to the node. An empty host tells the client to reuse the current one. */
-  address(node: ClusterNode, asker: Asker, endpoint: Endpoint): string {
-    return `${endpointOf(node, asker, endpoint) ?? ''}:${portFor(node, asker.tls)}`;
+  address(node: ClusterNode, requester: RequestingClient, endpoint: Endpoint): string {
+    return `${endpointOf(node, requester, endpoint) ?? ''}:${portFor(node, requester.tls)}`;
   }
 
   // ------------------------------------------------------------------ INFO
@@ -145,12 +145,12 @@ export class Views {
 
   // ------------------------------------------------------------------ SLOTS
 
-  slots(asker: Asker, endpoint: Endpoint): SlotsOwner[] {
+  slots(requester: RequestingClient, endpoint: Endpoint): SlotsOwner[] {
     const owners = this.context.table.nodes.filter((node) => node.slots.count > 0);
     return owners.map((owner) => ({
       ranges: owner.slots.cachedRanges(),
       nodes: [owner, ...owner.replicas.filter((replica) => this.#available(replica))].map((node) =>
-        slotsNode(node, asker, endpoint),
+        slotsNode(node, requester, endpoint),
       ),
     }));
   }
@@ -168,23 +168,27 @@ export class Views {
 
   // ------------------------------------------------------------------ SHARDS
 
-  shards(asker: Asker, endpoint: Endpoint): Shard[] {
+  shards(requester: RequestingClient, endpoint: Endpoint): Shard[] {
     return [...this.context.table.shards].map(([id, nodes]) => ({
       slots: nodes.find((node) => node.slots.count > 0)?.slots.cachedRanges() ?? [],
-      nodes: nodes.map((node) => this.#shardNode(node, asker, endpoint)),
+      nodes: nodes.map((node) => this.#shardNode(node, requester, endpoint)),
       id,
     }));
   }
 
-  #shardNode(node: ClusterNode, asker: Asker, endpoint: Endpoint): [string, string | number][] {
+  #shardNode(
+    node: ClusterNode,
+    requester: RequestingClient,
+    endpoint: Endpoint,
+  ): [string, string | number][] {
     const offset = this.context.offsetOf(node);
     const { hostname, availabilityZone } = node.announced;
     const fields: [string, string | number][] = [['id', node.id]];
     if (node.tcpPort !== 0) fields.push(['port', portFor(node, false)]);
     if (node.tlsPort !== 0) fields.push(['tls-port', portFor(node, true)]);
-    fields.push(['ip', ipFor(node, asker)]);
+    fields.push(['ip', ipFor(node, requester)]);
     // An unknown endpoint is an empty string here, but null in CLUSTER SLOTS.
-    fields.push(['endpoint', endpointOf(node, asker, endpoint) ?? '']);
+    fields.push(['endpoint', endpointOf(node, requester, endpoint) ?? '']);
     if (hostname !== '') fields.push(['hostname', hostname]);
     fields.push(['role', node.isReplica ? 'replica' : 'master']);
     fields.push(['replication-offset', offset]);
@@ -228,9 +232,9 @@ function messageCounts(counts: readonly number[], direction: string): string {
   return `${lines}\r\ncluster_stats_messages_${direction}:${total}`;
 }
 
-function ipFor(node: ClusterNode, asker: Asker): string {
+function ipFor(node: ClusterNode, requester: RequestingClient): string {
   const { clientIpv4, clientIpv6 } = node.announced;
-  return (asker.ipv6 ? clientIpv6 : clientIpv4) || node.ip;
+  return (requester.ipv6 ? clientIpv6 : clientIpv4) || node.ip;
 }
 
 function portFor(node: ClusterNode, tls: boolean): number {
@@ -238,20 +242,20 @@ function portFor(node: ClusterNode, tls: boolean): number {
   return tls ? clientTlsPort || node.tlsPort : clientPort || node.tcpPort;
 }
 
-function endpointOf(node: ClusterNode, asker: Asker, endpoint: Endpoint): string | null {
-  if (endpoint === 'ip') return ipFor(node, asker);
+function endpointOf(node: ClusterNode, requester: RequestingClient, endpoint: Endpoint): string | null {
+  if (endpoint === 'ip') return ipFor(node, requester);
   return endpoint === 'hostname' ? node.announced.hostname || '?' : null;
 }
 
-function slotsNode(node: ClusterNode, asker: Asker, endpoint: Endpoint): SlotsNode {
+function slotsNode(node: ClusterNode, requester: RequestingClient, endpoint: Endpoint): SlotsNode {
   const { hostname, availabilityZone } = node.announced;
   const metadata: [string, string][] = [];
-  if (endpoint !== 'ip') metadata.push(['ip', ipFor(node, asker)]);
+  if (endpoint !== 'ip') metadata.push(['ip', ipFor(node, requester)]);
   if (endpoint !== 'hostname' && hostname !== '') metadata.push(['hostname', hostname]);
   if (availabilityZone !== '') metadata.push(['availability-zone', availabilityZone]);
   return {
-    endpoint: endpointOf(node, asker, endpoint),
-    port: portFor(node, asker.tls),
+    endpoint: endpointOf(node, requester, endpoint),
+    port: portFor(node, requester.tls),
     id: node.id,
     metadata,
   };

@@ -94,8 +94,8 @@ export class WriteLease {
     const { context, sender } = this;
     const { now, lastPong, quorum } = context;
     const voters = this.#otherVoters();
-    const heard = Float64Array.from(voters, (node) => node.pongReceived).sort();
-    const until = Math.min(heard[heard.length - (quorum - 1)] ?? 0, lastPong) + this.#duration;
+    const pongTimes = Float64Array.from(voters, (node) => node.pongReceived).sort();
+    const until = Math.min(pongTimes[pongTimes.length - (quorum - 1)] ?? 0, lastPong) + this.#duration;
     // The timeout may have been lowered since the last renewal.
     const granted = Math.min(context.leaseUntil, now + this.#duration);
     context.leaseUntil = context.leaseUntil === UNLIMITED ? until : Math.max(granted, until);

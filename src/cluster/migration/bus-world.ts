@@ -6,7 +6,7 @@ import type { Migrations } from './migrations.js';
 import type { MigrationBus } from './world.js';
 
 const NAME_LENGTH = 40;
-const LONGEST_REASON = 1024;
+const MAX_REASON_BYTES = 1024;
 
 /** `settleSoon` schedules the end of the bus's turn, which saves nodes.conf and sends the messages. */
 export function migrationBus(bus: ClusterBus, settleSoon: () => void): MigrationBus {
@@ -20,7 +20,7 @@ export function migrationBus(bus: ClusterBus, settleSoon: () => void): Migration
       const node = find(id);
       return node === undefined ? -1 : bus.table.rivalEpoch(node);
     },
-    heardOfEpoch: (epoch) => bus.heardOfEpoch(epoch),
+    observeEpoch: (epoch) => bus.observeEpoch(epoch),
     shareEpoch: (target) => {
       const node = find(target);
       if (node !== undefined && !bus.handover.shareEpoch(node)) settleSoon();
@@ -42,8 +42,8 @@ export function migrationBus(bus: ClusterBus, settleSoon: () => void): Migration
     },
     isCommitted: (offset) => bus.durable.isCommitted(offset),
     myReplicas: () => bus.successors.map(({ id, failed }) => ({ id, failed: failed && bus.isInTouch })),
-    primaryTook: (slots, epoch) => {
-      bus.primaryTook(slots, epoch);
+    applyPrimaryClaim: (slots, epoch) => {
+      bus.applyPrimaryClaim(slots, epoch);
       settleSoon();
     },
     sendAbort: (peer, name, reason) => {
@@ -61,6 +61,6 @@ export function receiveModuleMessage(
   ...[sender, module, event, payload]: Parameters<BusWorld['moduleMessage']>
 ): void {
   if (module !== KVASIR_MODULE || event !== KvasirEvent.abort) return;
-  const text = payload.toString('latin1', 0, NAME_LENGTH + LONGEST_REASON);
+  const text = payload.toString('latin1', 0, NAME_LENGTH + MAX_REASON_BYTES);
   migrations.peerAborted(sender, text.slice(0, NAME_LENGTH), text.slice(NAME_LENGTH));
 }

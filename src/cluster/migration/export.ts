@@ -12,7 +12,7 @@ import { SHORTEST_GRANT } from '../bus/doubtful.js';
 import { type EndState, EPOCH, Job, type JobOrigin, LEASE, syncSlots } from './job.js';
 import type { MigrationWorld, Peer } from './world.js';
 
-const LONGEST_ANSWER = 1024;
+const MAX_REPLY_BYTES = 1024;
 /** How long after the expiry of a grant the target may take to confirm the abort, in ms. */
 const ABORT_GRACE = 1000;
 
@@ -101,19 +101,19 @@ export class ExportJob extends Job {
       this.#establish();
       return;
     }
-    this.become('sending-auth-command');
+    this.setState('sending-auth-command');
     world.write(this.link, command('AUTH', ...(user === null ? [] : [user]), password));
-    this.become('reading-auth-response');
+    this.setState('reading-auth-response');
     world.listen(this.link);
   }
 
   #establish(): void {
     const { world } = this;
-    this.become('sending-establish-command');
+    this.setState('sending-establish-command');
     const slots = this.ranges.flatMap(([first, last]) => [`${first}`, `${last}`]);
     const words = ['ESTABLISH', 'SOURCE', world.myId, 'NAME', this.name, 'SLOTSRANGE', ...slots];
     world.write(this.link, syncSlots(...words));
-    this.become('reading-establish-response');
+    this.setState('reading-establish-response');
     world.listen(this.link);
   }
 
@@ -128,7 +128,7 @@ export class ExportJob extends Job {
       world.log('notice', `Successfully authenticated slot migration ${this.description}`);
       this.#establish();
     } else if (this.state === 'reading-establish-response') {
-      if (text.length > LONGEST_ANSWER) this.fail('Response to establish job is larger than buffer limit');
+      if (text.length > MAX_REPLY_BYTES) this.fail('Response to establish job is larger than buffer limit');
       else if (text.startsWith('-')) this.fail(`Received error during handshake to target: ${text}`);
       else this.#established();
     }
@@ -144,8 +144,8 @@ export class ExportJob extends Job {
     }
     this.acknowledged();
     world.shareEpoch(this.target);
-    this.become('waiting-to-snapshot');
-    this.say('ACK');
+    this.setState('waiting-to-snapshot');
+    this.sendControl('ACK');
     world.log('notice', `Beginning snapshot of slot migration ${this.description}.`);
     const error = world.exportSlots(this.client, this.slots, syncSlots('SNAPSHOT-EOF'));
     if (error !== '') {
@@ -154,7 +154,7 @@ export class ExportJob extends Job {
       return;
     }
     this.#exporting = this.client;
-    this.become('snapshotting');
+    this.setState('snapshotting');
   }
 
   /** The connection attempt failed, or the link was lost. */
@@ -170,7 +170,7 @@ export class ExportJob extends Job {
   /** The whole snapshot of the slots has been written to the connection. */
   snapshotDone(): void {
     if (this.state !== 'snapshotting') return;
-    this.become('replicating');
+    this.setState('replicating');
     // Reset the timeout: during the snapshot the target has received only data from us.
     this.acknowledged();
     this.world.log('notice', `Slot migration ${this.description} snapshot finished, starting streaming.`);
@@ -183,12 +183,12 @@ export class ExportJob extends Job {
       this.unexpected('CLUSTER SYNCSLOTS REQUEST-PAUSE');
       return;
     }
-    this.become('waiting-to-pause');
+    this.setState('waiting-to-pause');
     this.proceed();
   }
 
   /** The target has acknowledged a position in the export stream (PLACE in job.ts). */
-  placeReached(place: string): void {
+  probeAcknowledged(place: string): void {
     if (/^\d{1,15}$/.test(place)) this.world.applied(this.client, Number(place));
   }
 
@@ -203,8 +203,8 @@ export class ExportJob extends Job {
     );
     this.#pauseEnd = world.now() + world.pauseTimeout;
     world.closeGate(this.client);
-    this.become('failover-paused');
-    this.say('PAUSED');
+    this.setState('failover-paused');
+    this.sendControl('PAUSED');
   }
 
   failoverRequested(): void {
@@ -227,10 +227,10 @@ export class ExportJob extends Job {
     if (world.offer(this.slots, this.target) !== null) return;
     this.#pauseEnd = Math.max(this.#pauseEnd, world.now() + SHORTEST_GRANT);
     world.grant(this.slots, this.target);
-    this.become('failover-granted');
-    this.say('CAPA', EPOCH, `${world.configEpoch}`);
-    this.say('CAPA', LEASE, `${this.pauseLeft}`);
-    this.say('FAILOVER-GRANTED');
+    this.setState('failover-granted');
+    this.sendControl('CAPA', EPOCH, `${world.configEpoch}`);
+    this.sendControl('CAPA', LEASE, `${this.pauseLeft}`);
+    this.sendControl('FAILOVER-GRANTED');
   }
 
   /** Writers are not paused before a grant is possible. */
@@ -247,7 +247,7 @@ export class ExportJob extends Job {
     this.#blockedSince = null;
     if (this.#awaiting) return;
     this.#awaiting = true;
-    world.awaitLow(this.client, world.mostRest);
+    world.awaitDrain(this.client, world.maxFailoverBytes);
   }
 
   proceed(): void {
@@ -339,7 +339,7 @@ export class ExportJob extends Job {
     this.message = message;
     this.#pauseEnd = 0;
     if (state !== 'success') world.revoke(this.slots);
-    this.become(state);
+    this.setState(state);
     if (this.link !== 0) world.closeLink(this.link);
     this.link = 0;
     this.client = 0;

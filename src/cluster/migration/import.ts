@@ -9,11 +9,11 @@
  */
 import { SHORTEST_GRANT } from '../bus/doubtful.js';
 import { ImportSafety } from './import-safety.js';
-import { type EndState, Job, type JobOrigin, PLACE, TAKEN } from './job.js';
+import { type EndState, Job, type JobOrigin, PROBE, TAKEN } from './job.js';
 import type { ImportPhase, MigrationWorld } from './world.js';
 
 /** The time allowed for our claim to reach the source, in ms. */
-const NEWS = 500;
+const CLAIM_PROPAGATION_MS = 500;
 
 export const FAILOVER = 'A failover occurred during slot import';
 
@@ -45,7 +45,7 @@ export class ImportJob extends Job {
   override tick(second: boolean): void {
     // Any input is a sign of life, also a part of a large value.
     const bytes = this.client === 0 ? 0 : this.world.bytesReceived(this.client);
-    if (bytes !== this.#bytesReceived) this.heardAt = this.world.now();
+    if (bytes !== this.#bytesReceived) this.lastInputAt = this.world.now();
     this.#bytesReceived = bytes;
     super.tick(second);
   }
@@ -58,7 +58,7 @@ export class ImportJob extends Job {
 
   override acknowledged(): void {
     super.acknowledged();
-    if (this.state === 'waiting-for-ack') this.become('receiving-snapshot');
+    if (this.state === 'waiting-for-ack') this.setState('receiving-snapshot');
   }
 
   snapshotEnded(): void {
@@ -72,7 +72,7 @@ export class ImportJob extends Job {
     );
     // Valkey 9.1 assumes database 0 from here on, wherever its snapshot ended. Kvasir always sends a SELECT.
     this.world.selectDatabaseZero(this.client);
-    this.become('waiting-for-paused');
+    this.setState('waiting-for-paused');
     this.#await('snapshot');
   }
 
@@ -96,24 +96,24 @@ export class ImportJob extends Job {
     this.#awaited = null;
     if (phase === 'snapshot') {
       this.#pauseAsked = world.now();
-      this.say('REQUEST-PAUSE');
+      this.sendControl('REQUEST-PAUSE');
     } else {
-      this.become('failover-requested');
+      this.setState('failover-requested');
       this.#failoverAsked = world.now();
-      this.say('REQUEST-FAILOVER');
+      this.sendControl('REQUEST-FAILOVER');
     }
   }
 
   /** Echoes a PLACE marker: everything before it has been applied. */
-  placeAsked(place: string): void {
-    this.say('CAPA', PLACE, place);
+  probeReceived(place: string): void {
+    this.sendControl('CAPA', PROBE, place);
   }
 
-  epochTold(epoch: string): void {
-    if (/^\d{1,15}$/.test(epoch)) this.world.heardOfEpoch(Number(epoch));
+  epochReceived(epoch: string): void {
+    if (/^\d{1,15}$/.test(epoch)) this.world.observeEpoch(Number(epoch));
   }
 
-  leaseTold(ms: string): void {
+  leaseReceived(ms: string): void {
     if (/^\d{1,15}$/.test(ms)) this.#lease = Number(ms);
   }
 
@@ -130,7 +130,7 @@ export class ImportJob extends Job {
       this.unexpected('CLUSTER SYNCSLOTS FAILOVER-GRANTED');
       return;
     }
-    this.become('failover-granted');
+    this.setState('failover-granted');
     this.proceed();
   }
 
@@ -177,7 +177,7 @@ export class ImportJob extends Job {
       this.#lease === null
         ? Math.max(this.#failoverAsked + SHORTEST_GRANT, this.#pauseAsked + this.world.pauseTimeout)
         : this.#failoverAsked + this.#lease;
-    return Math.min(paused - NEWS, this.#failoverAsked + this.world.nodeTimeout);
+    return Math.min(paused - CLAIM_PROPAGATION_MS, this.#failoverAsked + this.world.nodeTimeout);
   }
 
   // ------------------------------------------------------------------ completion
@@ -188,9 +188,9 @@ export class ImportJob extends Job {
     if (!world.primary) {
       // Our new primary does not know this job, and its replication will determine our data.
       this.sendAbort('failed', FAILOVER);
-      this.#letGo();
+      this.#releaseSlots();
       this.trackingOnly = true;
-      this.become('occurring-on-primary');
+      this.setState('occurring-on-primary');
       return;
     }
     for (const slot of this.slots) {
@@ -212,7 +212,7 @@ export class ImportJob extends Job {
     this.fail(this.connectionLost());
   }
 
-  #letGo(): void {
+  #releaseSlots(): void {
     const { client } = this;
     this.client = 0;
     if (client !== 0) this.world.closeClient(client);
@@ -224,17 +224,17 @@ export class ImportJob extends Job {
     if (state !== 'success' && world.primary && !world.loading && this.state !== 'cleaning-up') {
       this.#endAfterCleaning = state;
       if (!this.trackingOnly) this.sendAbort(state, message);
-      this.become('cleaning-up');
-      this.#letGo();
+      this.setState('cleaning-up');
+      this.#releaseSlots();
       world.log('notice', `Cleaning up slot migration ${this.description} after ${state}`);
       world.deleteKeys(this.slots.filter((slot) => world.ownerOf(slot) !== world.myId));
       return;
     }
-    this.become(state);
-    this.#letGo();
+    this.setState(state);
+    this.#releaseSlots();
     this.reportEnd(state);
     world.hide(this.slots, false);
-    if (world.primary && !world.loading) this.#tellReplicas(state);
+    if (world.primary && !world.loading) this.#propagateEnd(state);
   }
 
   /** The imported keys have been deleted. */
@@ -246,10 +246,10 @@ export class ImportJob extends Job {
     }
     // We were demoted meanwhile. The job is still open in the replication log, which we may pass on.
     this.trackingOnly = true;
-    this.become('occurring-on-primary');
+    this.setState('occurring-on-primary');
   }
 
-  #tellReplicas(state: EndState): void {
+  #propagateEnd(state: EndState): void {
     const words = ['FINISH', 'STATE', state === 'success' ? 'SUCCESS' : 'FAILED', 'NAME', this.name];
     if (this.message !== '') words.push('MESSAGE', this.message);
     this.world.propagate(['CLUSTER', 'SYNCSLOTS', ...words]);

@@ -41,7 +41,7 @@ export interface JobOrigin {
  * A Kvasir extension, sent as an argument of SYNCSLOTS CAPA, which Valkey ignores. The source marks a position in its stream,
  * and the target echoes it after applying everything before it. This reveals the backlog in both kernels' socket buffers.
  */
-export const PLACE = 'kvasir-at';
+export const PROBE = 'kvasir-at';
 
 /**
  * Likewise, the source's config epoch. The epoch that the source last saw from the target may come from a process that has
@@ -87,7 +87,7 @@ export abstract class Job {
   /** Why this node is closing the connection; '': it is not. */
   closeReason = '';
   /** Monotonic time of the last sign of life from the other node. */
-  protected heardAt: number;
+  protected lastInputAt: number;
 
   constructor(
     protected readonly world: MigrationWorld,
@@ -103,7 +103,7 @@ export abstract class Job {
     this.state = state;
     this.trackingOnly = state === 'occurring-on-primary';
     this.createdAt = this.updatedAt = this.acknowledgedAt = this.seconds;
-    this.heardAt = world.now();
+    this.lastInputAt = world.now();
     this.description = this.#describe();
   }
 
@@ -111,11 +111,11 @@ export abstract class Job {
     const exported = this.operation === 'EXPORT';
     const role = exported ? 'target_node' : 'source_node';
     const other = this.world.find(exported ? this.target : this.source);
-    const human =
+    const displayName =
       other === undefined || other.nodename === '' ? '' : `${role}_human_name: ${other.nodename}, `;
     return (
       `{name: ${this.name}, operation: ${exported ? 'export' : 'import'}, ` +
-      `${role}_id: ${other?.id ?? 'unknown'}, ${human}slots: ${rangesText(this.ranges)}}`
+      `${role}_id: ${other?.id ?? 'unknown'}, ${displayName}slots: ${rangesText(this.ranges)}}`
     );
   }
 
@@ -140,7 +140,7 @@ export abstract class Job {
     return 0;
   }
 
-  protected become(state: JobState): void {
+  protected setState(state: JobState): void {
     this.world.log(
       'notice',
       `Slot migration ${this.description} state transition: ${this.state} -> ${state}`,
@@ -174,7 +174,7 @@ export abstract class Job {
   /** Records a sign of life from the other node. */
   acknowledged(): void {
     this.acknowledgedAt = this.seconds;
-    this.heardAt = this.world.now();
+    this.lastInputAt = this.world.now();
   }
 
   /** The id of the other node. */
@@ -215,7 +215,7 @@ export abstract class Job {
     const { world } = this;
     if (!this.inProgress || this.state === 'occurring-on-primary') return;
     if (this.operation === 'IMPORT' || this.state !== 'failover-granted') {
-      if (world.now() - this.heardAt > world.replicationTimeout + ACK_PERIOD) {
+      if (world.now() - this.lastInputAt > world.replicationTimeout + ACK_PERIOD) {
         world.log(
           'warning',
           `Timing out slot migration ${this.description} after not receiving ack for too long`,
@@ -225,14 +225,14 @@ export abstract class Job {
       }
     }
     this.proceed();
-    if (second && this.inProgress && this.acknowledges) this.say('ACK');
+    if (second && this.inProgress && this.acknowledges) this.sendControl('ACK');
   }
 
   /** Makes the state transitions that depend on time or polling. */
   protected abstract proceed(): void;
   protected abstract get acknowledges(): boolean;
 
-  protected say(...words: string[]): void {
+  protected sendControl(...words: string[]): void {
     if (this.client !== 0) this.world.send(this.client, syncSlots(...words));
   }
 

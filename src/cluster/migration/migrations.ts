@@ -7,7 +7,7 @@ import { RECOVERING } from '../bus/recovery.js';
 import type { SlotRange } from '../bus/slot-set.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
-import { EPOCH, type Job, LEASE, PLACE, TAKEN } from './job.js';
+import { EPOCH, type Job, LEASE, PROBE, TAKEN } from './job.js';
 import { anyOverlap, parseRanges, slotsIn } from './ranges.js';
 import type { MigrationWorld } from './world.js';
 
@@ -77,8 +77,8 @@ export class Migrations {
     const world = this.#world;
     if (!world.primary) return 'Slot migration can only be used on primary nodes.';
     if (world.recovering()) return RECOVERING;
-    if (world.importingByHand) return 'Slots are being manually imported';
-    if (world.migratingByHand) return 'Slots are being manually migrated';
+    if (world.importingByKey) return 'Slots are being manually imported';
+    if (world.migratingByKey) return 'Slots are being manually migrated';
     return null;
   }
 
@@ -266,7 +266,7 @@ export class Migrations {
   primaryCapability([capability, name, epoch]: readonly string[]): void {
     if (capability !== TAKEN || !/^\d{1,15}$/.test(epoch ?? '')) return;
     const job = this.#jobs.find((one) => one.name === name && one.state === 'occurring-on-primary');
-    if (job !== undefined) this.#world.primaryTook(job.slots, Number(epoch));
+    if (job !== undefined) this.#world.applyPrimaryClaim(job.slots, Number(epoch));
   }
 
   /** Handles a message between source and target. `more`: the arguments after the subcommand. undefined: handled, no reply. */
@@ -274,33 +274,33 @@ export class Migrations {
     const job = this.#of(client);
     switch (word) {
       case 'ack':
-        if (job === undefined) return notForYou(word);
+        if (job === undefined) return wrongClientError(word);
         job.acknowledged();
         return undefined;
       case 'snapshot-eof':
       case 'paused':
       case 'failover-granted':
-        if (!(job instanceof ImportJob)) return notForYou(word);
+        if (!(job instanceof ImportJob)) return wrongClientError(word);
         if (word === 'snapshot-eof') job.snapshotEnded();
         else if (word === 'paused') job.paused();
         else job.granted();
         return undefined;
       case 'request-pause':
       case 'request-failover':
-        if (!(job instanceof ExportJob)) return notForYou(word);
+        if (!(job instanceof ExportJob)) return wrongClientError(word);
         if (word === 'request-pause') job.pauseRequested();
         else job.failoverRequested();
         return undefined;
       case 'capa': {
         const [capability, value] = more;
-        if ((capability !== PLACE && capability !== EPOCH && capability !== LEASE) || value === undefined)
+        if ((capability !== PROBE && capability !== EPOCH && capability !== LEASE) || value === undefined)
           return null;
         if (job instanceof ImportJob) {
-          if (capability === EPOCH) job.epochTold(value);
-          else if (capability === LEASE) job.leaseTold(value);
-          else job.placeAsked(value);
-        } else if (job instanceof ExportJob && capability === PLACE) {
-          job.placeReached(value);
+          if (capability === EPOCH) job.epochReceived(value);
+          else if (capability === LEASE) job.leaseReceived(value);
+          else job.probeReceived(value);
+        } else if (job instanceof ExportJob && capability === PROBE) {
+          job.probeAcknowledged(value);
         }
         return job === undefined ? null : undefined;
       }
@@ -322,13 +322,13 @@ export class Migrations {
     const second = this.#ticks++ % 10 === 0;
     if (this.#jobs.length === 0) return;
     for (const job of [...this.#jobs]) job.tick(second);
-    this.#trim(this.#world.longestLog);
+    this.#trim(this.#world.logMaxLength);
   }
 
   /** Whether tick() has nothing to do. */
   get isIdle(): boolean {
     const jobs = this.#jobs;
-    return jobs.length === 0 || (jobs.length <= this.#world.longestLog && jobs.every((job) => job.ended));
+    return jobs.length === 0 || (jobs.length <= this.#world.logMaxLength && jobs.every((job) => job.ended));
   }
 
   #trim(most: number): void {
@@ -488,6 +488,6 @@ export class Migrations {
   }
 }
 
-function notForYou(word: string): string {
+function wrongClientError(word: string): string {
   return `CLUSTER SYNCSLOTS ${word.toUpperCase()} should only be used by slot migration clients`;
 }

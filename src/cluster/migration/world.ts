@@ -38,7 +38,7 @@ export interface MigrationBus {
   /** Grows when a replica of the node is promoted. */
   rivalEpoch(id: string): number;
   /** The source has this epoch: the slots must be taken with a newer one. */
-  heardOfEpoch(epoch: number): void;
+  observeEpoch(epoch: number): void;
   /** Tells the target our epoch early, so that `offer` need not wait for it. */
   shareEpoch(target: string): void;
   /** Prepares a grant. Returns the reason why it must still wait, or null. */
@@ -50,7 +50,7 @@ export interface MigrationBus {
   isCommitted(offset: number): boolean;
   myReplicas(): readonly { readonly id: string; readonly failed: boolean }[];
   /** The replication log says that our primary has taken these slots with this epoch. */
-  primaryTook(slots: readonly number[], epoch: number): void;
+  applyPrimaryClaim(slots: readonly number[], epoch: number): void;
   /** Best effort: calls `Migrations.peerAborted` on the other node of a job. */
   sendAbort(peer: string, name: string, reason: string): void;
 }
@@ -69,17 +69,17 @@ export interface MigrationWorld extends MigrationBus {
   readonly loading: boolean;
   find(id: string): Peer | undefined;
   /** Whether any slot is being migrated key by key (CLUSTER SETSLOT). */
-  readonly importingByHand: boolean;
-  readonly migratingByHand: boolean;
+  readonly importingByKey: boolean;
+  readonly migratingByKey: boolean;
 
   // From the configuration. Times are in ms.
   readonly pauseTimeout: number;
   /** A primary that has been silent for less than this is not replaced automatically. */
   readonly nodeTimeout: number;
   readonly replicationTimeout: number;
-  readonly longestLog: number;
+  readonly logMaxLength: number;
   /** slot-migration-max-failover-repl-bytes */
-  readonly mostRest: number;
+  readonly maxFailoverBytes: number;
   readonly user: string | null;
   readonly password: string | null;
 
@@ -97,7 +97,7 @@ export interface MigrationWorld extends MigrationBus {
   /** Appends to the pending output. */
   send(client: number, bytes: string): void;
   /** Calls `low` once at most `bytes` are pending and the target is not far behind. A negative `bytes` waives both conditions. */
-  awaitLow(client: number, bytes: number): void;
+  awaitDrain(client: number, bytes: number): void;
   /** The target has applied the export stream up to this position (PLACE in job.ts). */
   applied(client: number, place: number): void;
   /** Pauses writes to the export's slots. */

@@ -4,7 +4,7 @@ import { NOTHING_ANNOUNCED } from '../../../src/cluster/bus/extensions.js';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
 import { MessageType } from '../../../src/cluster/bus/wire.js';
 import { Random } from '../../simulation/random.js';
-import { Bench, id } from './bench.js';
+import { Harness, id } from './harness.js';
 
 const MEMBERS = [
   { name: 'a', slots: [0, 8000], epoch: 1 },
@@ -47,15 +47,15 @@ test('random text is read back the same, or dropped', () => {
     clientIpv6: text(),
     availabilityZone: text(),
   });
-  const bench = Bench.up('a', MEMBERS);
+  const harness = Harness.up('a', MEMBERS);
   for (let round = 0; round < 300; round++) {
     const [mine, theirs] = [announce(), announce()];
-    bench.bus.configured({ ...bench.settings, announced: mine });
+    harness.bus.configured({ ...harness.settings, announced: mine });
     const gossip = [{ id: id('z'), ip: text() }];
-    bench.sayIn('b', MessageType.ping, { ip: text(), gossip, extensions: { announced: theirs } });
+    harness.receiveInbound('b', MessageType.ping, { ip: text(), gossip, extensions: { announced: theirs } });
 
-    const { nodes } = bench.bus.table;
-    const file = bench.bus.nodesConf();
+    const { nodes } = harness.bus.table;
+    const file = harness.bus.nodesConf();
     expect(load(file).nodes.map(({ ip, announced }) => [ip, announced])).toEqual(
       nodes.map(({ ip, announced }) => [ip, announced]),
     );
@@ -65,9 +65,9 @@ test('random text is read back the same, or dropped', () => {
     // Valkey and earlier releases refuse other characters.
     for (const [, zone] of file.matchAll(/availability-zone=([^,]*)/g))
       expect(zone).toMatch(/^[-./:\w`\x80-\xff]+$/);
-    const lines = bench.bus.views.nodes({ tls: false, ipv6: round % 2 === 0 }).split(/[\r\n]/);
+    const lines = harness.bus.views.nodes({ tls: false, ipv6: round % 2 === 0 }).split(/[\r\n]/);
     expect(lines.slice(0, -1).map((line) => line.split(/[ \t]/)[3])).toEqual(nodes.map(() => '-'));
-    if (nodes.length > 2) bench.bus.table.delete(bench.node('z'));
+    if (nodes.length > 2) harness.bus.table.delete(harness.node('z'));
   }
 });
 
@@ -84,8 +84,8 @@ test.each(['eu-1', 'rack 1', 'a,b', 'a=b', 'two\nlines', '50%'])(
 );
 
 test('CLUSTER INFO counts the slots in doubt', () => {
-  const bench = Bench.up('a', MEMBERS);
-  expect(bench.bus.views.info()).toContain('cluster_slots_in_doubt:0\r\n');
-  bench.bus.doubt([1, 2, 3]);
-  expect(bench.bus.views.info()).toMatch(/cluster_slots_ok:16381\r\n.*cluster_slots_in_doubt:3\r\n/s);
+  const harness = Harness.up('a', MEMBERS);
+  expect(harness.bus.views.info()).toContain('cluster_slots_in_doubt:0\r\n');
+  harness.bus.doubt([1, 2, 3]);
+  expect(harness.bus.views.info()).toMatch(/cluster_slots_ok:16381\r\n.*cluster_slots_in_doubt:3\r\n/s);
 });

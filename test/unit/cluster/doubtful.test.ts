@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { updateBody } from '../../../src/cluster/bus/codec.js';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
 import { MessageFlag, MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, id, saved, slotRange } from './bench.js';
+import { Harness, id, saved, slotRange } from './harness.js';
 
 const CLUSTER = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -19,67 +19,67 @@ function bitmap(first: number, last: number): Buffer {
 }
 
 /** r has taken over from a, which had just stopped claiming slot 7. */
-function inDoubt(): Bench {
-  const bench = Bench.up('r', CLUSTER, { manualFailoverTimeout: TIMEOUT });
+function inDoubt(): Harness {
+  const harness = Harness.up('r', CLUSTER, { manualFailoverTimeout: TIMEOUT });
   const slots = slotRange(0, 5000);
   slots.delete(7);
-  bench.say('a', MessageType.pong, { slots });
-  bench.keys.set(7, 1);
-  bench.bus.commands.failover('takeover', 'me');
-  bench.bus.settle();
-  return bench;
+  harness.receive('a', MessageType.pong, { slots });
+  harness.keys.set(7, 1);
+  harness.bus.commands.failover('takeover', 'me');
+  harness.bus.settle();
+  return harness;
 }
 
-const claimed = (bench: Bench) => {
-  const { slots } = bench.lastTo('b', 'pong').header!;
+const claimed = (harness: Harness) => {
+  const { slots } = harness.lastTo('b', 'pong').header!;
   return [6, 7, 8].filter((slot) => (slots[slot >> 3]! & (1 << (slot & 7))) !== 0);
 };
 
 describe('a slot that our former primary had given up', () => {
   test('is not claimed by us, and goes to the first claimer, even with an epoch older than ours', () => {
-    const bench = inDoubt();
-    expect(claimed(bench)).toEqual([6, 8]);
-    expect(bench.done).not.toContain('delete 7');
+    const harness = inDoubt();
+    expect(claimed(harness)).toEqual([6, 8]);
+    expect(harness.done).not.toContain('delete 7');
     const slots = slotRange(5001, 10000);
     slots.add(7);
-    bench.say('b', MessageType.pong, { slots, configEpoch: 3 });
-    expect(bench.bus.table.owner(7)).toBe(bench.node('b'));
-    expect(bench.done).toContain('delete 7');
-    expect(bench.myself.slots.count).toBe(5000);
+    harness.receive('b', MessageType.pong, { slots, configEpoch: 3 });
+    expect(harness.bus.table.owner(7)).toBe(harness.node('b'));
+    expect(harness.done).toContain('delete 7');
+    expect(harness.myself.slots.count).toBe(5000);
   });
 
   test.each([
     [9, true],
     [2, false],
   ])('while a primary of epoch %i has slots in doubt too, stays in doubt: %s', (configEpoch, stays) => {
-    const bench = inDoubt();
+    const harness = inDoubt();
     const messageFlags = MessageFlag.extensions | MessageFlag.withholds;
     for (let i = 0; i < 40; i++) {
-      bench.pass(100, ['b']);
-      bench.say('b', MessageType.pong, { configEpoch, messageFlags });
+      harness.pass(100, ['b']);
+      harness.receive('b', MessageType.pong, { configEpoch, messageFlags });
     }
-    expect(bench.bus.table.isUnclaimed(7)).toBe(stays);
-    bench.say('b', MessageType.pong);
-    bench.pass(1000);
-    expect(bench.bus.table.isUnclaimed(7)).toBe(false);
+    expect(harness.bus.table.isUnclaimed(7)).toBe(stays);
+    harness.receive('b', MessageType.pong);
+    harness.pass(1000);
+    expect(harness.bus.table.isUnclaimed(7)).toBe(false);
   });
 
   test('is ours once every primary has had time to claim it', () => {
-    const bench = inDoubt();
-    bench.pass(2 * TIMEOUT);
-    bench.pass(400, ['b']);
-    expect(bench.bus.table.isUnclaimed(7)).toBe(true);
-    bench.pass(1000);
-    expect(bench.bus.table.isUnclaimed(7)).toBe(false);
-    expect(claimed(bench)).toEqual([6, 7, 8]);
-    expect(bench.logged(/^No node has claimed 1 slot\(s\) of an interrupted migration\./)).toBe(true);
+    const harness = inDoubt();
+    harness.pass(2 * TIMEOUT);
+    harness.pass(400, ['b']);
+    expect(harness.bus.table.isUnclaimed(7)).toBe(true);
+    harness.pass(1000);
+    expect(harness.bus.table.isUnclaimed(7)).toBe(false);
+    expect(claimed(harness)).toEqual([6, 7, 8]);
+    expect(harness.logged(/^No node has claimed 1 slot\(s\) of an interrupted migration\./)).toBe(true);
   });
 
   test('does not go back to the former primary when it returns and claims it', () => {
-    const bench = inDoubt();
-    bench.say('a', MessageType.pong, { slots: slotRange(0, 5000), configEpoch: 1, replicaOf: null });
-    expect(bench.bus.table.owner(7)).toBe(bench.myself);
-    const { body } = bench.lastTo('a', 'update');
+    const harness = inDoubt();
+    harness.receive('a', MessageType.pong, { slots: slotRange(0, 5000), configEpoch: 1, replicaOf: null });
+    expect(harness.bus.table.owner(7)).toBe(harness.myself);
+    const { body } = harness.lastTo('a', 'update');
     expect(body).toMatchObject({ about: id('r'), configEpoch: 4 });
     expect(bitmap(0, 5000).equals((body as { slots: Uint8Array }).slots)).toBe(true);
   });
@@ -90,39 +90,39 @@ test('a slot stays in doubt after a restart', () => {
   expect(text).toMatch(/^vars currentEpoch 4 lastVoteEpoch \d+ doubtfulSlots 7$/m);
   const parsed = parseNodesConf(text, false);
   if (!parsed.ok) throw new Error(parsed.reason);
-  const bench = new Bench(parsed.saved, { manualFailoverTimeout: TIMEOUT });
-  bench.connectAll();
-  bench.say('b', MessageType.ping);
-  expect(claimed(bench)).toEqual([6, 8]);
-  bench.pass(2 * TIMEOUT + 2000);
-  expect(claimed(bench)).toEqual([6, 7, 8]);
+  const harness = new Harness(parsed.saved, { manualFailoverTimeout: TIMEOUT });
+  harness.connectAll();
+  harness.receive('b', MessageType.ping);
+  expect(claimed(harness)).toEqual([6, 8]);
+  harness.pass(2 * TIMEOUT + 2000);
+  expect(claimed(harness)).toEqual([6, 7, 8]);
 });
 
 test('nodes.conf marks slots that their owner has ceased to claim', () => {
-  const bench = Bench.up('a', CLUSTER);
-  bench.say('b', MessageType.pong, { slots: slotRange(5002, 10000) });
-  expect(bench.bus.nodesConf()).toMatch(/^b{40} .* 5001-10000$/m);
-  expect(bench.bus.nodesConf()).toMatch(/ doubtfulSlots 5001$/m);
+  const harness = Harness.up('a', CLUSTER);
+  harness.receive('b', MessageType.pong, { slots: slotRange(5002, 10000) });
+  expect(harness.bus.nodesConf()).toMatch(/^b{40} .* 5001-10000$/m);
+  expect(harness.bus.nodesConf()).toMatch(/ doubtfulSlots 5001$/m);
 });
 
 test('a primary that has just started takes no new epoch for a collision: it may have been replaced', () => {
-  const bench = new Bench(saved('a', [CLUSTER[0], { ...CLUSTER[1], epoch: 1 }, CLUSTER[2]]));
-  bench.bus.settle();
-  bench.connectAll();
-  bench.say('b', MessageType.pong);
-  expect(bench.myself.configEpoch).toBe(1);
-  bench.pass(2000);
-  bench.say('b', MessageType.pong);
-  expect(bench.myself.configEpoch).toBe(4);
+  const harness = new Harness(saved('a', [CLUSTER[0], { ...CLUSTER[1], epoch: 1 }, CLUSTER[2]]));
+  harness.bus.settle();
+  harness.connectAll();
+  harness.receive('b', MessageType.pong);
+  expect(harness.myself.configEpoch).toBe(1);
+  harness.pass(2000);
+  harness.receive('b', MessageType.pong);
+  expect(harness.myself.configEpoch).toBe(4);
 });
 
 test('an UPDATE with an epoch that we already know still moves the slots that we missed', () => {
-  const bench = Bench.up('a', CLUSTER);
+  const harness = Harness.up('a', CLUSTER);
   const update = (epoch: number) =>
-    bench.say('c', MessageType.update, { body: updateBody(epoch, id('b'), bitmap(4000, 10000)) });
+    harness.receive('c', MessageType.update, { body: updateBody(epoch, id('b'), bitmap(4000, 10000)) });
   update(1);
-  expect(bench.myself.slots.count).toBe(5001);
+  expect(harness.myself.slots.count).toBe(5001);
   update(2);
-  expect(bench.myself.slots.ranges()).toEqual([[0, 3999]]);
-  expect(bench.node('b').slots.count).toBe(6001);
+  expect(harness.myself.slots.ranges()).toEqual([[0, 3999]]);
+  expect(harness.node('b').slots.count).toBe(6001);
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
 import { bitmapHas } from '../../../src/cluster/bus/slot-set.js';
 import { Gossip, MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, id, slotRange } from './bench.js';
+import { Harness, id, slotRange } from './harness.js';
 
 const CLUSTER = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -11,70 +11,70 @@ const CLUSTER = [
   { name: 'r', of: 'a' },
 ] as const;
 
-function restarted(bench: Bench): Bench {
-  const parsed = parseNodesConf(bench.bus.nodesConf(), false);
+function restarted(harness: Harness): Harness {
+  const parsed = parseNodesConf(harness.bus.nodesConf(), false);
   if (!parsed.ok) throw new Error(parsed.reason);
-  return new Bench(parsed.saved);
+  return new Harness(parsed.saved);
 }
 
-function offer(bench: Bench): string | null {
-  const obstacle = bench.bus.handover.offer([0], bench.node('b'));
-  bench.bus.settle();
+function offer(harness: Harness): string | null {
+  const obstacle = harness.bus.handover.offer([0], harness.node('b'));
+  harness.bus.settle();
   return obstacle;
 }
 
 test('a grant waits until the replica has seen the offer, which other shards do not see', () => {
-  const bench = Bench.up('a', CLUSTER);
-  offer(bench);
-  expect(offer(bench)).toContain(`replica ${id('r')} does not answer`);
-  expect(bitmapHas(bench.lastTo('r', 'ping').header!.slots, 0)).toBe(false);
-  bench.say('r', MessageType.pong);
-  expect(offer(bench)).toBeNull();
-  bench.sayIn('c', MessageType.ping);
-  expect(bitmapHas(bench.lastTo('c', 'pong').header!.slots, 0)).toBe(true);
-  bench.bus.handover.revoke([0]);
-  expect(bitmapHas(bench.lastTo('r', 'pong').header!.slots, 0)).toBe(true);
+  const harness = Harness.up('a', CLUSTER);
+  offer(harness);
+  expect(offer(harness)).toContain(`replica ${id('r')} does not answer`);
+  expect(bitmapHas(harness.lastTo('r', 'ping').header!.slots, 0)).toBe(false);
+  harness.receive('r', MessageType.pong);
+  expect(offer(harness)).toBeNull();
+  harness.receiveInbound('c', MessageType.ping);
+  expect(bitmapHas(harness.lastTo('c', 'pong').header!.slots, 0)).toBe(true);
+  harness.bus.handover.revoke([0]);
+  expect(bitmapHas(harness.lastTo('r', 'pong').header!.slots, 0)).toBe(true);
 });
 
 test('an offered slot is in doubt after a restart of the source', () => {
-  const bench = Bench.up('a', CLUSTER);
-  offer(bench);
-  const { bus } = restarted(bench);
+  const harness = Harness.up('a', CLUSTER);
+  offer(harness);
+  const { bus } = restarted(harness);
   expect(bus.table.unclaimedOf(bus.myself)).toEqual([0]);
 });
 
 test('an offered slot is in doubt on a replica that restarts and takes over', () => {
-  const bench = Bench.up('r', CLUSTER);
-  bench.say('a', MessageType.pong, { slots: slotRange(1, 5000) });
-  const { bus } = restarted(bench);
+  const harness = Harness.up('r', CLUSTER);
+  harness.receive('a', MessageType.pong, { slots: slotRange(1, 5000) });
+  const { bus } = restarted(harness);
   bus.commands.failover('takeover', 'me');
   expect(bus.table.unclaimedOf(bus.myself)).toEqual([0]);
 });
 
 test('a source follows its promoted replica, which does not claim the offered slot', () => {
-  const bench = Bench.up('a', CLUSTER);
-  offer(bench);
-  bench.say('r', MessageType.pong, { replicaOf: null, configEpoch: 4, slots: slotRange(1, 5000) });
-  expect(bench.myself.primary).toBe(bench.node('r'));
-  expect(bench.bus.table.unclaimedOf(bench.node('r'))).toEqual([0]);
+  const harness = Harness.up('a', CLUSTER);
+  offer(harness);
+  harness.receive('r', MessageType.pong, { replicaOf: null, configEpoch: 4, slots: slotRange(1, 5000) });
+  expect(harness.myself.primary).toBe(harness.node('r'));
+  expect(harness.bus.table.unclaimedOf(harness.node('r'))).toEqual([0]);
 });
 
 test('a restarted target with a partial import does not treat a slot in doubt as unassigned', () => {
-  const before = Bench.up('b', CLUSTER);
-  before.say('a', MessageType.pong, { slots: slotRange(1, 5000) });
-  const bench = restarted(before);
-  bench.keys.set(0, 1);
-  bench.bus.loaded();
-  expect(bench.bus.table.owner(0)).toBe(bench.node('a'));
+  const before = Harness.up('b', CLUSTER);
+  before.receive('a', MessageType.pong, { slots: slotRange(1, 5000) });
+  const harness = restarted(before);
+  harness.keys.set(0, 1);
+  harness.bus.loaded();
+  expect(harness.bus.table.owner(0)).toBe(harness.node('a'));
 });
 
 test('a step of the wall clock shows in gossip and replies, and fails no node', () => {
-  const bench = Bench.up('a', CLUSTER);
-  bench.wallOffset = 3_600_000;
-  bench.pass(100);
-  expect(bench.bus.table.pfail.size).toBe(0);
-  expect(bench.bus.nodesConf()).toContain(` 0 ${bench.node('b').pongReceived + 3_600_000} 2 `);
-  bench.sayIn('c', MessageType.ping);
-  const { gossip } = bench.lastTo('c', 'pong').body as { gossip: Buffer };
-  expect(gossip.readUInt32BE(Gossip.pongReceived) * 1000).toBeGreaterThan(bench.now + 3_500_000);
+  const harness = Harness.up('a', CLUSTER);
+  harness.wallOffset = 3_600_000;
+  harness.pass(100);
+  expect(harness.bus.table.pfail.size).toBe(0);
+  expect(harness.bus.nodesConf()).toContain(` 0 ${harness.node('b').pongReceived + 3_600_000} 2 `);
+  harness.receiveInbound('c', MessageType.ping);
+  const { gossip } = harness.lastTo('c', 'pong').body as { gossip: Buffer };
+  expect(gossip.readUInt32BE(Gossip.pongReceived) * 1000).toBeGreaterThan(harness.now + 3_500_000);
 });

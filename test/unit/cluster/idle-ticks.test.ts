@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { MessageType } from '../../../src/cluster/bus/wire.js';
 import { Ticker } from '../../../src/cluster/ticker.js';
-import { Bench, id } from './bench.js';
+import { Harness, id } from './harness.js';
 
 vi.mock('../../../src/base/clock.js', () => ({ monotonicMs: () => Date.now() }));
 afterEach(() => vi.useRealTimers());
@@ -12,21 +12,25 @@ const CLUSTER = [
   { name: 'r', of: 'a' },
 ] as const;
 
-test.each<[string, string, (bench: Bench) => void]>([
+test.each<[string, string, (harness: Harness) => void]>([
   ['a lost link', 'a', ({ bus, links }) => bus.linkDown(links.get('b')!.out)],
-  ['a due ping', 'a', (bench) => (bench.now += 7000)],
+  ['a due ping', 'a', (harness) => (harness.now += 7000)],
   ['a slot in doubt', 'a', ({ bus }) => bus.doubt([1])],
-  ['a manual failover', 'a', (bench) => bench.sayIn('r', MessageType.mfstart)],
-  ['an unsaved epoch', 'a', (bench) => bench.say('b', MessageType.pong, { configEpoch: 9 })],
+  ['a manual failover', 'a', (harness) => harness.receiveInbound('r', MessageType.mfstart)],
+  ['an unsaved epoch', 'a', (harness) => harness.receive('b', MessageType.pong, { configEpoch: 9 })],
   ['a send buffer limit', 'a', ({ bus, settings }) => bus.configured({ ...settings, sendBufferLimit: 1 })],
-  ['a failed primary', 'r', (bench) => bench.say('b', MessageType.fail, { body: Buffer.from(id('a')) })],
-  ['stopped replication', 'r', (bench) => (bench.replicates = false)],
+  [
+    'a failed primary',
+    'r',
+    (harness) => harness.receive('b', MessageType.fail, { body: Buffer.from(id('a')) }),
+  ],
+  ['stopped replication', 'r', (harness) => (harness.replicates = false)],
 ])('%s needs the next tick', (_, myself, change) => {
-  const bench = Bench.up(myself, CLUSTER, { nodeTimeout: 15_000 });
-  bench.bus.tick(bench.bus.idleTicks);
-  expect(bench.bus.idleTicks).toBe(9);
-  change(bench);
-  expect(bench.bus.idleTicks).toBe(0);
+  const harness = Harness.up(myself, CLUSTER, { nodeTimeout: 15_000 });
+  harness.bus.tick(harness.bus.idleTicks);
+  expect(harness.bus.idleTicks).toBe(9);
+  change(harness);
+  expect(harness.bus.idleTicks).toBe(0);
 });
 
 test('the ticker sleeps through idle ticks, wakes for work and stops from within a tick', () => {

@@ -5,7 +5,7 @@ import { ClusterNode } from '../../../src/cluster/bus/node.js';
 import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/cluster/bus/wire.js';
 import { ClusterMapWriter } from '../../../src/cluster/map.js';
 import type { NativeServer } from '../../../src/native/addon.js';
-import { Bench, id, type Member, slotRange } from './bench.js';
+import { Harness, id, type Member, slotRange } from './harness.js';
 
 const CLUSTER: Member[] = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -16,18 +16,18 @@ const CLUSTER: Member[] = [
 ];
 
 /** The cluster with 2,000 extra nodes that have no address. */
-function large(myself = 'a'): Bench {
-  const bench = Bench.up(myself, CLUSTER);
-  const { table } = bench.bus;
+function large(myself = 'a'): Harness {
+  const harness = Harness.up(myself, CLUSTER);
+  const { table } = harness.bus;
   for (let i = 0; i < 2000; i++) {
     const name = `${i}`.padEnd(40, 'f');
-    table.add(new ClusterNode(name, name, Flag.primary | Flag.noaddr, bench.now));
+    table.add(new ClusterNode(name, name, Flag.primary | Flag.noaddr, harness.now));
   }
-  return bench;
+  return harness;
 }
 
 describe('nodes.conf', () => {
-  const CHANGES: Record<string, (node: ClusterNode, bench: Bench) => unknown> = {
+  const CHANGES: Record<string, (node: ClusterNode, harness: Harness) => unknown> = {
     id: (node, { bus }) => bus.table.rename(node, id('f')),
     ip: (node) => Object.assign(node, { ip: '10.0.0.200' }),
     tcpPort: (node) => node.tcpPort++,
@@ -37,75 +37,79 @@ describe('nodes.conf', () => {
     shard: (node, { bus }) => bus.table.joinShard(node, id('f')),
     flags: (node, { bus }) => bus.table.markPfail(node),
     handshake: (node) => Object.assign(node, { flags: Flag.handshake }),
-    primary: (_, bench) => Object.assign(bench.node('e'), { primary: bench.node('c') }),
+    primary: (_, harness) => Object.assign(harness.node('e'), { primary: harness.node('c') }),
     ping: (node) => Object.assign(node, { pingSent: 5 }),
     pong: (node) => Object.assign(node, { pongReceived: 0 }),
-    wallOffset: (_, bench) => bench.wallOffset++,
+    wallOffset: (_, harness) => harness.wallOffset++,
     epoch: (node) => Object.assign(node, { configEpoch: 1000 }),
     link: (node, { bus }) => bus.killLinks(node, 'to'),
-    slots: (_, bench) => bench.bus.table.setOwners(6000, 6000, bench.node('c')),
+    slots: (_, harness) => harness.bus.table.setOwners(6000, 6000, harness.node('c')),
     'open slots': (node, { bus }) => bus.table.migrating.set(1, node),
     deletion: (node, { bus }) => bus.table.delete(node),
   };
 
   test.each(Object.keys(CHANGES))('with reused lines equals a fresh one after a change of %s', (name) => {
-    const [reused, fresh] = [Bench.up('a', CLUSTER), Bench.up('a', CLUSTER)];
+    const [reused, fresh] = [Harness.up('a', CLUSTER), Harness.up('a', CLUSTER)];
     const before = reused.bus.nodesConf();
-    for (const bench of [reused, fresh]) CHANGES[name]!(bench.node('b'), bench);
+    for (const harness of [reused, fresh]) CHANGES[name]!(harness.node('b'), harness);
     const expected = fresh.bus.nodesConf();
     expect(expected).not.toBe(before);
     for (let i = 0; i < 3; i++) expect(reused.bus.nodesConf()).toBe(expected);
   });
 
   test('of a large cluster is synced for a vote at once, and saved for a claim within a second', () => {
-    const bench = large();
-    bench.sayIn('c', MessageType.fail, { body: Buffer.from(id('b')) });
-    bench.sayIn('e', MessageType.authRequest, { currentEpoch: 4 });
-    bench.bus.settle();
-    expect(bench.saves).toEqual([true]);
-    expect(bench.bus.nodesConf()).toContain('lastVoteEpoch 4\n');
-    bench.sayIn('e', MessageType.ping, { configEpoch: 4, replicaOf: null, slots: slotRange(5001, 10000) });
-    expect(bench.bus.table.owner(5001)).toBe(bench.node('e'));
-    bench.pass(900);
-    expect(bench.saves).toEqual([true]);
-    bench.pass(100);
-    expect(bench.saves).toEqual([true, false]);
+    const harness = large();
+    harness.receiveInbound('c', MessageType.fail, { body: Buffer.from(id('b')) });
+    harness.receiveInbound('e', MessageType.authRequest, { currentEpoch: 4 });
+    harness.bus.settle();
+    expect(harness.saves).toEqual([true]);
+    expect(harness.bus.nodesConf()).toContain('lastVoteEpoch 4\n');
+    harness.receiveInbound('e', MessageType.ping, {
+      configEpoch: 4,
+      replicaOf: null,
+      slots: slotRange(5001, 10000),
+    });
+    expect(harness.bus.table.owner(5001)).toBe(harness.node('e'));
+    harness.pass(900);
+    expect(harness.saves).toEqual([true]);
+    harness.pass(100);
+    expect(harness.saves).toEqual([true, false]);
   });
 });
 
 test('a new epoch is announced in one short message that all but our replicas share', () => {
-  const bench = large();
-  bench.bus.take([5001]);
-  bench.bus.settle();
-  const [b, c, replica] = ['b', 'c', 'd'].map((name) => bench.lastTo(name, 'pong'));
+  const harness = large();
+  harness.bus.take([5001]);
+  harness.bus.settle();
+  const [b, c, replica] = ['b', 'c', 'd'].map((name) => harness.lastTo(name, 'pong'));
   expect(c!.bytes).toBe(b!.bytes);
   expect(replica!.bytes).not.toBe(b!.bytes);
   expect(b!.header!.configEpoch).toBe(4);
-  expect(bench.myself.slots.equals(b!.header!.slots)).toBe(true);
+  expect(harness.myself.slots.equals(b!.header!.slots)).toBe(true);
   expect((b!.body as { gossip: Buffer }).gossip.length).toBeLessThanOrEqual(3 * GOSSIP_ENTRY);
 });
 
 describe('the slot map', () => {
-  function mayWaitAfter(bench: Bench, change: (bench: Bench) => unknown): boolean {
+  function mayWaitAfter(harness: Harness, change: (harness: Harness) => unknown): boolean {
     const map = new ClusterMapWriter({ cluster: { setMap: () => {} } } as unknown as NativeServer);
-    map.write(bench.bus, 'ip');
-    change(bench);
-    return map.mayWait(bench.bus);
+    map.write(harness.bus, 'ip');
+    change(harness);
+    return map.mayWait(harness.bus);
   }
-  const move = (slot: number, to: string) => (bench: Bench) =>
-    bench.bus.table.setOwners(slot, slot, bench.node(to));
+  const move = (slot: number, to: string) => (harness: Harness) =>
+    harness.bus.table.setOwners(slot, slot, harness.node(to));
 
   test('waits for a tick only for other shards of a large cluster', () => {
     expect(mayWaitAfter(large(), move(6000, 'c'))).toBe(true);
-    expect(mayWaitAfter(Bench.up('a', CLUSTER), move(6000, 'c'))).toBe(false);
+    expect(mayWaitAfter(Harness.up('a', CLUSTER), move(6000, 'c'))).toBe(false);
   });
 
   test.each(['a', 'd'])('never waits when the requests that node %s serves change', (myself) => {
-    const down = (bench: Bench) => {
-      bench.sayIn('c', MessageType.fail, { body: Buffer.from(id('b')) });
-      bench.bus.settle();
+    const down = (harness: Harness) => {
+      harness.receiveInbound('c', MessageType.fail, { body: Buffer.from(id('b')) });
+      harness.bus.settle();
     };
-    const open = (bench: Bench) => bench.bus.table.importing.set(6000, bench.node('b'));
+    const open = (harness: Harness) => harness.bus.table.importing.set(6000, harness.node('b'));
     for (const change of [move(1, 'c'), move(6000, 'a'), down, open])
       expect(mayWaitAfter(large(myself), change)).toBe(false);
   });

@@ -18,7 +18,7 @@ function words(bytes: string): string[] {
 }
 
 /** A mock cluster whose nodes see every change at once. */
-class Town {
+class MockCluster {
   clock = 1_000_000;
   wallStep = 0;
   /** Abort messages that the cluster bus has not delivered yet. */
@@ -74,7 +74,7 @@ class Node {
   #holding: { low: number } | null = null;
 
   constructor(
-    readonly town: Town,
+    readonly mockCluster: MockCluster,
     readonly name: string,
   ) {
     this.migrations = new Migrations(this.#world());
@@ -114,11 +114,11 @@ class Node {
   }
 
   #world(): MigrationWorld {
-    const { town, done } = this;
+    const { mockCluster, done } = this;
     const me = this;
     return {
-      now: () => town.clock,
-      wallClock: () => town.clock + town.wallStep,
+      now: () => mockCluster.clock,
+      wallClock: () => mockCluster.clock + mockCluster.wallStep,
       randomId: () => 'f'.repeat(40),
       log: (_level, text) => this.log.push(text),
       get myId() {
@@ -130,21 +130,22 @@ class Node {
       get loading() {
         return me.loading;
       },
-      find: (name) => (town.nodes.has(name) ? { id: name, nodename: '', host: 'h', port: 1 } : undefined),
-      ownerOf: (slot) => town.owners.get(slot) ?? null,
+      find: (name) =>
+        mockCluster.nodes.has(name) ? { id: name, nodename: '', host: 'h', port: 1 } : undefined,
+      ownerOf: (slot) => mockCluster.owners.get(slot) ?? null,
       recovering: () => false,
       failingOver: () => false,
       countKeys: () => 0,
       sameShard: (a, b) => a === b,
-      importingByHand: false,
-      migratingByHand: false,
+      importingByKey: false,
+      migratingByKey: false,
       configEpoch: 5,
-      heardOfEpoch: (epoch) => done.push(`epoch ${epoch}`),
+      observeEpoch: (epoch) => done.push(`epoch ${epoch}`),
       nodeTimeout: 15_000,
       pauseTimeout: 10_000,
       replicationTimeout: 60_000,
-      longestLog: 3,
-      mostRest: 0,
+      logMaxLength: 3,
+      maxFailoverBytes: 0,
       user: null,
       get password() {
         return me.password;
@@ -159,7 +160,7 @@ class Node {
         return '';
       },
       send: (_client, bytes) => this.deliver(bytes),
-      awaitLow: (_client, low) => {
+      awaitDrain: (_client, low) => {
         this.#holding = { low };
       },
       applied: (_client, place) => done.push(`applied ${place}`),
@@ -178,7 +179,7 @@ class Node {
       rivalEpoch: () => this.rivalEpoch,
       doubt: () => done.push('doubt'),
       sendAbort: (peer, name, reason) =>
-        town.aborts.push(() => town.node(peer).migrations.peerAborted(this.name, name, reason)),
+        mockCluster.aborts.push(() => mockCluster.node(peer).migrations.peerAborted(this.name, name, reason)),
       selectDatabaseZero: () => {},
       grant: (slots, target) => done.push(`grant ${slots.join()} ${target[0]}`),
       revoke: () => done.push('revoke'),
@@ -189,26 +190,26 @@ class Node {
       requestAcks: () => this.offset,
       persist: (_slots, phase) => () => this.onDisk[phase],
       proceedSoon: () => {},
-      primaryTook: (slots, epoch) => done.push(`primary took ${slots.join()} ${epoch}`),
+      applyPrimaryClaim: (slots, epoch) => done.push(`primary took ${slots.join()} ${epoch}`),
       markImport: () => {},
       hide: (slots, hidden) => done.push(`${hidden ? 'hide' : 'show'} ${slots.join()}`),
       deleteKeys: (slots) => done.push(`delete ${slots.join()}`),
       finishSweeps: () => done.push('finish sweeps'),
       propagateCommand: () => done.push('propagate command'),
       propagate: (argv) => this.propagated.push([...argv]),
-      take: (slots) => town.own(slots, this.name),
+      take: (slots) => mockCluster.own(slots, this.name),
     };
   }
 }
 
 describe('atomic slot migration', () => {
-  let town: Town;
+  let mockCluster: MockCluster;
   let source: Node;
   let target: Node;
   beforeEach(() => {
-    town = new Town();
-    source = town.node(A);
-    target = town.node(B);
+    mockCluster = new MockCluster();
+    source = mockCluster.node(A);
+    target = mockCluster.node(B);
   });
 
   const order = (...args: string[]) => source.migrations.migrate(['CLUSTER', 'MIGRATESLOTS', ...args], 'me');
@@ -236,7 +237,7 @@ describe('atomic slot migration', () => {
     expect(source.done).not.toContain('gate');
     source.drained();
     expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
-    expect([3, 4, 5].map((slot) => town.owners.get(slot))).toEqual([B, B, B]);
+    expect([3, 4, 5].map((slot) => mockCluster.owners.get(slot))).toEqual([B, B, B]);
     expect(source.done.filter((what) => /^(gate|open|grant)/.test(what))).toEqual([
       'gate',
       'grant 3,4,5 b',
@@ -262,10 +263,10 @@ describe('atomic slot migration', () => {
       Object.assign(target, { replicas, links });
       begin('3', '3');
       source.snapshotSent();
-      town.pass(10_000);
+      mockCluster.pass(10_000);
       expect(source.newest.state).toBe('replicating');
       target.links = [caughtUp];
-      town.pass(100);
+      mockCluster.pass(100);
       source.drained();
       expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
     });
@@ -282,18 +283,18 @@ describe('atomic slot migration', () => {
       target.replicas = [{ id: C, failed: false }];
       begin('3', '3');
       source.snapshotSent();
-      town.pass(61_000);
+      mockCluster.pass(61_000);
       expect(target.newest.message).toBe(
         `Timed out before the handover: replica ${C} does not have the imported keys`,
       );
-      expect(town.owners.get(3)).toBe(A);
+      expect(mockCluster.owners.get(3)).toBe(A);
     });
 
     test('fails the job if its disk fails', () => {
       target.onDisk.snapshot = 'failed';
       begin('3', '3');
       source.snapshotSent();
-      expect([target.newest.message, town.owners.get(3)]).toEqual([
+      expect([target.newest.message, mockCluster.owners.get(3)]).toEqual([
         'Failed to write the imported keys to disk',
         A,
       ]);
@@ -306,15 +307,15 @@ describe('atomic slot migration', () => {
       source.snapshotSent();
       expect(source.newest.state).toBe('replicating');
       target.onDisk.snapshot = 'done';
-      town.pass(100);
+      mockCluster.pass(100);
       if (slow === 'replica') target.offset = 120;
       else target.onDisk.paused = 'waiting';
       source.drained();
-      town.pass(500);
+      mockCluster.pass(500);
       expect(source.newest.state).toBe('failover-paused');
       target.links = [link(120)];
       target.onDisk.paused = 'done';
-      town.pass(100);
+      mockCluster.pass(100);
       expect(source.newest.state).toBe('success');
     });
   });
@@ -344,7 +345,7 @@ describe('atomic slot migration', () => {
     expect(target.newest.state).toBe('failed');
     expect(target.done.at(-1)).toBe('show 3');
     expect(target.propagated[0]!.slice(0, 5)).toEqual(['CLUSTER', 'SYNCSLOTS', 'FINISH', 'STATE', 'FAILED']);
-    expect(town.owners.get(3)).toBe(A);
+    expect(mockCluster.owners.get(3)).toBe(A);
   });
 
   test('the target learns the epoch of the source before it takes the slots', () => {
@@ -392,7 +393,7 @@ describe('atomic slot migration', () => {
     expect(target.migrations.pauseLeft).toBe(null);
     source.migrations.clientGone(1);
     expect(source.newest.state).toBe('failover-granted');
-    town.own([3], B);
+    mockCluster.own([3], B);
     expect(source.newest.state).toBe('success');
   });
 
@@ -401,16 +402,16 @@ describe('atomic slot migration', () => {
     begin('3', '3');
     source.snapshotSent();
     source.drained();
-    town.clock += 9_600;
+    mockCluster.clock += 9_600;
     target.migrations.debug.preventFailover = false;
     target.migrations.tick();
     expect(target.newest).toMatchObject({
       state: 'cleaning-up',
       message: 'Granted too late to take over safely',
     });
-    expect(town.owners.get(3)).toBe(A);
+    expect(mockCluster.owners.get(3)).toBe(A);
     expect(source.newest.state).toBe('failover-granted');
-    town.deliverAborts();
+    mockCluster.deliverAborts();
     expect(source.newest.message).toContain('The target reported: Granted too late');
   });
 
@@ -419,15 +420,15 @@ describe('atomic slot migration', () => {
     begin('3', '3');
     source.snapshotSent();
     source.drained();
-    town.pass(9_000);
+    mockCluster.pass(9_000);
     target.migrations.debug.preventFailover = false;
-    town.pass(100);
+    mockCluster.pass(100);
     expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
   });
 
   test('a replica that syncs during an import tracks it to its end', () => {
     begin('3', '5');
-    const replica = town.node(C);
+    const replica = mockCluster.node(C);
     replica.primary = false;
     expect(source.migrations.imports()).toEqual([]);
     const imports = target.migrations.imports();
@@ -510,7 +511,7 @@ describe('atomic slot migration', () => {
     begin('3', '3');
     source.snapshotSent();
     source.drained();
-    town.pass(11_000);
+    mockCluster.pass(11_000);
     expect(source.newest.message).toContain('Unpaused before migration completed');
     expect(source.done).toContain('revoke');
     expect(target.newest.state).toBe('cleaning-up');
@@ -534,25 +535,25 @@ describe('atomic slot migration', () => {
     ])('%s keeps writers paused', (_name, interrupt, state) => {
       beforeEach(() => {
         interrupt();
-        town.pass(1000);
+        mockCluster.pass(1000);
         expect(source.done).not.toContain('open');
       });
 
       test('until the target confirms', () => {
-        town.deliverAborts();
+        mockCluster.deliverAborts();
         expect([source.newest.state, target.newest.state]).toEqual([state, 'cleaning-up']);
         expect(source.done).not.toContain('doubt');
       });
 
       test('until the target has taken the slots', () => {
         target.migrations.debug.preventFailover = false;
-        town.pass(100);
-        town.deliverAborts();
+        mockCluster.pass(100);
+        mockCluster.deliverAborts();
         expect([source.newest.state, target.newest.state]).toEqual(['success', 'success']);
       });
 
       test('until the slots are put in doubt', () => {
-        town.pass(10_000);
+        mockCluster.pass(10_000);
         expect(source.newest.state).toBe(state);
         expect(source.done.slice(-3)).toEqual(['doubt', 'revoke', 'open']);
       });
@@ -561,12 +562,12 @@ describe('atomic slot migration', () => {
     test.each([
       ['the source was replaced', () => (target.rivalEpoch = 9)],
       ['a short lease has expired', () => target.migrations.message('capa', 1, ['kvasir-lease', '2000'])],
-    ])('the target takes nothing if %s', (_name, happen) => {
-      happen();
-      town.pass(2000);
+    ])('the target takes nothing if %s', (_name, injectFault) => {
+      injectFault();
+      mockCluster.pass(2000);
       target.migrations.debug.preventFailover = false;
-      town.pass(100);
-      expect([target.newest.state, town.owners.get(3)]).toEqual(['cleaning-up', A]);
+      mockCluster.pass(100);
+      expect([target.newest.state, mockCluster.owners.get(3)]).toEqual(['cleaning-up', A]);
     });
   });
 
@@ -574,7 +575,7 @@ describe('atomic slot migration', () => {
     begin('3', '3');
     source.migrations.clientClosing(1, 'Output limit');
     source.cut();
-    town.deliverAborts();
+    mockCluster.deliverAborts();
     expect(source.newest.message).toBe('Connection lost to target. Closed by this node: Output limit');
     expect(target.newest.message).toBe('Connection lost to source. The source reported: Output limit');
   });
@@ -583,14 +584,14 @@ describe('atomic slot migration', () => {
     source.mayTake = false;
     begin('3', '3');
     source.snapshotSent();
-    town.pass(61_000);
+    mockCluster.pass(61_000);
     expect(source.newest.message).toBe('Timed out before the handover: no answer');
   });
 
   test('neither a slow snapshot nor a step of the wall clock times out', () => {
     begin('3', '3');
-    town.wallStep = 3_600_000;
-    town.pass(200_000);
+    mockCluster.wallStep = 3_600_000;
+    mockCluster.pass(200_000);
     expect([source.newest.state, target.newest.state]).toEqual(['snapshotting', 'receiving-snapshot']);
   });
 
@@ -598,7 +599,7 @@ describe('atomic slot migration', () => {
     begin('3', '3');
     source.peer = null;
     target.peer = null;
-    town.pass(62_000);
+    mockCluster.pass(62_000);
     for (const node of [source, target]) {
       expect(node.newest.message).toBe('Timed out after too long with no interaction');
     }
@@ -608,10 +609,10 @@ describe('atomic slot migration', () => {
     source.migrations.debug.preventPause = true;
     begin('3', '3');
     source.snapshotSent();
-    town.pass(200_000);
+    mockCluster.pass(200_000);
     expect([source.newest.state, target.newest.state]).toEqual(['waiting-to-pause', 'waiting-for-paused']);
     source.migrations.debug.preventPause = false;
-    town.pass(100);
+    mockCluster.pass(100);
     source.drained();
     expect(target.newest.state).toBe('success');
   });
@@ -641,13 +642,13 @@ describe('atomic slot migration', () => {
 
   test('the job fails if its slots move to a third node', () => {
     begin('3', '3');
-    town.own([3], C);
+    mockCluster.own([3], C);
     expect(source.newest.message).toBe('Slots are no longer owned by myself');
     expect(target.newest.message).toContain('Connection lost to source');
   });
 
   test('a replica tracks an import, and cleans up when it is promoted', () => {
-    const replica = town.node(C);
+    const replica = mockCluster.node(C);
     replica.primary = false;
     const establish = [
       'CLUSTER',
@@ -682,7 +683,7 @@ describe('atomic slot migration', () => {
       source.migrations.linkEvent(7, 'failed', 'Connection refused');
     }
     expect(source.newest.message).toBe('Unable to connect to target node: Connection refused');
-    town.pass(100);
+    mockCluster.pass(100);
     expect(source.migrations.jobs.length).toBe(3);
   });
 

@@ -5,7 +5,7 @@ import { ClusterNode } from '../../../src/cluster/bus/node.js';
 import { NodeTable } from '../../../src/cluster/bus/node-table.js';
 import { Flag, GOSSIP_ENTRY, SLOTS } from '../../../src/cluster/bus/wire.js';
 import { Random } from '../../simulation/random.js';
-import { id, messageWith } from './bench.js';
+import { id, messageWith } from './harness.js';
 
 function node(name: string, flags: number = Flag.primary, shard = name): ClusterNode {
   return new ClusterNode(

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseNodesConf, type SavedCluster } from '../../../src/cluster/bus/nodes-conf.js';
 import { Flag } from '../../../src/cluster/bus/wire.js';
-import { Bench, id, START } from './bench.js';
+import { Harness, id, START } from './harness.js';
 
 /** Written by Valkey 9.1.2: hostnames, a slot that is being moved, single slots and ranges. */
 const VALKEY = `c1703a2a35f625a9eeb6b81f8f12d8e7e28b5853 127.0.0.1:7802@17802,h7802.example,tls-port=0,shard-id=1c36339fd0f2ca9f997159e636ed7b554fe5adab master - 0 1796040294231 1 connected 8001-16383
@@ -22,8 +22,8 @@ function parsed(text: string, tls = false): SavedCluster {
 
 /** Read by a node, and written again. */
 function rewritten(text: string): string {
-  const bench = new Bench(parsed(text), { ip: '127.0.0.1', tcpPort: 7801, busPort: 17801 });
-  return bench.bus.nodesConf();
+  const harness = new Harness(parsed(text), { ip: '127.0.0.1', tcpPort: 7801, busPort: 17801 });
+  return harness.bus.nodesConf();
 }
 
 describe('nodes.conf', () => {
@@ -36,7 +36,7 @@ describe('nodes.conf', () => {
       [14, 8000],
     ]);
     expect([...saved.migrating]).toEqual([[5, 'c1703a2a35f625a9eeb6b81f8f12d8e7e28b5853']]);
-    const bench = new Bench(saved, {
+    const harness = new Harness(saved, {
       ip: '127.0.0.1',
       tcpPort: 7801,
       busPort: 17801,
@@ -44,7 +44,7 @@ describe('nodes.conf', () => {
     });
     // Times and link states belong to the earlier run.
     const expected = VALKEY.replace('1796040294231 1 connected', `${START} 1 disconnected`);
-    expect(bench.bus.nodesConf()).toBe(expected);
+    expect(harness.bus.nodesConf()).toBe(expected);
   });
 
   test('round-trips every announced field in Valkey’s order', () => {
@@ -55,7 +55,7 @@ describe('nodes.conf', () => {
     const saved = parsed(text);
     const [own] = saved.nodes;
     expect(own).toMatchObject({ tcpPort: 1, tlsPort: 3, busPort: 2, shardId: B });
-    const bench = new Bench(saved, {
+    const harness = new Harness(saved, {
       ip: '10.0.0.1',
       tcpPort: 1,
       tlsPort: 3,
@@ -63,7 +63,7 @@ describe('nodes.conf', () => {
       announced: own!.announced,
       replicaNoFailover: true,
     });
-    expect(bench.bus.nodesConf()).toBe(text);
+    expect(harness.bus.nodesConf()).toBe(text);
   });
 
   test('round-trips replicas, failure flags and importing slots', () => {
@@ -91,8 +91,8 @@ describe('nodes.conf', () => {
     // currentEpoch is raised to the greatest config epoch.
     expect(saved.currentEpoch).toBe(5);
     expect(parsed(text, true).nodes[0]).toMatchObject({ tcpPort: 0, tlsPort: 7000, busPort: 17000 });
-    const bench = new Bench(saved);
-    expect(bench.node('b').shardId).toBe(bench.node('a').shardId);
+    const harness = new Harness(saved);
+    expect(harness.node('b').shardId).toBe(harness.node('a').shardId);
   });
 
   test('a replica in another shard than its primary is moved there', () => {
@@ -100,9 +100,9 @@ describe('nodes.conf', () => {
       `${A} 1.1.1.1:1@2,,tls-port=0,shard-id=${id('x')} myself,slave ${B} 0 0 1 connected\n` +
       `${B} 1.1.1.2:1@2,,tls-port=0,shard-id=${id('y')} master - 0 0 1 connected\n` +
       'vars currentEpoch 1 lastVoteEpoch 0\n';
-    const bench = new Bench(parsed(text));
-    expect(bench.myself.shardId).toBe(id('y'));
-    expect(bench.logged(/has a different shard id \(x+\) than its primary b+ \(y+\)/)).toBe(true);
+    const harness = new Harness(parsed(text));
+    expect(harness.myself.shardId).toBe(id('y'));
+    expect(harness.logged(/has a different shard id \(x+\) than its primary b+ \(y+\)/)).toBe(true);
   });
 
   test('flags are read', () => {

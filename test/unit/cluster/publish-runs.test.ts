@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { lightHeader, publishBody } from '../../../src/cluster/bus/codec.js';
 import { Framer } from '../../../src/cluster/bus/framer.js';
 import { LIGHT_HEADER, MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench } from './bench.js';
+import { Harness } from './harness.js';
 
 function light(type: number, channel: string, message: string) {
   const bytes = Buffer.concat([
@@ -21,25 +21,25 @@ const STREAM = Buffer.concat([
 ]);
 
 /** Returns the number of bytes that took the fast path. */
-function compare(chunks: Buffer[], prepare = (_: Bench) => {}) {
+function compare(chunks: Buffer[], prepare = (_: Harness) => {}) {
   let taken = 0;
   const [general, fast] = [false, true].map((isFast) => {
-    const bench = Bench.up('a', [{ name: 'a', slots: [0, 16383], epoch: 1 }, { name: 'b' }]);
-    prepare(bench);
-    bench.now += 50;
-    const link = bench.links.get('b')!.in;
+    const harness = Harness.up('a', [{ name: 'a', slots: [0, 16383], epoch: 1 }, { name: 'b' }]);
+    prepare(harness);
+    harness.now += 50;
+    const link = harness.links.get('b')!.in;
     const takeMessage = (bytes: Buffer) => {
-      bench.bus.received(link, bytes);
+      harness.bus.received(link, bytes);
       return !link.closed;
     };
     const takeRun = (bytes: Buffer) => {
-      const length = isFast ? bench.bus.receivedPublishes(link, bytes) : 0;
+      const length = isFast ? harness.bus.receivedPublishes(link, bytes) : 0;
       taken += length;
       return length;
     };
     const framer = new Framer();
     const sound = chunks.map((chunk) => framer.push(chunk, takeMessage, takeRun));
-    return [sound, bench.done, bench.log, bench.bus.stats, bench.node('b').dataReceived];
+    return [sound, harness.done, harness.log, harness.bus.stats, harness.node('b').dataReceived];
   });
   expect(fast).toEqual(general);
   return taken;
@@ -55,7 +55,7 @@ test('whichever byte is damaged', () => {
     for (const bit of [1, 128]) compare([Buffer.from(STREAM).fill(STREAM[at]! ^ bit, at, at + 1)]);
 });
 
-test.each<[string, (bench: Bench) => void]>([
+test.each<[string, (harness: Harness) => void]>([
   ['from an unknown node', ({ links }) => (links.get('b')!.in.node = null)],
   ['on a closed link', ({ bus, links }) => bus.linkDown(links.get('b')!.in)],
   ['with a drop filter', ({ bus }) => (bus.debug.dropType = MessageType.publish)],

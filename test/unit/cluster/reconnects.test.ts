@@ -5,7 +5,7 @@ import { NOTHING_ANNOUNCED } from '../../../src/cluster/bus/extensions.js';
 import type { Link } from '../../../src/cluster/bus/node.js';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
 import { Field, Flag, FULL_HEADER, LIGHT_HEADER, MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, id, TIMEOUT } from './bench.js';
+import { Harness, id, TIMEOUT } from './harness.js';
 
 const THIRDS = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -15,99 +15,101 @@ const THIRDS = [
 const NAMED = { extensions: { announced: { ...NOTHING_ANNOUNCED, hostname: 'b.example' } } };
 
 /** Drops the outbound link to b, and returns the next one, which is still connecting. */
-function reconnect(bench: Bench): Link {
-  bench.bus.linkDown(bench.node('b').link!);
-  bench.pass(100);
-  return bench.node('b').link!;
+function reconnect(harness: Harness): Link {
+  harness.bus.linkDown(harness.node('b').link!);
+  harness.pass(100);
+  return harness.node('b').link!;
 }
 
-function restart(bench: Bench): Bench {
-  const parsed = parseNodesConf(bench.bus.nodesConf(), false);
+function restart(harness: Harness): Harness {
+  const parsed = parseNodesConf(harness.bus.nodesConf(), false);
   if (!parsed.ok) throw new Error(parsed.reason);
-  return new Bench(parsed.saved, { busPort: bench.settings.busPort });
+  return new Harness(parsed.saved, { busPort: harness.settings.busPort });
 }
 
 test('no MEET goes to the address of a known node that has not answered there', () => {
-  const bench = Bench.up('a', THIRDS);
-  bench.bus.linkDown(bench.links.get('b')!.in);
-  const link = reconnect(bench);
-  bench.pass(3 * TIMEOUT);
-  bench.bus.linkUp(link);
-  bench.bus.linkUp(reconnect(bench));
-  const sent = bench.sentTo('b');
+  const harness = Harness.up('a', THIRDS);
+  harness.bus.linkDown(harness.links.get('b')!.in);
+  const link = reconnect(harness);
+  harness.pass(3 * TIMEOUT);
+  harness.bus.linkUp(link);
+  harness.bus.linkUp(reconnect(harness));
+  const sent = harness.sentTo('b');
   expect(sent).toContain('ping');
   expect(sent).not.toContain('meet');
 });
 
 test('an unanswered MEET to a known node is not repeated on a new link', () => {
-  const bench = Bench.up('a', THIRDS);
-  bench.bus.linkDown(bench.links.get('b')!.in);
-  bench.pass(TIMEOUT);
-  bench.pass(100, ['b']);
-  expect(bench.sentTo('b')).toContain('meet');
-  bench.bus.linkUp(reconnect(bench));
-  expect(new Set(bench.sentTo('b'))).toEqual(new Set(['ping']));
+  const harness = Harness.up('a', THIRDS);
+  harness.bus.linkDown(harness.links.get('b')!.in);
+  harness.pass(TIMEOUT);
+  harness.pass(100, ['b']);
+  expect(harness.sentTo('b')).toContain('meet');
+  harness.bus.linkUp(reconnect(harness));
+  expect(new Set(harness.sentTo('b'))).toEqual(new Set(['ping']));
 });
 
 test('PUBLISH has a full header until the new link is answered, whatever gossip says', () => {
-  const bench = Bench.up('a', THIRDS);
-  bench.say('b', MessageType.pong);
-  const link = reconnect(bench);
-  bench.now += 1000;
-  bench.say('c', MessageType.pong, { gossip: [{ id: id('b'), pongReceived: Math.floor(bench.now / 1000) }] });
-  expect(bench.node('b').pongReceived).toBeGreaterThanOrEqual(link.createdAt);
+  const harness = Harness.up('a', THIRDS);
+  harness.receive('b', MessageType.pong);
+  const link = reconnect(harness);
+  harness.now += 1000;
+  harness.receive('c', MessageType.pong, {
+    gossip: [{ id: id('b'), pongReceived: Math.floor(harness.now / 1000) }],
+  });
+  expect(harness.node('b').pongReceived).toBeGreaterThanOrEqual(link.createdAt);
   const isLight = () => {
-    bench.bus.publish(Buffer.from('news'), Buffer.from('rain'), false);
-    return bench.lastTo('b', 'publish').header === null;
+    harness.bus.publish(Buffer.from('news'), Buffer.from('rain'), false);
+    return harness.lastTo('b', 'publish').header === null;
   };
   expect(isLight()).toBe(false);
-  bench.bus.linkUp(link);
-  bench.bus.received(link, bench.bytes('b', MessageType.pong));
+  harness.bus.linkUp(link);
+  harness.bus.received(link, harness.bytes('b', MessageType.pong));
   expect(isLight()).toBe(true);
 });
 
 test("a restarted node's first PING, which has no extensions, does not erase its hostname", () => {
-  const bench = Bench.up('a', THIRDS);
-  bench.sayIn('b', MessageType.ping, NAMED);
-  const bare = bench.bytes('b', MessageType.ping).subarray(0, FULL_HEADER);
+  const harness = Harness.up('a', THIRDS);
+  harness.receiveInbound('b', MessageType.ping, NAMED);
+  const bare = harness.bytes('b', MessageType.ping).subarray(0, FULL_HEADER);
   bare.writeUInt32BE(FULL_HEADER, Field.length);
   writeCounts(bare, 0, 0);
-  bench.bus.received(bench.links.get('b')!.in, bare);
-  expect(bench.node('b').announced.hostname).toBe('b.example');
-  bench.sayIn('b', MessageType.ping, { extensions: { announced: NOTHING_ANNOUNCED } });
-  expect(bench.node('b').announced.hostname).toBe('');
+  harness.bus.received(harness.links.get('b')!.in, bare);
+  expect(harness.node('b').announced.hostname).toBe('b.example');
+  harness.receiveInbound('b', MessageType.ping, { extensions: { announced: NOTHING_ANNOUNCED } });
+  expect(harness.node('b').announced.hostname).toBe('');
 });
 
 test('a node that lost its address is probed at its former bus port after a restart', () => {
-  const before = Bench.up('a', THIRDS, { busPort: 17000 });
-  before.sayIn('b', MessageType.ping, NAMED);
-  before.say('b', MessageType.pong, { sender: id('x') });
-  const bench = restart(restart(before));
-  expect(bench.node('b').is(Flag.noaddr)).toBe(true);
-  expect(bench.node('b').busPort).toBe(0);
-  bench.pass(1200);
-  bench.bus.resolved(id('b'), ['10.0.1.2']);
-  expect(bench.node('b').formerBusPort).toBe(16379);
-  expect(bench.connecting.at(-1)).toMatchObject({ probe: true, peerIp: '10.0.1.2' });
+  const before = Harness.up('a', THIRDS, { busPort: 17000 });
+  before.receiveInbound('b', MessageType.ping, NAMED);
+  before.receive('b', MessageType.pong, { sender: id('x') });
+  const harness = restart(restart(before));
+  expect(harness.node('b').is(Flag.noaddr)).toBe(true);
+  expect(harness.node('b').busPort).toBe(0);
+  harness.pass(1200);
+  harness.bus.resolved(id('b'), ['10.0.1.2']);
+  expect(harness.node('b').formerBusPort).toBe(16379);
+  expect(harness.connecting.at(-1)).toMatchObject({ probe: true, peerIp: '10.0.1.2' });
 });
 
 test.each(['RESET', 'FLUSHSLOTS'])('slots on offer do not come back after %s and a restart', (command) => {
-  const bench = Bench.up('a', THIRDS);
-  bench.bus.handover.offer([5, 6], bench.node('b'));
-  const { commands } = bench.bus;
+  const harness = Harness.up('a', THIRDS);
+  harness.bus.handover.offer([5, 6], harness.node('b'));
+  const { commands } = harness.bus;
   expect(command === 'RESET' ? commands.reset(false, 'me') : commands.flushSlots()).toBeNull();
-  expect(restart(bench).myself.slots.count).toBe(0);
+  expect(restart(harness).myself.slots.count).toBe(0);
 });
 
 test('a light PUBLISH is delivered if gossip has introduced its sender since the last ping', () => {
-  const bench = Bench.up('a', THIRDS);
-  const link = bench.bus.accepted('10.0.0.99', '10.0.0.1', null);
-  bench.bus.received(link, bench.bytes('z', MessageType.ping));
-  bench.say('b', MessageType.pong, { gossip: [{ id: id('z') }] });
+  const harness = Harness.up('a', THIRDS);
+  const link = harness.bus.accepted('10.0.0.99', '10.0.0.1', null);
+  harness.bus.received(link, harness.bytes('z', MessageType.ping));
+  harness.receive('b', MessageType.pong, { gossip: [{ id: id('z') }] });
   const body = publishBody(Buffer.from('channel'), Buffer.from('text'));
   const message = Buffer.concat([Buffer.alloc(LIGHT_HEADER), body]);
   lightHeader(message, MessageType.publish, message.length);
-  bench.bus.received(link, message);
-  expect(bench.done).toEqual(['publish channel text']);
-  expect(bench.node('z').inbound).toBe(link);
+  harness.bus.received(link, message);
+  expect(harness.done).toEqual(['publish channel text']);
+  expect(harness.node('z').inbound).toBe(link);
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Bench, type Member, saved } from './bench.js';
+import { Harness, type Member, saved } from './harness.js';
 
 function recovers(other: Member): boolean {
-  const bench = new Bench(saved('a', [{ name: 'a', slots: [0, 9000], epoch: 2 }, other]));
-  bench.bus.loaded(0);
-  return bench.bus.recovering;
+  const harness = new Harness(saved('a', [{ name: 'a', slots: [0, 9000], epoch: 2 }, other]));
+  harness.bus.loaded(0);
+  return harness.bus.recovering;
 }
 
 test('a new primary that restarts with old files asks the former primary, which it has not yet seen as a replica', () => {

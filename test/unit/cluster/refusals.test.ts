@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { RECOVERING } from '../../../src/cluster/bus/recovery.js';
 import { Flag } from '../../../src/cluster/bus/wire.js';
-import { Bench, id, saved, TIMEOUT } from './bench.js';
+import { Harness, id, saved, TIMEOUT } from './harness.js';
 
 const MEMBERS = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -11,25 +11,25 @@ const MEMBERS = [
   { name: 'r', of: 'a' },
 ] as const;
 
-function restartedEmpty(): Bench {
-  const bench = new Bench(saved('a', MEMBERS));
-  bench.bus.loaded(0);
-  bench.bus.settle();
-  return bench;
+function restartedEmpty(): Harness {
+  const harness = new Harness(saved('a', MEMBERS));
+  harness.bus.loaded(0);
+  harness.bus.settle();
+  return harness;
 }
 
 test('a replica takes no slots', () => {
-  const bench = Bench.up('r', MEMBERS);
-  expect(bench.bus.commands.addSlots([16383])).toBe('Please use ADDSLOTS only with masters.');
-  expect(bench.bus.table.owner(16383)).toBeNull();
+  const harness = Harness.up('r', MEMBERS);
+  expect(harness.bus.commands.addSlots([16383])).toBe('Please use ADDSLOTS only with masters.');
+  expect(harness.bus.table.owner(16383)).toBeNull();
 });
 
 test('a node in a handshake cannot be replicated under its temporary ID', () => {
-  const bench = Bench.up('r', MEMBERS);
-  bench.bus.commands.meet('10.0.0.99', 6379, 16379, 'test');
-  const stranger = bench.bus.table.nodes.find((node) => node.is(Flag.handshake))!;
-  expect(bench.bus.commands.replicate(stranger.id)).toBe(`Unknown node ${stranger.id}`);
-  expect(bench.myself.primary?.id).toBe(id('a'));
+  const harness = Harness.up('r', MEMBERS);
+  harness.bus.commands.meet('10.0.0.99', 6379, 16379, 'test');
+  const stranger = harness.bus.table.nodes.find((node) => node.is(Flag.handshake))!;
+  expect(harness.bus.commands.replicate(stranger.id)).toBe(`Unknown node ${stranger.id}`);
+  expect(harness.myself.primary?.id).toBe(id('a'));
 });
 
 test('a restarted primary keeps its slots while a replica may have their keys', () => {
@@ -41,8 +41,8 @@ test('a restarted primary keeps its slots while a replica may have their keys', 
 });
 
 test('a restarted primary that reaches no other node can be reset', () => {
-  const bench = restartedEmpty();
-  bench.pass(2 * TIMEOUT);
-  expect(bench.bus.recovering).toBe(true);
-  expect(bench.bus.commands.reset(true, 'test')).toBeNull();
+  const harness = restartedEmpty();
+  harness.pass(2 * TIMEOUT);
+  expect(harness.bus.recovering).toBe(true);
+  expect(harness.bus.commands.reset(true, 'test')).toBeNull();
 });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { SlotSet } from '../../../src/cluster/bus/slot-set.js';
 import { MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, id } from './bench.js';
+import { Harness, id } from './harness.js';
 
 const CLUSTER = [
   { name: 'a', slots: [0, 8191], epoch: 1 },
@@ -15,32 +15,32 @@ const LEFT = { replicaOf: null, configEpoch: 5, currentEpoch: 5, slots: new Slot
 
 describe('a replica that leaves its shard', () => {
   test.each(['a', 's'])('is not mistaken for the new primary by node %s', (name) => {
-    const bench = Bench.up(name, CLUSTER, { durable: true });
-    bench.sayIn('r', MessageType.pong, { ...LEFT, extensions: { shardId: id('x') } });
-    expect(bench.bus.table.owner(0)?.id).toBe(id('a'));
-    expect(bench.node('r')).toMatchObject({ isPrimary: true, shardId: id('x') });
-    expect(bench.done).not.toContain('replicate r');
+    const harness = Harness.up(name, CLUSTER, { durable: true });
+    harness.receiveInbound('r', MessageType.pong, { ...LEFT, extensions: { shardId: id('x') } });
+    expect(harness.bus.table.owner(0)?.id).toBe(id('a'));
+    expect(harness.node('r')).toMatchObject({ isPrimary: true, shardId: id('x') });
+    expect(harness.done).not.toContain('replicate r');
   });
 
   test('stays a replica until a message names its shard', () => {
-    const bench = Bench.up('a', CLUSTER, { durable: true });
-    bench.sayIn('r', MessageType.ping, { ...LEFT, extensions: { shardId: null } });
-    expect(bench.bus.table.owner(0)?.id).toBe(id('a'));
-    expect(bench.node('r').isReplica).toBe(true);
+    const harness = Harness.up('a', CLUSTER, { durable: true });
+    harness.receiveInbound('r', MessageType.ping, { ...LEFT, extensions: { shardId: null } });
+    expect(harness.bus.table.owner(0)?.id).toBe(id('a'));
+    expect(harness.node('r').isReplica).toBe(true);
   });
 
   test('does not become the target of a key-by-key migration', () => {
-    const bench = Bench.up('b', CLUSTER);
-    bench.bus.commands.setSlot(9000, { action: 'migrating', id: id('a') }, false);
-    bench.sayIn('r', MessageType.pong, { ...LEFT, extensions: { shardId: id('x') } });
-    expect(bench.bus.table.migrating.get(9000)?.id).toBe(id('a'));
+    const harness = Harness.up('b', CLUSTER);
+    harness.bus.commands.setSlot(9000, { action: 'migrating', id: id('a') }, false);
+    harness.receiveInbound('r', MessageType.pong, { ...LEFT, extensions: { shardId: id('x') } });
+    expect(harness.bus.table.migrating.get(9000)?.id).toBe(id('a'));
   });
 });
 
 test('a replica that hears of a failover from the old primary keeps its importing slots', () => {
-  const bench = Bench.up('s', CLUSTER);
-  bench.bus.commands.setSlot(9000, { action: 'importing', id: id('b') }, true);
-  bench.sayIn('a', MessageType.ping, { replicaOf: id('r'), configEpoch: 3, currentEpoch: 3 });
-  expect(bench.done).toContain('replicate r');
-  expect(bench.bus.table.importing.get(9000)?.id).toBe(id('b'));
+  const harness = Harness.up('s', CLUSTER);
+  harness.bus.commands.setSlot(9000, { action: 'importing', id: id('b') }, true);
+  harness.receiveInbound('a', MessageType.ping, { replicaOf: id('r'), configEpoch: 3, currentEpoch: 3 });
+  expect(harness.done).toContain('replicate r');
+  expect(harness.bus.table.importing.get(9000)?.id).toBe(id('b'));
 });

@@ -3,7 +3,7 @@ import { encodeReply } from '../../../src/base/reply.js';
 import { SlotSet } from '../../../src/cluster/bus/slot-set.js';
 import { MessageType } from '../../../src/cluster/bus/wire.js';
 import { TopologyReplies } from '../../../src/cluster/topology-replies.js';
-import { Bench, id } from './bench.js';
+import { Harness, id } from './harness.js';
 
 const PLAIN = { tls: false, ipv6: false };
 const CLUSTER = [
@@ -13,8 +13,8 @@ const CLUSTER = [
 ] as const;
 
 test('cached replies follow every change', () => {
-  const bench = Bench.up('a', CLUSTER);
-  const { table, views, myself } = bench.bus;
+  const harness = Harness.up('a', CLUSTER);
+  const { table, views, myself } = harness.bus;
   const cached = new TopologyReplies(views);
   let endpoint: 'ip' | 'hostname' = 'ip';
   const read = (replies: () => TopologyReplies) =>
@@ -25,8 +25,8 @@ test('cached replies follow every change', () => {
   for (const change of [
     () => table.setOwners(500, 600, myself),
     () => table.setOwners(7, 7, null),
-    () => bench.say('r', MessageType.pong, { offset: 3 }),
-    () => bench.say('b', MessageType.fail, { body: Buffer.from(id('r')) }),
+    () => harness.receive('r', MessageType.pong, { offset: 3 }),
+    () => harness.receive('b', MessageType.fail, { body: Buffer.from(id('r')) }),
     () => table.setAddress(myself, '10.9.9.9', 1, 0, 2),
     () => (myself.announced = { ...myself.announced, hostname: 'a.example' }),
     () => (endpoint = 'hostname'),
@@ -42,7 +42,7 @@ test('cached replies follow every change', () => {
 });
 
 test('CLUSTER SLOTS lists ranges in ascending order and is encoded once', () => {
-  const { table, views, myself } = Bench.up('a', CLUSTER).bus;
+  const { table, views, myself } = Harness.up('a', CLUSTER).bus;
   table.setOwners(1000, 1001, myself);
   const replies = new TopologyReplies(views);
   const reply = replies.slots(PLAIN, 'ip', 2);
@@ -52,10 +52,10 @@ test('CLUSTER SLOTS lists ranges in ascending order and is encoded once', () => 
 });
 
 test('a replica lists itself as soon as it has data', () => {
-  const bench = Bench.up('r', CLUSTER);
-  const replies = new TopologyReplies(bench.bus.views);
+  const harness = Harness.up('r', CLUSTER);
+  const replies = new TopologyReplies(harness.bus.views);
   expect(encodeReply(replies.slots(PLAIN, 'ip', 2), 2)).not.toContain(id('r'));
-  bench.offset = 1;
+  harness.offset = 1;
   expect(encodeReply(replies.slots(PLAIN, 'ip', 2), 2)).toContain(id('r'));
 });
 

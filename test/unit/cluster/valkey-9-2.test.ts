@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decodeExtensions } from '../../../src/cluster/bus/extensions.js';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
 import { Flag, MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, id } from './bench.js';
+import { Harness, id } from './harness.js';
 
 const CLUSTER = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -13,9 +13,9 @@ const CLUSTER = [
   { name: 's', of: 'a' },
 ] as const;
 
-function failPrimary(bench: Bench): void {
-  bench.say('b', MessageType.fail, { body: Buffer.from(id('a')) });
-  bench.bus.settle();
+function failPrimary(harness: Harness): void {
+  harness.receive('b', MessageType.fail, { body: Buffer.from(id('a')) });
+  harness.bus.settle();
 }
 
 describe('cluster-replica-priority', () => {
@@ -27,30 +27,30 @@ describe('cluster-replica-priority', () => {
     { name: 'r', mine: 0, theirs: [10], theirOffset: 101, rank: 1 },
     { name: 'r', mine: 5, theirs: [10, 0], theirOffset: 100, rank: 1 },
   ])('ranks after the offset and before the id: %j', ({ name, mine, theirs, theirOffset, rank }) => {
-    const bench = Bench.up(name, CLUSTER, { replicaPriority: mine });
-    bench.offset = 100;
+    const harness = Harness.up(name, CLUSTER, { replicaPriority: mine });
+    harness.offset = 100;
     for (const replicaPriority of theirs)
-      bench.say(name === 'r' ? 's' : 'r', MessageType.pong, {
+      harness.receive(name === 'r' ? 's' : 'r', MessageType.pong, {
         offset: theirOffset,
         extensions: { replicaPriority },
       });
-    failPrimary(bench);
-    expect(bench.logged(new RegExp(`^Start of election .*\\(rank #${rank},`))).toBe(true);
+    failPrimary(harness);
+    expect(harness.logged(new RegExp(`^Start of election .*\\(rank #${rank},`))).toBe(true);
   });
 
   test('is sent as extension 9, and only when it is not 0', () => {
-    const bench = Bench.up('r', CLUSTER);
+    const harness = Harness.up('r', CLUSTER);
     const pong = () => {
-      bench.sayIn('b', MessageType.ping);
-      const { bytes, body } = bench.lastTo('b', 'pong');
+      harness.receiveInbound('b', MessageType.ping);
+      const { bytes, body } = harness.lastTo('b', 'pong');
       if (body.kind !== 'pong') throw new Error('not a pong');
       return { bytes, ...decodeExtensions(bytes, body.extensions) };
     };
     const before = pong();
     expect(before.extensions).not.toHaveProperty('replicaPriority');
-    bench.bus.configured({ ...bench.settings, replicaPriority: 0x01020304 });
+    harness.bus.configured({ ...harness.settings, replicaPriority: 0x01020304 });
     expect(pong().bytes.subarray(-16).toString('hex')).toBe('00000010000900000102030400000000');
-    expect(bench.bus.nodesConf()).not.toContain('priority');
+    expect(harness.bus.nodesConf()).not.toContain('priority');
   });
 
   test("in Valkey's nodes.conf is accepted", () => {
@@ -60,22 +60,22 @@ describe('cluster-replica-priority', () => {
 });
 
 describe('cluster-replica-no-failover if-empty', () => {
-  function orphan(offset: number): Bench {
-    const bench = Bench.up('r', CLUSTER, { noFailoverIfEmpty: true });
-    bench.offset = offset;
-    failPrimary(bench);
-    bench.pass(1500, ['a']);
-    return bench;
+  function orphan(offset: number): Harness {
+    const harness = Harness.up('r', CLUSTER, { noFailoverIfEmpty: true });
+    harness.offset = offset;
+    failPrimary(harness);
+    harness.pass(1500, ['a']);
+    return harness;
   }
 
   test('keeps a replica without data from starting an election, unless an operator forces it', () => {
-    const bench = orphan(0);
-    expect(bench.bus.currentEpoch).toBe(3);
-    expect(bench.logged(/^Currently unable to failover: I have received no data/)).toBe(true);
-    expect(bench.myself.is(Flag.nofailover)).toBe(false);
-    expect(bench.bus.commands.failover('force', 'test')).toBeNull();
-    bench.pass(200, ['a']);
-    expect(bench.bus.currentEpoch).toBe(4);
+    const harness = orphan(0);
+    expect(harness.bus.currentEpoch).toBe(3);
+    expect(harness.logged(/^Currently unable to failover: I have received no data/)).toBe(true);
+    expect(harness.myself.is(Flag.nofailover)).toBe(false);
+    expect(harness.bus.commands.failover('force', 'test')).toBeNull();
+    harness.pass(200, ['a']);
+    expect(harness.bus.currentEpoch).toBe(4);
   });
 
   test('lets a replica with data start an election', () => {
@@ -86,15 +86,15 @@ describe('cluster-replica-no-failover if-empty', () => {
 test('FAILOVER_AUTH_NACK is not advertised, and is ignored if it arrives', () => {
   const NACK = 11;
   const NACK_SUPPORTED = 1 << 14;
-  const bench = Bench.up('r', CLUSTER);
-  bench.offset = 100;
-  bench.say('b', MessageType.pong, { flags: Flag.primary | NACK_SUPPORTED });
-  failPrimary(bench);
-  bench.pass(500, ['a']);
-  expect(bench.lastTo('b', 'auth-req').header!.flags & NACK_SUPPORTED).toBe(0);
-  bench.say('b', NACK, { body: Buffer.alloc(16) });
-  bench.say('b', MessageType.authAck);
-  bench.say('c', MessageType.authAck);
-  bench.bus.settle();
-  expect(bench.myself.isPrimary).toBe(true);
+  const harness = Harness.up('r', CLUSTER);
+  harness.offset = 100;
+  harness.receive('b', MessageType.pong, { flags: Flag.primary | NACK_SUPPORTED });
+  failPrimary(harness);
+  harness.pass(500, ['a']);
+  expect(harness.lastTo('b', 'auth-req').header!.flags & NACK_SUPPORTED).toBe(0);
+  harness.receive('b', NACK, { body: Buffer.alloc(16) });
+  harness.receive('b', MessageType.authAck);
+  harness.receive('c', MessageType.authAck);
+  harness.bus.settle();
+  expect(harness.myself.isPrimary).toBe(true);
 });

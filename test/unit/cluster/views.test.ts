@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, id } from './bench.js';
+import { Harness, id } from './harness.js';
 
 const CLUSTER = [
   { name: 'a', slots: [0, 100], epoch: 1 },
@@ -18,16 +18,16 @@ const ANNOUNCED = {
   availabilityZone: 'z2',
 };
 
-function bench(): Bench {
-  const made = Bench.up('a', CLUSTER);
+function harness(): Harness {
+  const made = Harness.up('a', CLUSTER);
   made.offset = 77;
-  made.say('b', MessageType.pong, { extensions: { announced: ANNOUNCED }, offset: 5 });
+  made.receive('b', MessageType.pong, { extensions: { announced: ANNOUNCED }, offset: 5 });
   return made;
 }
 
 describe('replies to clients', () => {
   test('CLUSTER NODES: addresses match the connection of the client, and replicas show the epoch of their primary', () => {
-    const { bus, ...made } = bench();
+    const { bus, ...made } = harness();
     const lines = bus.views.nodes(PLAIN).trimEnd().split('\n').sort();
     const { pongReceived } = bus.table.find(id('r'))!;
     expect(lines).toEqual([
@@ -46,7 +46,7 @@ describe('replies to clients', () => {
   });
 
   test('CLUSTER INFO', () => {
-    const made = bench();
+    const made = harness();
     made.bus.table.markPfail(made.node('b'));
     const info = made.bus.views.info();
     expect(
@@ -65,13 +65,13 @@ describe('replies to clients', () => {
     ]) {
       expect(info).toContain(`\r\n${line}\r\n`);
     }
-    made.say('r', MessageType.fail, { body: Buffer.from(id('b')) });
+    made.receive('r', MessageType.fail, { body: Buffer.from(id('b')) });
     expect(made.bus.views.info()).toContain('\r\ncluster_slots_fail:16283\r\n');
     expect(made.bus.views.info()).toContain('\r\ncluster_voting_nodes_fail:1\r\n');
   });
 
   test('CLUSTER SLOTS: replicas without data are omitted, and the preferred endpoint type is used', () => {
-    const made = bench();
+    const made = harness();
     const views = made.bus.views;
     const metadata = [
       ['hostname', 'b.example'],
@@ -82,7 +82,7 @@ describe('replies to clients', () => {
       { ranges: [[0, 100]], nodes: [a] },
       { ranges: [[101, 16383]], nodes: [{ endpoint: '192.0.2.2', port: 5000, id: id('b'), metadata }] },
     ]);
-    made.say('r', MessageType.pong, { offset: 3 });
+    made.receive('r', MessageType.pong, { offset: 3 });
     const [first, second] = views.slots(PLAIN, 'hostname');
     expect(first!.nodes).toEqual([
       { ...a, endpoint: '?', metadata: [['ip', '10.0.0.1']] },
@@ -103,8 +103,8 @@ describe('replies to clients', () => {
   });
 
   test('CLUSTER SHARDS', () => {
-    const made = bench();
-    made.say('b', MessageType.fail, { body: Buffer.from(id('r')) });
+    const made = harness();
+    made.receive('b', MessageType.fail, { body: Buffer.from(id('r')) });
     const shards = made.bus.views.shards(PLAIN, 'ip');
     expect(shards.map(({ id: shard, slots }) => [shard, slots.flat()])).toEqual([
       [id('a'), [0, 100]],
@@ -134,7 +134,7 @@ describe('replies to clients', () => {
   });
 
   test('CLUSTER LINKS', () => {
-    const made = bench();
+    const made = harness();
     made.buffered = 10;
     const links = made.bus.views.links();
     expect(links).toHaveLength(4);

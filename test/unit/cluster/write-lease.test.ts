@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MessageType } from '../../../src/cluster/bus/wire.js';
-import { Bench, TIMEOUT } from './bench.js';
+import { Harness, TIMEOUT } from './harness.js';
 
 const CLUSTER = [
   { name: 'a', slots: [0, 5000], epoch: 1 },
@@ -9,23 +9,23 @@ const CLUSTER = [
 ] as const;
 
 test('a lower node timeout shortens the write lease at once', () => {
-  const bench = Bench.up('a', CLUSTER, { nodeTimeout: 60_000 });
-  expect(bench.leaseUntil - bench.now).toBeGreaterThan(50_000);
-  bench.bus.configured({ ...bench.settings, nodeTimeout: TIMEOUT });
+  const harness = Harness.up('a', CLUSTER, { nodeTimeout: 60_000 });
+  expect(harness.leaseUntil - harness.now).toBeGreaterThan(50_000);
+  harness.bus.configured({ ...harness.settings, nodeTimeout: TIMEOUT });
   for (let i = 0; i < 30; i++) {
-    bench.pass(100);
-    expect(bench.leaseUntil).toBeGreaterThan(bench.now);
-    expect(bench.leaseUntil).toBeLessThanOrEqual(bench.now + TIMEOUT);
+    harness.pass(100);
+    expect(harness.leaseUntil).toBeGreaterThan(harness.now);
+    expect(harness.leaseUntil).toBeLessThanOrEqual(harness.now + TIMEOUT);
   }
 });
 
 test('an epoch collision is resolved only under a valid lease', () => {
-  const bench = Bench.up('a', CLUSTER);
-  bench.now += 3 * TIMEOUT;
-  bench.node('b').configEpoch = 1;
-  bench.sayIn('b', MessageType.ping);
-  expect(bench.myself.configEpoch).toBe(1);
-  bench.pass(2000);
-  bench.sayIn('b', MessageType.ping);
-  expect(bench.myself.configEpoch).toBe(3);
+  const harness = Harness.up('a', CLUSTER);
+  harness.now += 3 * TIMEOUT;
+  harness.node('b').configEpoch = 1;
+  harness.receiveInbound('b', MessageType.ping);
+  expect(harness.myself.configEpoch).toBe(1);
+  harness.pass(2000);
+  harness.receiveInbound('b', MessageType.ping);
+  expect(harness.myself.configEpoch).toBe(3);
 });

@@ -9,7 +9,7 @@ import { isMember, mayBeElected, mayDiscardData } from './rules.js';
 import { decodeState } from './state.js';
 
 /** How often a replica whose record may be outdated asks for a newer one, in ms. */
-const ASK_AGAIN = 1000;
+const REQUEST_RETRY = 1000;
 
 export interface ShardStatus {
   readonly mode: 'pending' | 'in-force' | 'not-in-force';
@@ -59,14 +59,14 @@ export class DurableShard {
   loaded(intact: boolean): void {
     this.#loaded = true;
     if (!intact) this.dataDiscarded();
-    this.context.todo.durable = true;
+    this.context.pendingWork.durable = true;
   }
 
   /** The caller must settle the bus before it discards anything. */
   dataDiscarded(): void {
     const { context } = this;
     if (context.durable.copyId !== 0) this.#setCopyId(0);
-    context.todo.durable = true;
+    context.pendingWork.durable = true;
   }
 
   #setCopyId(id: number): void {
@@ -98,7 +98,7 @@ export class DurableShard {
     this.#leadership?.received(node, state);
     this.#release?.answered(node, state);
     if (asks) sendState(context, this.sender, [node], KvasirEvent.durableState);
-    context.todo.durable = true;
+    context.pendingWork.durable = true;
   }
 
   /** Called between two commands, so the log has the effects of the last turn. */
@@ -115,7 +115,7 @@ export class DurableShard {
   proceed(): void {
     const { context } = this;
     const { durable, myself, settings } = context;
-    context.todo.durable = false;
+    context.pendingWork.durable = false;
     if (!this.#loaded) return;
     if (settings.durable !== (durable.copyId !== 0))
       this.#setCopyId(settings.durable ? this.#newCopyId() : 0);
@@ -143,11 +143,11 @@ export class DurableShard {
   }
 
   #stepDown(): void {
-    const { durable, todo } = this.context;
+    const { durable, pendingWork } = this.context;
     this.#leadership = null;
     durable.predecessor = null;
     durable.settled = durable.lacksData = durable.changing = durable.awaitsMajority = durable.forced = false;
-    todo.state = true;
+    pendingWork.state = true;
   }
 
   /** Clears the record's members once the mode is off: they soon become outdated, and voters must not rely on them. */
@@ -174,7 +174,7 @@ export class DurableShard {
     const { primary } = myself;
     if (primary === null || now < this.#nextRequest) return;
     if (primary.failed ? mayBeElected(context, myself) : mayDiscardData(context)) return;
-    this.#nextRequest = now + ASK_AGAIN;
+    this.#nextRequest = now + REQUEST_RETRY;
     sendState(context, this.sender, primary.failed ? voters(context) : [primary], KvasirEvent.durableAsk);
   }
 
@@ -201,8 +201,8 @@ export class DurableShard {
     if (durable.records.of(myself.shardId).record.members.length === 0)
       return 'the shard has no in-sync set yet';
     if (membership && !membership.isInForce) return 'waiting for a majority of primaries';
-    const unheard = table.nodes.find((node) => node.durable === null && !node.is(Flag.myself | Flag.fail));
-    return unheard === undefined ? null : `node ${unheard.id} has not answered yet`;
+    const unreported = table.nodes.find((node) => node.durable === null && !node.is(Flag.myself | Flag.fail));
+    return unreported === undefined ? null : `node ${unreported.id} has not answered yet`;
   }
 
   /** Only meaningful with durable-replication on. */

@@ -15,7 +15,7 @@ import type { StoredDurableState } from './state.js';
 const RETRY_BALLOT = 100;
 const RETRY_BALLOT_AFTER_LEADING = 1000;
 /** A primary without the data asks for a handover after one to two times this, in ms. */
-const ASK_AGAIN = 1000;
+const REQUEST_RETRY = 1000;
 
 type Phase =
   | { readonly name: 'idle'; readonly notBefore: number }
@@ -136,7 +136,7 @@ export class Leadership {
     const { context } = this;
     if (lacksData === context.durable.lacksData) return;
     context.durable.lacksData = lacksData;
-    context.todo.state = true;
+    context.pendingWork.state = true;
     if (!lacksData) return;
     const names = this.#survivors.map((node) => context.name(node)).join(', ');
     context.warn(
@@ -149,7 +149,7 @@ export class Leadership {
     const { context, sender } = this;
     const { now, world, myself } = context;
     if (now < this.#nextRequest) return;
-    this.#nextRequest = now + ASK_AGAIN + world.random(ASK_AGAIN);
+    this.#nextRequest = now + REQUEST_RETRY + world.random(REQUEST_RETRY);
     const survivors = this.#survivors;
     sendState(context, sender, [...new Set([...survivors, ...voters(context)])], KvasirEvent.durableAsk);
     const candidates = survivors.filter(

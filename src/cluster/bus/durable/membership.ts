@@ -13,7 +13,7 @@ const RECONNECT_TIMEOUT = 2000;
 /** How often the set of voters is compared, in ms. */
 const CHECK_VOTERS = 1000;
 /** How long a change is polled faster than the tick, in ms. */
-const HURRY = 1000;
+const FAST_POLL_WINDOW = 1000;
 
 export class Membership {
   round: Round;
@@ -53,7 +53,7 @@ export class Membership {
   /** Writers or a joining replica wait for the next call of proceed(). */
   get isUrgent(): boolean {
     const waits = !this.context.durable.settled || this.#inSync.joining.length > 0;
-    return waits && this.context.now - this.#changedAt < HURRY;
+    return waits && this.context.now - this.#changedAt < FAST_POLL_WINDOW;
   }
 
   /** The slots have changed, and the replication log is about to say so. */
@@ -83,7 +83,7 @@ export class Membership {
     const { joining } = this.#inSync;
     if (!durable.settled && this.#settleOffset !== null && progress.committed >= this.#settleOffset) {
       durable.settled = true;
-      context.todo.broadcast = true;
+      context.pendingWork.broadcast = true;
     }
     this.#inSync.update(now, progress, links, this.#policy(connections));
     if (this.#inSync.joining.length > joining.length) this.#changedAt = now;

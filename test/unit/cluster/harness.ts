@@ -78,7 +78,7 @@ export interface Words extends Partial<Omit<Header, 'slots'>> {
   body?: Uint8Array;
 }
 
-export class Bench {
+export class Harness {
   now = START;
   wallOffset = 0;
   offset = 0;
@@ -161,13 +161,13 @@ export class Bench {
   }
 
   /** Creates a cluster that is up, with all nodes connected and answering. */
-  static up(myself: string, members: readonly Member[], settings: Partial<BusSettings> = {}): Bench {
-    const bench = new Bench(saved(myself, members), settings);
-    bench.bus.settle();
-    bench.connectAll();
-    bench.pass(2000);
-    bench.forget();
-    return bench;
+  static up(myself: string, members: readonly Member[], settings: Partial<BusSettings> = {}): Harness {
+    const harness = new Harness(saved(myself, members), settings);
+    harness.bus.settle();
+    harness.connectAll();
+    harness.pass(2000);
+    harness.forget();
+    return harness;
   }
 
   get myself(): ClusterNode {
@@ -195,8 +195,8 @@ export class Bench {
       this.bus.linkUp(link);
       const name = link.node!.id[0]!;
       this.links.set(name, { out: link, in: this.bus.accepted(link.node!.ip, this.myself.ip, null) });
-      this.say(name, MessageType.pong);
-      this.sayIn(name, MessageType.ping);
+      this.receive(name, MessageType.pong);
+      this.receiveInbound(name, MessageType.ping);
     }
   }
 
@@ -208,19 +208,19 @@ export class Bench {
       for (const name of this.links.keys()) {
         const { out } = this.links.get(name)!;
         if (silent.includes(name) || out.closed) continue;
-        if (out.node!.pingSent !== 0 || out.pongs < out.pings) this.say(name, MessageType.pong);
+        if (out.node!.pingSent !== 0 || out.pongs < out.pings) this.receive(name, MessageType.pong);
       }
       this.bus.settle();
     }
   }
 
   /** Delivers a message from the node on our outbound link. */
-  say(name: string, type: number, words: Words = {}): void {
+  receive(name: string, type: number, words: Words = {}): void {
     this.bus.received(this.links.get(name)!.out, this.bytes(name, type, words));
   }
 
   /** Delivers a message from the node on its inbound link. */
-  sayIn(name: string, type: number, words: Words = {}): void {
+  receiveInbound(name: string, type: number, words: Words = {}): void {
     this.bus.received(this.links.get(name)!.in, this.bytes(name, type, words));
   }
 
