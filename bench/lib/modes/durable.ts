@@ -6,7 +6,7 @@ import type { ModeSettings } from '../options.js';
 import { markdownTable, provenance, publish, serverName, significant, versions } from '../report/format.js';
 import { median } from '../report/stats.js';
 import { addReplica, startCluster, until } from '../servers/nodes.js';
-import { infoField } from '../servers/resp.js';
+import { commandStats, infoField } from '../servers/resp.js';
 import type { BenchServer, ServerProgram } from '../servers/server.js';
 
 const CLIENTS = 50;
@@ -36,7 +36,7 @@ const read = async ({ client }: BenchServer, section: string, name: string) =>
   infoField(await client.command('INFO', section), name);
 
 async function countSets(server: BenchServer): Promise<number> {
-  return Number(/calls=(\d+)/.exec((await read(server, 'commandstats', 'cmdstat_set')) ?? '')?.[1]);
+  return commandStats(await server.client.command('INFO', 'commandstats'), 'set').calls;
 }
 
 /** Waits until the replica has every write, and is waited for in durable mode. */
