@@ -166,6 +166,7 @@ void SlicedCommands::run_slice(uint64_t until_us) {
 void SlicedCommands::deliver_reply() {
   Client& c = *job_->client;
   c.sliced.reply_memory = 0;
+  c.output_backlog += job_->out.bytes();
   c.out.splice(job_->out);
   if (core_.commits.enabled) c.flags.exposes_data = true;
   // The tracking table may have dropped the key meanwhile.

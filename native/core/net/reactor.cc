@@ -46,6 +46,7 @@ void Reactor::shutdown() {
   listeners_.close();
   links_.close_all();
   connections_.for_each([this](Connection& c) {
+    c.output_backlog = 0;  // there is no further turn
     if (!c.closing) writer_.flush(c);
     connections_.close(c);
   });

@@ -10,6 +10,10 @@ namespace kvasir {
 
 namespace {
 
+// A client that reads as fast as we write never fills its socket, so without a limit one flush would send a
+// whole long reply. New output is not limited, so the limit cannot make a client fall behind.
+constexpr size_t kBacklogPerFlush = size_t{512} << 10;
+
 // Shortens the ranges to at most `bytes`, and returns their new number.
 int truncate_iovecs(iovec* iov, int count, size_t bytes) {
   int kept = 0;
@@ -95,14 +99,19 @@ bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
 bool ReplyWriter::flush(Connection& c) {
   io_threads_.recall(c);
   const size_t held = c.out.bytes() - sendable_bytes(c);
-  while (c.out.bytes() > held) {
+  const size_t backlog = std::min(c.output_backlog, c.out.bytes());
+  const size_t kept = std::max(held, backlog - std::min(backlog, kBacklogPerFlush));
+  while (c.out.bytes() > kept) {
     iovec iov[kReplyIovecs];
     int count = c.out.peek(iov, kReplyIovecs);
-    if (held > 0) [[unlikely]]
-      count = truncate_iovecs(iov, count, c.out.bytes() - held);
+    if (kept > 0) [[unlikely]]
+      count = truncate_iovecs(iov, count, c.out.bytes() - kept);
     if (!handle_write_result(c, c.socket.send(iov, count))) break;
   }
-  bool more = c.out.bytes() > held;
+  c.output_backlog = c.out.bytes() - held;
+  bool more = c.output_backlog > 0;
+  // The socket may have room left, in which case no new edge would be reported.
+  bool rearm = more && c.out.bytes() == kept;
   if (!more && c.socket.unsent() && !c.closing) [[unlikely]]
     more = !handle_write_result(c, c.socket.send(nullptr, 0));
   if (c.closing) return false;
@@ -110,10 +119,9 @@ bool ReplyWriter::flush(Connection& c) {
     if (DatasetPipe* pipe = replica_feed_.dataset_pipe()) pipe->resume_if_drained();
     if (!more && !replica_feed_.send(c, &more)) return false;
     more |= c.socket.unsent();
-    // The send may have stopped with room left in the socket, so no new edge would be reported.
-    if (more && c.writing) events_.watch(c);
+    rearm = more;
   }
-  if (more != c.writing) {
+  if (more != c.writing || rearm) {
     c.writing = more;
     events_.watch(c);
   }

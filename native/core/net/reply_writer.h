@@ -34,7 +34,8 @@ class ReplyWriter {
   // Drops the output of all connections, which must be closing.
   void discard_output();
 
-  // Writes as much as the socket takes. Returns false if the connection is closing.
+  // Writes as much as the socket takes, but only a piece of Client::output_backlog. Returns false if the
+  // connection is closing.
   bool flush(Connection& c);
   void on_writable(Connection& c);
   // Makes the poller report every connection with blocked output again.

@@ -123,6 +123,8 @@ struct Client {
     int slot = -1;
     bool queued = false;  // the command has not taken effect yet
   } sliced;               // while blocked == kSlices
+  // The part of `out` that is sent a piece per turn: a long command's reply, and what a flush has left.
+  size_t output_backlog = 0;
 
   // --- socket state, implemented by Connection ---
   [[nodiscard]] virtual std::string peer_address() const {
