@@ -66,6 +66,9 @@ inline int64_t mono_ms() { return static_cast<int64_t>(mono_us() / 1000); }
 // Seconds since a reading of the monotonic clock in seconds.
 inline int64_t seconds_since(int64_t mono_s) { return mono_ms() / 1000 - mono_s; }
 
+// The CPU time of the calling thread. Unlike the other clocks, it takes a system call.
+inline uint64_t thread_cpu_us() { return clock_detail::read_ns(CLOCK_THREAD_CPUTIME_ID) / 1000; }
+
 // Since 1970. For key expiry and timestamps only: this clock can be set, so it cannot measure an interval.
 inline int64_t wall_us() { return static_cast<int64_t>(clock_detail::read_ns(CLOCK_REALTIME) / 1000); }
 inline int64_t wall_ms() { return static_cast<int64_t>(clock_detail::read_ns(CLOCK_REALTIME) / 1000000); }

@@ -44,12 +44,12 @@ void Background::cron(int64_t hz) {
 
 // A hash that long commands read back to back is always held when the expiry cycle runs, so its fields are
 // expired here, between two reads.
-bool Background::run_long_command() {
+bool Background::run_long_command(uint64_t clients_us) {
   Keyspace& ks = core_.keyspace;
   const Entry* const read = ks.hold().source;
   const bool has_deadlines =
       read != nullptr && read->type() == Type::kHash && hash_has_deadlines(read->collection());
-  const bool more = engine_.sliced.run();
+  const bool more = engine_.sliced.run(clients_us);
   if (!has_deadlines || ks.hold().holder != nullptr || !expires_actively()) return more;
   const uint64_t until_us = mono_us() + kFieldExpirySliceUs;
   for (int db = 0; db < ks.databases(); db++) {
@@ -62,14 +62,18 @@ bool Background::run_long_command() {
 bool Background::between_turns() {
   DCHECK(core_.execution == nullptr);
   if (std::exchange(flushed_, false)) core_.hooks->emit(FlushedEvent{});
+  // Slices grow with the clients' work. Counting other slices, or time in which the thread was preempted,
+  // would make them grow on an idle server too.
+  const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
   bool more = engine_.loading.run();
-  if (run_long_command()) more = true;
+  if (run_long_command(clients_us)) more = true;
   if (engine_.saves.run()) more = true;
   // A failover waits for the replica to reach an offset, which deletions would move.
   const bool failing_over = core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
   if (!failing_over && engine_.sweeper.run()) more = true;
   if (engine_.exports.run()) more = true;
-  if (snapshot_upkeep_.run()) more = true;
+  if (snapshot_upkeep_.run(clients_us)) more = true;
+  slices_ended_cpu_us_ = snapshot_upkeep_.unfinished() || !engine_.sliced.is_idle() ? thread_cpu_us() : 0;
   if (engine_.defrag.is_due(core_.mono_us)) {
     if (core_.loading) {
       engine_.defrag.stop();

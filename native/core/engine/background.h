@@ -28,7 +28,7 @@ class Background {
 
  private:
   // A slice of the running long command. True: the loop should turn again soon.
-  bool run_long_command();
+  bool run_long_command(uint64_t clients_us);
   // Whether this server deletes expired keys at the moment.
   [[nodiscard]] bool expires_actively() const {
     const Keyspace& ks = core_.keyspace;
@@ -42,6 +42,8 @@ class Background {
   SnapshotUpkeep snapshot_upkeep_;
   DictUpkeep dicts_;
   bool flushed_ = false;
+  // thread_cpu_us() after the last slices, if a long command or snapshot upkeep was left unfinished; else 0.
+  uint64_t slices_ended_cpu_us_ = 0;
 };
 
 }  // namespace kvasir

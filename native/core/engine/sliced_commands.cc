@@ -13,7 +13,7 @@ namespace kvasir {
 
 namespace {
 
-// A slice is as long as the rest of the turn, within these limits.
+// A slice is as long as the clients' part of the turn, within these limits.
 constexpr uint64_t kShortestCommandSliceUs = 500, kLongestCommandSliceUs = 2000;
 // A low command-slice-threshold shortens the slices too.
 constexpr uint64_t kElementsPerUs = 4;
@@ -70,7 +70,6 @@ Reply& SlicedCommands::start(const Call& call, SlicedWork work) {
     work.hold.holder = this;
     core_.keyspace.set_hold(work.hold);
   }
-  last_slice_end_us_ = mono_us();
   return job_->reply;
 }
 
@@ -113,14 +112,13 @@ bool SlicedCommands::released() {
   return true;
 }
 
-bool SlicedCommands::run() {
+bool SlicedCommands::run(uint64_t clients_us) {
   if (is_idle()) return false;
   if (gate_ == Gate::kResumed) gate_ = Gate::kOpen;
   if (job_ != nullptr && !job_->fiber.done()) {
-    const uint64_t now = mono_us();
-    const uint64_t share =
-        std::clamp(now - last_slice_end_us_, kShortestCommandSliceUs, kLongestCommandSliceUs);
-    run_slice(now + std::min(share, static_cast<uint64_t>(core_.settings.slice_threshold) / kElementsPerUs));
+    const uint64_t share = std::clamp(clients_us, kShortestCommandSliceUs, kLongestCommandSliceUs);
+    run_slice(mono_us() +
+              std::min(share, static_cast<uint64_t>(core_.settings.slice_threshold) / kElementsPerUs));
     if (Client* const c = job_->client) {
       engine_.client_limits.client_changed(*c);
       engine_.client_limits.enforce_output_limit(*c);
@@ -154,7 +152,6 @@ void SlicedCommands::run_slice(uint64_t until_us) {
   if (job.out.turn_bytes() > 0) job.out.settle();
   job.arena.reset();
   job.run_ns += ticks_to_ns(ticks() - began);
-  last_slice_end_us_ = mono_us();
   if (job.client != nullptr) job.client->sliced.reply_memory = job.out.memory() + job.out.ref_bytes();
   if (!job.fiber.done()) return;
   core_.keyspace.set_hold({});

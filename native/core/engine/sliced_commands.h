@@ -33,8 +33,8 @@ class SlicedCommands final : private KeyHolder {
   // True once after the keys have been released: postponed requests should be tried again.
   bool released();
 
-  // The slice at the end of a turn. True: the loop should turn again soon.
-  bool run();
+  // The slice at the end of a turn in which clients took `clients_us`. True: the loop should turn again soon.
+  bool run(uint64_t clients_us);
   // Starts the next command if none is running. Work deferred by a key hold runs between run() and this.
   void start_queued();
   // Continues a deletion at once, because memory is short. False: none is running.
@@ -61,7 +61,6 @@ class SlicedCommands final : private KeyHolder {
   std::deque<Client*> queue_;  // clients whose long commands have not started, oldest first
   const Client* granted_ = nullptr;
   Gate gate_ = Gate::kOpen;
-  uint64_t last_slice_end_us_ = 0;
 };
 
 }  // namespace kvasir

@@ -17,16 +17,13 @@ constexpr size_t kTrimFromBytes = size_t{12} << 20;
 
 }  // namespace
 
-bool SnapshotUpkeep::run() {
+bool SnapshotUpkeep::run(uint64_t clients_us) {
   Snapshots& snapshots = core_.keyspace.snapshots();
   if (!snapshots.active() && !unfinished() && !snapshots.memory().should_spill()) return false;
   // Over budget, a slice is twice as long as the clients' work before it, so writers cannot outrun it.
-  const uint64_t now = mono_us();
-  const uint64_t clients_us = unfinished() ? now - unfinished_since_us_ : 0;
   const uint64_t wanted_us = snapshots.memory().should_spill() ? 2 * clients_us : clients_us;
-  const bool more = snapshots.maintain(now + std::clamp(wanted_us, kMinUpkeepSliceUs, kMaxUpkeepSliceUs));
-  unfinished_since_us_ = more ? mono_us() : 0;
-  return more;
+  unfinished_ = snapshots.maintain(mono_us() + std::clamp(wanted_us, kMinUpkeepSliceUs, kMaxUpkeepSliceUs));
+  return unfinished_;
 }
 
 void SnapshotUpkeep::cron() {

@@ -11,15 +11,16 @@ class SnapshotUpkeep {
  public:
   explicit SnapshotUpkeep(Core* core) : core_(*core) {}
 
-  // Runs one slice. Returns true if the loop should run again soon.
-  bool run();
-  [[nodiscard]] bool unfinished() const { return unfinished_since_us_ != 0; }
+  // Runs one slice, in proportion to the clients' work since the last. Returns true if the loop should run
+  // again soon.
+  bool run(uint64_t clients_us);
+  [[nodiscard]] bool unfinished() const { return unfinished_; }
   // Logs spill errors, and returns freed memory to the system after the last snapshot.
   void cron();
 
  private:
   Core& core_;
-  uint64_t unfinished_since_us_ = 0;  // end of the last slice if it left work, else 0
+  bool unfinished_ = false;  // the last slice left work
 };
 
 }  // namespace kvasir
