@@ -1,5 +1,8 @@
 #include "types/list/list_walk.h"
 
+#include <bit>
+
+#include "base/check.h"
 #include "base/clock.h"
 
 namespace kvasir {
@@ -11,20 +14,26 @@ constexpr unsigned kNodesPerClockCheck = 4;
 }  // namespace
 
 ListWalk::ListWalk(Quicklist* list) : OpenWalk(&list->walks, list->nodes()) {
+  CHECK(list->nodes() < kNoPlace);
   nodes_.reserve(list->nodes());
-  places_.reserve(list->nodes());
+  places_.assign(std::bit_ceil(2 * list->nodes() + 2), kNoPlace);
   for (const Quicklist::Node* n = list->first_node(); n != nullptr; n = n->next) {
-    places_.emplace(n, nodes_.size());
+    place_of(n) = static_cast<uint32_t>(nodes_.size());
     nodes_.push_back(n);
   }
 }
 
+uint32_t& ListWalk::place_of(const Quicklist::Node* n) {
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  const size_t mask = places_.size() - 1;
+  size_t i = reinterpret_cast<uintptr_t>(n) * kGoldenRatio >> std::countl_zero(uint64_t{mask});
+  while (places_[i] != kNoPlace && nodes_[places_[i]] != n) i = (i + 1) & mask;
+  return places_[i];
+}
+
 void ListWalk::before_change(const Quicklist::Node* n, bool* taken) {
-  const auto found = places_.find(n);
-  if (found == places_.end()) return;
-  const size_t place = found->second;
-  places_.erase(found);
-  if (place < at_) return;
+  const uint32_t place = place_of(n);
+  if (place == kNoPlace || place < at_) return;
   const ListNodeView view = Quicklist::view(n);
   Image& image = images_[place];
   image.plain = view.plain;

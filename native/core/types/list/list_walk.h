@@ -39,12 +39,16 @@ class ListWalk final : public OpenWalk<ListWalk> {
     std::unique_ptr<void, Free> taken;  // the data of a deleted node
     Slice taken_bytes;
   };
+  static constexpr uint32_t kNoPlace = UINT32_MAX;
   void deliver(size_t place);
+  // The element of places_ that has the node's index in nodes_, or the free one where it would be.
+  uint32_t& place_of(const Quicklist::Node* n);
 
   std::vector<const Quicklist::Node*> nodes_;  // in list order; nullptr: see images_
   size_t at_ = 0;                              // index of the next node to deliver
-  // Each node's index in nodes_. An entry with an index below at_ may refer to a freed node.
-  std::unordered_map<const Quicklist::Node*, size_t> places_;
+  // Indexes into nodes_, hashed by node with linear probing. It is built in one step, for which a map with an
+  // allocation per node is too slow. An index below at_ may refer to a freed node.
+  std::vector<uint32_t> places_;
   std::unordered_map<size_t, Image> images_;  // by index in nodes_
 };
 
