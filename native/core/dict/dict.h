@@ -754,7 +754,7 @@ class Dict {
       table_[0] = table;
       exp_[0] = static_cast<uint8_t>(exp);
       count_arrays(1);
-      dict::table_rehash_done(table, size_t{1} << exp);
+      dict::table_presized(table, size_t{1} << exp);
       return true;
     }
     count_arrays(-1);

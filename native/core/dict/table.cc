@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/huge_page.h"
 #include "base/memory_account.h"
+#include "base/time_slice.h"
 
 namespace kvasir::dict {
 namespace {
@@ -92,6 +93,19 @@ void table_rehash_done(Bucket* table, size_t buckets) {
       if (!alloc_detail::collapse(reinterpret_cast<char*>(table) + at)) return;
     }
   });
+}
+
+void table_presized(Bucket* table, size_t buckets) {
+  const size_t bytes = buckets * sizeof(Bucket);
+  if (TimeSlice::current() == nullptr || bytes < kDiscardBytes || !mem_huge_pages())
+    return table_rehash_done(table, buckets);
+  // Otherwise the first few inserts would fault in all huge pages, with no yield point between them.
+  madvise(table, bytes, MADV_HUGEPAGE);
+  const YieldPoints points;
+  for (size_t at = 0; at < buckets; at += kDiscardBytes / sizeof(Bucket)) {
+    table[at].meta = 0;
+    points.check();
+  }
 }
 
 size_t table_bytes(size_t buckets) {

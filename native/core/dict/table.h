@@ -27,6 +27,8 @@ void table_discard(Bucket* table, size_t buckets, size_t first, size_t count);
 // Enabling them earlier would make a first touch zero 2 MiB at once, which can take 5 ms in a virtual
 // machine.
 void table_rehash_done(Bucket* table, size_t buckets);
+// The same for the first array of a dict, which is still empty. In a long command this is a yield point.
+void table_presized(Bucket* table, size_t buckets);
 // Bytes that table_try_alloc(buckets) occupies.
 size_t table_bytes(size_t buckets);
 // Bytes of all mapped arrays of the server. mem_used() does not see them: used_memory is the sum of the two.
