@@ -15,12 +15,8 @@ inline void copy_short(char* to, const char* from, size_t n) {
   DCHECK(n == 0 || to + n <= from || from + n <= to);
   const auto two_of = [&](auto piece) {
     constexpr size_t kSize = decltype(piece)::value;
-    char front[kSize];
-    char back[kSize];
-    memcpy(front, from, kSize);
-    memcpy(back, from + n - kSize, kSize);
-    memcpy(to, front, kSize);
-    memcpy(to + n - kSize, back, kSize);
+    memcpy(to, from, kSize);
+    memcpy(to + n - kSize, from + n - kSize, kSize);
   };
   if (n > 64) {
     memcpy(to, from, n);

@@ -40,7 +40,9 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
       engine_.propagator.has_readers() && !execution.is_replay() && execution.targets != kToNobody;
   Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers};
   Call* const outer = std::exchange(execution.call, &call);
-  const std::span<const Slice> outer_argv = std::exchange(c.argv, call.argv);
+  // Not copied from `call`: a wide load of two narrow stores would stall.
+  const std::span<const Slice> outer_argv = c.argv;
+  c.argv = p.args();
   const uint64_t written = c.reply.written();
   ks.changed = false;
   const uint64_t start = core_.last_ticks;

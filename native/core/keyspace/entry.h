@@ -121,7 +121,9 @@ class Entry {
   }
 
   // The bytes of an embedded string.
-  [[nodiscard]] Slice embedded_value() const { return {embedded_start(), embedded_size_}; }
+  [[nodiscard, gnu::always_inline]] Slice embedded_value() const {
+    return {embedded_start(), embedded_size_};
+  }
   char* embedded_data() { return const_cast<char*>(embedded_start()); }
   // Room for an embedded value without a new allocation.
   [[nodiscard]] size_t embedded_capacity() const {
@@ -163,7 +165,7 @@ class Entry {
     DCHECK(flags_ & kWord);
     memcpy(body() + ((flags_ & kExpires) ? 8 : 0), &v, 8);
   }
-  [[nodiscard]] const char* embedded_start() const {
+  [[nodiscard, gnu::always_inline]] const char* embedded_start() const {
     const Slice k = key();
     return k.data + k.size;
   }

@@ -35,7 +35,7 @@ class KeyWriter {
       : ks_(ks), db_(db), key_(k) {
     if constexpr (kCheckedBuild) register_open();
     if (lookup == Lookup::kUpsert) {
-      slot_ = ks.find_or_prepare(db, k, &room_);
+      slot_ = ks.find_or_prepare(db, key_, &room_);
       version_ = ks.table_version_;
       if (slot_) entry_ = slot_.get();
     } else {

@@ -330,7 +330,7 @@ class Keyspace : public AccessContext {
   // Deletes an expired key, except on a read-only replica.
   void expire_for_write(Database& db, const KeyRef& k);
   void remember_replica_key(const Database& db, const Entry& e);
-  void touch_lfu(Entry* e);
+  [[gnu::noinline]] void touch_lfu(Entry* e);
   [[nodiscard]] uint32_t lfu_decayed(uint32_t lru) const;
   [[nodiscard]] uint32_t lfu_minutes() const { return lfu_clock & 0xffff; }
 

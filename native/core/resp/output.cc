@@ -55,6 +55,8 @@ void ReplyArena::reset() {
   if (shared_) shared_->reset();
 }
 
+void Output::begin_turn_range(const char* p, size_t n) { ranges_.push_back({p, n, Kind::kTurn, nullptr}); }
+
 void Output::add_ref(const StrBuf* buf, const char* p, size_t n) {
   buf->retain();
   ranges_.push_back({p, n, Kind::kRef, const_cast<StrBuf*>(buf)});

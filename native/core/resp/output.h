@@ -68,7 +68,7 @@ class ReplyArena {
     char* data;
     size_t size;
   };
-  void next_chunk(size_t n);
+  [[gnu::noinline, gnu::cold]] void next_chunk(size_t n);
   std::vector<Chunk> chunks_;
   size_t current_ = 0;  // the chunk in use; later ones are empty
   char* cur_ = nullptr;
@@ -84,7 +84,7 @@ class Output {
   Output& operator=(const Output&) = delete;
 
   // Bytes that were just committed to the arena at p.
-  void add_turn(const char* p, size_t n) {
+  [[gnu::always_inline]] void add_turn(const char* p, size_t n) {
     bytes_ += n;
     turn_bytes_ += n;
     if (!ranges_.empty()) {
@@ -94,7 +94,7 @@ class Output {
         return;
       }
     }
-    ranges_.push_back({p, n, Kind::kTurn, nullptr});
+    begin_turn_range(p, n);
   }
   // Refers to [p, p+n) inside buf; takes a reference of its own.
   void add_ref(const StrBuf* buf, const char* p, size_t n);
@@ -149,6 +149,8 @@ class Output {
     Kind kind;
     void* owner;  // StrBuf* of a ref, Block* of an owned range
   };
+  // Not inline, so that add_turn() is small enough to be inlined into every reply.
+  [[gnu::noinline]] void begin_turn_range(const char* p, size_t n);
   void append_owned(const char* p, size_t n);
   void release(Range& r);
 

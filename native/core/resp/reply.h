@@ -31,13 +31,13 @@ class Reply {
   uint64_t take_errors() { return std::exchange(errors_, 0); }
   [[nodiscard]] Slice last_error() const { return {last_error_, last_error_size_}; }
 
-  void raw(Slice s) {
+  [[gnu::always_inline]] void raw(Slice s) {
     char* p = begin(s.size);
     if (p == nullptr) return;
     memcpy(p, s.data, s.size);
     end(p, s.size);
   }
-  void ok() { raw({"+OK\r\n", 5}); }
+  [[gnu::always_inline]] void ok() { raw({"+OK\r\n", 5}); }
   void status(Slice s) { line('+', s); }
   // text as in Valkey's shared errors: "WRONGTYPE Operation …", "ERR syntax error"; without '-'. CR and LF
   // become spaces.
@@ -70,7 +70,7 @@ class Reply {
   }
   // A string that lives in buf: referenced when it is long (ReplyArena::reference_from), copied when it is
   // short.
-  void bulk(const StrBuf* buf, Slice s);
+  [[gnu::noinline]] void bulk(const StrBuf* buf, Slice s);
   void bulk_integer(int64_t v) {
     char tmp[24];
     bulk({tmp, format_i64(tmp, v)});

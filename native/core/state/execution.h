@@ -36,7 +36,7 @@ inline Origin origin_of(const Client& c) {
 class Execution {
  public:
   inline Execution(Core* core, Client* client, Origin origin, bool out_of_memory);
-  inline ~Execution();
+  [[gnu::always_inline]] inline ~Execution();
   Execution(const Execution&) = delete;
   Execution& operator=(const Execution&) = delete;
 
