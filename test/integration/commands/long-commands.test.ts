@@ -170,6 +170,28 @@ test('readers that never read or never stop delay no writer for good', async () 
   expect(await reads()).toBeLessThan(6000);
 });
 
+test('a long reply is sent in pieces, and whole to a client that has closed its sending half', async () => {
+  const server = await start();
+  const [client, admin] = [await server.connect(), await server.connect()];
+  const elements = range(2000).map((i) => `${i}`.padEnd(8192, '.'));
+  await client.send('RPUSH', 'list', ...elements);
+  await admin.send('CONFIG', 'RESETSTAT');
+  client.socket.end(Buffer.concat([['LRANGE', 'list', 0, -1], ['PING']].map(encodeCommand)));
+  expect(await client.readReply()).toEqual(elements);
+  expect(await client.readReply()).toBe('PONG');
+  await client.closed();
+  const pieces = (elements.length * 8192) / (512 * 1024);
+  expect(Number(await figure(admin, 'total_writes_processed', 'stats'))).toBeGreaterThan(pieces);
+});
+
+test('a sliced copy fills a hash table of several huge pages', async () => {
+  const client = await (await start('--command-slice-threshold', '10000')).connect();
+  await client.send(...fill('hash', 250_000));
+  expect(await client.send('COPY', 'hash', 'copy')).toBe(1);
+  const [source, copy] = (await client.send('DEBUG', 'DIGEST-VALUE', 'hash', 'copy')) as string[];
+  expect(copy).toBe(source);
+});
+
 test('a deletion completes when its client is killed, and an incomplete reply counts against the output limit', async () => {
   const server = await start('--client-output-buffer-limit', 'normal 100kb 0 0');
   const [client, other, admin] = [await server.connect(), await server.connect(), await server.connect()];
