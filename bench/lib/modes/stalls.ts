@@ -12,6 +12,9 @@ import { BenchServer } from '../servers/server.js';
 
 const ELEMENTS = 1_000_000;
 const END = 'end of the heavy reply';
+const POLL_MS = 50;
+/** A server is idle if it uses at most this much CPU time in a period. */
+const IDLE = { cpuUs: 5000, periodMs: 150 };
 
 const script = (count: number, call: string): string[] => [
   'EVAL',
@@ -63,32 +66,42 @@ interface Stall {
   readonly commandMs: number;
 }
 
-/** Sends the commands, discards their replies, and pings on another connection meanwhile. */
+async function isBusy({ client }: BenchServer): Promise<boolean> {
+  const info = await client.command('INFO');
+  return ['rdb_bgsave_in_progress', 'lazyfree_pending_objects'].some((name) => infoField(info, name) !== '0');
+}
+
+/** Sends the commands and discards their replies. Pings on another connection until saving and freeing have ended too. */
 async function measure(server: BenchServer, commands: readonly string[][]): Promise<Stall> {
-  const socket = connect(server.port, '127.0.0.1');
+  let [tail, commandMs, longestPingMs] = ['', 0, 0];
+  // One buffer for all reads: allocating and collecting the reply would delay this process's PINGs.
+  const buffer = Buffer.alloc(64 * 1024);
+  const callback = (size: number): boolean => {
+    tail = (tail + buffer.toString('latin1', Math.max(0, size - 64), size)).slice(-64);
+    if (tail.endsWith(`${END}\r\n`)) commandMs = performance.now() - began;
+    return true;
+  };
+  const socket = connect({ port: server.port, host: '127.0.0.1', onread: { buffer, callback } });
   await once(socket, 'connect');
   const began = performance.now();
-  let [tail, commandMs, longestPingMs] = ['', 0, 0];
-  socket.on('data', (bytes: Buffer) => {
-    tail = (tail + bytes.toString('latin1', Math.max(0, bytes.length - 64))).slice(-64);
-    if (tail.endsWith(`${END}\r\n`)) commandMs = performance.now() - began;
-  });
   socket.write([...commands, ['ECHO', END]].map(encode).join(''));
-  while (commandMs === 0) {
-    const sent = performance.now();
-    await server.client.command('PING');
-    longestPingMs = Math.max(longestPingMs, performance.now() - sent);
-  }
+  do {
+    for (const until = performance.now() + POLL_MS; commandMs === 0 || performance.now() < until; ) {
+      const sent = performance.now();
+      await server.client.command('PING');
+      longestPingMs = Math.max(longestPingMs, performance.now() - sent);
+    }
+  } while (await isBusy(server));
   socket.destroy();
   return { longestPingMs, commandMs };
 }
 
-async function waitUntilIdle({ client }: BenchServer): Promise<void> {
-  for (;;) {
-    const info = await client.command('INFO');
-    if (['rdb_bgsave_in_progress', 'lazyfree_pending_objects'].every((name) => infoField(info, name) === '0'))
-      return;
-    await sleep(20);
+/** Waits out the set-up's background work, such as freeing and the forming of huge pages. */
+async function waitUntilIdle(server: BenchServer): Promise<void> {
+  while (await isBusy(server)) await sleep(POLL_MS);
+  for (let before = Number.NEGATIVE_INFINITY; server.usage().cpuUs - before > IDLE.cpuUs; ) {
+    before = server.usage().cpuUs;
+    await sleep(IDLE.periodMs);
   }
 }
 
@@ -101,7 +114,6 @@ async function runRound(server: BenchServer, set: DataSet, command: string): Pro
   ]);
   await waitUntilIdle(server);
   const stall = await measure(server, [...(set.duringSave ? [['BGSAVE']] : []), command.split(' ')]);
-  await waitUntilIdle(server);
   server.pause();
   return stall;
 }
@@ -125,12 +137,13 @@ export async function stallsBench({
     for (const command of set.commands) {
       process.stderr.write(`${command} (${set.name})\n`);
       const samples = await sampleRounds(servers, rounds, (server) => runRound(server, set, command));
-      const medians = (field: keyof Stall): string =>
-        samples.map((stalls) => significant(median(stalls.map((stall) => stall[field])))).join(' / ');
+      const cell = (field: keyof Stall, summarize: (values: number[]) => number): string =>
+        samples.map((stalls) => significant(summarize(stalls.map((stall) => stall[field])))).join(' / ');
       rows.push({
         Command: `\`${command}\`, ${set.name}`,
-        'Longest PING, ms': medians('longestPingMs'),
-        'The command, ms': medians('commandMs'),
+        'Longest PING, ms': cell('longestPingMs', median),
+        'In the worst round, ms': cell('longestPingMs', (values) => Math.max(...values)),
+        'The command, ms': cell('commandMs', median),
       });
     }
     for (const server of servers) server.kill();
@@ -139,7 +152,8 @@ export async function stallsBench({
     '# Long commands',
     `${provenance(`--stalls --rounds ${rounds}`)}; ${versions(programs)}, in that order in each cell. ` +
       'Collections have 1 M elements, and KEYS lists 3 M keys. One client sends the command and reads its reply, ' +
-      'while another sends PING in a loop. Medians of alternating rounds.',
+      'while another sends PING in a loop until saving and freeing have ended too. ' +
+      'All threads of the server share one core. Medians of alternating rounds.',
     markdownTable(rows),
   ]);
 }
