@@ -69,6 +69,20 @@ MemStats mem_stats();
 void mem_set_huge_pages(bool on);
 bool mem_huge_pages();
 
+// For the scope's lifetime, this thread's objects above kMaxSlabObject fault in small pages, which spreads
+// the cost of new memory over the writes to it. Scopes do not nest.
+class SmallPageScope {
+ public:
+  SmallPageScope() { active_ = true; }
+  ~SmallPageScope() { active_ = false; }
+  SmallPageScope(const SmallPageScope&) = delete;
+  SmallPageScope& operator=(const SmallPageScope&) = delete;
+  static bool active() { return active_; }
+
+ private:
+  static inline thread_local bool active_ = false;
+};
+
 // Returns what other threads freed to the slabs, a bounded number of objects a call. Called once a turn.
 void mem_collect();
 // Releases slabs that have been empty for a while, and has the background thread collapse full chunks into

@@ -135,7 +135,9 @@ void* LargeArena::allocate(size_t size) {
   const std::lock_guard lock(mutex_);
   const size_t bytes = block_size(size);
   Block* const before = find_gap(bytes);
-  return make_room_after(before, bytes) ? insert_after(before, bytes) + 1 : nullptr;
+  if (!make_room_after(before, bytes)) return nullptr;
+  if (SmallPageScope::active()) avoid_huge_faults(before->end(), before->end() + bytes);
+  return insert_after(before, bytes) + 1;
 }
 
 void LargeArena::free(void* p) {
@@ -176,9 +178,7 @@ void* LargeArena::move(void* p) {
   const bool extends = fits && chunk_index(last_moved_->end() + from->size) >= chunks_.size();
   Block* const before = fits && !extends ? last_moved_ : find_gap(kHugePage);
   if (!make_room_after(before, from->size)) return p;
-  // Faulting in a huge page can take milliseconds. The chunk is collapsed when it is full.
-  const size_t index = chunk_index(before->end() + from->size - 1);
-  if (chunks_[index].huge && chunks_[index].is_released()) set_huge(index, false);
+  avoid_huge_faults(before->end(), before->end() + from->size);
   Block* const to = insert_after(before, from->size);
   memcpy(static_cast<void*>(to + 1), p, usable(p));
   last_moved_ = to;
@@ -272,6 +272,13 @@ void LargeArena::set_dirty_bytes(Chunk& c, size_t bytes) {
 void LargeArena::set_huge(size_t index, bool on) {
   madvise(chunk_start(index), kHugePage, on ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
   chunks_[index].huge = on;
+}
+
+// Faulting in a huge page can take milliseconds. The chunk is collapsed when it is full.
+void LargeArena::avoid_huge_faults(uintptr_t from, uintptr_t to) {
+  for (size_t index = chunk_index(from); index <= chunk_index(to - 1); index++) {
+    if (chunks_[index].huge && chunks_[index].is_released()) set_huge(index, false);
+  }
 }
 
 size_t LargeArena::release(size_t index) {

@@ -116,6 +116,8 @@ class LargeArena {
   void mark_resident(Chunk& c);
   void set_dirty_bytes(Chunk& c, size_t bytes);
   void set_huge(size_t index, bool on);
+  // Gives small pages to the chunks of the address range that are not resident.
+  void avoid_huge_faults(uintptr_t from, uintptr_t to);
   // Releases a bounded number of page runs, and returns their bytes.
   size_t release(size_t index);
 

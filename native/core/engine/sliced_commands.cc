@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/time_slice.h"
 #include "engine/engine.h"
@@ -149,7 +150,10 @@ void SlicedCommands::run_slice(uint64_t until_us) {
   Job& job = *job_;
   const uint64_t began = ticks();
   job.slice.run(&job.fiber, until_us);
-  if (job.out.turn_bytes() > 0) job.out.settle();
+  if (job.out.turn_bytes() > 0) {
+    const SmallPageScope small_pages;
+    job.out.settle();
+  }
   job.arena.reset();
   job.run_ns += ticks_to_ns(ticks() - began);
   if (job.client != nullptr) job.client->sliced.reply_memory = job.out.memory() + job.out.ref_bytes();
