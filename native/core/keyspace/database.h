@@ -27,11 +27,10 @@ struct EntryTraits {
   }
   static Slice key(Elem e) { return e->key(); }
   static uint64_t hash(Slice key) { return hash_bytes(key); }
-  // Most entries have 24 to 64 bytes and start anywhere in a line: the header, the key and a number or a
-  // short value are in one line or two.
+  // An entry starts anywhere in a line. Two lines usually hold the header, the key and a short value.
   static void prefetch(const Entry* e) {
     kvasir::prefetch(e);
-    kvasir::prefetch(reinterpret_cast<const char*>(e) + 40);
+    kvasir::prefetch(reinterpret_cast<const char*>(e) + 64);
   }
 };
 using EntryDict = Dict<EntryTraits>;

@@ -15,6 +15,9 @@ namespace {
 // overlap.
 constexpr size_t kBytesLookahead = 2;
 constexpr size_t kBatchWithoutPrefetch = 16;
+// Requests whose prefetches are issued in a row. A TLB miss stalls other instructions but not other
+// prefetches, so a group shares that wait. Much larger groups exceed the misses that a CPU can overlap.
+constexpr size_t kPrefetchGroup = 4;
 
 // A printable excerpt of the query buffer for the log: all of it, or its two ends.
 std::string query_sample(Slice rest) {
@@ -62,9 +65,8 @@ void RequestRunner::run_queued(const ReplyArena& replies, const std::function<vo
   }
 }
 
-// Before a batch runs, the entries of the next batch and the buckets of the one after it are prefetched. A
-// SELECT in between only wastes a prefetch. Prefetches are issued in a row because a TLB miss stalls other
-// instructions but not other prefetches.
+// While a batch runs, the entries of the next batch and the buckets of the one after it are prefetched. A
+// SELECT in between only wastes a prefetch.
 void RequestRunner::run_batches(const ReplyArena& replies, const std::function<void()>& deliver) {
   const auto max_batch =
       static_cast<size_t>(std::max<int64_t>(1, engine_->core.settings.prefetch_batch_max_size));
@@ -77,14 +79,18 @@ void RequestRunner::run_batches(const ReplyArena& replies, const std::function<v
   for (size_t i = 0; i < running_.size(); i += batch) {
     const size_t end = std::min(i + batch, running_.size());
     if (prefetching) {
-      prefetch_buckets(end + batch, end + 2 * batch);
-      prefetch_entries(end, end + batch);
+      engine_->core.counters.prefetch_batches++;
       for (size_t j = i; j < end; j++) {
         engine_->prefetch.add_value(&running_[j].pending, running_[j].db);
       }
       engine_->prefetch.run_values();
     }
     for (size_t j = i; j < end; j++) {
+      if (prefetching && (j - i) % kPrefetchGroup == 0) {
+        const size_t group_end = std::min(j + kPrefetchGroup, end);
+        prefetch_buckets(j + 2 * batch, group_end + 2 * batch);
+        prefetch_entries(j + batch, group_end + batch);
+      }
       if (prefetching && j + kBytesLookahead < running_.size()) prefetch_bytes(running_[j + kBytesLookahead]);
       running_at_ = j;
       run(running_[j]);
@@ -106,16 +112,13 @@ void RequestRunner::prefetch_buckets(size_t from, size_t end) {
 
 void RequestRunner::prefetch_entries(size_t from, size_t end) {
   end = std::min(end, running_.size());
-  if (from >= end) return;
-  Counters& n = engine_->core.counters;
-  n.prefetch_batches++;
   uint64_t entries = 0;
   for (; from < end; from++) {
     const Pending& p = running_[from].pending;
     entries += p.hash != 0 ? 1 : 0;
     engine_->prefetch.entry(p, running_[from].db);
   }
-  n.prefetch_entries += entries;
+  engine_->core.counters.prefetch_entries += entries;
 }
 
 // Prefetches the arguments, and the part of a string value that prefetch_entries() does not cover.
