@@ -31,7 +31,7 @@ inline uint64_t read_ns(clockid_t id) {
   return static_cast<uint64_t>(t.tv_sec) * 1000000000u + static_cast<uint64_t>(t.tv_nsec);
 }
 
-inline uint64_t counter() {
+[[gnu::always_inline]] inline uint64_t counter() {
 #if defined(__x86_64__)
   return __rdtsc();
 #elif defined(__aarch64__)
@@ -46,13 +46,13 @@ inline uint64_t counter() {
 }  // namespace clock_detail
 
 // Not to be called by initialisers of static objects.
-inline uint64_t ticks() {
+[[gnu::always_inline]] inline uint64_t ticks() {
   if (clock_detail::has_counter) [[likely]]
     return clock_detail::counter();
   return clock_detail::read_ns(CLOCK_MONOTONIC);
 }
 // Converts a tick interval. The first call in the process may take 2 ms.
-inline uint64_t ticks_to_ns(uint64_t n) {
+[[gnu::always_inline]] inline uint64_t ticks_to_ns(uint64_t n) {
   uint64_t rate = clock_detail::rate.load(std::memory_order_relaxed);
   if (rate == 0) [[unlikely]]
     rate = clock_detail::measure_rate();

@@ -43,7 +43,7 @@ class Dispatcher {
   Result admit_and_dispatch(Client& c, Pending& p, Origin origin);
   // A request from the primary or from the source of a slot import. An error means that the two have
   // diverged.
-  Executed execute_replicated(Client& c, Pending& p);
+  [[gnu::noinline]] Executed execute_replicated(Client& c, Pending& p);
   void queue(Client& c, Pending& p);
   // Runs a request in a new execution. Returns Execution::changed.
   bool run(Client& c, Pending& p, Origin origin, bool out_of_memory);

@@ -311,7 +311,7 @@ class Keyspace : public AccessContext {
     if (hold_.holder != nullptr) hold_.holder->complete();
   }
   // Ends a hold on the entry, and hands it to the snapshots that still need it. Precedes every write access.
-  void changing(const Database& db, const KeyRef& k, Entry* e) {
+  [[gnu::always_inline]] void changing(const Database& db, const KeyRef& k, Entry* e) {
     if (hold_.holder != nullptr && hold_.covers(e)) [[unlikely]]
       complete_held_work();
     if (snapshots_.active()) [[unlikely]]

@@ -111,7 +111,7 @@ class Reply {
 
  private:
   char* begin(size_t n) { return muted ? nullptr : arena_->reserve(n); }
-  void end(const char* p, size_t n) {
+  [[gnu::always_inline]] void end(const char* p, size_t n) {
     arena_->commit(n);
     out_->add_turn(p, n);
     written_ += n;
