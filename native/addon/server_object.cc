@@ -16,6 +16,26 @@ bool can_run_js(Napi::Env env) {
   return napi_strict_equals(env, env.Undefined(), env.Undefined(), &equal) == napi_ok;
 }
 
+// Returns false if `value` is not a string. Unlike latin1_bytes(), does not clear a buffer first: COMMAND and
+// CLUSTER SLOTS cost little more than their copies. Not inlined, so that its buffer is not on the stack while
+// a handler runs.
+[[gnu::noinline]] bool write_string_reply(napi_env env, napi_value value, Reply& reply) {
+  char buffer[8192];  // enough for INFO
+  size_t size = 0;
+  const napi_status status = napi_get_value_string_latin1(env, value, buffer, sizeof buffer, &size);
+  if (status == napi_string_expected) return false;
+  check_status(env, status);
+  if (size + 1 < sizeof buffer) {
+    write_reply(reply, {buffer, size});
+    return true;
+  }
+  check_status(env, napi_get_value_string_latin1(env, value, nullptr, 0, &size));
+  const std::unique_ptr<char[]> bytes(new char[size + 1]);
+  check_status(env, napi_get_value_string_latin1(env, value, bytes.get(), size + 1, &size));
+  write_reply(reply, {bytes.get(), size});
+  return true;
+}
+
 }  // namespace
 
 void write_reply(Reply& reply, Slice bytes) {
@@ -153,17 +173,8 @@ void ServerObject::enter_handler(Call& call) {
   if (args[9] == nullptr) return;
   const napi_value result = enter(on_upcall_, args, call);
   if (result == nullptr) return;
-  napi_valuetype type;
-  check_status(env, napi_typeof(env, result, &type));
   // No string: the reply comes later, as the answer to a task.
-  if (type != napi_string) return await_reply(call);
-  // Unlike latin1_bytes(), does not clear the buffer first: COMMAND and CLUSTER SLOTS cost little more than
-  // their copies.
-  size_t size = 0;
-  check_status(env, napi_get_value_string_latin1(env, result, nullptr, 0, &size));
-  const std::unique_ptr<char[]> bytes(new char[size + 1]);
-  check_status(env, napi_get_value_string_latin1(env, result, bytes.get(), size + 1, &size));
-  write_reply(call.reply(), {bytes.get(), size});
+  if (!write_string_reply(env, result, call.reply())) await_reply(call);
 }
 
 napi_value ServerObject::join_arguments(Call& call, int first, bool text) {

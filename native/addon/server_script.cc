@@ -129,12 +129,16 @@ bool ServerObject::check_argument_size(Call& call) {
   size_t bytes = 0;
   for (const Slice& argument : call.argv) bytes += argument.size;
   const bool is_handler = call.command.program == Program::kNone;
+  const auto needed = [&](size_t words) {
+    return is_handler
+               ? bytes * kHandlerCopies + words * kBytesPerWord + call.argv.size() * kBytesPerHandlerArgument
+               : bytes + call.argv.size() * kBytesPerArgument;
+  };
+  // Short arguments are not scanned: they fit even if every byte is a separator.
+  if (needed(bytes) < ScriptWatchdog::kUncheckedBytes || call.is_replay()) return true;
   const size_t words = is_handler ? count_separators(call.argv) : 0;
-  const size_t needed = is_handler ? bytes * kHandlerCopies + words * kBytesPerWord +
-                                         call.argv.size() * kBytesPerHandlerArgument
-                                   : bytes + call.argv.size() * kBytesPerArgument;
-  if (needed < ScriptWatchdog::kUncheckedBytes || call.is_replay()) return true;
-  if (words <= kMaxWords && watchdog_->has_room(needed)) return true;
+  if (needed(words) < ScriptWatchdog::kUncheckedBytes) return true;
+  if (words <= kMaxWords && watchdog_->has_room(needed(words))) return true;
   call.reply().error("ERR not enough memory for the arguments in the JavaScript heap");
   return false;
 }

@@ -104,3 +104,10 @@ test('they do not outlive a run, however it ends', async () => {
     expect(await client.send('EVAL', fill, 0), end).toBe(40);
   }
 }, 60_000);
+
+test('SCRIPT SHOW returns every byte of a source around 8 KB, where replies leave the stack buffer', async () => {
+  const sources = Array.from({ length: 40 }, (_, i) => padded(0, 8 * KB - i));
+  const digests = await client.pipeline(sources.map((source) => ['SCRIPT', 'LOAD', source]));
+  const shown = await client.pipeline(digests.map((digest) => ['SCRIPT', 'SHOW', `${digest}`]));
+  expect(shown.map(String)).toEqual(sources);
+});
