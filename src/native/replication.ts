@@ -76,6 +76,8 @@ export interface ReplicationLogState {
 
 export interface ReplicationBinding {
   state(): ReplicationLogState;
+  /** state().offset, without building the object. */
+  offset(): number;
   replicas(): ReplicaInfo[];
   /** Also works for a client that has only sent REPLCONF so far. */
   describe(client: ClientId): ReplicaInfo | undefined;

@@ -39,7 +39,7 @@ export class History {
 
   /** The replication offset. */
   get offset(): number {
-    return this.#native.replication.state().offset;
+    return this.#native.replication.offset();
   }
 
   /** Starts a new history, with which no replica can continue. */

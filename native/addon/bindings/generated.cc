@@ -1662,6 +1662,7 @@ constexpr Method<BindingContext> kReactorBinding[] = {
 
 constexpr Method<BindingContext> kReplicationBinding[] = {
   {"state", invoke_method<&ReplicationBinding::state>},
+  {"offset", invoke_method<&ReplicationBinding::offset>},
   {"replicas", invoke_method<&ReplicationBinding::replicas>},
   {"describe", invoke_method<&ReplicationBinding::describe>},
   {"recordFrom", invoke_method<&ReplicationBinding::record_from>},

@@ -582,6 +582,7 @@ struct ReplicaInfo {
 
 struct ReplicationBinding : BindingContext {
   ReplicationLogState state();
+  Number offset();
   std::vector<ReplicaInfo> replicas();
   std::optional<ReplicaInfo> describe(uint64_t client);
   void record_from(int64_t offset);

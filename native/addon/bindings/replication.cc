@@ -61,6 +61,8 @@ ReplicationLogState ReplicationBinding::state() {
           .diverged = r.diverged_at.has_value()};
 }
 
+Number ReplicationBinding::offset() { return core.replication.offset(); }
+
 std::vector<ReplicaInfo> ReplicationBinding::replicas() {
   std::vector<ReplicaInfo> list;
   for (const Client* c : core.replication.replicas()) list.push_back(describe_replica(*c));
