@@ -21,6 +21,17 @@ TEST(fields_are_lines) {
   CHECK(text.take() == "bytes:-5\r\nshare:100.00%\r\n");
 }
 
+TEST(text_grows_across_any_part) {
+  for (size_t size = 950; size < 1010; size++) {
+    const std::string name(size, 'n');
+    InfoText text;
+    text.append("#");
+    text.field(name, INT64_MIN, ",", HumanBytes{1536});
+    CHECK(text.take() == "#" + name + ":-9223372036854775808,1.50K\r\n");
+  }
+  CHECK(InfoText().take().empty());
+}
+
 TEST(seconds_have_six_decimals) {
   CHECK(text_of(as_seconds(0)) == "0.000000");
   CHECK(text_of(as_seconds(12000034)) == "12.000034");

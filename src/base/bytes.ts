@@ -80,6 +80,8 @@ const hexEscape = (byte: string): string => `\\x${byte.charCodeAt(0).toString(16
 const ESCAPED_AT_ONCE = 1 << 16;
 
 function escapeMatches(bytes: string, pattern: RegExp): string {
+  // replace() with a callback is slow even without a match.
+  if (bytes.search(pattern) < 0) return bytes;
   let escaped = '';
   for (let at = 0; at < bytes.length; at += ESCAPED_AT_ONCE)
     escaped += bytes.slice(at, at + ESCAPED_AT_ONCE).replace(pattern, hexEscape);

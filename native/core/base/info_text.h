@@ -1,11 +1,14 @@
 // Builds the `name:value` lines of INFO.
 #pragma once
 
+#include <algorithm>
 #include <cmath>
 #include <concepts>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "base/copy.h"
 #include "base/numbers.h"
 
 namespace kvasir {
@@ -27,8 +30,6 @@ struct HumanBytes {
 
 class InfoText {
  public:
-  InfoText() { text_.reserve(kUsualSize); }
-
   // Not inlined, because there are hundreds of call sites and they run with cold caches.
   template <class... Parts>
   [[gnu::noinline]] void field(std::string_view name, Parts... value) {
@@ -40,22 +41,39 @@ class InfoText {
     (put(parts), ...);
   }
 
-  std::string take() { return std::move(text_); }
+  std::string take() {
+    text_.resize(std::exchange(size_, 0));
+    return std::move(text_);
+  }
 
  private:
   static constexpr size_t kUsualSize = 1000;
 
-  void put(std::string_view text) { text_.append(text); }
+  // Returns room for `n` more bytes. std::string::append() is a library call for each part of a line.
+  char* reserve(size_t n) {
+    if (text_.size() - size_ < n) [[unlikely]]
+      text_.resize(std::max(kUsualSize, 2 * (size_ + n)));
+    return text_.data() + size_;
+  }
+
+  void put(char c) {
+    *reserve(1) = c;
+    size_++;
+  }
+
+  void put(std::string_view text) {
+    copy_short(reserve(text.size()), text.data(), text.size());
+    size_ += text.size();
+  }
 
   void put(std::integral auto value) {
-    char digits[24];
-    text_.append(digits, format_i64(digits, static_cast<int64_t>(value)));
+    size_ += format_i64(reserve(kInt64Chars), static_cast<int64_t>(value));
   }
 
   void put(FixedPoint number) {
     append(number.value / number.scale, ".");
     for (uint64_t unit = number.scale / 10; unit > 0; unit /= 10)
-      text_ += static_cast<char>('0' + number.value / unit % 10);
+      put(static_cast<char>('0' + number.value / unit % 10));
   }
 
   void put(HumanBytes size) {
@@ -63,10 +81,11 @@ class InfoText {
     const char* unit = "KMGTP";
     while ((size.bytes /= 1024) >= 1024 && unit[1] != '\0') unit++;
     put(two_decimals(size.bytes));
-    text_ += *unit;
+    put(*unit);
   }
 
   std::string text_;
+  size_t size_ = 0;  // the bytes of text_ that are in use
 };
 
 }  // namespace kvasir
