@@ -26,7 +26,8 @@ const KEYWORDS = [
   'until',
   'while',
 ];
-const isKeyword = new Set(KEYWORDS);
+/** Gives the literal for a slice of the source. V8 compares literals by address, and slices by content. */
+const KEYWORD_KINDS = new Map(KEYWORDS.map((word) => [word, word]));
 
 /** Keywords and symbols are their own kind. */
 export type TokenKind = '<name>' | '<string>' | '<number>' | '<eof>' | (string & {});
@@ -129,12 +130,13 @@ export class Lexer {
           return this.fail('invalid long string delimiter', source.slice(start, start - level));
         }
         case '=':
+          return this.#comparison('=', '==');
         case '<':
+          return this.#comparison('<', '<=');
         case '>':
+          return this.#comparison('>', '>=');
         case '~':
-          return source[start + 1] === '='
-            ? this.#symbol(`${source[start]}=`, 2)
-            : this.#symbol(source[start]!, 1);
+          return this.#comparison('~', '~=');
         case '"':
         case "'":
           return this.#string();
@@ -159,6 +161,10 @@ export class Lexer {
     return { kind, text: '', number: 0, line: this.line, quoted };
   }
 
+  #comparison(alone: string, withEquals: string): Token {
+    return this.source[this.#at + 1] === '=' ? this.#symbol(withEquals, 2) : this.#symbol(alone, 1);
+  }
+
   /** \n, \r, \r\n and \n\r are one end of a line each. */
   #newline(): void {
     const first = this.source[this.#at++];
@@ -174,9 +180,8 @@ export class Lexer {
     while (end < source.length && isWord(source.charCodeAt(end))) end++;
     this.#at = end;
     const text = source.slice(start, end);
-    return isKeyword.has(text)
-      ? { kind: text, text: '', number: 0, line: this.line, quoted: text }
-      : this.#token('<name>', text, 0, text);
+    const keyword = KEYWORD_KINDS.get(text);
+    return keyword === undefined ? this.#token('<name>', text, 0, text) : this.#token(keyword, '', 0, text);
   }
 
   #number(): Token {
