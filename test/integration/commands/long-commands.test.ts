@@ -181,7 +181,7 @@ test('a long reply is sent in pieces, and whole to a client that has closed its 
   expect(await client.readReply()).toBe('PONG');
   await client.closed();
   const pieces = (elements.length * 8192) / (512 * 1024);
-  expect(Number(await figure(admin, 'total_writes_processed', 'stats'))).toBeGreaterThan(pieces);
+  expect(Number(await infoField(admin, 'total_writes_processed', 'stats'))).toBeGreaterThan(pieces);
 });
 
 test('a sliced copy fills a hash table of several huge pages', async () => {
