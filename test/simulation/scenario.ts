@@ -14,8 +14,6 @@ export interface Outcome {
   readonly recovered: number | null;
   readonly messages: number;
   readonly bytes: number;
-  /** ms of simulated time. */
-  readonly simulated: number;
 }
 
 type Delay = SimulationSettings['delay'];
@@ -113,7 +111,6 @@ export class Scenario {
       recovered,
       messages: simulation.network.messages,
       bytes: simulation.network.bytes,
-      simulated: simulation.elapsed,
     };
   }
 
