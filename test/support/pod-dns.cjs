@@ -5,7 +5,10 @@ const { isIP } = require('node:net');
 
 const { lookup } = dns;
 dns.lookup = (name, ...rest) => {
-  const hosts = { ...JSON.parse(readFileSync(process.env.TEST_HOSTS, 'utf8')), localhost: process.env.POD_IP };
+  const hosts = {
+    ...JSON.parse(readFileSync(process.env.TEST_HOSTS, 'utf8')),
+    localhost: process.env.POD_IP,
+  };
   const address = isIP(name) ? name : hosts[name];
   if (address !== undefined) return lookup(address, ...rest);
   process.nextTick(rest.at(-1), Object.assign(new Error(`${name} is not known`), { code: 'ENOTFOUND' }));
