@@ -1,6 +1,6 @@
 /**
- * Node sockets for the links of the cluster bus (bus/core.ts). Messages sent during a turn are queued until `flush`, because a
- * vote must be on disk before any other node receives it.
+ * Node sockets for the links of the cluster bus (bus/core.ts). Messages sent during a turn (one batch of bus
+ * events) are queued until `flush`, because a vote must be on disk before any other node receives it.
  */
 
 import { lookup } from 'node:dns';

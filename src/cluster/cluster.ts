@@ -84,7 +84,7 @@ export class Cluster {
   /** Changes of the replication role that the bus has made during the load at start-up. */
   readonly #deferred: (() => void)[] = [];
   #mapChanged = false;
-  /** A change of the map waits for the next tick. */
+  /** A change of the slot map waits for the next tick. */
   #mapUpdateDeferred = false;
   #settling = false;
   #closed = false;
@@ -186,7 +186,8 @@ export class Cluster {
 
   /** Moves nodes.conf along with `dir`; otherwise a start there would assign the data to a new node. Returns an error, if any. */
   #moveNodesConf(): string | undefined {
-    // The file that stays behind loses its `durability`. A failure must not keep the node on a broken disk.
+    // This save removes `durability` from the file in the old directory. Its failure is ignored, so that the
+    // node can leave a broken disk.
     this.save();
     try {
       if (!this.#file?.moveTo(this.#deps.config.directory.path)) return undefined;
@@ -308,7 +309,7 @@ export class Cluster {
     log.notice('Saving the cluster configuration file before exiting.');
     if (this.#restored) this.dataFiles.shutDown();
     this.save();
-    // The successor would mistake an answer to its ping for a restart.
+    // Close the bus now: the successor would take an answer to its ping to mean that we have restarted.
     if (handOver) this.close();
   }
 
@@ -505,7 +506,7 @@ export class Cluster {
       dataIncomplete: () => !this.#restored || replication.replicaSide.discarded,
       replicates: () => replication.following,
       keysInSlot: (slot) => native.cluster.countKeys(slot),
-      // The partial copy of an import is no reason to claim a slot, and its job deletes it.
+      // The keys of an unfinished import are no reason to claim a slot. The import job deletes them.
       slotsWithKeys: (slots) =>
         native.cluster.slotsWithKeys(slots.flat()).filter((slot) => !this.migrations.isImporting(slot)),
       hasKeys: () => native.cluster.hasKeys(),
@@ -548,7 +549,8 @@ export class Cluster {
 
   #setWriteLease(until: number, repliesUntil: number): void {
     const { cluster } = this.#deps.native;
-    // In this order, a freeze between the two readings shortens the lease.
+    // The core's clock is read first, so that a freeze between the two readings shortens the lease instead of
+    // extending it.
     const offset = cluster.clockMs() - (BUS_CLOCK_START + monotonicMs());
     const inCore = (time: number) => (Number.isFinite(time) ? Math.max(0, Math.floor(time + offset)) : -1);
     cluster.setWriteLease(inCore(until), inCore(repliesUntil));

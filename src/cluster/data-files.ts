@@ -48,7 +48,10 @@ export class DataFiles {
     });
   }
 
-  /** For nodes.conf, which must not vouch for the files of a directory that the server has left. */
+  /**
+   * The value to store in nodes.conf. A nodes.conf in a previous `dir` must not say that the data files there
+   * are complete.
+   */
   get durability(): string | null {
     const left = this.#nodesConfDirectory !== this.#deps.config.value('dir');
     return left && this.#durability !== OTHER_SHARD ? null : this.#durability;
@@ -70,7 +73,8 @@ export class DataFiles {
   assessLoad(): { outdatedAt: number | null; intact: boolean } {
     const { aof, config, native, rdb } = this.#deps;
     const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
-    // An empty copy must stay in sync: it may be the only one that has the last deletions.
+    // A replica or primary with an empty file stays in the in-sync set: it may be the only copy that has the
+    // last deletions.
     const keepsEmpty = config.bool('durable-replication') && loadedFile;
     const found = keepsEmpty || native.cluster.hasKeys();
     const complete = isComplete(this.#durability, config, loadedFile, found);
@@ -91,7 +95,10 @@ export class DataFiles {
     return limited ? this.#offsetLimit : clusterOffset;
   }
 
-  /** The replication position for an RDB file. With a new ID it serves only to compare offsets after a restart. */
+  /**
+   * The replication position for an RDB file. A position with a newly generated ID allows no partial sync,
+   * and serves only to compare offsets after a restart.
+   */
   filePosition(): ReplicationFields | null {
     const { replication } = this.#deps;
     const fields = replication.fields();
@@ -124,7 +131,10 @@ export class DataFiles {
     this.#record(aof.hasBase ? runningDurability(config) : null);
   }
 
-  /** A diskless sync to a lower offset leaves an RDB file that would seem newer than the shard's data after a crash. */
+  /**
+   * Marks the RDB file as unusable for comparing offsets. After a diskless sync to a lower offset, the old
+   * file would otherwise seem newer than the shard's data after a crash.
+   */
   distrustOldFile(): void {
     const { aof, rdb, replication } = this.#deps;
     if (rdb.predatesSync && !aof.hasBase && replication.history.offset < this.#offsetBeforeSync)
@@ -137,7 +147,10 @@ export class DataFiles {
     this.#deps.bus().commands.saveConfig();
   }
 
-  /** After a shutdown inside `restart`, the primary keeps its role whatever its files lack, as DEBUG RESTART does in Valkey. */
+  /**
+   * Runs `restart`. If it shuts the server down, the primary keeps its role even if its files lack writes, as
+   * after DEBUG RESTART in Valkey.
+   */
   trustDuring(restart: () => boolean): boolean {
     this.#trusted = !this.#deps.config.bool('durable-replication');
     const restarted = restart();

@@ -9,7 +9,10 @@ const AOF_SYNCED = 'aof-synced';
 
 let bootId: string | undefined;
 
-/** The AOF survives the process, so it is complete unless the kernel has restarted. Null if that cannot be told. */
+/**
+ * The `durability` value for an AOF that is written but not synced. It survives a crash of the process, so it
+ * is complete unless the kernel has restarted. Null if a kernel restart cannot be detected.
+ */
 function aofWritten(): string | null {
   try {
     bootId ??= readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
@@ -19,14 +22,17 @@ function aofWritten(): string | null {
   }
 }
 
-/** What to record while the server runs. Null: a crash loses writes. */
+/** The `durability` value to record while the server runs. Null: a crash loses writes. */
 export function runningDurability(config: Config): string | null {
   if (!config.bool('appendonly')) return null;
   const synced = config.choice('appendfsync') === 'always' && !config.bool('no-appendfsync-on-rewrite');
   return synced ? AOF_SYNCED : aofWritten();
 }
 
-/** What to record if the file in use has every write at shutdown. The next start may load the other kind of file. */
+/**
+ * The `durability` value to record if the file in use has every write at shutdown. The next start may load
+ * the other kind of file.
+ */
 export function cleanShutdown(config: Config, hasKeys: boolean): string {
   return `clean-shutdown${config.bool('appendonly') ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;
 }

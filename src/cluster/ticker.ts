@@ -4,7 +4,7 @@ import { monotonicMs } from '../base/clock.js';
 export class Ticker {
   #timer: NodeJS.Timeout | undefined;
   #lastTickAt = 0;
-  /** The ticks before the one that the timer is set for. */
+  /** The number of idle ticks that the timer skips before it fires. */
   #skipped = 0;
 
   /** `idleTicks` tells how many ticks after the last one have no work. Neither callback may throw. */
@@ -19,7 +19,7 @@ export class Ticker {
     this.#schedule(0, 0);
   }
 
-  /** Ends a sleep at the next period if work has come up. */
+  /** If work has come up while ticks are being skipped, makes the timer fire at the next period. */
   wakeIfBusy(): void {
     if (this.#skipped === 0 || this.idleTicks() >= this.#skipped) return;
     const elapsed = monotonicMs() - this.#lastTickAt;

@@ -1,6 +1,7 @@
 /**
- * Encodes CLUSTER SLOTS and CLUSTER SHARDS. Encodings are cached under the data that they were made from. That data is
- * compared again after every turn of the bus, so the bus need not track which changes affect a reply.
+ * Encodes CLUSTER SLOTS and CLUSTER SHARDS. Each encoded reply is cached with its source data. After
+ * invalidate(), the next request compares that data with the current data, so the cluster bus need not track
+ * which changes affect a reply.
  */
 import { encodeReply, MapReply, Raw, type Reply, type RespVersion } from '../base/reply.js';
 import { detach } from '../native/joined.js';
@@ -42,7 +43,8 @@ export class TopologyReplies {
     const owners = this.views.slots(requester, endpoint);
     const reply =
       cached !== undefined && isEqual(cached.owners, owners) ? cached.reply : encodeSlots(owners, resp);
-    // Equal ranges may be in a new array, which the next request can compare by identity.
+    // Store the new `owners` even if it equals the cached one, so that the next isEqual() finds the same
+    // range arrays by identity.
     this.#slots[kind] = { generation, endpoint, isAvailableReplica, owners, reply };
     return reply;
   }
@@ -61,7 +63,7 @@ export class TopologyReplies {
   #encodeRanges(ranges: readonly SlotRange[]): Raw {
     let encoded = this.#ranges.get(ranges);
     if (encoded === undefined) {
-      // The same in both protocol versions.
+      // The encoding is the same in RESP2 and RESP3.
       encoded = new Raw(detach(encodeReply(ranges.flat(), 2)));
       this.#ranges.set(ranges, encoded);
     }

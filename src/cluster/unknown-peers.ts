@@ -27,7 +27,9 @@ export class UnknownPeers {
     if (this.#peers.size > MAX_CONNECTIONS) this.#close(this.#peers.keys().next().value!);
   }
 
-  /** Records the memory that a connection holds. Beyond the limit, closes those that hold most. */
+  /**
+   * Records the memory that a connection holds. Beyond the limit, closes the connections that hold the most.
+   */
   setBytes(id: string, bytes: number): void {
     const peer = this.#peers.get(id);
     if (peer === undefined) return;

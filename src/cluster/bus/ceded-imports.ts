@@ -17,7 +17,7 @@ export class CededImports {
     private readonly sender: Sender,
   ) {}
 
-  /** Called at the end of every turn. */
+  /** Called at the end of every turn of the bus (core.ts). */
   proceed(): void {
     const { context } = this;
     const { table, myself } = context;

@@ -40,9 +40,9 @@ export class Claims {
   }
 
   /**
-   * A settled primary with durable-replication reports the complete set of slots that it withholds. We may know of others from
-   * a predecessor that took them without this primary's knowledge. The primary lacks their keys, so we must not hold them in
-   * doubt when we are promoted.
+   * A settled primary with durable-replication reports the complete set of slots that it withholds (holds
+   * without claiming). We may know of further slots, which an earlier primary took without this one's
+   * knowledge. The current primary lacks their keys, so we must not hold them in doubt when we are promoted.
    */
   withholdsOnly(primary: ClusterNode, slots: Uint8Array): void {
     const { context } = this;
@@ -73,7 +73,7 @@ export class Claims {
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
   }
 
-  /** An owner claims these slots, some of which it may have left out before. */
+  /** Clears the unclaimed mark of the slots that their owner claims again. */
   reclaimSlots(owner: ClusterNode, slots: Uint8Array): void {
     const { context } = this;
     const { count } = context.table.unclaimed;
@@ -117,7 +117,8 @@ class Claim {
         from = to + 1;
       }
     }
-    // Slots that it no longer claims stay assigned to it until another node claims them, so that clients can be redirected.
+    // Slots that the claimer no longer claims stay assigned to it until another node claims them, so that
+    // clients can be redirected.
     for (const [first, last] of ceded) table.unclaim(first, last);
     // A replica has to remember across a restart which slots its primary has offered.
     if (ceded.length > 0 && claimer === this.#ours) this.context.save(this.context.settings.durable);
@@ -134,7 +135,8 @@ class Claim {
     if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
     // A second primary in the shard, with slots of its own, has not replaced the old one.
     if (this.#lost === 0 && this.#claimed > 0) return;
-    // With durable-replication a shard has one leader. The old one must keep its keys, in case the new one lacks writes.
+    // With durable-replication a shard has one leader. The old primary must keep its keys, in case the new
+    // leader lacks writes.
     const left = context.settings.durable
       ? [...old.slots]
       : [...context.table.unclaimedOf(old), ...context.offered];
@@ -147,7 +149,10 @@ class Claim {
     }
   }
 
-  /** The end, at most `end`, of the run of slots from `first` that have the same state. An open slot is a run of its own. */
+  /**
+   * Returns the last slot, at most `end`, of the run from `first` in which all slots have the same state. An
+   * open (migrating or importing) slot is a run of its own.
+   */
   #endOfRun(first: number, end: number): number {
     const { granted, table } = this.context;
     const { migrating, importing } = table;
@@ -170,8 +175,9 @@ class Claim {
     const unclaimed = table.isUnclaimed(first);
     const granted = this.#granted(first);
     if (!unclaimed && owner!.configEpoch >= this.epoch && !granted) return;
-    // A replaced primary of any shard comes back with its old claims. They must not win a slot that our shard has offered or
-    // holds in doubt: a replica that gave it up would delete its keys when promoted.
+    // A replaced primary of any shard may restart with its old claims. Those must not win a slot that our
+    // shard has offered or holds in doubt: a replica that gave up the slot would delete its keys when
+    // promoted.
     if (owner !== null && owner === this.#ours && owner.configEpoch >= this.epoch) {
       if (this.#sameShard && owner === context.myself) return;
       if (!granted && table.rivalEpoch(claimer) > this.epoch && !this.#wasHandedOver(owner, first, last))
@@ -184,8 +190,9 @@ class Claim {
     if (!unclaimed && !sameShard(owner!, claimer)) this.#extendRun(first, last, owner!);
     if (owner === context.myself) this.#given.push([first, last]);
     if (owner !== null && owner === this.#ours) this.#lost += last - first + 1;
-    // A slot that moves key by key needs no fsync: if we forget the change, the claimer repeats it. A granted slot would be in
-    // doubt after a power loss, and we would take it back, empty, if its owner has offered it to a third shard meanwhile.
+    // A slot that is migrated key by key needs no fsync: if we lose the change, the claimer repeats its
+    // claim. A granted slot needs one. After a power loss it would be in doubt, and if its new owner had
+    // meanwhile offered it to a third shard, we would take it back without its keys.
     const given = table.migrating.get(first) === claimer;
     if (context.granted.size > 0) for (let slot = first; slot <= last; slot++) context.granted.delete(slot);
     this.#endMoves(first);
@@ -216,8 +223,9 @@ class Claim {
   }
 
   /**
-   * A replaced durable primary keeps slots in doubt that it has imported (#inheritDoubtfulSlots). Their source claims them until it
-   * hears of the takeover, so an older claim has to wait until its sender has no open grant.
+   * With durable-replication, slots that a replaced primary has imported stay in doubt in its shard
+   * (#inheritDoubtfulSlots). The source of the import claims them until it learns that they were taken. So a
+   * claim with an older epoch is deferred until its sender has no open grant.
    */
   #mayBeImportSource(owner: ClusterNode | null): boolean {
     if (!this.context.settings.durable || this.#sameShard || !this.claimer.withholds) return false;
@@ -271,7 +279,8 @@ class Claim {
     if (!context.myself.isPrimary) return;
     for (const [slot, source] of importing) {
       if (bitmapHas(this.slots, slot) || source !== claimer) continue;
-      // The primary that we have replaced took it. For a slot that is not ours yet, see ceded-imports.ts.
+      // If the slot is ours, the primary that we replaced has completed the import. For a slot that is not
+      // ours yet, see ceded-imports.ts.
       if (context.table.owner(slot) !== context.myself) continue;
       importing.delete(slot);
       context.pendingWork.slots = true;

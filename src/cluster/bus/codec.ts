@@ -26,7 +26,7 @@ import {
 /** The sender's state, included in every message except light ones. */
 export interface Header {
   readonly currentEpoch: number;
-  /** Of the sender, or of its primary. */
+  /** The config epoch of the sender, or of its primary. */
   readonly configEpoch: number;
   /** The sender's replication offset. */
   readonly offset: number;
@@ -224,7 +224,7 @@ function decodeHeader(bytes: Buffer): Header {
   };
 }
 
-/** Epochs grow by counting, so one beyond the safe integer range is invalid. */
+/** Epochs only grow by increments, so an epoch beyond the safe integer range is invalid. */
 function plausible(header: Header): boolean {
   return Number.isSafeInteger(header.currentEpoch) && Number.isSafeInteger(header.configEpoch);
 }
@@ -263,7 +263,9 @@ export function writeHeader(
   target.writeUIntLE(header.messageFlags, Field.messageFlags, 3);
 }
 
-/** As latin1. For a few dozen bytes, a loop is faster than the native call of Buffer.write(). */
+/**
+ * Writes `value` as latin1. For a few dozen bytes, a loop is faster than the native call of Buffer.write().
+ */
 function writeShortText(target: Buffer, value: string, at: number, maxBytes: number): void {
   const length = Math.min(value.length, maxBytes);
   for (let i = 0; i < length; i++) target[at + i] = value.charCodeAt(i);

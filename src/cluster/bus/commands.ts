@@ -72,10 +72,10 @@ export class Commands {
 
   // ------------------------------------------------------------------ slots
 
-  /** All or none. Slots are in [0, 16383]. */
+  /** Assigns all of the slots to this node, or none on an error. Slots are in [0, 16383]. */
   addSlots(slots: readonly number[]): Refusal {
     const { myself } = this.context;
-    // It would delete its copy of the keys when its primary claims the slot.
+    // A replica would delete its copy of the keys when its primary claims the slot.
     if (myself.isReplica) return 'Please use ADDSLOTS only with masters.';
     return this.#setOwners(slots, myself);
   }
@@ -122,7 +122,10 @@ export class Commands {
     return recovering && myself.replicas.some((replica) => !replica.is(Flag.pfail | Flag.fail));
   }
 
-  /** Also withdraws their offers, because a restart would treat offered slots as ours. */
+  /**
+   * Unassigns our slots and withdraws any offers of them, because a restart would treat offered slots as
+   * ours.
+   */
   #dropOwnSlots(): void {
     const { context } = this;
     for (const [first, last] of context.myself.slots.ranges()) context.setOwners(first, last, null);
@@ -172,7 +175,8 @@ export class Commands {
       }
     }
     context.pendingWork.slots = true;
-    // After a power loss, a target that had forgotten the open slot would delete its keys, and a source would miss them.
+    // Needs an fsync. If a power loss undid the open slot, a target would delete the imported keys, and a
+    // source would treat the migrated keys as missing.
     context.saveAndUpdateState(order.action === 'importing' || order.action === 'migrating');
     return null;
   }
@@ -287,7 +291,8 @@ export class Commands {
 
   #becomeEmptyPrimary(): void {
     const { myself, settings, world } = this.context;
-    // The commits of the new shard would release replies that show uncommitted writes of the old one.
+    // Held replies may show uncommitted writes of the old shard, and commits in the new shard would release
+    // them.
     if (settings.durable) world.durable.abandonReplies();
     this.parts.roles.setAsPrimary(myself);
     world.flush();

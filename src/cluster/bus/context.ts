@@ -1,4 +1,7 @@
-/** State shared by the parts of the bus: the node table, this node, the epochs, and the work pending in this turn. */
+/**
+ * State shared by the parts of the bus: the node table, this node, the epochs, and the work pending in this
+ * turn (core.ts).
+ */
 
 import { DurableState } from './durable/state.js';
 import { Election, ManualFailover } from './failover-state.js';
@@ -23,7 +26,7 @@ export interface BusDebug {
 export interface PendingWork {
   save: boolean;
   fsync: boolean;
-  /** With the next save, or within a second. */
+  /** A change that can wait for the next save of nodes.conf, but at most a second. */
   saveLater: boolean;
   state: boolean;
   failover: boolean;
@@ -100,7 +103,10 @@ export class BusContext {
     return this.myself.isPrimary ? this.myself : this.myself.primary;
   }
 
-  /** The write lease has expired, so a new epoch might take the shard back from our successor. */
+  /**
+   * Our write lease has expired, so a replica may have replaced us. If we took a new epoch, we might take the
+   * shard back from it.
+   */
   get mayBeReplaced(): boolean {
     return this.now > this.leaseUntil;
   }
@@ -112,7 +118,10 @@ export class BusContext {
     return [...nodes].filter((node) => node !== myself && !node.votes);
   }
 
-  /** Whether a claim of the node could be lost in a failover, as far as we know. A replica cannot tell that of its primary. */
+  /**
+   * Whether the node's slot claim could be lost in a failover, as far as we know. A replica cannot tell
+   * whether its own durable primary is settled, so it assumes not.
+   */
   isUnsettled(node: ClusterNode): boolean {
     const { myself, settings, durable } = this;
     if (node === myself) return settings.durable && myself.isPrimary && !durable.settled;

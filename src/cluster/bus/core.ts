@@ -36,7 +36,10 @@ import { WriteLease } from './write-lease.js';
 
 const TICKS_PER_SECOND = 10;
 const NODES_SAVED_PER_TICK = 200;
-/** A larger cluster saves once per tick, apart from saves with fsync. While it forms, most messages bring a change. */
+/**
+ * A cluster with more nodes saves nodes.conf at most once per tick, apart from saves with fsync. While a
+ * cluster forms, most messages change the file.
+ */
 const MAX_NODES_SAVED_AT_ONCE = 32;
 const SUPPORTED_FLAGS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
 
@@ -159,14 +162,20 @@ export class ClusterBus {
     return this.#context.successors;
   }
 
-  /** Whether a majority has answered since our last stall or partition. Otherwise a node may look failed only to us. */
+  /**
+   * Whether a majority has answered since our last stall or partition. If not, a node that looks failed to us
+   * may be healthy.
+   */
   get isInTouch(): boolean {
     return this.#context.reachesMajority && !this.#context.mayBeReplaced;
   }
 
   // ------------------------------------------------------------------ time
 
-  /** How many ticks after the last one would do nothing. Any other call may lower it. Must cover all that tick() does. */
+  /**
+   * The number of upcoming ticks that would do nothing. Any other call on the bus may lower it. It must take
+   * all work of tick() into account.
+   */
   get idleTicks(): number {
     const { up, pendingWork, manual, myself, world, now } = this.#context;
     if (!up || pendingWork.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
@@ -177,7 +186,9 @@ export class ClusterBus {
       : 0;
   }
 
-  /** Every 100 ms. The caller may leave out up to `idleTicks` calls, and passes their number. */
+  /**
+   * Called every 100 ms. The caller may skip up to `idleTicks` calls, and passes their number as `skipped`.
+   */
   tick(skipped = 0): void {
     this.#ticks += skipped;
     const context = this.#context;
@@ -207,7 +218,7 @@ export class ClusterBus {
     if (!context.up) context.pendingWork.state = true;
   }
 
-  /** Changes that may be saved later wait longer for a larger file, but at most a second. */
+  /** The interval of delayed saves (saveLater). It grows with the size of nodes.conf, up to a second. */
   get #ticksBetweenSaves(): number {
     return Math.min(Math.ceil(this.table.count / NODES_SAVED_PER_TICK), TICKS_PER_SECOND);
   }
@@ -362,7 +373,10 @@ export class ClusterBus {
     context.pendingWork.slots = true;
   }
 
-  /** Reconciles keys and slots after the data set has loaded. `outdatedAt`: its offset, if it may lack writes. */
+  /**
+   * Reconciles keys and slots after the data set has loaded. `outdatedAt`: the replication offset of the
+   * loaded data if they may lack writes, otherwise null.
+   */
   loaded(outdatedAt: number | null = null, intact = outdatedAt === null): void {
     if (outdatedAt !== null) this.#recovery.begin(outdatedAt);
     this.durable.loaded(intact);

@@ -48,7 +48,7 @@ export class DoubtfulSlots {
     return this.#inquiry === null && this.context.table.unclaimed.count === 0;
   }
 
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   tick(): void {
     const { table, myself, now, settings } = this.context;
     const slots = table.unclaimedOf(myself);
@@ -69,8 +69,10 @@ export class DoubtfulSlots {
   }
 
   /**
-   * A target that took our slots may have them in doubt itself, after an interrupted migration of its own. It has a newer epoch
-   * than the grant, and that order keeps two nodes from waiting for each other. With durable-replication, see `contests`.
+   * Whether the node may hold our slots without claiming them. A target that took our slots may have them in
+   * doubt itself, after an interrupted migration of its own. Such a target has a newer epoch than the grant.
+   * Waiting only for newer epochs keeps two nodes from waiting for each other. With durable-replication, see
+   * ClusterNode.contests.
    */
   #mayHold(node: ClusterNode): boolean {
     const { myself, settings } = this.context;
@@ -84,7 +86,8 @@ export class DoubtfulSlots {
       `No node has claimed ${slots.length} slot(s) of an interrupted migration. Serving them again.`,
     );
     if (silent.some((node) => !sameShard(node, myself))) {
-      // A failed target may have saved a claim with the next epoch. Ours must win when it comes back.
+      // A failed target may have saved a claim with the next epoch. Our epoch must be higher when it
+      // restarts.
       context.currentEpoch++;
       context.bumpEpoch();
     }

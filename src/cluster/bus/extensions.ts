@@ -4,7 +4,7 @@ import { ExtensionType, ID_BYTES, isNodeIdAt } from './wire.js';
 /** The names and addresses that a node announces for clients. '' and 0 mean not set. */
 export interface Announced {
   readonly hostname: string;
-  /** A name for humans, in logs. */
+  /** The human-readable node name, used in logs. */
   readonly nodename: string;
   readonly clientIpv4: string;
   readonly clientIpv6: string;

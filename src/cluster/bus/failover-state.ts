@@ -11,7 +11,7 @@ export class Election {
   /** When the vote request is due, or was sent. */
   at = 0;
   asked = false;
-  /** Its manual failover has timed out, so it can no longer be won. */
+  /** The manual failover that started this election has timed out, so the election can no longer be won. */
   abandoned = false;
   epoch = 0;
   /**

@@ -73,7 +73,7 @@ export class Failover {
 
   // ------------------------------------------------------------------ the election of a replica
 
-  /** Every tick, in either role. */
+  /** Called on every tick, on primaries and replicas. */
   tick(): void {
     if (this.#wasRecentlyIsolated) this.#isolatedAt = this.context.now;
     this.#tickedAt = this.context.now;
@@ -85,8 +85,9 @@ export class Failover {
   }
 
   /**
-   * Whether the voters may have seen the primary recover. A FAIL message has no date, and can wait in a socket through a stall
-   * or a partition. Forced votes would then replace a working primary with a replica that lacks its recent writes.
+   * Whether the voters may have seen the primary recover. A FAIL message has no timestamp, and can wait in a
+   * socket buffer during a stall or a partition. Forced votes would then replace a working primary with a
+   * replica that lacks its recent writes.
    */
   #mayHaveRecovered(primary: ClusterNode): boolean {
     const { now, settings } = this.context;
@@ -277,7 +278,8 @@ export class Failover {
     context.notice(
       `Starting a failover election for epoch ${context.currentEpoch}, node config epoch is ${myself.epoch}`,
     );
-    // With a full header, or the request that follows could be lost with its link.
+    // Uses a full header: a light message could make the receiver close the link, and the vote request that
+    // follows would be lost.
     if (context.settings.durable)
       sendState(context, this.sender, voters(context), KvasirEvent.durableState, true);
     // Voters may not have heard yet that our primary failed.
@@ -390,7 +392,7 @@ export class Failover {
       this.sendUpdate(replica, owner);
       return;
     }
-    // It has missed its primary's first slots, and would delete their keys.
+    // The replica has missed its primary's first slots, and would delete their keys.
     if (
       primary.configEpoch > request.configEpoch &&
       primary.slots.count > 0 &&
@@ -408,7 +410,8 @@ export class Failover {
 
   sendUpdate(receiver: ClusterNode, owner: ClusterNode): void {
     const { context } = this;
-    // The replication log may have told us our primary's epoch, but not which slots it has handed over since we last heard it.
+    // We may know our primary's epoch from the replication log, but not which slots it has handed over since
+    // its last bus message. So only our own shard gets an UPDATE about it.
     if (owner === context.myself.primary && !sameShard(receiver, owner)) return;
     context.log(
       'verbose',
@@ -468,7 +471,7 @@ export class Failover {
     context.manual.exitCheck = { began: context.now, barrier, ticksLeft: EXIT_CHECK_TICKS };
   }
 
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   checkPrimaryExit(): void {
     const { context } = this;
     const { manual, myself } = context;

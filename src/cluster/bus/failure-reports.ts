@@ -31,7 +31,7 @@ export class FailureReports {
       this.#times = longer;
     }
     const known = this.#times[index] !== 0;
-    // A clock can be set back.
+    // The clock may have been set back to before `begin`.
     this.#times[index] = Math.max(now - this.begin, 0) + 1;
     if (!known) this.#count++;
     return !known;

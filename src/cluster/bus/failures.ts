@@ -6,7 +6,7 @@ import type { Rediscovery } from './rediscovery.js';
 import type { Sender } from './sender.js';
 import { Flag, MessageType } from './wire.js';
 
-/** In node timeouts. */
+/** How long a failure report is valid, in node timeouts. */
 const REPORT_VALID = 2;
 const FAIL_UNDONE_AFTER = 2;
 const ADDRESS_CURRENT_FOR = 2;
@@ -30,7 +30,7 @@ export class Failures {
 
   // ------------------------------------------------------------------ periodic work
 
-  /** Every second. */
+  /** Called every second. */
   pingOneAtRandom(): void {
     const { context } = this;
     if (context.debug.noRandomPing) return;
@@ -92,7 +92,10 @@ export class Failures {
     }
   }
 
-  /** Whether the node can be skipped until its next ping: both links are up and no pong is outstanding. Any change wakes it. */
+  /**
+   * Whether the node can be skipped until its next ping: both links are up and no pong is outstanding. Any
+   * change to the node ends the skipping (NodeTable.wake).
+   */
   #canSkip(node: ClusterNode): boolean {
     return node.pingSent === 0 && !this.#linksNeedMaintenance(node);
   }
@@ -148,7 +151,10 @@ export class Failures {
     if (silent && node.link !== null && now - node.link.createdAt > nodeTimeout) this.links.close(node.link);
   }
 
-  /** Marks a silent node as PFAIL. Any data counts as a sign of life, because a busy link delays pongs. */
+  /**
+   * Marks a silent node as PFAIL. Any received data shows that the node is up, because a busy link delays
+   * pongs.
+   */
   #suspect(node: ClusterNode, now: number, nodeTimeout: number): void {
     const { context } = this;
     const delay = Math.min(now - node.pingSent, now - node.dataReceived);
@@ -172,9 +178,9 @@ export class Failures {
   }
 
   /**
-   * Another node has answered at this node's address. Nodes without an address are left out of gossip, so we must decide alone.
-   * If it was reachable until just now, it has failed. Otherwise it may have moved while we were away, and gets one node
-   * timeout to contact us.
+   * Another node has answered at this node's address. Nodes without an address are left out of gossip, so we
+   * must decide alone. If the node was reachable until just now, it has failed. Otherwise it may have moved
+   * while we were down or unreachable, and gets one node timeout to contact us.
    */
   addressLost(node: ClusterNode): void {
     const { now, settings } = this.context;

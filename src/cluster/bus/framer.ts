@@ -1,10 +1,12 @@
 import { Field, FULL_HEADER, LIGHT, LIGHT_HEADER, MessageType, PREFIX, SIGNATURE } from './wire.js';
 
-/** Holds the 65,535 gossip entries that a header can announce, and their extensions. */
+/** Large enough for the 65,535 gossip entries that a header can announce, and the extensions. */
 export const MAX_CONTROL_MESSAGE = 16 * 2 ** 20;
-/** For messages that carry a client's data: the default of client-query-buffer-limit. */
+/**
+ * The size limit of messages that carry a client's data. It equals the default of client-query-buffer-limit.
+ */
 export const MAX_DATA_MESSAGE = 2 ** 30;
-/** An allowance for the objects behind one Buffer. */
+/** The estimated heap overhead of one Buffer, in bytes. */
 const CHUNK_OVERHEAD = 512;
 const DATA_TYPES: readonly number[] = [MessageType.publish, MessageType.publishshard, MessageType.module];
 

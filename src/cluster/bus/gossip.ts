@@ -76,7 +76,7 @@ export class GossipReader {
     if ((flags & DOWN) !== 0) return;
     const unsettled = Flag.handshake | Flag.meet | Flag.pfail | Flag.fail;
     if (node.pingSent === 0 && !node.is(unsettled)) {
-      // Another node has had a recent pong from it, so our own ping can wait.
+      // Another node has recently received a pong from this entry's node, so our own ping can wait.
       const seconds = gossip.readUInt32BE(at + Gossip.pongReceived);
       const pongAt = seconds * 1000 - wallOffset;
       const credible = seconds !== 0 && pongAt > node.pongReceived && pongAt <= context.now + CLOCK_TOLERANCE;
@@ -130,7 +130,8 @@ export class GossipReader {
     const { context } = this;
     const { table, myself } = context;
     if (message.body.kind !== 'ping' && message.body.kind !== 'pong' && message.body.kind !== 'meet') return;
-    // A node that has just started sends no extensions until it knows that we read them. Otherwise it sends at least its shard.
+    // A node that has just started sends no extensions until it knows that we read them. From then on it
+    // always sends at least its shard ID.
     const withheld =
       message.body.extensions.length === 0 && (message.header!.messageFlags & MessageFlag.extensions) !== 0;
     const { extensions, unknown } = decodeExtensions(message.bytes, message.body.extensions);

@@ -13,7 +13,7 @@ import { Flag, SLOTS } from './wire.js';
  */
 export class NodeTable {
   readonly #byId = new Map<string, ClusterNode>();
-  /** Dense, for picking at random. */
+  /** All nodes, without gaps, so that one can be picked at random. */
   readonly #list: ClusterNode[] = [];
   /** By index; owners and records refer to nodes by index. */
   readonly #byIndex: (ClusterNode | null)[] = [];
@@ -62,7 +62,7 @@ export class NodeTable {
     return index < 0 ? undefined : this.#byIndex[index]!;
   }
 
-  /** The node is not yet in the list of its shard: see joinShard. */
+  /** Does not add the node to its shard's list: see joinShard. */
   add(node: ClusterNode): void {
     node.index = this.#free.pop() ?? this.#byIndex.length;
     this.#byIndex[node.index] = node;
@@ -186,7 +186,10 @@ export class NodeTable {
     return this.#shards;
   }
 
-  /** The greatest epoch among the other primaries of the node's shard, which a failover raises; -1: there are none. */
+  /**
+   * The greatest config epoch among the other primaries of the node's shard; -1 if there are none. A failover
+   * raises it.
+   */
   rivalEpoch(node: ClusterNode): number {
     const rivals = (this.#shards.get(node.shardId) ?? []).filter(
       (other) => other !== node && other.isPrimary,
@@ -246,7 +249,10 @@ export class NodeTable {
     return null;
   }
 
-  /** The end, at most `end`, of the run of slots from `first` that have the same owner and the same unclaimed state. */
+  /**
+   * The last slot, at most `end`, of the run of slots from `first` that have the same owner and the same
+   * unclaimed state.
+   */
   endOfRun(first: number, end: number): number {
     const owner = this.#owners[first]!;
     const unclaimed = this.#unclaimed.has(first);
@@ -263,7 +269,7 @@ export class NodeTable {
     this.#unclaimed.addRange(first, last);
   }
 
-  /** An owner claims these slots, of which it may have left out some before. */
+  /** Clears the unclaimed mark of the slots that their owner claims again. */
   reclaimSlots(owner: ClusterNode, bitmap: Uint8Array): void {
     if (this.#unclaimed.count === 0) return;
     for (const slot of this.#unclaimed) {

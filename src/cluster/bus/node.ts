@@ -34,7 +34,10 @@ export interface Link {
 
 const NO_REPLICAS: ClusterNode[] = [];
 
-/** A node of the cluster as this node knows it. All times are in ms; 0: never, or not now. */
+/**
+ * A node of the cluster as this node knows it. All times are in ms; 0 means that the event has not happened
+ * or is not pending.
+ */
 export class ClusterNode {
   shardId: string;
   flags: number;
@@ -70,9 +73,11 @@ export class ClusterNode {
   connectAttempt = 0;
   inboundFreed: number;
   offset = 0;
-  /** Its cluster-replica-priority, as it last told us. Not in nodes.conf: older releases refuse unknown fields. */
+  /**
+   * Its cluster-replica-priority, as last reported. Not in nodes.conf: older releases refuse unknown fields.
+   */
   replicaPriority = 0;
-  /** It has durable-replication on; null: it has not been heard since our start. */
+  /** It has durable-replication on; null: we have had no message from it since our start. */
   durable: boolean | null = null;
   /** Its last claim had MessageFlag.unsettled. */
   unsettled = false;
@@ -80,7 +85,7 @@ export class ClusterNode {
   withholds = false;
   /** We have deferred its last claim to a slot that our shard holds in doubt. */
   contests = false;
-  /** The ID of its data, as it last told us; 0: none. */
+  /** The copy ID of its data (durable/records.ts), as last reported; 0: none. */
   copyId = 0;
   /** The primaries that report it as unreachable. */
   reports: FailureReports | null = null;

@@ -65,7 +65,7 @@ export function varsLine(context: BusContext, durability: string | null): string
   return `vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${also}`;
 }
 
-/** Whatever this reads of another node must be compared in nodes-conf-writer.ts. */
+/** Every field of another node that this function reads must also be compared in nodes-conf-writer.ts. */
 export function savedLine(context: BusContext, node: ClusterNode): string {
   const { announced } = node;
   let address = `${node.ip}:${node.tcpPort}@${node.busPort || node.formerBusPort},${announced.hostname}`;
@@ -78,7 +78,7 @@ export function savedLine(context: BusContext, node: ClusterNode): string {
   address += `,tls-port=${node.tlsPort}`;
   if (announced.nodename !== '') address += `,nodename=${announced.nodename}`;
   address += `,shard-id=${node.shardId}`;
-  // A server that does not know doubtfulSlots would claim them.
+  // Our unclaimed slots are left off the line, because a server that ignores doubtfulSlots would claim them.
   const { unclaimed } = context.table;
   const slots =
     node !== context.myself || unclaimed.count === 0

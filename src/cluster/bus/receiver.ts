@@ -48,7 +48,10 @@ export interface ReceiverParts {
 }
 
 export class Receiver {
-  /** Another node has reached us at our address since the start. Until then it is the one in nodes.conf. */
+  /**
+   * Whether another node has connected to our address since the start. Until then our address comes from
+   * nodes.conf.
+   */
   #addressConfirmed = false;
 
   constructor(
@@ -205,7 +208,7 @@ export class Receiver {
     context.currentEpoch = Math.max(context.currentEpoch, header.currentEpoch);
     if (header.replicaOf === null && header.configEpoch > sender.configEpoch) {
       sender.configEpoch = header.configEpoch;
-      // Our UPDATE messages must not pair the new epoch with slots that it has handed over.
+      // Our UPDATE messages must not pair the new epoch with slots that the sender has handed over.
       for (const [first, last] of sender.slots.surplus(header.slots)) context.table.unclaim(first, last);
       context.saveLater();
       parts.failover.overtaken(sender);
@@ -272,7 +275,7 @@ export class Receiver {
     const { context } = this;
     const { myself, table, settings } = context;
     if (settings.ip !== '' || link.localIp === '') return;
-    // A node on the same host may use loopback, which is of no use to the others.
+    // A node on the same host may reach us at a loopback address, which other nodes cannot use.
     const mayHaveMoved =
       !this.#addressConfirmed && sender !== null && (isLoopback(myself.ip) || !isLoopback(link.localIp));
     if (type !== MessageType.meet && myself.ip !== '' && !mayHaveMoved) return;
@@ -308,7 +311,7 @@ export class Receiver {
         links.close(link);
         return false;
       }
-      // Its true id, role and flags come with its answer to our ping.
+      // The node's real ID, role and flags arrive with its answer to our ping.
       const node = context.newNode(
         context.randomId(),
         Flag.handshake | (link.extensions ? Flag.extensions : 0),
@@ -382,7 +385,10 @@ export class Receiver {
 
   // ------------------------------------------------------------------ roles and slots
 
-  /** A primary without slots that does not know yet that we read extensions. Its next message will name its shard. */
+  /**
+   * Whether the message is from a primary without slots that omits extensions, because it does not know yet
+   * that we support them. Its next message will name its shard.
+   */
   #shardIsUnclear({ body }: Message, header: Header): boolean {
     if (!('extensions' in body) || body.extensions.length > 0) return false;
     return (header.messageFlags & MessageFlag.extensions) !== 0 && header.slots.every((byte) => byte === 0);
@@ -405,8 +411,9 @@ export class Receiver {
         if (primary.isReplica) {
           this.#failedOver(sender, primary, header.configEpoch);
         } else {
-          // Slots that its successor has not claimed moved to another shard while we were away, possibly under an epoch older
-          // than the sender's. Valkey leaves such slots assigned to the replica forever.
+          // Slots that the sender's successor has not claimed moved to another shard while we were down or
+          // unreachable, possibly under an epoch older than the sender's. Valkey leaves such slots assigned
+          // to the replica forever.
           for (const slot of sender.slots) context.table.unclaim(slot);
         }
       } else {
@@ -479,8 +486,8 @@ export class Receiver {
   }
 
   /**
-   * If our primary has become a replica, follows its primary. The history is shared if we were in that shard before this
-   * message.
+   * If our primary has become a replica, follows that node's primary. The history is shared if we were in
+   * that shard before this message.
    */
   #leaveChain(): void {
     const { context, parts } = this;

@@ -46,7 +46,7 @@ export class Recovery {
     context.pendingWork.state = true;
   }
 
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   tick(): void {
     const { context } = this;
     const { myself, now, settings } = context;
@@ -75,7 +75,10 @@ export class Recovery {
     else this.#serve('A replica that may have newer data does not answer');
   }
 
-  /** After a start in a minority, the others are suspected only when the inquiry would have ended. */
+  /**
+   * Needed after a start in a minority: unreachable nodes are marked PFAIL only when the inquiry would
+   * already have ended.
+   */
   #majorityHasAnswered(): boolean {
     const { table, myself, quorum } = this.context;
     const answered = (node: ClusterNode) => node === myself || (node.link?.pongs ?? 0) > 0;
@@ -105,7 +108,8 @@ export class Recovery {
       return;
     }
     if (now < this.#nextRequest || !hasReported(replica)) return;
-    // Valkey and earlier releases ignore the request. They start an election when their primary has failed.
+    // Valkey and earlier releases ignore the request. They start an election only when their primary has
+    // failed, so we send a FAIL message about ourselves.
     if (this.#nextRequest !== 0 && replica.candidacy === 0) sender.fail(myself.id);
     sender.module(replica, KVASIR_MODULE, KvasirEvent.takeOver, Buffer.alloc(0));
     this.#nextRequest = now + REQUEST_RETRY + world.random(REQUEST_RETRY);

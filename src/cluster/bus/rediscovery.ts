@@ -44,7 +44,7 @@ export class Rediscovery {
     this.#searches.set(node, { due: now + FIRST_LOOKUP, interval: FIRST_LOOKUP, probes: [] });
   }
 
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   tick(): void {
     const { now, world, debug } = this.context;
     for (const [node, search] of this.#searches) {

@@ -8,7 +8,10 @@ const EVERY_SLOT = new Uint8Array(BITMAP_BYTES).fill(0xff);
 export class Roles {
   constructor(private readonly context: BusContext) {}
 
-  /** Whether to follow the new owner of our shard's last slot. Keys that have arrived one by one exist only in this shard. */
+  /**
+   * Whether to follow the new owner of our shard's last slot. Not during a key-by-key import, because the
+   * imported keys exist only in this shard.
+   */
   get mayLeaveEmptyShard(): boolean {
     const { settings, table } = this.context;
     return settings.allowReplicaMigration && table.importing.size === 0;
@@ -58,13 +61,17 @@ export class Roles {
     context.pendingWork.slots = true;
   }
 
-  /** A node that joined our shard while we were away may claim its slots before we learn that this was a failover. */
+  /**
+   * A node that joined our shard while we were down or unreachable may claim the shard's slots before we
+   * learn that this was a failover.
+   */
   followIfSuccessor(node: ClusterNode): void {
     const { context } = this;
     const old = context.myPrimary;
     if (old === null || old.slots.count > 0 || !node.votes || node.configEpoch <= old.configEpoch) return;
     context.notice(`Node ${context.name(node)} leads my shard now. Reconfiguring myself as its replica.`);
-    // We may have deleted the keys of those slots, so our offset means nothing.
+    // We may have deleted the keys of the lost slots, so our offset does not describe our data. Force a full
+    // sync.
     this.follow(node, true, true);
     context.saveAndUpdateState(true);
     context.pendingWork.broadcast = true;

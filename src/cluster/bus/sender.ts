@@ -138,7 +138,10 @@ export class Sender {
     return cached.encoded;
   }
 
-  /** A replica that has never seen us claim a slot that is now offered or in doubt would delete its keys when promoted. */
+  /**
+   * Tells a replica which slots we hold without claiming them (offered or in doubt). If it has never seen us
+   * claim such a slot, it would otherwise delete the slot's keys when promoted.
+   */
   #sendWithheld(link: Link): void {
     const { offered, table, myself } = this.context;
     const slots = [...offered, ...table.unclaimedOf(myself)];
@@ -260,7 +263,10 @@ export class Sender {
     }
   }
 
-  /** To one node, or to all. `full`: a light message would close a link on which the receiver has not identified us yet. */
+  /**
+   * Sends a MODULE message to one node, or to all. `full` forces a full header: a receiver that has not
+   * identified us on a link yet closes it on a light message.
+   */
   module(
     receiver: ClusterNode | null,
     module: bigint,
@@ -344,7 +350,10 @@ export class Sender {
     return manual.active && myself.isPrimary && offered.count === 0;
   }
 
-  /** A recovering primary has nothing that a replica with newer data must wait for (recovery.ts). */
+  /**
+   * The offset to report. A recovering primary reports the higher offset of the replica that takes over, so
+   * that the replica does not wait for more writes (recovery.ts).
+   */
   get #offset(): number {
     const { recovering, loadedOffset, manual, world } = this.context;
     const theirs = manual.replica?.offset ?? 0;
@@ -417,7 +426,10 @@ function shouldGossip(node: ClusterNode): boolean {
   return node.link !== null || node.slots.count > 0;
 }
 
-/** A light message names no sender: the receiver must know the link, which an answer on it proves. */
+/**
+ * A light message names no sender, so the receiver must have identified us on the link. An answer on the link
+ * proves that it has.
+ */
 function understandsLight(node: ClusterNode, flag: number): boolean {
   return node.is(flag) && node.link !== null && node.link.pongs > 0;
 }

@@ -115,7 +115,7 @@ export class SlotSet implements Iterable<number> {
     return rangesOf(this.#bytes, this.#base);
   }
 
-  /** ranges(), as the same array until the set changes. */
+  /** Like ranges(), but returns the same array until the set changes. */
   cachedRanges(): readonly SlotRange[] {
     this.#cachedRanges ??= this.ranges();
     return this.#cachedRanges;

@@ -155,7 +155,10 @@ export class Views {
     }));
   }
 
-  /** The only input of slots() that can change outside a turn of the bus. */
+  /**
+   * Whether this node is a replica that CLUSTER SLOTS lists. It is the only input of slots() that can change
+   * between calls of ClusterBus.settle().
+   */
   get isAvailableReplica(): boolean {
     const { myself } = this.context;
     return myself.isReplica && this.#available(myself);

@@ -100,7 +100,7 @@ export const Flag = {
   noaddr: 1 << 6,
   /** We have to send it a MEET. */
   meet: 1 << 7,
-  /** A primary that had replicas, or took over from one that had: replicas may move to it. */
+  /** A primary that has had replicas, or has replaced a primary that had. Replicas may migrate to it. */
   migrateTo: 1 << 8,
   nofailover: 1 << 9,
   extensions: 1 << 10,
@@ -168,6 +168,9 @@ export const KvasirEvent = {
   durableState: 5,
   /** From a primary that is not in sync to a replica that is, without payload: start a forced failover. */
   stand: 6,
-  /** Follows `withheld` on the link that a settled primary has opened: the same bitmap, also if it is empty. */
+  /**
+   * Sent after `withheld`, on the link that a settled primary has opened. It has the same bitmap, but is sent
+   * even if that is empty, and means that no other slots are withheld.
+   */
   withheldOnly: 7,
 } as const;

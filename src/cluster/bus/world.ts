@@ -109,7 +109,7 @@ export interface DurableWorld {
  * `ClusterBus`.
  */
 export interface BusWorld {
-  /** Monotonic time in ms, so far from 0 that 0 is older than any timeout. */
+  /** Monotonic time in ms. It starts so far above 0 that every timeout counted from time 0 has expired. */
   now(): number;
   /** Unix time minus `now()`, for the times in gossip and replies. It changes when the wall clock steps. */
   wallOffset(): number;

@@ -19,7 +19,7 @@ const UNLIMITED = Number.POSITIVE_INFINITY;
 interface Inquiry {
   readonly began: number;
   readonly barrier: PingBarrier;
-  /** The current epoch when it began. */
+  /** The current epoch when the inquiry began. */
   readonly epoch: number;
   /** When a majority had answered; 0: not yet. */
   majorityAt: number;
@@ -47,7 +47,7 @@ export class WriteLease {
     return Math.max(nodeTimeout, 2 * pingInterval, SHORTEST_LEASE);
   }
 
-  /** Whether the lease needs attention at that time, apart from the renewal once a second. */
+  /** Whether renew() has work to do at `time`, apart from the regular renewal once a second. */
   isDue(time: number): boolean {
     return this.#inquiry !== null || time > this.context.leaseUntil - this.#duration / 4;
   }
@@ -87,8 +87,8 @@ export class WriteLease {
   }
 
   /**
-   * Pong times from gossip save most pings in large clusters, but keep arriving in a one-way partition. So at least one pong
-   * must answer our own ping.
+   * Pong times from gossip make most pings unnecessary in large clusters, but keep arriving in a one-way
+   * partition. So at least one pong must answer our own ping.
    */
   #extend(): void {
     const { context, sender } = this;

@@ -121,7 +121,8 @@ export class ExportJob extends Job {
     const { world } = this;
     if (this.state === 'reading-auth-response') {
       if (text.startsWith('-')) {
-        // A target on which AUTH is renamed quotes the arguments.
+        // If AUTH is renamed on the target, the error quotes the arguments. Cut them off, since they include
+        // the password.
         this.fail(`Failed to AUTH to target node: ${text.split(', with args beginning with')[0]}`);
         return;
       }
@@ -187,7 +188,7 @@ export class ExportJob extends Job {
     this.proceed();
   }
 
-  /** The target has acknowledged a position in the export stream (PLACE in job.ts). */
+  /** The target has acknowledged a position in the export stream (PROBE in job.ts). */
   probeAcknowledged(place: string): void {
     if (/^\d{1,15}$/.test(place)) this.world.applied(this.client, Number(place));
   }
@@ -233,7 +234,7 @@ export class ExportJob extends Job {
     this.sendControl('FAILOVER-GRANTED');
   }
 
-  /** Writers are not paused before a grant is possible. */
+  /** Writers are paused only once the slots can be granted. */
   #preparePause(): void {
     const { world } = this;
     const obstacle = world.offer(this.slots, this.target);

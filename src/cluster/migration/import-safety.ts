@@ -11,7 +11,7 @@ export class ImportSafety {
   #lastLag = Number.POSITIVE_INFINITY;
   #progressAt: number;
 
-  /** Covers the writes applied so far. */
+  /** Waits for the writes that have been applied so far. */
   constructor(
     private readonly world: MigrationWorld,
     slots: readonly number[],

@@ -43,7 +43,7 @@ export class ImportJob extends Job {
   }
 
   override tick(second: boolean): void {
-    // Any input is a sign of life, also a part of a large value.
+    // Any input resets the timeout, even a part of a large value.
     const bytes = this.client === 0 ? 0 : this.world.bytesReceived(this.client);
     if (bytes !== this.#bytesReceived) this.lastInputAt = this.world.now();
     this.#bytesReceived = bytes;
@@ -104,7 +104,7 @@ export class ImportJob extends Job {
     }
   }
 
-  /** Echoes a PLACE marker: everything before it has been applied. */
+  /** Echoes a PROBE marker: everything before it has been applied. */
   probeReceived(place: string): void {
     this.sendControl('CAPA', PROBE, place);
   }
@@ -158,7 +158,8 @@ export class ImportJob extends Job {
     }
     this.#taking = true;
     world.take(this.slots);
-    // It precedes every client's write to the slots, so a replica that confirms one knows that they are ours.
+    // This marker precedes every client write to the slots in the replication log. So a replica that
+    // acknowledges such a write knows that the slots are ours.
     world.propagate(['CLUSTER', 'SYNCSLOTS', 'CAPA', TAKEN, this.name, `${world.configEpoch}`]);
     world.log(
       'notice',

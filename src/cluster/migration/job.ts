@@ -38,24 +38,35 @@ export interface JobOrigin {
 }
 
 /**
- * A Kvasir extension, sent as an argument of SYNCSLOTS CAPA, which Valkey ignores. The source marks a position in its stream,
- * and the target echoes it after applying everything before it. This reveals the backlog in both kernels' socket buffers.
+ * A Kvasir extension, sent as an argument of SYNCSLOTS CAPA, which Valkey ignores. The source sends its
+ * position in the migration data, and the target echoes it after applying all earlier data. The source thus
+ * learns how many bytes are unapplied, including those in both kernels' socket buffers.
  */
 export const PROBE = 'kvasir-at';
 
 /**
- * Likewise, the source's config epoch. The epoch that the source last saw from the target may come from a process that has
- * since restarted and not caught up yet.
+ * A SYNCSLOTS CAPA argument with the source's config epoch, sent before the grant so that the target takes
+ * the slots with a higher one. The target may have restarted since it last reported an epoch to the source,
+ * and may not have caught up yet.
  */
 export const EPOCH = 'kvasir-epoch';
 
-/** Likewise, for how many ms the source keeps its writers paused after the grant that follows. */
+/**
+ * A SYNCSLOTS CAPA argument: for how many ms the source keeps its writers paused after the grant that
+ * follows.
+ */
 export const LEASE = 'kvasir-lease';
 
-/** Likewise, from a target to its replicas, with a job's name and an epoch: it has taken the job's slots with that epoch. */
+/**
+ * A SYNCSLOTS CAPA argument from a target to its replicas, with a job's name and an epoch: the target has
+ * taken the job's slots with that epoch.
+ */
 export const TAKEN = 'kvasir-taken';
 
-/** Silence for this long is normal, in ms. */
+/**
+ * The interval between ACKs, in ms. A gap of this length in the input is normal, so it is added to the
+ * timeout.
+ */
 const ACK_PERIOD = 1000;
 
 const ENDS: ReadonlySet<JobState> = new Set<JobState>(['success', 'failed', 'cancelled']);
@@ -86,7 +97,7 @@ export abstract class Job {
   client = 0;
   /** Why this node is closing the connection; '': it is not. */
   closeReason = '';
-  /** Monotonic time of the last sign of life from the other node. */
+  /** Monotonic time of the last input from the other node. */
   protected lastInputAt: number;
 
   constructor(
@@ -135,7 +146,7 @@ export abstract class Job {
     return this.ranges.some(([first, last]) => slot >= first && slot <= last);
   }
 
-  /** Bytes that wait for the target. */
+  /** The number of bytes still to be sent to the target. */
   get remaining(): number {
     return 0;
   }
@@ -171,7 +182,7 @@ export abstract class Job {
     this.fail('Unexpected state machine transition');
   }
 
-  /** Records a sign of life from the other node. */
+  /** Records that input has arrived from the other node, which restarts the timeout. */
   acknowledged(): void {
     this.acknowledgedAt = this.seconds;
     this.lastInputAt = this.world.now();
@@ -197,7 +208,7 @@ export abstract class Job {
     this.world.sendAbort(this.peer, this.name, state === 'cancelled' ? 'Migration was cancelled' : cause);
   }
 
-  /** The other node has aborted the job. The news may come before or after the end of the connection. */
+  /** Handles the other node's abort message, which may arrive before or after the connection closes. */
   peerAborted(reason: string): void {
     if (this.inProgress) {
       this.fail(this.connectionLost(reason));
@@ -236,6 +247,6 @@ export abstract class Job {
     if (this.client !== 0) this.world.send(this.client, syncSlots(...words));
   }
 
-  /** Its connection has ended. */
+  /** Called when the job's connection has closed. */
   abstract lost(): void;
 }

@@ -72,7 +72,7 @@ export class Migrations {
 
   // ------------------------------------------------------------------ commands
 
-  /** Why no migration can begin here. */
+  /** Returns the reason why no migration can begin on this node, or null. */
   #refusal(): Answer {
     const world = this.#world;
     if (!world.primary) return 'Slot migration can only be used on primary nodes.';
@@ -317,7 +317,7 @@ export class Migrations {
 
   // ------------------------------------------------------------------ events
 
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   tick(): void {
     const second = this.#ticks++ % 10 === 0;
     if (this.#jobs.length === 0) return;
@@ -367,7 +367,10 @@ export class Migrations {
       ?.peerAborted(reason);
   }
 
-  /** A replica waits to reach our offset, which imports would move. They cannot outlast the failover anyway. */
+  /**
+   * Fails all imports at a manual failover. The replica waits to reach our offset, which imports would keep
+   * advancing, and they cannot outlast the failover anyway.
+   */
   failoverRequested(): void {
     this.#failImports(FAILOVER);
   }
@@ -403,7 +406,8 @@ export class Migrations {
     // Finish pending deletions now, so that they do not remove newly loaded keys.
     this.#world.finishSweeps();
     this.swept();
-    // A demoted primary tracks its job again after the deletion.
+    // On a demoted primary, a job whose keys have been deleted goes back to tracking the import, so fail the
+    // imports again.
     this.#failImports('A new RDB is being loaded');
     this.#world.log('notice', 'Cleaning slot migration log in anticipation of a load operation.');
     this.#trim(0);
@@ -444,7 +448,7 @@ export class Migrations {
     if (job !== undefined) job.closeReason = reason;
   }
 
-  /** A client of a job is gone. */
+  /** Called when a job's client has disconnected. */
   clientGone(client: number): void {
     this.#of(client)?.lost();
   }

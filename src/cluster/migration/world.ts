@@ -98,7 +98,7 @@ export interface MigrationWorld extends MigrationBus {
   send(client: number, bytes: string): void;
   /** Calls `low` once at most `bytes` are pending and the target is not far behind. A negative `bytes` waives both conditions. */
   awaitDrain(client: number, bytes: number): void;
-  /** The target has applied the export stream up to this position (PLACE in job.ts). */
+  /** The target has applied the export stream up to this position (PROBE in job.ts). */
   applied(client: number, place: number): void;
   /** Pauses writes to the export's slots. */
   closeGate(client: number): void;

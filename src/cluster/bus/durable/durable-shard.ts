@@ -1,4 +1,7 @@
-/** A node's part in `durable-replication` (docs/internals/durable-replication.md): it stores records, and leads as a primary. */
+/**
+ * A node's part in `durable-replication` (docs/internals/durable-replication.md): it stores the in-sync
+ * records and, as a primary, leads its shard.
+ */
 import type { BusContext } from '../context.js';
 import type { ClusterNode } from '../node.js';
 import type { Sender } from '../sender.js';
@@ -62,7 +65,10 @@ export class DurableShard {
     this.context.pendingWork.durable = true;
   }
 
-  /** The caller must settle the bus before it discards anything. */
+  /**
+   * Clears the copy ID. The caller must call ClusterBus.settle(), which saves that, before it discards any
+   * data.
+   */
   dataDiscarded(): void {
     const { context } = this;
     if (context.durable.copyId !== 0) this.#setCopyId(0);
@@ -101,7 +107,7 @@ export class DurableShard {
     context.pendingWork.durable = true;
   }
 
-  /** Called between two commands, so the log has the effects of the last turn. */
+  /** Called between two commands, so the replication log already has the effects of the bus's last turn. */
   tick(): void {
     const { context } = this;
     const { durable, table } = context;

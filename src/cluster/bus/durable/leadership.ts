@@ -1,6 +1,7 @@
 /**
- * A primary commits writes only while it leads its shard: it has the highest ballot, and its data is listed in the newest
- * record. This class takes the lead, and hands the shard over if it may not.
+ * A primary commits writes only while it leads its shard: it has the highest ballot, and its data is listed
+ * in the newest record. This class makes the primary the leader, or hands the shard to a member if the
+ * primary's data is not listed.
  */
 import type { BusContext } from '../context.js';
 import type { ClusterNode } from '../node.js';
@@ -99,8 +100,9 @@ export class Leadership {
   }
 
   /**
-   * The other members that may still have their data. Without one, the replicas that have not answered: their removal may
-   * never have been confirmed, and even an outdated copy is better than none.
+   * The other members that may still have their data. If there are none, the replicas that have not answered:
+   * their removal from the record may never have been confirmed, and even an outdated copy is better than
+   * none.
    */
   get #survivors(): ClusterNode[] {
     const { table, myself } = this.context;

@@ -10,9 +10,9 @@ import { memberKey, nodeOfMember } from './records.js';
 
 /** A replica reconnects within a second, so one that takes longer than this, in ms, is removed early. */
 const RECONNECT_TIMEOUT = 2000;
-/** How often the set of voters is compared, in ms. */
+/** The interval between checks for a change in the set of voters, in ms. */
 const CHECK_VOTERS = 1000;
-/** How long a change is polled faster than the tick, in ms. */
+/** How long after a change proceed() is called more often than once per tick, in ms. */
 const FAST_POLL_WINDOW = 1000;
 
 export class Membership {
@@ -23,7 +23,7 @@ export class Membership {
   isInForce = false;
   readonly #inSync: InSyncSet;
   readonly #myKey: string;
-  /** For each joining replica: it must know our ballot and our slots. */
+  /** For each joining replica, a barrier that confirms that it knows our ballot and our slots. */
   readonly #barriers = new Map<string, PingBarrier>();
   /** The primary is settled once this offset is committed; null: the log does not have the change yet. */
   #settleOffset: number | null = null;
@@ -56,7 +56,7 @@ export class Membership {
     return waits && this.context.now - this.#changedAt < FAST_POLL_WINDOW;
   }
 
-  /** The slots have changed, and the replication log is about to say so. */
+  /** The slots have changed, and the change is about to be written to the replication log. */
   unsettle(): void {
     this.context.durable.settled = false;
     this.#settleOffset = null;
@@ -125,7 +125,7 @@ export class Membership {
     return barrier.answered(node.link);
   }
 
-  /** A record with members would keep a replica without the mode from ever being elected. */
+  /** A record with members would keep a replica that has durable-replication off from ever being elected. */
   get #isEnforced(): boolean {
     const { context } = this;
     return isQuorumPossible(context) && context.myself.replicas.every(({ durable }) => durable !== false);
@@ -134,7 +134,8 @@ export class Membership {
   #updateRecord(): void {
     const { promise, record } = this.round.entry;
     const members = this.#isEnforced ? [this.#myKey, ...this.#inSync.members].sort() : [];
-    // The keepers of a new set of shards must have the record too.
+    // When the set of shards with slots changes, the record is sent again so that the new set's keepers have
+    // it.
     if (!this.#votersChanged() && members.join() === record.members.join()) return;
     const entry = { promise, record: { ballot: promise, version: record.version + 1, members } };
     this.round = new Round(this.context, this.sender, entry);

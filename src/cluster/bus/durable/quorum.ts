@@ -27,17 +27,17 @@ export function voters({ table }: BusContext): ClusterNode[] {
   return table.nodes.filter((node) => node.votes);
 }
 
-/** False if a round might not end without the primaries that lack the mode, which may never answer. */
+/** False if a quorum might need primaries that have durable-replication off, which may never answer. */
 export function isQuorumPossible(context: BusContext): boolean {
   const all = voters(context);
   if (all.every(({ durable }) => durable !== false)) return true;
-  // A new primary does not answer for its shard, and its predecessor may be gone.
+  // A new primary does not represent its shard until it is the keeper, and its predecessor may be gone.
   const answers = (node: ClusterNode) =>
     node === context.myself ? context.durable.isKeeper : node.durable !== false && !node.failed;
   return all.filter(answers).length > all.length / 2;
 }
 
-/** A node's part in keeping its shard's records, under the newest ballot that it knew for that shard. */
+/** A node's answer in a round: its keeper state, and the newest ballot that it knew for its own shard. */
 type Answer = Pick<StoredDurableState, 'isKeeper' | 'predecessor'> & { readonly ballot: Ballot };
 
 export class Round {
@@ -88,7 +88,9 @@ export class Round {
     return this.#reached;
   }
 
-  /** Without a possible quorum the mode is not in force, and TAKEOVER must work without one. */
+  /**
+   * If no quorum is possible, durable-replication is not enforced. TAKEOVER must also work without a quorum.
+   */
   get confirmed(): boolean {
     return this.reached || this.context.durable.forced || !isQuorumPossible(this.context);
   }

@@ -1,9 +1,14 @@
-/** What the in-sync records allow: votes, candidacies, full syncs and replica migration. */
+/**
+ * Decides from the in-sync records whether votes, candidacies, full syncs and replica migration are allowed.
+ */
 import type { BusContext } from '../context.js';
 import type { ClusterNode } from '../node.js';
 import { memberKey, nodeOfMember } from './records.js';
 
-/** The members that constrain the replicas of `primary`; none if that runs without the mode. */
+/**
+ * The record members that restrict which replicas of `primary` may be elected; none if it has
+ * durable-replication off.
+ */
 function membersOf({ durable }: BusContext, primary: ClusterNode | null): readonly string[] {
   return primary === null || primary.durable === false
     ? []

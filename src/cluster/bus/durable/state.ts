@@ -1,7 +1,7 @@
 /** A node's `durable-replication` state. The other parts of the bus read it. */
 import { Records } from './records.js';
 
-/** The part that nodes.conf and the bus message hold. */
+/** The part of the state that is saved in nodes.conf and sent on the bus. */
 export interface StoredDurableState {
   /** Identifies this node's data; 0: the mode is off. */
   readonly copyId: number;
