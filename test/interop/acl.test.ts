@@ -166,7 +166,7 @@ class Rules {
     return this.random.chance(0.1) ? name.toUpperCase() : name;
   }
 
-  /** A rule, as one argument or several. */
+  /** A random rule, as one or several ACL SETUSER arguments. */
   rule(): string[] {
     const { random } = this;
     if (random.chance(0.7)) return [this.permission()];

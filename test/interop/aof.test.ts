@@ -66,7 +66,7 @@ async function rewrite(client: RespClient): Promise<void> {
   expect(String(await client.send('INFO', 'persistence'))).toContain('aof_last_bgrewrite_status:ok');
 }
 
-/** The writes that follow the base. */
+/** The writes made after the AOF's base file has been written. */
 function changes(): RespArgument[][] {
   const later = Date.now() + 20_000_000;
   return [
@@ -109,7 +109,7 @@ describe.skipIf(binary === undefined)('append-only files', () => {
           String(await client.send('INFO', 'keyspace')).replace(/avg_ttl=\d+/g, '');
         const sizes = await keyspace(writer);
         await running.pop()!.kill();
-        // startValkey removes only a directory that it created itself, not one that it was given.
+        // The directory survives the kill: startValkey only removes directories that it created itself.
         expect(existsSync(join(left, 'appendonlydir'))).toBe(true);
         cpSync(left, taken, { recursive: true });
         const reader = await started(to, taken, ...options);
@@ -139,7 +139,7 @@ describe.skipIf(binary === undefined)('append-only files', () => {
       expect(await writer.send('SAVE')).toBe('OK');
       const digest = await writer.send('DEBUG', 'DIGEST');
       await running.pop()!.kill();
-      // The append-only file, then the RDB file.
+      // Check a start from the append-only file, then a start from the RDB file.
       const reader = await started(to, left, ...options);
       expect(await reader.send('DBSIZE')).toBe(MILLION);
       expect(await reader.send('DEBUG', 'DIGEST')).toBe(digest);

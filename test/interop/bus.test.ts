@@ -1,4 +1,7 @@
-/** The cluster bus with real Valkey nodes: a node made of our bus core and sockets joins them, and all agree. */
+/**
+ * Tests the cluster bus against real Valkey nodes: a node that runs only our bus code joins them over
+ * sockets, and all nodes must agree on the topology.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -217,7 +220,8 @@ describe.skipIf(binary === undefined)('the cluster bus among Valkeys', () => {
       async () => [agreed(await nodesOf(a.client)), agreed(view(node))],
       ([theirs, mine]) => `${theirs}` === `${mine}`,
     );
-    // And back, with the primary waiting for us.
+    // Fail back with a default (not forced) failover, in which the primary pauses until our node has caught
+    // up.
     expect(node.order((bus) => bus.commands.failover('default', 'test'))).toBeNull();
     await until(
       'the offset at which it paused is told',

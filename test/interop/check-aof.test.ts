@@ -45,7 +45,7 @@ describe.skipIf(binary === undefined)('check-aof and valkey-check-aof', () => {
       // Without a log file, log lines go to standard output.
       .replace(/^\d+:\S+ \d+ \w+ \d+ [\d:.]+ [#*] (?:Terminating server|Cleaning slot migration).*\n/gm, '')
       .replace(/^\d+:\S+ \d+ \w+ \d+ [\d:.]+ [#*] /gm, '')
-      // For a corrupt value, Valkey prints a line number of its source.
+      // For a corrupt value, Valkey prints a line number in rdb.c.
       .replace(/(Internal error in RDB reading) offset \d+(, function at rdb\.c:\d+)? ->/g, '$1')
       // Past the end of its input, valkey-check-aof prints stale memory.
       .replace(/got: 00\w\w$/gm, 'got: 00--');

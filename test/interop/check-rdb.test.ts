@@ -37,7 +37,7 @@ interface Outcome {
   code: number | null;
 }
 
-/** For a corrupt value, Valkey prints a line number of its source and logs that it terminates. */
+/** For a corrupt value, Valkey prints a line number in rdb.c and logs that it terminates. */
 const comparable = (output: string) =>
   output
     .replace(/^\d+:\S+ \d+ \w+ \d+ [\d:.]+ .*\n/gm, '')
@@ -101,7 +101,7 @@ describe.skipIf(binary === undefined)('check-rdb and valkey-check-rdb', () => {
   const old = existsSync(VALKEY_ASSETS)
     ? readdirSync(VALKEY_ASSETS).filter((name) => /^(?!corrupt).*\.rdb$/.test(name))
     : [];
-  // Valkey's program calls version 12 foreign; redis-rdb.test.ts covers it.
+  // valkey-check-rdb treats RDB version 12 as a foreign format. redis-rdb.test.ts covers that file.
   test.each(old.filter((name) => name !== 'encodings-rdb12.rdb'))('%s', (name) => {
     same(join(VALKEY_ASSETS, name));
     if (same(join(VALKEY_ASSETS, name), '--stats').code !== 0) return;

@@ -25,7 +25,7 @@ function answer(resp: 2 | 3, args: string[]): Buffer {
   return Buffer.from(encodeReply(bindHandlers(table)[command.id]!(call, args) as Reply, resp), 'latin1');
 }
 
-/** The lines of an encoded reply in a fixed order: equal iff the replies are equal but for the order of elements. */
+/** The lines of an encoded reply, sorted, for comparing replies regardless of element order. */
 function sortedLines(bytes: Buffer): string[] {
   return bytes.toString('latin1').split('\r\n').sort();
 }
@@ -155,7 +155,7 @@ describe.skipIf(binary === undefined)('the command table and Valkey', () => {
       for (const command of table.all) {
         if (command.name !== 'help' || bindHandlers(table)[command.id] === undefined) continue;
         const name = command.parent!.name;
-        if (name === 'cluster') continue; // answers only where the cluster is enabled
+        if (name === 'cluster') continue; // needs cluster mode
         const { ours, theirs } = await both(name, 'help');
         expect(ours.toString(), name).toBe(theirs.toString());
       }
@@ -190,7 +190,7 @@ function misleadsValkey(call: readonly string[]): boolean {
   ].some((pattern) => pattern.test(line));
 }
 
-/** Words that mean something to one of the key extraction functions, numbers good and bad, and plain arguments. */
+/** Keywords of the key extraction functions, valid and invalid numbers, and plain arguments. */
 const WORDS = [
   ...[
     'GET',

@@ -18,7 +18,10 @@ import {
 } from '../support/config-peer.js';
 import { WAIT_MS } from '../support/timeouts.js';
 
-/** Both servers on the same file, arguments and input. `accepted`: compare all values; else the printed error. */
+/**
+ * Gives both servers the same file, arguments and input. For the cases in `accepted`, all parameter values
+ * are compared; for the others, the printed error.
+ */
 describe.skipIf(peer === undefined)('configuration files compared with Valkey 9.1.2', () => {
   let cwd: string;
 
@@ -162,7 +165,7 @@ describe.skipIf(peer === undefined)('configuration files compared with Valkey 9.
   ];
 
   it.each(refused)('refuses %j %j', (text, ...args) => {
-    // Should the real server accept what it ought to refuse, it must not listen on a port.
+    // With port 0, Valkey does not listen even if it unexpectedly accepts the file.
     writeFileSync(join(cwd, 'r.conf'), Buffer.from(`port 0\n${text}`, 'latin1'));
     const all = ['r.conf', ...args];
     const theirs = spawnSync(peer!, all, { cwd, encoding: 'latin1', timeout: WAIT_MS });

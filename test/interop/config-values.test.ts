@@ -232,7 +232,10 @@ const special: Record<string, string[]> = {
   dir: ['.', '/', './nowhere', '/dev/null', 'x'.repeat(300), '/proc'],
 };
 
-/** Sets that would make the peer listen, evict the test's client, signal itself or starve this machine. */
+/**
+ * Whether setting this value would make Valkey open a port, evict the test's client, signal itself or starve
+ * this machine.
+ */
 function isUnsafeToSet(name: string, value: string): boolean {
   const number = /^[0-9]+$/.test(value) ? Number(value) : 0;
   if (name === 'port' || name === 'rdma-port') return number > 0 && number < 65536;
@@ -457,7 +460,7 @@ describe.skipIf(peer === undefined)('compared with Valkey 9.1.2', () => {
           const values = attempts(parameter, name).filter(
             (value) => !/^9 2147483648$|[0-9]\.[0-9]{7}/.test(value),
           );
-          // Mostly valid values, or few combinations would get past their first check.
+          // Use mostly valid values, or most combinations would fail at their first parameter.
           const value =
             random(4) === 0 ? values[random(values.length)]! : config.text(parameter.name as ParameterName);
           return [name, value];

@@ -54,7 +54,9 @@ describe.skipIf(valkey === undefined)('the differential tester', () => {
     expect(result.sessions).toBe(SESSIONS);
   });
 
-  /** Only GETs of one key that holds one text, so that the damage below has one possible consequence. */
+  /**
+   * Only GETs of one key with a fixed value, so that the corrupted reply below can cause only one difference.
+   */
   const readers: Group = {
     name: 'readers',
     weight: 1,

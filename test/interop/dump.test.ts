@@ -22,8 +22,9 @@ interface Encoding {
   /** Parameters set while the key is written, and restored afterwards. */
   readonly config?: Readonly<Record<string, string>>;
   /**
-   * ordered: the two sides' payloads are the same bytes. unordered: elements come in the order of a hash table. timed: it holds
-   * times of the server's clock. lzf: compressed, and Valkey's compressor finds what earlier calls left in its table.
+   * How reproducible the payload is. `ordered`: both servers produce the same bytes. `unordered`: the
+   * elements are in hash table order. `timed`: it contains timestamps. `lzf`: it is compressed, and Valkey's
+   * output depends on earlier compressor calls.
    */
   readonly bytes: 'ordered' | 'unordered' | 'timed' | 'lzf';
 }
@@ -361,7 +362,7 @@ const ENCODINGS: readonly Encoding[] = [
   },
 ];
 
-/** A policy, then a time to live and options that may be refused. */
+/** Each case is a maxmemory-policy, followed by RESTORE's TTL and options. Some are invalid. */
 const RESTORES: readonly (readonly [string, RespArgument, ...RespArgument[]])[] = [
   ['noeviction', 0, 'IDLETIME', 10, 'FREQ', 20],
   ['noeviction', 0, 'FREQ', 20, 'IDLETIME', 10],

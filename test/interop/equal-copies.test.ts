@@ -1,4 +1,4 @@
-/** Replicas, append-only files and slot migration targets hold exactly what the primary holds. */
+/** Checks that replicas, append-only files and slot migration targets hold exactly the primary's data. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { memberOptions } from '../support/cluster.js';
 import { freePort, startKvasir } from '../support/kvasir.js';

@@ -1,4 +1,7 @@
-/** What `kvasir import` meets only in older servers and their files: relative TTLs, replicated scripts, and XADD IDMP in an AOF. */
+/**
+ * Tests `kvasir import` on features that only older servers and their files have: relative TTLs, replicated
+ * scripts, and XADD IDMP in an AOF.
+ */
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +27,7 @@ const increment = (by: number) => `return redis.call('INCRBY', KEYS[1], ${by})`;
 describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefined)('kvasir import', () => {
   test('--scan from Redis 6 succeeds while keys expire', async () => {
     const [source, target] = await Promise.all([startServer('Valkey'), startServer('Kvasir')]);
-    // The latency of a network makes every deadline that is computed from a TTL late.
+    // The relay adds latency, so every expiry time that the importer computes from a TTL is late.
     const from = await startRelay(source.port, (chunk) =>
       delay(5, chunk.replace('redis_version:7.2', 'redis_version:6.2')),
     );

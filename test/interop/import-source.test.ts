@@ -1,4 +1,4 @@
-/** `kvasir import` leaves the source as it was: its eviction order, and what it knows about its replicas. */
+/** Checks that `kvasir import` leaves the source's eviction order and replica state unchanged. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** What `kvasir import` finds out about the target beforehand, and the state in which it leaves it. */
+/** Tests the checks that `kvasir import` runs on the target beforehand, and the target's state afterwards. */
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../support/certificates.js';
@@ -65,7 +65,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       expect(await runImport(0, from, target.address, '--no-follow')).toContain(
         '[OK] 2000 keys can be copied',
       );
-      // The keys that are overwritten or flushed make room.
+      // The memory of the keys that will be overwritten or flushed counts as available.
       for (const option of ['--replace', '--flush'])
         expect(await runImport(0, '--check', from, target.address, option)).toContain('[OK] 2000 keys');
     },

@@ -30,7 +30,7 @@ const FAR = 4_000_000_000_000;
 const stream = (key: string) =>
   `XADD ${key} 1-1 a 1; XGROUP CREATE ${key} g 0; XREADGROUP GROUP g c STREAMS ${key} >`;
 
-/** By key: the commands that create it on the source, and the one that spoils it on the target. */
+/** By key: the commands that create it on the source, and the command that makes it differ on the target. */
 type Cases = Record<string, [create: string, spoil: string]>;
 const CLASSIC: Cases = {
   string: ['SET string a', 'SET string b'],

@@ -101,7 +101,7 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     writeFileSync(base, readFileSync(file));
     expect(await runImport(1, base, to, '--flush')).toContain('only one part of an AOF');
     expect(await runImport(1, to, from, '--flush')).toContain("no engine for function library 'j'");
-    // A replica of itself never gets in sync.
+    // Make the source a replica of itself, so that it is never in sync.
     await run(source, `REPLICAOF 127.0.0.1 ${redis.port}`);
     const output = await runImport(1, from, to, '--flush').finally(() => run(source, 'REPLICAOF NO ONE'));
     expect(output).toContain('not in sync');

@@ -8,7 +8,9 @@ import { withoutNewInfo } from '../support/valkey-9-2.js';
 
 const binary = findValkeyServer();
 
-/** Lines of these depend on what the server has run, or on modules that only Valkey has. */
+/**
+ * Sections whose fields depend on the commands that the server has run, or on modules that only Valkey has.
+ */
 const OWN_CONTENT = new Set([
   'Modules',
   'Commandstats',
@@ -37,7 +39,7 @@ describe.skipIf(binary === undefined)('INFO and Valkey', () => {
   let valkeyClient: RespClient;
 
   beforeAll(async () => {
-    // What is slow depends on the machine.
+    // Turn the slow log off, because its entries depend on the machine's speed.
     const options = ['--slowlog-log-slower-than', '-1'];
     [ours, theirs] = await Promise.all([startKvasir(options), startValkey(binary!, options)]);
     [us, valkeyClient] = await Promise.all([ours.connect(), theirs.connect()]);

@@ -36,7 +36,10 @@ describe.skipIf(binary === undefined)('Lua edge cases', () => {
 
   const EDIT = 'table.insert(t, 0) table.remove(t, 1) table.insert(t, 2, 0)';
 
-  /** has(i) goes through all patterns of holes in 11 elements. */
+  /**
+   * A script that runs `build` for each pattern of nil holes in 11 elements, and returns the table lengths.
+   * `build` calls has(i) to learn whether element i is present.
+   */
   const lengthsAfter = (build: string) => `
       local lengths = {}
       for pattern = 0, 2047 do
@@ -61,7 +64,7 @@ describe.skipIf(binary === undefined)('Lua edge cases', () => {
     "t = redis.call('mget', unpack(ARGV)) for i = 1, 11 do t[i] = has(i) end table.insert(t, 0)",
   ])('the length of a table with holes: %s', (build) => compare(lengthsAfter(build)));
 
-  // Tables that also have other keys than numbers are a known difference (docs/scripting.md).
+  // Tables that also have non-numeric keys are a known difference (docs/scripting.md).
   test.each([
     [
       0,

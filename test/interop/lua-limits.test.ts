@@ -38,7 +38,7 @@ describe.skipIf(binary === undefined)("Lua's compile limits", () => {
     return reply instanceof RespError ? reply.message : null;
   }
 
-  /** Finds the largest size that we accept, and checks that it is Valkey's too. */
+  /** Finds the largest size that Kvasir accepts, and checks that Valkey has the same limit. */
   async function expectSameBoundary(source: (size: number) => string, low: number): Promise<void> {
     let high = 252;
     while (high - low > 1) {
@@ -50,7 +50,7 @@ describe.skipIf(binary === undefined)("Lua's compile limits", () => {
     expect(await valkeyError(source(high)), source(0)).toContain('too complex');
   }
 
-  /** A function with `constants` constants so far. */
+  /** A Lua function that uses `constants` constants before `body`. */
   const inFunction = (constants: number, body: string) =>
     `local u return function(...) local a, b = {${list(constants, (i) => `'k${i}'`)}} ${body} end`;
   const padding = (size: number) => 'a, '.repeat(size);
@@ -86,7 +86,7 @@ describe.skipIf(binary === undefined)("Lua's compile limits", () => {
     }
   });
 
-  /** 64 instructions. */
+  /** A statement that compiles to 64 instructions. */
   const STEP = `a = ${'#'.repeat(64)}a `;
 
   test.each<[string, number, number, (size: number) => string]>([

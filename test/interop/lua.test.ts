@@ -50,7 +50,8 @@ describe.skipIf(binary === undefined)("Lua compared with Valkey's", () => {
 
   it('gives the same for programs that are compiled as scripts', async () => {
     const generator = new Generator(new Random(8));
-    // Valkey keeps the collector's settings from the first time.
+    // Valkey keeps the garbage collector settings of an earlier run, so programs that use collectgarbage are
+    // not repeatable.
     const repeatable = programs.filter((program) => !program.includes('collectgarbage'));
     await compare([...repeatable, ...Array.from({ length: 150 }, () => generator.program())], true);
   });
@@ -69,7 +70,7 @@ describe.skipIf(binary === undefined)("Lua compared with Valkey's", () => {
   it('has the same functions and values', () =>
     compare(
       ['string', 'table', 'math', 'bit', 'struct', 'cjson', 'cmsgpack', 'os'].map(
-        // Ours has no bytecode that string.dump could give.
+        // Skip string.dump, which our Lua lacks because it has no bytecode.
         (name) =>
           `local r = {} for k, v in pairs(${name}) do if k ~= 'dump' then r[k] = type(v) end end return r`,
       ),

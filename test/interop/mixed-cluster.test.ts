@@ -25,7 +25,7 @@ interface Node {
 }
 
 interface KvasirNode extends Node {
-  /** Once it has been killed. */
+  /** Restarts the node after kill(). */
   startAgain(): Promise<void>;
 }
 
@@ -34,7 +34,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
   const nodes: Node[] = [];
   const ends: (() => unknown)[] = [];
   const loads: ClusterLoad[] = [];
-  /** Valkeys: primaries, and the replica of each. */
+  /** The Valkey primaries (`v`), and the replica of each (`r`). */
   const v: Node[] = [];
   const r: Node[] = [];
   const k: KvasirNode[] = [];
@@ -180,7 +180,7 @@ describe.skipIf(binary === undefined)('a cluster of Valkeys and Kvasirs', () => 
     }
   }
 
-  /** Of the newest migration of a node. */
+  /** The state and message of the node's newest slot migration. */
   async function state({ client }: Node): Promise<string> {
     const [newest] = (await client.send('CLUSTER', 'GETSLOTMIGRATIONS')) as string[][];
     const field = (name: string) => newest?.[newest.indexOf(name) + 1] ?? '';

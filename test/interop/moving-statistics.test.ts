@@ -1,4 +1,7 @@
-/** One workload on both servers: a numeric field that moves on Valkey must move on Kvasir, or be listed as not applicable. */
+/**
+ * Runs one workload on both servers. A numeric statistic that changes on Valkey must change on Kvasir too, or
+ * be listed as not applicable.
+ */
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { NOT_APPLICABLE_FIELDS } from '../../src/observability/not-applicable.js';
@@ -16,7 +19,7 @@ const OPTIONS = [
   ...['--repl-backlog-size', '1mb', '--appendfsync', 'no', '--auto-aof-rewrite-percentage', '0'],
 ];
 
-/** Whether these move depends on the speed of the machine, on either server. */
+/** Fields that may or may not change, on either server, depending on the machine's speed. */
 const TIMING_DEPENDENT = [
   /^INFO (expire_cycle_cpu_milliseconds|expired_time_cap_reached_count|expired_\w*stale_perc)$/,
   /^INFO (lazyfree_pending_objects|aof_pending_bio_fsync|aof_delayed_fsync)$/,
@@ -40,7 +43,10 @@ class Recorder {
     }
   }
 
-  /** Samples in one pipeline with the commands, to see states that end with the loop iteration. Returns INFO. */
+  /**
+   * Samples the statistics in the same pipeline as the commands, to see values that last for only one event
+   * loop iteration. Returns the INFO fields.
+   */
   async sample(...commands: RespArgument[][]): Promise<Numbers> {
     const reports = [
       ['INFO', 'everything', 'debug'],

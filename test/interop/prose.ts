@@ -1,4 +1,7 @@
-/** Finds the prose in encoded replies of HELP, COMMAND INFO and COMMAND DOCS. Each server words it in its own way. */
+/**
+ * Finds the documentation text in encoded replies of HELP, COMMAND INFO and COMMAND DOCS. Its wording differs
+ * between the servers.
+ */
 
 /** A string that follows one of three field names, or the version of a history entry. */
 const DOC_TEXT = /(\r\n(?:summary|complexity|notes|\*2\r\n\$\d+\r\n\d+\.\d+\.\d+)\r\n)\$\d+\r\n([^\r]*)/g;

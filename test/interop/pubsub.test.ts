@@ -12,7 +12,7 @@ const CLIENTS = 4;
 const STEPS = Number(process.env.PUBSUB_STEPS ?? 4000);
 const SEED = Number(process.env.PUBSUB_SEED ?? 1);
 
-/** Mulberry32: a failing seed replays. */
+/** A seeded generator (mulberry32), so that a failure can be replayed. */
 function randomFrom(seed: number): (n: number) => number {
   let a = seed;
   return (n) => {
@@ -23,7 +23,7 @@ function randomFrom(seed: number): (n: number) => number {
   };
 }
 
-/** A connection that collects what it gets. */
+/** A connection that buffers all bytes that it receives. */
 class Listener {
   #bytes = '';
   #wake: () => void = () => {};
@@ -86,7 +86,6 @@ const PATTERNS = ['a*', 'b?', '__keyspace@*', 'c[0-9]', '__keyevent@?__:e*'];
 const KEYS = ['p:1', 'p:2', 'q:1', 'q:2', 'r'];
 const FLAGS = ['', 'KEA', 'KEAmn', 'K$g', 'Eg$x', 'KEn'];
 
-/** One command. */
 function command(random: (n: number) => number): string[] {
   const of = <T>(list: readonly T[]): T => list[random(list.length)]!;
   const some = <T>(list: readonly T[]): T[] => Array.from({ length: 1 + random(2) }, () => of(list));
@@ -255,7 +254,7 @@ test.runIf(peer !== undefined)(
           results.push(await collectReceived(listeners, actor));
         }
         const [theirs, ours] = results as [string[], string[]];
-        // The order in which all of a client's subscriptions end is that of a hash table.
+        // Unsubscribing from everything replies in hash table order, so sort those replies.
         const loose = /UNSUBSCRIBE( \/|$)/.test(text);
         const shown = (texts: string[]) => (loose ? texts.map(sorted) : texts);
         expect(shown(ours), history.slice(-30).join('\n')).toEqual(shown(theirs));

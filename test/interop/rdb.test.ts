@@ -29,7 +29,7 @@ async function side(client: RespClient): Promise<Side> {
 
 const digest = (of: Side) => of.client.send('DEBUG', 'DIGEST');
 
-/** `to` takes over the file that `from` saves. */
+/** Saves an RDB file on `from` and loads it on `to`. */
 async function transferFile(from: Side, to: Side): Promise<void> {
   expect(await from.client.send('SAVE')).toBe('OK');
   copyFileSync(from.file, to.file);

@@ -91,7 +91,7 @@ test('SUNIONCARD and SDIFFCARD', async () => {
   );
 });
 
-/** Every form of LMOVEM on lists of its own, with the reply and the lists that it must give. */
+/** Yields every form of LMOVEM, each on separate lists, with the expected reply and resulting lists. */
 function* listMoves() {
   let id = 0;
   for (const ends of ['LEFT LEFT', 'LEFT RIGHT', 'RIGHT LEFT', 'RIGHT RIGHT']) {

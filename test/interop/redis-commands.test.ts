@@ -1,4 +1,7 @@
-/** The Redis 8 commands where random use does not reach: metadata, sizes, blocking, cluster mode and replicated forms. */
+/**
+ * Tests the aspects of the Redis 8 commands that random testing does not reach: metadata, sizes, blocking,
+ * cluster mode and replicated forms.
+ */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePort, startKvasir } from '../support/kvasir.js';
 import { findRedisServer, startRedis } from '../support/redis.js';

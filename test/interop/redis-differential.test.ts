@@ -45,7 +45,8 @@ async function finishRound(server: Awaited<ReturnType<typeof start>>, replicas: 
   const events: string[] = [];
   while (!events.at(-1)?.endsWith('end of round')) {
     const [, , channel, key] = (await server.subscriber.readReply()) as string[];
-    // SET with a time in the past sends Valkey's event.
+    // For SET with an expiry in the past, Kvasir sends Valkey's event instead of Redis's, so treat `expired`
+    // as `del`.
     events.push(`${channel!.replace(':expired', ':del')} ${key}`);
   }
   return events;

@@ -22,7 +22,10 @@ import { TEST_MS } from '../support/timeouts.js';
 
 const KEYS = Number(process.env.KVASIR_REDIS_KEYS ?? 2000);
 const timeout = TEST_MS + 2 * KEYS;
-/** The same at every size. Most of it is Node and garbage that V8 has not collected yet. */
+/**
+ * The importer's memory limit, independent of the data size. Most of it is Node itself and uncollected
+ * garbage.
+ */
 const IMPORTER_MB = 320;
 const binary = findRedisServer();
 
@@ -139,7 +142,8 @@ describe.skipIf(binary === undefined)(`${KEYS} keys from Redis`, { timeout }, ()
     expect(await expectEqualData(sources, targets)).toBe(KEYS + 3);
     expect(peakMb).toBeLessThan(IMPORTER_MB);
 
-    // A flush of one shard leaves the keys of the others, and a moving slot stops the import.
+    // Flushing one shard must keep the other shards' keys, and a slot migration on the source must stop the
+    // import.
     for (const source of sources) await run(source, 'FLUSHALL ASYNC');
     tool = await startFollowing(from, to, '--flush');
     for (const key of 'abcdefgh') await run(shardOf(sources, key), `SET ${key} 1`);

@@ -1,4 +1,4 @@
-/** RDB versions 12 to 14 wherever they arrive, and the refusal of what Kvasir cannot hold. */
+/** Tests loading RDB versions 12 to 14 by every route, and the refusal of data that Kvasir cannot store. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -26,7 +26,7 @@ const UNSUPPORTED = [
   ],
 ] as const;
 
-/** Without a checksum. */
+/** A DUMP payload whose checksum is zero. */
 const payload = (version: number, hex: string) =>
   Buffer.concat([Buffer.from(hex.replaceAll(' ', ''), 'hex'), Buffer.of(version), Buffer.alloc(9)]);
 

@@ -18,7 +18,7 @@ interface Node {
   kill(): Promise<unknown>;
 }
 
-/** The slot of {slot}, owned by the first of two primaries. */
+/** A hash tag and its slot, which the first of two primaries owns. */
 const TAG = '{b}';
 const SLOT = 3300;
 
@@ -52,7 +52,7 @@ describe.skipIf(binary === undefined)('slots between Valkey and Kvasir', { timeo
 
   const nodesOf = (node: Node) => node.client.send('CLUSTER', 'NODES').then(String);
 
-  /** Together the two own all slots. */
+  /** Joins the two nodes into a cluster, and splits all slots between them. */
   async function join(one: Node, two: Node): Promise<void> {
     await one.client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
     await two.client.send('CLUSTER', 'ADDSLOTSRANGE', 8192, 16383);

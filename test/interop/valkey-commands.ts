@@ -5,12 +5,12 @@ import type { Argument, CommandSpec } from '../../src/commands/spec.js';
 type Declaration = Argument | CommandSpec;
 
 const isNewer = (since = ''): boolean => since.startsWith('9.2.');
-/** `since` is a version of Valkey unless there is an origin. */
+/** Whether Valkey 9.1 lacks the item. `since` is a Valkey version unless `origin` is set. */
 const isAdded = (item: Declaration): boolean => item.origin !== undefined || isNewer(item.since);
 const hasAdditions = (item: Declaration): boolean =>
   isAdded(item) || (item.arguments ?? []).some(hasAdditions);
 
-/** What Valkey 9.2's options changed besides the arguments. */
+/** The Valkey 9.1 values of the metadata, other than arguments, that the options of Valkey 9.2 changed. */
 const BEFORE_VALKEY_92: Readonly<Record<string, object>> = {
   exec: {
     arity: 1,
@@ -45,13 +45,13 @@ export const VALKEY_GROUPS = ALL_GROUPS.map((group) => ({
   ...group,
   commands: withoutAdditions(group.commands).map((spec) => ({ ...spec, ...BEFORE_VALKEY_92[spec.name] })),
 }));
-/** Those that the installed Redis 8.8 has. */
+/** The Redis-only commands that the installed Redis 8.8 has. */
 export const REDIS_ONLY_COMMANDS = names((spec) => spec.origin === 'redis' && spec.since !== '8.10.0');
-/** With their subcommands. */
+/** The full names of the commands and subcommands that Valkey 9.1 lacks. */
 export const COMMANDS_NOT_IN_VALKEY = new CommandTable().all
   .filter(({ spec }) => isAdded(spec))
   .map(({ fullName }) => fullName);
-/** Also the commands of Valkey 9.1 that have an added option. */
+/** The commands that Valkey 9.1 lacks, and those to which Kvasir adds an option. */
 export const COMMANDS_WITH_REDIS_SYNTAX = names(hasAdditions);
 export const COMMANDS_WITH_NEW_ARITY = Object.keys(BEFORE_VALKEY_92);
 

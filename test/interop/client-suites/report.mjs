@@ -48,9 +48,10 @@ export function readReport(text) {
 }
 
 /**
- * Classifies the cases of Valkey's run. A case missing from `without`, because an earlier hook failed, counts as not passed.
+ * Classifies the test cases of the Valkey run. `without` is the run on a Valkey that has the commands missing
+ * from Kvasir disabled. A case that is absent from it, because an earlier hook failed, counts as not passed.
  * @param {{ valkey: Report, kvasir: Report, without: Report }} reports
- * @returns {Record<string, { name: string, message: string }[]>} each with its message from Kvasir's run
+ * @returns {Record<string, { name: string, message: string }[]>} each case with its message from Kvasir's run
  */
 export function compare({ valkey, kvasir, without }) {
   const result = {

@@ -73,7 +73,10 @@ async function commandNames() {
   return names.filter((name) => !name.includes('|'));
 }
 
-/** Inside a namespace: runs the server, then the suite or, without one, asks for the commands. */
+/**
+ * Runs inside the namespace: starts the server, then runs the suite. With no suite, it lists the server's
+ * commands.
+ */
 async function inside([serverLine, directory, timeoutMs, ...command]) {
   const server = await startServer(JSON.parse(serverLine), directory);
   try {
@@ -94,7 +97,7 @@ async function inside([serverLine, directory, timeoutMs, ...command]) {
   }
 }
 
-/** Runs `command` beside a server, in a namespace of their own that ends with them. */
+/** Runs `command` and a server in new network and PID namespaces, which are removed when the run ends. */
 async function runWithServer(server, directory, timeoutMs, command) {
   const script = 'ip link set lo up && exec "$@"';
   const args = [process.execPath, self, '--inside', JSON.stringify(server), directory, timeoutMs, ...command];

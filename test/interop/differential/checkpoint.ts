@@ -7,7 +7,10 @@ import { encode, formatBytes, parseReply, quote, text } from './resp.js';
 const DATABASES = 16;
 const EXPIRY_TOLERANCE: RuleName = 'ttl in ms';
 
-/** How a value of each type is read whole; unordered types are compared as sets. A new type is one more line. */
+/**
+ * The command that reads a whole value, by type. Unordered types are compared as sets. Add a line for each
+ * new type.
+ */
 const READERS: Readonly<Record<string, { args: (key: string) => string[]; rule?: RuleName }>> = {
   string: { args: (key) => ['GET', key] },
   hash: { args: (key) => ['HGETALL', key], rule: 'unordered' },

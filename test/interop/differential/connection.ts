@@ -1,7 +1,8 @@
 /**
- * A pipelined connection made for throughput: one growing buffer an exchange, replies located but not built, and
- * no event objects per reply. `exchange` sends bytes and resolves when as many replies as expected have arrived,
- * the peer has closed, or time is up; the caller compares buffers.
+ * A pipelined connection for high throughput. It collects all replies of an exchange in one buffer and
+ * records their boundaries without parsing them. `exchange` sends bytes and resolves when the expected number
+ * of replies has arrived, the peer has closed, or the timeout has passed. The caller then compares the
+ * buffers.
  */
 import { connect, type Socket } from 'node:net';
 import { WAIT_MS } from '../../support/timeouts.js';
@@ -69,9 +70,8 @@ export class Connection {
   }
 
   /**
-   * Sends the pieces one write each, the later ones in later turns of the loop, and waits for `expected` replies
-   * (Infinity: until the peer closes). Earlier replies are forgotten; surplus bytes of the previous exchange are
-   * reported by `surplus` before the call.
+   * Writes each piece separately, one per event loop iteration, and waits for `expected` replies (Infinity:
+   * until the peer closes). Discards all bytes received earlier.
    */
   exchange(pieces: readonly string[], expected: number): Promise<Outcome> {
     this.filled = 0;
@@ -126,7 +126,10 @@ export class Connection {
     return this.scanner.ends.length;
   }
 
-  /** All bytes since the exchange began, pushes and incomplete frames included. A view, valid until the next one. */
+  /**
+   * All bytes received in the current exchange, including pushes and incomplete frames. A view, valid until
+   * the next exchange.
+   */
   get received(): Buffer {
     return this.buffer.subarray(0, this.filled);
   }
@@ -146,7 +149,10 @@ export class Connection {
     );
   }
 
-  /** One command, its reply parsed. For control connections and episodes, which are not hot. */
+  /**
+   * Sends one command and returns its parsed reply. Slower than exchange(): use it where throughput does not
+   * matter.
+   */
   async call(...args: string[]): Promise<Reply> {
     const outcome = await this.exchange([encode(args)], 1);
     if (outcome !== 'complete')

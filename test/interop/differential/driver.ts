@@ -1,9 +1,10 @@
 /**
- * Runs rounds of random commands against two servers in lock-step. A round starts from an empty keyspace, default
- * parameters and fresh connections, and depends only on (seed, round), so any difference is reproduced by its
- * round alone. After a difference the two servers may have diverged for good, so the round ends there.
+ * Runs rounds of random commands in lock-step against two servers: the subject (under test) and the
+ * reference. A round starts from an empty keyspace, default parameters and fresh connections, and depends
+ * only on (seed, round), so rerunning that round reproduces a difference. A round ends at its first
+ * difference, because the servers' data may have diverged.
  *
- * While the servers work on one batch the next is generated: generation never looks at replies.
+ * The next batch is generated while the servers run the current one. Generation never depends on replies.
  */
 
 import { compareKeyspaces } from './checkpoint.js';
@@ -23,7 +24,7 @@ import { type Command, type Mismatch, Pair, type Sides } from './pair.js';
 import { Random } from './random.js';
 import { encode, items, type Reply, text } from './resp.js';
 
-/** The unit sent to one connection: a pipeline, or an episode. */
+/** The unit of work for one connection: a pipeline of commands, or an `Episode` (grammar/pattern.ts). */
 export interface Batch {
   readonly connection: number;
   readonly commands: readonly Command[];
@@ -34,13 +35,13 @@ export interface Batch {
 export interface Difference {
   readonly seed: number;
   readonly round: number;
-  /** Commands of the round before the one that differs. */
+  /** The number of commands that the round sent before the one that differs. */
   readonly step: number;
   /** What differs: a command, an episode's name, or `keyspace`. */
   readonly subject: string;
   readonly reference: string;
   readonly what: readonly string[];
-  /** See Mismatch: the pipeline's later commands are suspects too. */
+  /** Replies are missing, so the pipeline's later commands may be the cause too. See `Mismatch.lost`. */
   readonly lost: boolean;
   /** Everything the round has sent, the differing command last. */
   readonly history: readonly Batch[];
@@ -51,13 +52,13 @@ export interface RunOptions {
   /** The total number of commands, rounded up to whole rounds. */
   readonly commands: number;
   readonly groups: readonly Group[];
-  /** Only this round (to reproduce). */
+  /** Run only this round, to reproduce a difference. */
   readonly round?: number;
   readonly roundLength?: number;
   readonly checkpointEvery?: number;
   /** Stop after so many differences. */
   readonly limit?: number;
-  /** How long a reply may take. */
+  /** The reply timeout in ms. */
   readonly patience?: number;
   /** The commands that the servers append to their AOFs are compared after every batch. */
   readonly increments?: { readonly subject: Increment; readonly reference: Increment };
@@ -68,7 +69,10 @@ export interface RunOptions {
 /** Counts for one command name. */
 export interface Tally {
   sent: number;
-  /** Replies that were compared individually, and the errors among them. Replies in scenes are not counted. */
+  /**
+   * Replies that were compared individually, and the errors among them. Replies in multi-client scenes
+   * (scene.ts) are not counted.
+   */
   answered: number;
   errors: number;
 }
@@ -81,7 +85,7 @@ export interface RunResult {
   readonly checkpoints: number;
   readonly differences: readonly Difference[];
   readonly seconds: number;
-  /** Commands left out because the subject does not have them (yet), by name. */
+  /** Counts, by name, of the commands that were skipped because the server under test lacks them. */
   readonly notBuilt: ReadonlyMap<string, number>;
 }
 
@@ -102,7 +106,7 @@ export async function commandsOf(connection: Connection): Promise<Map<string, nu
   return shapes;
 }
 
-/** Empties both servers and sets every parameter the grammar touches back. */
+/** Empties both servers and resets every parameter that the grammar changes. */
 export async function resetServers(sides: Sides): Promise<void> {
   const commands = [
     ...Object.entries(PARAMETERS).map(([name, values]) => ['CONFIG', 'SET', name, values[0]!]),
@@ -119,7 +123,7 @@ export async function resetServers(sides: Sides): Promise<void> {
   );
 }
 
-/** The pairs of one round; a pair that QUIT closed is opened again when next needed. */
+/** The connection pairs of one round. A pair that QUIT closed is reopened when it is next needed. */
 export class Lanes {
   private readonly pairs: (Pair | null)[] = Array.from({ length: CONNECTIONS }, () => null);
 
@@ -218,7 +222,9 @@ class RoundGenerator {
     return names.some(this.lacking);
   }
 
-  /** Now and then the pipeline is cut anywhere, even inside a header. */
+  /**
+   * The byte offsets at which to split the pipeline into separate writes. A split may fall inside a header.
+   */
   private cuts(commands: readonly Command[]): number[] {
     const { random } = this;
     if (!random.chance(0.1)) return [];
@@ -228,7 +234,7 @@ class RoundGenerator {
   }
 }
 
-/** The names a command is known by: `client` and `client|list`. */
+/** The command's name and, if it may have a subcommand, its full name: `client` and `client|list`. */
 function namesOf(args: readonly string[]): string[] {
   const name = args[0]!.toLowerCase();
   return args.length > 1 && args[1]!.length < 40 ? [name, `${name}|${args[1]!.toLowerCase()}`] : [name];
@@ -254,7 +260,8 @@ export async function run(sides: Sides, options: RunOptions): Promise<RunResult>
   const common = [...theirs!].filter(([name]) => ours!.has(name)).map(([name, arity]) => ({ name, arity }));
   common.sort((a, b) => (a.name < b.name ? -1 : 1));
   const grammar = new Grammar(groups);
-  // The background commands that a scene's clients send besides its own steps.
+  // `singles` generates the ordinary commands that a scene's clients send in addition to the scene's own
+  // steps.
   const isScenes = ({ name }: Group): boolean => name.startsWith('scenes');
   const single = groups.some((group) => !isScenes(group)) ? groups : allGroups;
   const singles = new Grammar(single.filter((group) => !isScenes(group)));

@@ -62,7 +62,10 @@ const closeLists =
 const closeTimes = closeIntegers(CLOCK_TOLERANCE_MS);
 const TIME_FIELDS = new Set(['idle', 'inactive', 'seen-time', 'active-time']);
 
-/** The positions of times in a reply: after a field name, or in [id, (consumer or fields,) time, deliveries]. */
+/**
+ * Whether element `i` is a time: it follows a time field's name, or is the time in [id, (consumer or fields,)
+ * time, deliveries].
+ */
 const isTime = (list: readonly Reply[], i: number): boolean => {
   const kinds = list.map((item) => item.type).join('');
   if (i > 0 && list[i - 1]!.type === '$' && TIME_FIELDS.has(text(list[i - 1]!))) return true;

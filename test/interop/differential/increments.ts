@@ -1,7 +1,7 @@
 /**
- * Compares what the two servers append to their AOFs for the same commands, which is their propagation stream. Both run with
- * appendonly yes and appendfsync no, so a write is in the file before its reply. SELECTs are resolved into the database of each
- * command, because their positions may differ.
+ * Compares what the two servers append to their AOFs for the same commands, which shows the commands that
+ * they propagate. Both run with appendonly yes and appendfsync no, so a write is in the file before its
+ * reply. SELECTs are resolved into the database of each command, because their positions may differ.
  */
 import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ interface Written {
   readonly args: readonly string[];
 }
 
-/** Reads what is appended to the increment of a server. */
+/** Reads the commands that a server appends to its incremental AOF file. */
 export class Increment {
   private readonly fd: number;
   private offset = 0;
@@ -120,7 +120,7 @@ const show = (written: Written | undefined): string =>
 /** The key to which grammar/dumps.ts restores damaged values. One server may refuse what the other accepts. */
 const DAMAGED = 'damaged';
 
-/** Whether it may be an expired key that the active cycle has found. */
+/** Whether the command may be active expiry's deletion of a key. */
 const isUnlink = ({ args }: Written): boolean => args[0] === 'UNLINK' && args.length === 2;
 
 /**

@@ -1,6 +1,7 @@
 /**
- * The same connection opened twice, to the subject and to the reference, and used in lock-step: the same bytes go
- * to both, and nothing else is sent anywhere until both have answered, so that both servers see one order.
+ * A pair of connections, one to the subject (the server under test) and one to the reference. Both get the
+ * same bytes, and nothing else is sent until both have replied, so that both servers run commands in the same
+ * order.
  */
 import { Connection, type Endpoint } from './connection.js';
 import { equalIgnoringProse, type RuleName, rules } from './explained.js';
@@ -23,9 +24,12 @@ export interface Command {
 }
 
 export interface Mismatch {
-  /** Index into the commands of the exchange, or -1 when none can be named. */
+  /** The index of the differing command in the exchange, or -1 if it is unknown. */
   readonly index: number;
-  /** Replies are missing: any command of the pipeline may be the cause, `index` is only the first without one. */
+  /**
+   * Replies are missing. `index` is the first command without a reply, but any command of the pipeline may be
+   * the cause.
+   */
   readonly lost?: true;
   /** For an episode with steps, the step that differs. */
   readonly step?: number;
@@ -146,7 +150,7 @@ export class Pair {
     return null;
   }
 
-  /** One command on both sides, replies parsed and not compared. */
+  /** Sends one command to both servers, and returns the parsed replies without comparing them. */
   call(...args: string[]): Promise<[Reply, Reply]> {
     return Promise.all([this.subject.call(...args), this.reference.call(...args)]);
   }

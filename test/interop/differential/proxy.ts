@@ -1,4 +1,4 @@
-/** A TCP proxy that lets a test damage what the server answers. */
+/** A TCP proxy that lets a test corrupt the server's replies. */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Endpoint } from './connection.js';
 

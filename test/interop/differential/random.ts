@@ -1,6 +1,6 @@
 /**
- * The seeded generator every random decision of the differential tester comes from, so that a seed replays the
- * same commands. sfc32: 128 bits of state, a few integer operations a number, no measurable bias at our scale.
+ * The seeded generator behind every random decision of the differential tester, so that a seed replays the
+ * same commands. The algorithm is sfc32: 128 bits of state, fast, and without measurable bias at our scale.
  */
 export class Random {
   private a: number;
@@ -8,7 +8,9 @@ export class Random {
   private c = 0x9e3779b9;
   private d = 1;
 
-  /** The two words are independent, so that (seed, round) pairs never share a sequence. */
+  /**
+   * `seed` and `stream` initialize separate state words, so that no two (seed, round) pairs share a sequence.
+   */
   constructor(seed: number, stream = 0) {
     this.a = seed | 0;
     this.b = stream | 0;

@@ -257,7 +257,7 @@ async function settle(probe: Probe, a: Wire, b: Wire, done: () => boolean): Prom
     await new Promise((next) => setTimeout(next, 1));
     await probes(probe, 1);
   }
-  // The sizes agree, and any further output has had these loop iterations to arrive.
+  // The sizes agree. Probe once more, so that any further output has time to arrive.
   if (same(a, b)) await probes(probe, 1);
 }
 
@@ -289,7 +289,10 @@ async function compareSession(sides: Sides, probe: Probe, parts: readonly string
   }
 }
 
-/** Runs the sessions of a seed; a difference names the session's pieces so that it can be replayed by hand. */
+/**
+ * Runs the sessions of a seed. A reported difference lists the session's writes, so that it can be replayed
+ * by hand.
+ */
 export async function fuzzProtocol(
   sides: Sides,
   seed: number,

@@ -6,7 +6,7 @@ import { formatCommand } from './resp.js';
 const CONTEXT_COMMANDS = 20;
 const KEYS = new Set(ALL_KEYS);
 
-/** One line a command, with the connection it went to. */
+/** One line per command, with the connection that it was sent on. */
 export function listing(history: readonly Batch[]): string[] {
   return history.flatMap(({ connection, commands, episode }) =>
     episode
@@ -15,7 +15,7 @@ export function listing(history: readonly Batch[]): string[] {
   );
 }
 
-/** Commands that change the meaning of later ones, on their connection or on all. */
+/** Whether the command changes the meaning of later commands, on its own connection or on all connections. */
 const isState = (args: readonly string[]): boolean =>
   /^(select|swapdb|flushdb|flushall|hello|reset|config|move|debug)$/i.test(args[0] ?? '');
 

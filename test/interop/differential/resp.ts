@@ -1,9 +1,10 @@
 /**
- * Two readers for RESP2 and RESP3: `FrameScanner` finds where each reply ends without building anything (replies are compared as
- * bytes), and `parseReply` builds a tree for the few that differ. Throughout the tester, strings are latin1, one character per
- * byte.
+ * Two readers for RESP2 and RESP3: `FrameScanner` finds where each reply ends without building anything
+ * (replies are compared as bytes), and `parseReply` builds a tree for the few that differ. Throughout the
+ * tester, strings are latin1, one character per byte.
  *
- * `ReplyReader` does not serve here: it drops attributes and the kind of a null, and both are differences to report.
+ * `ReplyReader` cannot be used here: it drops attributes and the type of a null, and differences in both must
+ * be reported.
  */
 
 export interface Reply {
@@ -20,13 +21,13 @@ const MINUS = 45;
 export class ProtocolViolation extends Error {}
 
 /**
- * Invariant: `need` elements are still missing from the frame that began at `start`; `position` is the first
- * byte not yet accounted for and may lie beyond what has arrived when a bulk string is still on its way.
+ * Invariant: the frame that began at `start` still lacks `need` elements. `position` is the first byte not
+ * yet scanned, and may lie beyond the received data while a bulk string is incomplete.
  */
 export class FrameScanner {
   /** End offsets of the complete frames, in order. */
   readonly ends: number[] = [];
-  /** Ends of the pushed messages that belong to no request; they are not in `ends`. */
+  /** The positions of unsolicited push messages. They are not in `ends`. */
   readonly pushes: { start: number; end: number; before: number }[] = [];
   private position = 0;
   private start = 0;
@@ -89,8 +90,8 @@ export class FrameScanner {
           );
       }
       if (cursor + 1 + bulk > filled) {
-        // Only a bulk string reaches beyond its line: count it when all of it is here. Until then each chunk
-        // costs one look at its header, not at its bytes.
+        // The bulk string is incomplete. Count it once it has fully arrived; until then, each chunk rescans
+        // only its header.
         this.need++;
         break;
       }

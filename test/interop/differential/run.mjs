@@ -1,4 +1,4 @@
-// The differential tester, with the arguments that run.ts explains.
+// Launches the differential tester. run.ts describes the arguments.
 import { fileURLToPath } from 'node:url';
 import { runTypeScript } from '../../support/run-typescript.mjs';
 

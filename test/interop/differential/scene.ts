@@ -236,11 +236,11 @@ function framesOf(bytes: Buffer): Buffer[] {
 const PATTERN_MESSAGE = /^[*>]4\r\n\$8\r\npmessage\r\n\$(\d+)\r\n/;
 
 /**
- * A message that several patterns of a client match reaches it once for each, in the order of the hash seed: such
- * runs are sorted.
+ * A client whose patterns match a message several times receives it once per pattern, in an order that
+ * depends on the hash seed. Sorts each such run of frames.
  */
 function sortedRuns(frames: Buffer[]): Buffer[] {
-  // The same channel and message: everything after the pattern.
+  // The part of a pmessage frame after the pattern: its channel and message.
   const rest = (frame: Buffer): string | null => {
     const match = PATTERN_MESSAGE.exec(frame.toString('latin1', 0, 40));
     return match === null ? null : frame.toString('latin1', match[0].length + Number(match[1]));
@@ -325,7 +325,10 @@ function compareStates(
 const rulesOf = (steps: readonly SceneStep[]): RuleName[] =>
   steps.flatMap(({ commands }) => commands.flatMap(({ rule }) => (rule === undefined ? [] : [rule])));
 
-/** EXEC's reply holds those of the queued commands, so their rules apply to it. */
+/**
+ * The rules that apply to step `i`. EXEC's reply contains the replies of the queued commands, so their rules
+ * apply too.
+ */
 const rulesAt = (steps: readonly SceneStep[], i: number): ReadonlySet<RuleName> => {
   const step = steps[i]!;
   const executes = step.commands.some(({ args }) => args[0] === 'EXEC');
@@ -371,7 +374,8 @@ export function scene(options: SceneOptions): Episode {
         let state: Map<number, Map<string, string>> | null = null;
         for (let i = 0; i < steps.length; i++) {
           const step = steps[i]!;
-          // A blocked client sends nothing, and a closed one cannot. Both servers have agreed on these states.
+          // Skip the step if its client is blocked or closed. Both servers are known to agree on the client's
+          // state.
           const actor = state?.get(step.client);
           if (state !== null && (actor === undefined || actor.get('flags')!.includes('b'))) continue;
           const [a, b] = await Promise.all([subject.act(step), reference.act(step)]);

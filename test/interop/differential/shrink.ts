@@ -1,7 +1,7 @@
 /**
- * Reduces the history of a difference to a short list of commands that still shows one at its last command: first
- * only what touches the same keys, then delta debugging over single commands, then shorter arguments.
- * Every trial starts from empty servers with default parameters.
+ * Shrinks the history of a difference to a short list of commands whose last one still differs. It first
+ * keeps only the commands on the same keys, then removes single commands by delta debugging, then shortens
+ * arguments. Every trial starts from empty servers with default parameters.
  */
 import { compareKeyspaces } from './checkpoint.js';
 import { type Batch, type Difference, Lanes, resetServers } from './driver.js';
@@ -27,7 +27,10 @@ const split = (history: readonly Batch[]): Unit[] =>
       : batch.commands.map((command) => ({ connection: batch.connection, commands: [command], cuts: [] })),
   );
 
-/** Neighbours on one connection become one pipeline; silent commands stay with what follows them. */
+/**
+ * Merges adjacent units on the same connection into one pipeline. A command without a reply stays with the
+ * next command.
+ */
 function join(units: readonly Unit[], longest: number): Batch[] {
   const joined: Batch[] = [];
   let commands: Command[] = [];

@@ -42,7 +42,7 @@ return all(pcall(program, 1, 'two'))
 export class ServerPair {
   readonly #state = new LuaState();
   readonly #frame: LuaFunction;
-  /** Scripts and other chunks are compiled differently. */
+  /** Whether to compile programs as EVAL scripts, which are compiled differently from other chunks. */
   asScripts = false;
 
   private constructor(private readonly client: RespClient) {

@@ -64,7 +64,7 @@ export class Generator {
 
   constructor(
     private readonly random: Random,
-    /** Names of more functions that may be called: "string.rep". */
+    /** The names of additional functions that programs may call, such as "string.rep". */
     private readonly functions: readonly string[] = [],
   ) {}
 
@@ -90,7 +90,7 @@ export class Generator {
     return tokens.join('');
   }
 
-  /** Between two tokens. */
+  /** Random white space to put between two tokens. */
   #space(): string {
     return this.random.chance(0.04) ? '\n' : ' ';
   }

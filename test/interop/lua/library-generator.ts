@@ -29,7 +29,7 @@ const BYTES = String.raw`'\1\2\3\255\5\0\0\200\9\1\0\4\4\4\4\4\4\4\4\4\4\4\4\4\4
 export class CallGenerator {
   constructor(private readonly random: Random) {}
 
-  /** A program that returns what one call does. */
+  /** A program that returns the results of one library call. */
   program(): string {
     const { random } = this;
     switch (random.int(0, 7)) {

@@ -1,4 +1,4 @@
-// Lua programs in Valkey and in ours, with the arguments that run.ts explains.
+// Launches the comparison of our Lua with Valkey's. run.ts describes the arguments.
 import { fileURLToPath } from 'node:url';
 import { runTypeScript } from '../../support/run-typescript.mjs';
 

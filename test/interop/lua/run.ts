@@ -1,6 +1,6 @@
 /**
- * Generated Lua programs in Valkey and in ours: run.mjs [--programs N] [--seed N] [--show N]. Prints where they differ, shortest
- * programs first; ends with 1 if they do.
+ * Runs generated Lua programs in Valkey and in our Lua: run.mjs [--programs N] [--seed N] [--show N]. Prints
+ * the programs whose results differ, shortest first, and exits with 1 if there are any.
  */
 
 import { parseArgs } from 'node:util';

@@ -43,7 +43,7 @@ const LEFT_OUT = {
 const CHANGED = {
   // A global function that calls itself 30,000 times.
   calls: [['30000', '3000']],
-  // No Lua 5.1 has this.
+  // `do;` is not valid Lua 5.1.
   pm: [['do;', 'do ']],
 };
 

@@ -14,7 +14,7 @@ const rdbLength = (n: number): string =>
   n < 64 ? byte(n) : n < 16384 ? byte(0x40 | (n >> 8)) + byte(n) : `\x80${big(n, 4)}`;
 const rdbString = (s: string): string => rdbLength(s.length) + s;
 
-/** An element as a ziplist encodes it, without the size of the one before. */
+/** Encodes a ziplist entry, without the prefix that holds the previous entry's size. */
 function ziplistEntry(s: string): string {
   if (/^-?[1-9]\d{0,17}$|^0$/.test(s)) {
     const v = BigInt(s);

@@ -61,7 +61,7 @@ const matchesNoClient: Part = oneOf(
   ['IDLE', '9999999'],
 );
 
-/** CLIENT REPLY OFF and SKIP: some commands without a reply, then replies again. */
+/** Generates CLIENT REPLY OFF or SKIP, commands that get no reply, and the return to normal replies. */
 function silence({ random }: Context): Command[] {
   const quiet = (args: string[]): Command => ({ args, silent: true });
   if (random.chance(0.5)) {
@@ -87,7 +87,7 @@ function silence({ random }: Context): Command[] {
   ];
 }
 
-/** Runs on connections of its own; `steps` are single exchanges in order. */
+/** An episode that runs `body` on a new pair of connections. */
 function onFreshPair(
   name: string,
   needs: readonly string[],

@@ -8,7 +8,7 @@ import { formatBytes, formatCommand, type Reply, text } from '../resp.js';
 import { ancientValue } from './ancient.js';
 import { type Context, type Episode, type Group, type Step, steps } from './pattern.js';
 
-/** Names that groups fill with values of some type; a new type's names are one more line. */
+/** The keys that the other grammar groups fill. Add a line for each new type. */
 const KEYS = [
   ...['l0', 'l1', 'l2', 'l3'],
   ...['z0', 'z1', 'z2', 'z3', 'lex0', 'lex1', 'g0', 'g1'],
@@ -16,7 +16,7 @@ const KEYS = [
   ...['s0', 's1', 's2', 's3'],
   ...['x0', 'x1', 'xp0', 'xp1', 'xl0'],
 ];
-/** Streams with groups: their dumps hold times. */
+/** Matches the keys that may hold streams with consumer groups, whose dumps contain timestamps. */
 const TIMED = /^x\d|^xl|^k/;
 /** Hash tables have no defined order, and a listpack set may have been built from one. */
 const unordered = (type: string, about: string): boolean =>
@@ -85,7 +85,7 @@ function exchange({ random }: Context): Episode {
       const difference = await agreeOnKey(pair, 'dumped');
       if (difference !== null) return difference;
       if (!isUnordered) return null;
-      // A deadline is part of the digest, and not of the dump.
+      // The digest includes the key's expiry but the dump does not, so skip keys that have one.
       const [deadline] = await pair.call('PTTL', name);
       if (text(deadline) !== '-1') return null;
       const digests = await pair.call('DEBUG', 'DIGEST-VALUE', name, 'dumped');

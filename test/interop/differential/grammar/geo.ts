@@ -1,4 +1,4 @@
-/** Places: in a small area, so that searches find some, and at the edges of the map. */
+/** Geo commands. Positions lie in a small area, so that searches find some, and at the edges of the map. */
 import { entry, type Group, maybe, oneOf, options, type Part, repeat } from './pattern.js';
 import { key } from './values.js';
 

@@ -62,7 +62,7 @@ const times: readonly (readonly Part[])[] = [
 const setOptions: Part = options(...times, ['NX'], ['XX'], ['FNX'], ['FXX'], ['KEEPTTL'], ['PERSIST']);
 const getOptions: Part = options(...times, ['PERSIST'], ['PERSIST'], ['KEEPTTL'], ['NX']);
 
-/** A complete HSCAN loop on both sides; what was yielded must be the same set. */
+/** Runs a complete HSCAN iteration on both servers. They must return the same set of elements. */
 function scanLoop(name: string, args: readonly string[]): Episode {
   const width = args.some((arg) => arg.toUpperCase() === 'NOVALUES') ? 1 : 2;
   return {
@@ -95,7 +95,10 @@ function scanLoop(name: string, args: readonly string[]): Episode {
   };
 }
 
-/** HRANDFIELD answers fields of the hash with their values, as many as it holds or as were asked for. */
+/**
+ * Checks that HRANDFIELD returns fields of the hash with their values: the requested number, or all that the
+ * hash holds.
+ */
 function randomFields(name: string, count: number): Episode {
   return {
     name: `HRANDFIELD ${name} ${count} WITHVALUES answers what is in the hash`,
@@ -119,7 +122,10 @@ function randomFields(name: string, count: number): Episode {
   };
 }
 
-/** Each side's DUMP restored by both: the same value everywhere, and the same bytes of a listpack. */
+/**
+ * Both servers restore each server's DUMP. All copies must be equal, and the dumps of a listpack must be
+ * byte-identical.
+ */
 function exchangeDumps(name: string): Episode {
   return {
     name: `DUMP ${name} crosswise`,
@@ -147,7 +153,7 @@ function exchangeDumps(name: string): Episode {
   };
 }
 
-/** Waits until the field is hidden on both sides. */
+/** Waits until the field has expired, and is no longer visible, on both servers. */
 async function hidden(pair: Pair, name: string, expiring: string): Promise<Mismatch | null> {
   const waits = [pair.subject, pair.reference].map(async (connection) => {
     const deadline = Date.now() + WAIT_MS;

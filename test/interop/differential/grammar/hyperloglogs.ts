@@ -1,4 +1,4 @@
-/** HyperLogLogs: their replies and, since they are strings, every byte of them. */
+/** HyperLogLog commands. The values are strings, so their bytes are compared as well as the replies. */
 import { build, entry, type Group, type Part, repeat, steps } from './pattern.js';
 import { value } from './values.js';
 

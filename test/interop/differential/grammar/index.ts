@@ -1,4 +1,4 @@
-/** All grammars. A new command group is one more file and one more line here. */
+/** All grammars. To add a command group, write its file and list it here. */
 
 import { bitmaps } from './bitmaps.js';
 import { connections } from './connection.js';
@@ -39,7 +39,10 @@ export const groups: readonly Group[] = [
   scenes,
 ];
 
-/** Draws entries in proportion to their weight within the group, and groups by theirs. */
+/**
+ * Draws a group in proportion to the groups' weights, then an entry in proportion to the weights within the
+ * group.
+ */
 export class Grammar {
   private readonly entries: Entry[] = [];
   private readonly limits: number[] = [];

@@ -20,7 +20,7 @@ import { database, instantMilliseconds, instantSeconds, integer, key, pattern, s
 const condition: Part = options(['NX'], ['XX'], ['GT'], ['LT'], ['BOGUS']);
 const type: Part = oneOf('string', 'STRING', 'list', 'hash', 'zset', 'set', 'stream', 'nosuchtype', '');
 
-/** A complete SCAN loop on both sides; what was yielded must be the same set. */
+/** Runs a complete SCAN iteration on both servers. They must return the same set of keys. */
 function scanLoop(args: readonly string[]): Episode {
   return {
     name: `loop of ${formatCommand(['SCAN', '<cursor>', ...args])}`,
@@ -49,7 +49,7 @@ function scanLoop(args: readonly string[]): Episode {
   };
 }
 
-/** RANDOMKEY may answer any key of the database, and nothing but null when it is empty. */
+/** RANDOMKEY may return any key of the database. It must return null if the database is empty. */
 const randomKey: Episode = {
   name: 'RANDOMKEY answers a key of this database',
   needs: ['randomkey', 'exists', 'dbsize'],

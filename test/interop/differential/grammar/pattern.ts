@@ -1,17 +1,19 @@
 /**
  * The small language the grammars are written in. A command is a list of parts; a part is a literal word or a
- * function that appends arguments. `entry` binds a pattern to a weight and to the rule that explains its replies.
+ * function that appends arguments. `entry` binds a pattern to a weight and to the rule that explains its
+ * replies.
  *
- * The one constraint on every pattern: nothing may expire by accident. Relative times are either invalid, not
- * positive, or at least 100,000 (so they are far away in either unit), and never twice the same, because the two
- * servers' clocks would decide GT and LT between equal ones. Absolute times are in the far past or future.
+ * The one constraint on every pattern: nothing may expire by accident. Relative times are invalid, not
+ * positive, or at least 100,000 (a long time in both seconds and ms). No relative time is used twice, because
+ * the result of GT or LT on equal times would depend on each server's clock. Absolute times are in the far
+ * past or future.
  */
 import { usesValkey92Syntax } from '../../valkey-commands.js';
 import type { RuleName } from '../explained.js';
 import type { Command, Mismatch, Pair, Sides } from '../pair.js';
 import type { Random } from '../random.js';
 
-/** What a generator can see. */
+/** The state available to a command generator. */
 export interface Context {
   readonly random: Random;
   /** Commands both servers have, `container|subcommand` included, in lower case. */
@@ -23,20 +25,23 @@ export interface Context {
 /** A command as COMMAND reports it. */
 export interface CommandShape {
   readonly name: string;
-  /** As in COMMAND INFO: the exact count with the name, or the negated minimum. */
+  /** As in COMMAND INFO: the exact number of arguments including the command name, or the negated minimum. */
   readonly arity: number;
 }
 
-/** A sequence longer than a pipeline. It talks to both servers itself and reports the first difference. */
+/**
+ * A test sequence that does not fit in one pipeline. It sends its own commands to both servers and reports
+ * the first difference.
+ */
 export interface Episode {
   readonly name: string;
-  /** The commands it needs; it is left out while the subject lacks one. */
+  /** The commands that the episode uses. It is skipped if the server under test lacks one of them. */
   readonly needs: readonly string[];
   /** How many commands it counts as, if it is made of steps. */
   readonly size?: number;
   /** Its steps in readable form. */
   readonly lines?: readonly string[];
-  /** The same without the steps [from, to). */
+  /** Returns a copy of the episode without the steps [from, to). */
   without?(from: number, to: number): Episode;
   /** `note` is called for every command that was compared. */
   run(pair: Pair, sides: Sides, note?: Note): Promise<Mismatch | null>;
@@ -59,7 +64,7 @@ export interface Entry {
 /** The grammar of one command group. */
 export interface Group {
   readonly name: string;
-  /** Share of this group among all. */
+  /** The group's probability, relative to the other groups. */
   readonly weight: number;
   readonly entries: readonly Entry[];
 }
@@ -72,7 +77,10 @@ export function build(context: Context, parts: readonly Part[], out: string[] = 
   return out;
 }
 
-/** Words that many commands can parse, used to damage commands. No positive integer under 100,000: see above. */
+/**
+ * Words that many commands can parse, used to damage commands. None is a positive integer under 100,000,
+ * which could become a short TTL (see the top of this file).
+ */
 const ODD_WORDS = [
   ...[
     '',
@@ -133,9 +141,9 @@ const swapCase = (word: string): string =>
 
 export interface EntryOptions {
   readonly rule?: RuleName;
-  /** False where a damaged form would be harmful. */
+  /** Set to false if a damaged form of the command (see `damage`) would disturb the run. */
   readonly damage?: false;
-  /** Commands that must follow at once. */
+  /** Returns the commands to send immediately after this one. */
   readonly follow?: (args: readonly string[]) => Command[];
 }
 
@@ -180,7 +188,9 @@ export const repeat =
     for (let n = context.random.int(low, high); n > 0; n--) build(context, parts, out);
   };
 
-/** None, some or (now and then) many of the options, in any order, conflicting ones together, words in any case. */
+/**
+ * Appends none, some or occasionally many of the options, in random order and letter case. They may conflict.
+ */
 export const options =
   (...choices: readonly (readonly Part[])[]): Appender =>
   (context, out) => {

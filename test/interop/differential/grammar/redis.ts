@@ -29,7 +29,10 @@ const counted =
     const count = context.random.int(1, most);
     build(context, [String(count), repeat(count, count, item)], out);
   };
-/** Prepares data with a command of Valkey, whose errors may differ from those of Redis. */
+/**
+ * An undamaged Valkey command that prepares data. It is never damaged, because its errors may differ from
+ * those of Redis.
+ */
 const setup = (weight: number, ...parts: Part[]): Entry => entry(weight, parts, { damage: false });
 
 const anyKey = oneOf('k0', 'k1', 'z0', 's0', 'x0', 'missing');
@@ -72,7 +75,7 @@ const trimming = oneOf(
   ['MINID', id],
   [oneOf(['MAXLEN', '~', between(0, 40)], ['MINID', '~', id]), maybe(0.5, 'LIMIT', between(0, 12))],
 );
-/** Only a delivery time that XCLAIM has set back is this old. */
+/** An idle time that an entry only exceeds after XCLAIM has backdated its delivery time. */
 const LONG_IDLE = '1000000000';
 const timed = { rule: 'delivery times' } as const;
 
@@ -110,7 +113,8 @@ export const redisAdditions: Group = {
 
     entry(0.3, ['DELEX', stream]),
     setup(6, 'XADD', stream, '12-*', 'f', small),
-    // Deliveries within one millisecond have Redis's order only from a group's first CLAIM on.
+    // Read with CLAIM right after creating the group. Kvasir orders deliveries within one millisecond as
+    // Redis does only after the group's first CLAIM.
     steps(1.5, (context) => {
       const [key, name] = build(context, [stream, oneOf('g0', 'g1')]) as [string, string];
       return [

@@ -255,7 +255,7 @@ const blocking: readonly Words[] = [
     ...[maybe(0.2, 'NOACK'), 'STREAMS', streamKey, oneOf('>', '>', '0')],
   ],
 ];
-/** As above, with a short timeout. */
+/** Blocking commands with a short timeout. */
 const briefly: readonly Words[] = [
   ['BLPOP', listKey, '0.002'],
   ['BLMOVE', listKey, listKey, end, end, '0.002'],

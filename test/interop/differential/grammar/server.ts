@@ -17,7 +17,10 @@ import {
 } from './pattern.js';
 import { float, integer, key, pattern, value } from './values.js';
 
-/** Parameters of the data path, each with values that are harmless to the run; rounds begin with the first. */
+/**
+ * Parameters that affect data commands, each with values that are harmless to the run. Each round starts with
+ * the first value.
+ */
 export const PARAMETERS: Readonly<Record<string, readonly string[]>> = {
   'maxmemory-policy': ['noeviction', 'allkeys-lru', 'volatile-ttl', 'allkeys-lfu', 'bogus'],
   'maxmemory-samples': ['5', '10', '0', '65', 'abc'],
@@ -180,7 +183,8 @@ export const servers: Group = {
     steps(1, (context) => {
       const out = ['COMMAND', 'DOCS'];
       repeat(1, 2, commandName)(context, out);
-      // command-table.test.ts compares these without the added options.
+      // Skip commands that have options which Valkey 9.1 lacks. command-table.test.ts compares them without
+      // those options.
       if (out.some((name) => COMMANDS_WITH_REDIS_SYNTAX.includes(name.toLowerCase()))) return [];
       return out.slice(2).some((name) => isContainer(context, name))
         ? []
@@ -282,7 +286,9 @@ export const servers: Group = {
   ],
 };
 
-/** A container lists its subcommands, of which the subject may not have all yet. */
+/**
+ * Whether the command has subcommands. Its COMMAND entry lists them, and the server under test may lack some.
+ */
 function isContainer({ commands }: Context, name: string): boolean {
   const prefix = `${name.toLowerCase()}|`;
   return commands.some((shape) => shape.name.startsWith(prefix));

@@ -107,7 +107,7 @@ export const sets: Group = {
     entry(0.7, ['DEL', setKey]),
     entry(0.3, ['EXPIRE', setKey, oneOf('100000', '200000', '0', '-1')], undamaged),
     entry(0.3, ['MEMORY', 'USAGE', setKey], { rule: 'number or null' }),
-    // Too few members to become a table, so that the order of the bytes is known.
+    // Too few members for the hashtable encoding, so that the bytes of the dump are deterministic.
     entry(2, ['SADD', 'dump0', few]),
     entry(1, ['SREM', 'dump0', repeat(1, 9, few)]),
     entry(2, ['SADD', 'dump1', repeat(1, 2, fewWords)]),

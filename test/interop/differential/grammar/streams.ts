@@ -28,15 +28,18 @@ import { integer, key, value } from './values.js';
 const streamKey: Part = ({ random }, out) => {
   out.push(random.pick(['x0', 'x1', 'x2', 'x3', 'x0', 'x1', 'k0']));
 };
-/** These never have groups. */
+/** Streams that never have consumer groups. */
 const plainKey = oneOf('xp0', 'xp1');
-/** Their ids are in the future. */
+/** Streams whose last id is in the future. */
 const lateKey = oneOf('xl0', 'xl1');
 const LATE = '5000000000000000';
 const groupKey = oneOf('x0', 'x1', 'x0', 'x1', 'x0', 'x1', streamKey, lateKey);
 const everyKey = oneOf(streamKey, streamKey, plainKey, lateKey);
 
-/** Most ids share one millisecond, so that new ones are appended and old ones are hit again. */
+/**
+ * The millisecond part of an id. Most ids share one value, so that new ids can be appended and existing ones
+ * are often hit.
+ */
 const ms = oneOf('12', '12', '12', '12', '12', '12', '12', '12', '1', '5', '11');
 const id: Part = (context, out) => {
   const { random } = context;

@@ -22,7 +22,10 @@ const expiry: readonly (readonly Part[])[] = [
   ['PXAT', instantMilliseconds],
 ];
 
-/** MSETEX stores even what has already expired; touching the keys removes them on both sides at once. */
+/**
+ * MSETEX stores keys even if their expiry is in the past. Accessing them right away deletes them on both
+ * servers.
+ */
 const touchAfter = (args: readonly string[]): Command[] =>
   args.length > 2 ? [{ args: ['EXISTS', ...args.slice(2)] }] : [];
 

@@ -1,9 +1,12 @@
-/** Transactions: valid ones, broken ones, and transaction commands out of place. */
+/** Transactions: valid ones, broken ones, and transaction commands in the wrong state. */
 import type { Command } from '../pair.js';
 import { type Appender, build, type Context, entry, type Group, oneOf, repeat, steps } from './pattern.js';
 import { counterKey, integer, key, value } from './values.js';
 
-/** Commands whose replies are the same at any time: EXEC's array has no rules that would explain a difference. */
+/**
+ * Commands whose replies do not depend on time. The rules in explained.ts do not apply to the elements of
+ * EXEC's reply.
+ */
 const queued: Appender = oneOf(
   ['SET', key, value],
   ['GET', key],

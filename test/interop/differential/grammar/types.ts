@@ -1,4 +1,7 @@
-/** Keys of other types, so that commands meet values they do not work on. Left out while the subject lacks them. */
+/**
+ * Creates keys of other types, to provoke WRONGTYPE errors. Types that the server under test lacks are
+ * skipped.
+ */
 import { entry, type Group, repeat } from './pattern.js';
 import { float, key, value } from './values.js';
 

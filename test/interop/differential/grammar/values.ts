@@ -116,7 +116,7 @@ export function valueText(random: Random): string {
   const roll = random.unit();
   if (roll < 0.3) return integerText(random);
   if (roll < 0.4) return floatText(random);
-  // Lengths around every boundary of embstr, which moves with the length of the key and with an expiry.
+  // Lengths around the embstr size limit, which depends on the key's length and on whether it has an expiry.
   if (roll < 0.85) return textOf(random, random.int(0, 130));
   if (roll < 0.99) return textOf(random, random.int(130, 300));
   return textOf(random, random.int(300, 2000));

@@ -100,7 +100,7 @@ export const zsets: Group = {
     // One member, in a set that is not a listpack.
     entry(1, ['ZADD', 'zlong', score, 'a'.repeat(100)], { damage: false }),
     entry(1, ['ZSCAN', 'zlong', '0'], { damage: false }),
-    // All of them, or an error: nothing random.
+    // The count selects all members or none, or is invalid, so the result is not random.
     entry(
       0.5,
       [
