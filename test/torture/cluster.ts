@@ -24,7 +24,10 @@ async function meet(node: Server, other: Server): Promise<void> {
   await node.call('CLUSTER', 'MEET', '127.0.0.1', other.port, (await other.parameter('cluster-port'))!);
 }
 
-/** The shadow has no slots, so it deletes by pattern. */
+/**
+ * Deletes keys by pattern. It replaces a slot flush on the shadow (shadow.ts), which is standalone and has no
+ * slots.
+ */
 const DELETE_MATCHING = `for _, db in ipairs({${DATABASES}}) do
   server.call('SELECT', db)
   for _, key in ipairs(server.call('KEYS', ARGV[1])) do server.call('DEL', key) end
@@ -72,7 +75,8 @@ export class Cluster {
 
   async addReplica(primary: Server): Promise<Server> {
     const replica = await this.round.createServer('replica', await nodeOptions()).start();
-    // The scenarios keep their roles. A primary that restarts without keys would hand over to this replica.
+    // The scenarios rely on fixed roles. Without this, a primary that restarts without keys would hand over
+    // to the replica.
     await replica.configure({ 'cluster-replica-no-failover': 'yes' });
     for (const node of this.nodes) await meet(replica, node);
     const id = await nodeId(primary);
@@ -132,7 +136,10 @@ export class Cluster {
     return 2 * (await this.tagsOf(first)).length >= TAGS.length ? [first, second] : [second, first];
   }
 
-  /** Slots run concurrently. Within a slot there is no pipelining, because a redirection would reorder it. */
+  /**
+   * Different slots run concurrently. The operations of one slot are not pipelined, because a redirection
+   * would reorder them.
+   */
   async #execute(operations: readonly Operation[]): Promise<Outcome[]> {
     const outcomes: Outcome[] = [];
     await Promise.all(

@@ -16,7 +16,8 @@ export async function crashAndRecover(round: Round, subject: Server): Promise<vo
   await subject.call(random.pick(['BGREWRITEAOF', 'BGREWRITEAOF', 'BGSAVE']));
   await round.write(random.int(1, 6));
 
-  // Mirroring needs the reply, which may never arrive.
+  // Skip calls that the shadow can only repeat from their reply (`mirror`), because the kill may lose the
+  // reply.
   const operations = round
     .draw(600, { withoutFlushAll: true })
     .filter(({ calls }) => !calls.some((call) => call.mirror));

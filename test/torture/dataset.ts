@@ -82,7 +82,10 @@ export async function buildTemplates(
   return { values, functions };
 }
 
-/** A cache gets many medium strings instead of a few huge ones, which would blur the eviction bound. */
+/**
+ * The operations that create the initial data. With `cache`, they write many medium strings instead of a few
+ * huge ones, which would make the eviction check imprecise.
+ */
 export function fill(random: Random, templates: Templates, cache: boolean): Operation[] {
   const operations = NAMESPACES.flatMap((namespace) => [
     ...templates.values.flatMap(({ letter, small, large }) =>

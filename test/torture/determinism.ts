@@ -1,4 +1,7 @@
-/** Makes commands that depend on the clock, on chance or on memory layout act alike on subject and shadow. */
+/**
+ * Makes commands that depend on the clock, on chance or on memory layout have the same effect on the subject
+ * (the server under test) and on the shadow (the reference server, see shadow.ts).
+ */
 import type { Call } from './operation.js';
 import type { Tolerance } from './state.js';
 
@@ -8,7 +11,10 @@ export const FAR_FUTURE_MS = 5_000_000_000_000;
 /** The latest of the times that the grammar uses as "already expired". */
 const PAST_MS = 1_000_000_000_000;
 
-/** Gives every future deadline its own hour, so that no key expires by accident and no clock decides GT or LT. */
+/**
+ * Puts every future expiry time in a different hour, so that no key expires by accident and the result of GT
+ * or LT never depends on the clock.
+ */
 export class Deadlines {
   #hours = 0;
 
@@ -46,7 +52,10 @@ export function clockTolerance(afterMigrate: boolean): Tolerance {
   };
 }
 
-/** The calls that stand for `call`: none if its effect cannot be mirrored. They must run atomically. */
+/**
+ * Returns the calls to send in place of `call`, or none if the shadow cannot reproduce its effect. They must
+ * run atomically.
+ */
 export function withMirror(name: string, call: Call): Call[] {
   const { args, keys } = call;
   const key = keys[0]!;
@@ -64,10 +73,11 @@ export function withMirror(name: string, call: Call): Call[] {
       return has('CLAIM') && has('COUNT') ? [] : [call];
     case 'xadd':
     case 'xtrim': {
-      // Node boundaries decide where these stop, and no resulting length describes their effect.
+      // The effect of these forms depends on the stream's node boundaries, and trimming to a length cannot
+      // reproduce it.
       if (has('ACKED') ? has('~') || has('MAXLEN') : has('DELREF') && has('~')) return [];
       const [approximate, autoId] = [args.indexOf('~'), args.indexOf('*')];
-      // Either word may also be a value, which follows an explicit id and a field name.
+      // `~` and `*` may also be field values, which come after an explicit id and a field name.
       if (approximate >= 0 && /^(maxlen|minid)$/i.test(args[approximate - 1]!)) {
         if (autoId >= 0) return [];
         // Approximate trimming depends on node boundaries. The shadow trims to the resulting length instead.

@@ -14,7 +14,10 @@ export const POLICIES = [
   ...['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'noeviction'],
 ];
 
-/** Client buffers, the replication backlog, and the size of the last key that was evicted or written. */
+/**
+ * The tolerance of the memory checks. It covers client buffers, the replication backlog, and the last key
+ * that was evicted or written.
+ */
 const SLACK = 10 * MB;
 const MARKER = 'marker';
 
@@ -37,7 +40,7 @@ export class MemoryLimit {
     });
     const events = await subject.connect();
     await events.send('PSUBSCRIBE', '*');
-    // A full server that cannot evict refuses every transaction, so it gets room for some writes.
+    // With noeviction, a full server refuses every transaction, so leave room for some writes.
     const headroom = policy === 'noeviction' ? 1.5 * SLACK : MB;
     const limitOf = async (server: Server): Promise<number> => {
       const info = await server.info('memory');
@@ -50,13 +53,13 @@ export class MemoryLimit {
     await this.subject.configure({ maxmemory: this.maxmemory });
   }
 
-  /** Needed before the state is read, because large replies cause evictions. */
+  /** Removes the memory limit. Call this before reading the state, because large replies cause evictions. */
   async lift(): Promise<void> {
     await this.subject.configure({ maxmemory: 0 });
     await this.execute([]);
   }
 
-  /** An `Executor`. */
+  /** Implements `Executor` (shadow.ts). */
   async execute(operations: readonly Operation[]): Promise<Outcome[]> {
     const results = await Promise.all(
       operations.map((operation, i) =>
@@ -85,7 +88,10 @@ export class MemoryLimit {
     return outcomes;
   }
 
-  /** The evictions as DEL operations, by the index of the next operation that ran; `end` after the last. */
+  /**
+   * Returns the evictions as DEL operations, keyed by the index of the operation that ran next. Evictions
+   * after the last operation have the key `end`.
+   */
   async #readEvictions(end: number): Promise<Map<number, Operation[]>> {
     await this.subject.call('PUBLISH', MARKER, end);
     const evictedBefore = new Map<number, Operation[]>();

@@ -124,7 +124,7 @@ export const hugeValues: Group = {
   ],
 };
 
-/** Half as many keys again as the initial fill, so that the cache overflows. */
+/** 1.5 times as many keys as the initial fill, so that the cache overflows. */
 const cacheKey = numbered('cache', CACHE_KEYS_PER_NAMESPACE * 1.5);
 
 export const cacheTraffic: Group = {

@@ -1,14 +1,17 @@
-/** Bounds the subject's memory by that of the shadow, which holds the same data without snapshots. */
+/**
+ * Checks the memory of the server under test against that of the shadow (shadow.ts), which holds the same
+ * data but takes no snapshots.
+ */
 import { SANITIZED } from '../support/sanitized.js';
 import { type Info, MB, type Server, waitFor } from './server.js';
 
 export const megabytes = (bytes: number): string => `${(bytes / MB).toFixed(1)} MB`;
 
-/** Buffers of file writers, values in transit, and spare capacity of strings that have grown. */
+/** The allowance for file write buffers, values in transit, and spare capacity of strings that have grown. */
 const SLACK = { mediumValues: 12 * MB, hugeValues: 24 * MB };
 /** Node.js itself, which `used_memory` does not count. */
 const RUNTIME = 256 * MB;
-/** These have limits of their own. */
+/** INFO fields of the buffers that the check excludes, because they have their own limits. */
 const BUFFERS = [
   'mem_total_replication_buffers',
   'mem_aof_buffer',
@@ -21,7 +24,7 @@ const withoutBuffers = (info: Info): number =>
   BUFFERS.reduce((used, name) => used - Number(info[name]), Number(info.used_memory));
 
 export class MemoryBound {
-  /** The most that a subject has used beyond the largest data set. */
+  /** The subject's highest memory use in excess of the largest data set. */
   peakOverhead = 0;
   #largestDataset = 0;
 
@@ -44,7 +47,7 @@ export class MemoryBound {
           `${name} has ${megabytes(resident)} resident but reports a peak of ${megabytes(peak)}`,
         );
       }
-      // The scheduler decides how long the background thread takes to free memory.
+      // Skip samples with pending lazy frees, because their duration depends on the OS scheduler.
       if (info.lazyfree_pending_objects !== '0') continue;
       const overhead = withoutBuffers(info) + Number(info.mem_snapshots ?? 0) - this.#largestDataset;
       this.peakOverhead = Math.max(this.peakOverhead, overhead);

@@ -18,7 +18,7 @@ const path: Part = ({ random }, out) => {
 };
 const field = oneOf('a', 'b', '7', '');
 const assignments = oneOf(['1', field, value], ['2', field, value, field, value]);
-/** Large enough for a snapshot to take the value in pieces. */
+/** Appends enough paths that a snapshot serializes the value in several pieces. */
 const manyPaths: Part = ({ random }, out) => {
   const text = 'v'.repeat(random.int(500, 1500));
   for (let i = 0; i < 200; i++) out.push(`a${random.int(0, 400)}`, 'FIELDS', '1', 'a', text);

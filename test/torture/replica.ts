@@ -39,7 +39,7 @@ export async function checkReplica(round: Round, primary: Server, kind: SyncKind
   ];
   const linked = async (): Promise<boolean> =>
     (await replica.info('replication')).master_link_status === 'up';
-  // The first fault meets the full sync, the second the command stream.
+  // The first fault hits during the full sync, the second during command propagation.
   for (const fault of random.shuffle(faults).slice(0, 2)) {
     await round.write(random.int(1, 2));
     await fault();

@@ -1,4 +1,7 @@
-/** One round: fresh servers, a workload, and steps that each disturb the subject and then check it. */
+/**
+ * One scripted round: fresh servers, a workload, and steps that each disturb the subject (the server under
+ * test) and then compare it with the shadow (the reference server, see shadow.ts).
+ */
 import { join } from 'node:path';
 import { Random } from '../interop/differential/random.js';
 import { buildTemplates, fill, NAMESPACES, type Templates } from './dataset.js';
@@ -15,15 +18,15 @@ import { assertSameState, readState } from './state.js';
 export interface Settings {
   readonly seed: number;
   readonly program: string;
-  /** For every server but the shadow. */
+  /** Command-line options for every server except the shadow. */
   readonly serverOptions: readonly string[];
   /** The path of valkey-server, if the machine has it. */
   readonly valkey: string | undefined;
-  /** Actions that no walk takes. */
+  /** The names of the actions to exclude from walks. */
   readonly without: readonly string[];
   /** How long a walk waits before it reports a hang. */
   readonly patienceMs: number;
-  /** By `performance.now()`. No step begins after it, except the first of a round. */
+  /** A `performance.now()` timestamp after which no step begins, except the first of a round. */
   readonly deadline: number;
 }
 
@@ -43,7 +46,10 @@ const SYNCHRONOUS_FREEING = ['eviction', 'expire', 'server-del', 'user-del', 'us
   `--lazyfree-lazy-${kind}`,
   'no',
 ]);
-/** On a loaded machine, a few slow batches must not pass for a hang. */
+/**
+ * The minimum number of batches before a timeout, so that a few slow batches on a loaded machine are not
+ * reported as a hang.
+ */
 const BATCHES_BEFORE_TIMEOUT = 30;
 const BUDGET_PARAMETER = 'snapshot-memory-limit';
 const SLICE_PARAMETER = 'command-slice-threshold';
@@ -51,7 +57,7 @@ const SLICE_PARAMETER = 'command-slice-threshold';
 export class Round {
   /** The name of the current step, for the report. */
   stepName = 'setup';
-  /** Decides the disturbances. */
+  /** The random source for disturbances. */
   readonly random: Random;
   /** The primaries that together hold the data. */
   readonly subjects: Server[] = [];
@@ -60,13 +66,19 @@ export class Round {
   memory!: MemoryBound;
   execute!: Executor;
   limit: MemoryLimit | undefined;
-  /** MIGRATE shifts deadlines by the time in transit. */
+  /** Whether the round uses MIGRATE, which shifts expiry times by the time in transit. */
   usesMigrate = false;
   /** CLUSTER FLUSHSLOT operations to mix into the workload. */
   slotFlushes: readonly Operation[] = [];
-  /** Flushes and swaps take the large values out of the workload's reach, so only half of the steps have them. */
+  /**
+   * Whether this step includes flushes and SWAPDB. Only half of the steps do, because these commands remove
+   * the large values from the workload's keys.
+   */
   #bulkWrites = false;
-  /** Decides the commands. Timing decides how many a step draws, so each step reseeds it. */
+  /**
+   * The random source for commands. Each step reseeds it, because the number of commands in a step depends on
+   * timing.
+   */
   #commandRandom: Random;
   #templates!: Templates;
   #budgetOptions: string[] = [];
@@ -175,7 +187,10 @@ export class Round {
     return Array.from({ length: count }, next).filter(({ calls }) => !calls.some(isExcluded));
   }
 
-  /** Runs batches of the workload, under the memory limit if there is one, until `done` after a batch. */
+  /**
+   * Runs batches of the workload, under the memory limit if there is one, until `done` returns true. `done`
+   * is checked after each batch.
+   */
   async writeUntil(what: string, done: () => Promise<boolean>, options: WriteOptions = {}): Promise<void> {
     const { limit } = this;
     const execute = limit?.execute.bind(limit) ?? this.execute;

@@ -32,7 +32,7 @@ interface Trial {
   close(): Promise<void>;
   /** Lines that say how far the round had come. */
   progress(): string[];
-  /** The commands on the given keys. */
+  /** The recorded commands on the given keys. */
   history(labels: readonly string[]): string[];
 }
 

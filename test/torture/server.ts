@@ -7,7 +7,10 @@ import { freePort, KvasirProcess } from '../support/kvasir-process.js';
 import { until } from '../support/replication.js';
 import { type RespArgument, type RespClient, RespError, type RespValue } from '../support/resp-client.js';
 
-/** The limit of every wait. It detects hangs, so it is far above any delay that a loaded machine causes. */
+/**
+ * The timeout of every wait. It only detects hangs, so it is far above any delay that a loaded machine
+ * causes.
+ */
 export const TIMEOUT_MS = 120_000;
 export const MB = 1 << 20;
 
@@ -35,9 +38,9 @@ process.on('exit', () => {
 export class Server {
   readonly name: string;
   port = 0;
-  /** For administration and for reading the state. */
+  /** The connection for administration and for reading the state. */
   control!: RespClient;
-  /** For the workload, whose commands may block. */
+  /** The connection for the workload, whose commands may block. */
   data!: RespClient;
   #process: KvasirProcess | undefined;
 

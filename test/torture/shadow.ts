@@ -1,4 +1,7 @@
-/** Runs operations on the subject, repeats them on the shadow, and compares the replies. */
+/**
+ * Runs operations on the subject (the server under test), repeats them on the shadow (an undisturbed
+ * reference server), and compares the replies.
+ */
 import { formatCommand } from '../interop/differential/resp.js';
 import { RespError, type RespValue } from '../support/resp-client.js';
 import { type Call, errorCode, isBulkWrite, type Operation, send } from './operation.js';
@@ -40,11 +43,14 @@ export class Shadow<S extends Pick<Server, 'data'> = Server> {
 
   constructor(readonly server: S) {}
 
-  /** Sends at once, so that the order of calls is the order of execution. @throws if a reply differs */
+  /**
+   * Repeats an operation on the shadow. It is sent synchronously, so operations run in call order.
+   * @throws if a reply differs
+   */
   async repeat({ operation, replies }: Outcome): Promise<void> {
     const { db } = operation;
     const calls = operation.calls.map((call, i) => mirrored(call, replies[i]!));
-    // Inside a transaction, a blocking command does not wait for its timeout again.
+    // Use a transaction, so that a blocking command returns at once instead of waiting for its timeout.
     const expected = await send(this.server.data, { ...operation, calls, transaction: true });
     for (const [i, call] of operation.calls.entries()) {
       this.commands++;
@@ -64,7 +70,7 @@ export class Shadow<S extends Pick<Server, 'data'> = Server> {
     this.#history = [];
   }
 
-  /** The commands on the given keys, and the bulk writes. */
+  /** The recorded commands on the given keys, plus all flushes and swaps. */
   history(labels: readonly string[]): string[] {
     return this.#history
       .filter(

@@ -46,7 +46,7 @@ export async function migrateDuringSnapshot(
   kind: SnapshotKind,
 ): Promise<void> {
   const [source, target] = cluster.nodes;
-  // The slots stay until the snapshot is checked, so that its expected content is known.
+  // Hold the migrations back until the snapshot is checked, so that its expected content is known.
   await source.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 1);
   await checkSnapshot(round, source, kind, async () => {
     await source.configure({ 'rdb-key-save-delay': 1500 });
@@ -57,7 +57,7 @@ export async function migrateDuringSnapshot(
     target.stall(round.random.int(50, 500));
   });
   await round.write(4);
-  // The limit follows evictions on one node only.
+  // Stop tracking the memory limit: `MemoryLimit` can observe evictions on only one node.
   round.limit = undefined;
   cluster.followRedirections();
   await source.call('DEBUG', 'SLOTMIGRATION', 'PREVENT-PAUSE', 0);
@@ -89,14 +89,15 @@ export async function migrateWithFault(
     // The reply is an error if all jobs have ended.
     await source.control.send('CLUSTER', 'CANCELSLOTMIGRATIONS');
   } else if (fault === 'FLUSHDB') {
-    // The source goes first, so that no slot can move from a node that is not yet flushed to one that is.
+    // Flush the source first, so that no slot can move from an unflushed node to a flushed one.
     const flush = { db: random.pick(DATABASES), tag: '', calls: [keyless('FLUSHDB')] };
     for (const server of [source, target, round.shadow.server]) await send(server.data, flush);
   } else {
     const victim = fault === 'killed source' ? source : target;
     await victim.kill();
     await victim.start();
-    // An unanswered grant leaves its slots unavailable for a while (docs/cluster.md, "Interrupted handovers").
+    // If the target never answers a failover grant, the slots are unavailable for a while (docs/cluster.md,
+    // "Interrupted handovers").
     await waitFor('open grants to end', async () =>
       (await jobsOf(source)).every(({ state }) => state !== 'failover-granted'),
     );

@@ -14,7 +14,7 @@ const AOF_DIRECTORY = 'appendonlydir';
 const MANIFEST = join(AOF_DIRECTORY, 'appendonly.aof.manifest');
 const KEEP_SAVING = { withoutFlushAll: true };
 
-/** Slows snapshots down, so that writes meet keys before, while and after they are serialized. */
+/** Slows snapshots down, so that keys are written before, during and after their serialization. */
 export async function paceSnapshots(round: Round, server: Server): Promise<void> {
   const databases = Object.values(await server.info('keyspace'));
   const keys = databases.reduce((sum, line) => sum + Number(/keys=(\d+)/.exec(line!)![1]), 1);
@@ -50,7 +50,8 @@ async function rewrite(round: Round, subject: Server, preamble: 'yes' | 'no'): P
     async () => (await subject.info('persistence')).aof_rewrite_in_progress === '0',
   );
   await assertStatusOk(subject, 'aof_last_bgrewrite_status');
-  // Only the base: replaying the increment would hide a write that leaked into it.
+  // Keep only the AOF's base file. Replaying the incremental file would hide a later write that leaked into
+  // the base.
   const [line, base] = /^file (\S+) .*type b.*\n/m.exec(
     readFileSync(join(subject.directory, MANIFEST), 'utf8'),
   )!;

@@ -10,7 +10,10 @@ export const syncParameters = (kind: SyncKind): Record<string, string> => ({
   'dual-channel-replication-enabled': kind === 'dual-channel sync' ? 'yes' : 'no',
 });
 
-/** Reads only on demand: between `request` and `readPayload` it is a stalled replica. */
+/**
+ * Reads from the socket only on demand, so between `request` and `readPayload` it behaves like a stalled
+ * replica.
+ */
 export class SyncCapture {
   readonly #socket: Socket;
   readonly #chunks: AsyncIterator<Buffer>;

@@ -1,4 +1,4 @@
-/** The nodes of a round across their restarts, and the record of what happened to them. */
+/** The nodes of a cluster round, across their restarts, and a log of their events. */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
@@ -7,7 +7,7 @@ import { type Event, eventsInLog } from './excuses.js';
 import { createNetwork, nodeAddress, onHost, PORT } from './network.js';
 import type { Plan, RoundSettings } from './plan.js';
 
-/** Each shard's first slots, and a key whose slot never leaves it. */
+/** Each shard's initial slots, and a key whose slot never leaves that shard. */
 export const SHARDS = [
   { first: 0, last: 5460, key: '{b}barrier' },
   { first: 5461, last: 10_922, key: '{c}barrier' },
@@ -21,7 +21,10 @@ export class Node {
   /** Whether a fault has stalled or stopped it. */
   busy = false;
   exitExpected = false;
-  /** The number of partitions that have it on the smaller side, or that separate it from a node of its shard. */
+  /**
+   * The number of active partitions that put this node on the smaller side, or separate it from a node of its
+   * shard.
+   */
   partitions = 0;
   readonly name: string;
   readonly shard: number;
@@ -30,7 +33,7 @@ export class Node {
   constructor(
     readonly host: number,
     readonly directory: string,
-    /** Only where a power loss is simulated. */
+    /** Set only if the round simulates power losses. */
     readonly disk: FaultyDisk | undefined,
   ) {
     this.name = `n${host}`;
@@ -78,7 +81,7 @@ export class Cluster {
     this.#faultEvents.push({ kind, host, shard, time: Date.now() });
   }
 
-  /** What the faults did and the nodes logged, oldest first. */
+  /** The injected faults and the events from the nodes' logs since `time`, oldest first. */
   eventsSince(time: number): Event[] {
     const logged = this.nodes.flatMap((node) =>
       node.processes.flatMap(({ log }) => eventsInLog(log, node, this.nodes)),
@@ -158,7 +161,7 @@ export class Cluster {
         async () => {
           const known = String(await node.process.call('CLUSTER', 'NODES'));
           const strangers = nodes.filter(({ id }) => !known.includes(id));
-          // A handshake is given up after the node timeout.
+          // Repeat MEET, because a handshake is abandoned after the node timeout.
           for (const { address } of strangers) await node.process.call('CLUSTER', 'MEET', address, PORT);
           return strangers.length === 0;
         },

@@ -1,6 +1,7 @@
 /**
- * The losses that docs/guarantees.md allows without durable replication. An excuse needs evidence from the episode: a fault, or a
- * line in a log. The injected faults alone do not suffice, since a slow machine causes failovers of its own.
+ * Decides whether a lost write is one that docs/guarantees.md allows without durable replication. An "excuse"
+ * is the reason that allows a loss. It needs evidence from the episode: an injected fault, or a log line. Log
+ * lines count too, because a slow machine causes failovers without any injected fault.
  */
 
 interface Place {
@@ -9,28 +10,28 @@ interface Place {
 }
 
 type EventKind =
-  // It won an automatic or forced election.
+  // The node won an automatic or forced election.
   | 'elected'
-  // It won an election while its primary was paused for it.
+  // The node won an election while its primary was paused for a manual failover.
   | 'handed-over'
   | 'handover-timed-out'
   | 'marked-failed'
-  // It was partitioned, stalled or stopped.
+  // The node was partitioned, stalled or stopped.
   | 'cut-off'
-  // It ended, and its files may lack writes that it had.
+  // The node's process ended, and its files may lack writes that it had in memory.
   | 'lost-copy'
   | 'shut-down-unsaved'
-  // As a restarted primary, it began to wait for its replicas.
+  // The node restarted as a primary, and began to wait for its replicas.
   | 'asked-replicas'
   | 'gave-up-on-replicas';
 
 export interface Event extends Place {
   readonly kind: EventKind;
-  /** By `Date.now()`. */
+  /** A `Date.now()` timestamp. */
   readonly time: number;
 }
 
-/** A reply that showed a write to exist. */
+/** A reply that proves that a write existed. */
 export interface Witness {
   /** The node that replied; undefined if the client library does not tell. */
   readonly node: Place | undefined;
@@ -44,7 +45,7 @@ export const isPromotion = ({ kind }: Event): boolean => kind === 'elected' || k
 const LOG_LINE = /^\d+:\w (\d+ \w+ \d+ [\d:.]+) . (.*)$/gm;
 const MARKED_FAILED = /^(?:Marking node|FAIL message received from .* about) ([0-9a-f]{40})/;
 
-/** The events in the log of one run of `author`. */
+/** Extracts the events from the log of one process run. `author` is the node that wrote the log. */
 export function eventsInLog(log: string, author: Place, nodes: readonly (Place & { id: string })[]): Event[] {
   const events: Event[] = [];
   let primaryPaused = false;
@@ -72,7 +73,10 @@ export class Excuses {
     private readonly primaries: readonly number[],
   ) {}
 
-  /** Why the write may be lost, if it may. `shards`: those that owned or were sent its slot during the episode. */
+  /**
+   * Returns the reason why the write is allowed to be lost, if there is one. `shards`: the shards that owned
+   * its slot, or were a migration target for it, during the episode.
+   */
   find(witness: Witness, shards: ReadonlySet<number>): string | undefined {
     for (const event of this.events.filter(({ shard }) => shards.has(shard))) {
       const excuse = this.#forAnyWrite(event, shards.size > 1) ?? this.#forUnconfirmed(event, witness);

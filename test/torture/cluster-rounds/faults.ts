@@ -30,10 +30,10 @@ type Kind = (typeof ALL)[number];
 const names = (nodes: readonly Node[]): string => nodes.map(({ name }) => name).join(' ');
 
 export class Faults {
-  /** By slot, the shards that a migration was to take it from or to. */
+  /** By slot, the source and target shards of its attempted migrations. */
   readonly migrations = new Map<number, Set<number>>();
   readonly #shardsWithLostCopy = new Set<number>();
-  /** The shard of the last fault, which the next one prefers. */
+  /** The shard of the last fault. The next fault is likely to hit it too. */
   #focus: number;
 
   constructor(
@@ -93,7 +93,9 @@ export class Faults {
     if (typeof reply === 'string') this.view = new View(this.cluster, reply);
   }
 
-  /** Shorter than failure detection, about as long, or long enough for a failover. */
+  /**
+   * A random fault duration: shorter than failure detection, about as long, or long enough for a failover.
+   */
   #duration(): number {
     const [least, most] = this.random.pick([
       [0, 0.5],
@@ -104,14 +106,14 @@ export class Faults {
     return Math.round(this.cluster.plan.nodeTimeoutMs * (least + this.random.unit() * (most - least)));
   }
 
-  /** A node of the shard in focus that is running, most often its primary. */
+  /** Picks a running node of the `#focus` shard, usually its primary. */
   #victim(): Node | undefined {
     const idle = this.cluster.shard(this.#focus).filter((node) => !node.busy);
     const primary = idle.find((node) => node === this.view.primaryOf(this.#focus));
     return primary !== undefined && this.random.chance(0.5) ? primary : this.random.pick(idle);
   }
 
-  /** Any reply is acceptable, since the roles may have changed. */
+  /** Sends an operator's command. Any reply is acceptable, since the roles may have changed. */
   async #order(node: Node, ...command: RespArgument[]): Promise<void> {
     if (node.busy) return;
     const reply = await node.process.send(...command);
@@ -205,7 +207,7 @@ export class Faults {
     if (node === undefined) return;
     const losesCopy = wanted === 'kill' ? persistence !== 'always' : persistence === 'none';
     const guarded = losesCopy && cluster.settings.mode !== 'default';
-    // A shutdown may last long enough for the other copies to fall out of sync.
+    // Kill instead of shutting down: a shutdown may last long enough for the other nodes to fall out of sync.
     const how = guarded ? 'kill' : wanted;
     const victims = [node];
     if (how === 'kill' && (!losesCopy || (guarded && replicas > 1)) && random.chance(0.3))
@@ -254,7 +256,7 @@ export class Faults {
     return undefined;
   }
 
-  /** @throws if a victim may have acknowledged writes alone before it stopped */
+  /** @throws if a victim may have acknowledged writes that no other node has before it stopped */
   #requireSurvivor(victims: readonly Node[], confirmedAt: number, stoppedAt: number): void {
     const promoted = this.cluster
       .eventsSince(confirmedAt)

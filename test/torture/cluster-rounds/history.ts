@@ -1,8 +1,8 @@
 /**
- * What the clients of one slot did and saw, and its comparison with the data at a checkpoint.
+ * Records the operations and replies of one slot's clients, and compares them with the data at a checkpoint.
  *
- * Every write appends a unique value to the slot's log. A transfer also changes two accounts, and a push also adds its value to a
- * queue, so the log determines the balances and the queue's order.
+ * Every write appends a unique value to the slot's log. A transfer also changes two accounts, and a push also
+ * adds its value to a queue, so the log determines the balances and the queue's order.
  */
 import { Finding } from '../walk/process.js';
 import type { Witness } from './excuses.js';
@@ -68,7 +68,7 @@ export class History {
   readonly writes = new Map<string, Write>();
   sightings: Sighting[] = [];
   pops: Pop[] = [];
-  /** Pops without a reply, less the values that are known to have left the queue that way. */
+  /** The number of pops that got no reply, minus the values that such pops are known to have removed. */
   unknownPops = 0;
   /** The values that have ever left the queue. An old file can bring back a pop that was lost. */
   readonly #everPopped = new Set<string>();
@@ -76,7 +76,7 @@ export class History {
   constructor(readonly name: string) {}
 
   /**
-   * Returns the losses since the last checkpoint, and makes `data` the next one.
+   * Returns the losses since the last checkpoint, and makes `data` the new checkpoint.
    * @throws a `Finding` for a violation that no failure can excuse
    */
   check(data: SlotData): Loss[] {
@@ -173,7 +173,8 @@ export class History {
       const what = `${this.name}: the pop of ${value}`;
       if (!gone.has(value)) return [{ kind: 'acknowledged', what, witnesses: pops.map((pop) => [pop]) }];
       if (pops.length === 1) return [];
-      // At most one of them has survived, so of any two, one needs an excuse.
+      // The value was popped several times. At most one pop has survived, so one of every pair needs an
+      // excuse.
       const pairs = pops.flatMap((pop, i) => pops.slice(i + 1).map((other) => [pop, other]));
       return [{ kind: 'acknowledged', what: `${what}, which was delivered again`, witnesses: pairs }];
     });

@@ -91,7 +91,7 @@ export class JobQueue {
     );
   }
 
-  /** Returns the losses. `verdicts` are those of a checkpoint. */
+  /** Returns the losses, given the `verdicts` read at a checkpoint. */
   check(verdicts: Verdicts): Loss[] {
     const losses: Loss[] = [];
     for (const [claim, holds] of verdicts) {
@@ -106,7 +106,10 @@ export class JobQueue {
     return losses;
   }
 
-  /** Finishes the jobs and disconnects. New connections do it, since the library's recovery is not under test. */
+  /**
+   * Finishes the remaining jobs and disconnects. Uses new connections, since the library's own recovery is
+   * not under test.
+   */
   async drain(): Promise<void> {
     let openedAt = 0;
     let left: Record<string, number> | string = 'no reply';

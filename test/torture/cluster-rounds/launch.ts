@@ -14,7 +14,7 @@ export interface RoundResult {
   readonly statistics: string[];
   readonly counts: Counts;
   readonly findings: string[];
-  /** The end of the trace. */
+  /** The last lines of the round's trace. */
   readonly progress: string[];
 }
 

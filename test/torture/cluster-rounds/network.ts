@@ -13,7 +13,7 @@ export const BUS_PORT = PORT + 10_000;
 export const nodeAddress = (host: number): string => `10.77.${host}.2`;
 export const clientAddress = (host: number): string => `10.77.${host}.1`;
 
-/** Put before a command to run it on a host. */
+/** The command prefix that runs a command in a host's network namespace. */
 export const onHost = (host: number): string[] => ['nsenter', `--net=/run/netns/host${host}`];
 
 /** Drops the packets from one host to another. With `port`, only those of connections that `from` opens to that port. */
@@ -54,7 +54,7 @@ export function createNetwork(hosts: number): void {
   }
 }
 
-/** Each partition has rules of its own priority, so partitions can overlap. */
+/** Each partition's routing rules get a separate priority, so that partitions can overlap. */
 let nextPriority = 1;
 
 /** Returns the function that heals the partition. */

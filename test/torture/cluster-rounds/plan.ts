@@ -17,14 +17,14 @@ export interface RoundSettings {
   readonly directory: string;
   readonly patienceMs: number;
   readonly episodes: number;
-  /** By `Date.now()`. No episode begins after it, except the first. */
+  /** A `Date.now()` timestamp after which no episode begins, except the first. */
   readonly deadline: number | undefined;
 }
 
 export type Persistence = 'none' | 'rdb' | 'everysec' | 'always';
 
 export interface Plan {
-  /** Per shard. */
+  /** The number of replicas per shard. */
   readonly replicas: number;
   readonly nodeTimeoutMs: number;
   readonly persistence: Persistence;
@@ -60,10 +60,11 @@ export function drawPlan(random: Random, mode: Mode): Plan {
     'repl-backlog-size': random.pick(['16kb', '10mb']),
     'repl-diskless-sync': random.pick(['yes', 'no']),
     'repl-diskless-sync-delay': 0,
-    // After a diskless load the files are outdated for a while.
+    // Use diskless load only without persistence, because the files are outdated for a while after such a
+    // load.
     'repl-diskless-load': persistence === 'none' ? disklessLoad : 'disabled',
     'dual-channel-replication-enabled': random.pick(['yes', 'no']),
-    // Lets faults fall into syncs and slot exports.
+    // Slows snapshots down, so that faults can happen during full syncs and slot exports.
     'rdb-key-save-delay': random.pick([0, 2000]),
     'shutdown-timeout': 1,
     ...PERSISTENCE[persistence],
@@ -72,7 +73,10 @@ export function drawPlan(random: Random, mode: Mode): Plan {
   return { replicas, nodeTimeoutMs, persistence, databases, parameters };
 }
 
-/** The command that confirms a connection's writes on every node of its shard: on disk, if the disks are relied on. */
+/**
+ * The command that waits until every node of the shard has a connection's writes: WAITAOF if persistence is
+ * `always`, otherwise WAIT.
+ */
 export function confirmation({ persistence, replicas }: Plan, timeoutMs: number): (string | number)[] {
   return persistence === 'always' ? ['WAITAOF', 1, replicas, timeoutMs] : ['WAIT', replicas, timeoutMs];
 }

@@ -12,11 +12,11 @@ import { drawPlan, type RoundSettings } from './plan.js';
 import { type Checkpoint, settle } from './settle.js';
 import { Workload } from './workload.js';
 
-/** Two of them start in each shard. */
+/** The workloads' hash tags. Each shard initially owns two of them. */
 const TAGS = ['s2', 's6', 's3', 's7', 's0', 's1'];
 
 interface Readings {
-  /** By workload. */
+  /** The data of each workload's slot. */
   readonly slots: SlotData[];
   readonly jobs: Verdicts;
 }
@@ -60,7 +60,10 @@ export class ClusterRound {
     return { statistics, counts: this.#counts, findings: this.#findings, progress };
   }
 
-  /** An unhandled rejection. Those of BullMQ and ioredis, over a lost connection, say nothing about the server. */
+  /**
+   * Handles an unhandled rejection. BullMQ and ioredis cause some when a connection is lost; those are not
+   * server faults.
+   */
   rejected(error: unknown): void {
     if (error instanceof Error && error.stack?.includes('node_modules'))
       this.#cluster.note(`client library: ${error}`);
@@ -107,7 +110,7 @@ export class ClusterRound {
     await sleep(random.int(200, 600));
     await faults.run();
     cluster.note('the faults have ended');
-    // The clients also see the start of the recovery.
+    // Keep the clients running during the start of the recovery.
     await sleep(cluster.plan.nodeTimeoutMs);
     stop.abort();
     await Promise.all(clients);

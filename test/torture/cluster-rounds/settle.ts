@@ -49,7 +49,7 @@ export class View {
     return this.cluster.nodes.find((node) => this.#slotsOf(node).some(covers));
   }
 
-  /** Roles, slots and epochs: equal on nodes that agree. */
+  /** The roles, slots and epochs as text. Nodes that agree give the same string. */
   toString(): string {
     const describe = ({ id, primaryId, epoch, slots }: Member): string =>
       primaryId === '-'
@@ -100,8 +100,9 @@ async function agreedView(cluster: Cluster): Promise<View> {
 }
 
 /**
- * Returns a time after which every replica of the shard has confirmed a write to `primary`.
- * @throws unless they all do, and are in sync
+ * Checks that every replica of the shard confirms a new write to `primary`. Returns a time from before the
+ * confirmations.
+ * @throws unless all replicas confirm and are in sync
  */
 export async function confirmCopies({ plan, settings }: Cluster, primary: Node): Promise<number> {
   const client = await primary.process.connect();
@@ -129,7 +130,7 @@ async function readConverged(
   const state: State = new Map();
   for (const primary of view.primaries) {
     await confirmCopies(cluster, primary);
-    // Valkey is only there to have its losses counted.
+    // Valkey is run only to count its lost writes, so its replicas are not compared.
     if (cluster.settings.mode === 'valkey') continue;
     const expected = await readKeys([primary.process], isWanted);
     for (const { name, process } of cluster.shard(primary.shard).filter((node) => node !== primary)) {
@@ -142,7 +143,7 @@ async function readConverged(
 }
 
 export interface Checkpoint<Readings> {
-  /** Nothing that happened before this time can cost a later write. */
+  /** No event before this time can excuse the loss of a later write. */
   readonly time: number;
   readonly view: View;
   /** Every node of the owning shard has this data. */
@@ -151,8 +152,8 @@ export interface Checkpoint<Readings> {
 }
 
 /**
- * On a loaded machine a failover can happen at any time, so an attempt counts only if the view is the same before and after it.
- * `read` runs before the replicas confirm, so they have what it reads.
+ * On a loaded machine a failover can happen at any time, so an attempt counts only if the view is the same
+ * before and after it. `read` runs before the replicas confirm, so they hold all the data that it has read.
  */
 export async function settle<Readings>(
   cluster: Cluster,
@@ -189,7 +190,10 @@ export async function settle<Readings>(
   return checkpoint!;
 }
 
-/** Valkey leaves a replaced primary without a role if its successor has migrated a slot meanwhile. */
+/**
+ * Turns primaries without slots into replicas. Valkey leaves a replaced primary in that state if its
+ * successor has migrated a slot meanwhile.
+ */
 async function reattachEmptyPrimaries(cluster: Cluster): Promise<void> {
   for (const node of cluster.nodes) {
     const view = new View(cluster, await node.process.call('CLUSTER', 'NODES'));

@@ -13,7 +13,7 @@ import { confirmation, isConfirmed } from './plan.js';
 
 type Command = readonly RespArgument[];
 
-/** The errors of a command that has not run. Any other is a finding. */
+/** Errors that mean that the command has not run. Any other error is a `Finding`. */
 const REFUSAL =
   /^(MOVED|CLUSTERDOWN|TRYAGAIN|LOADING|BUSY|NOREPLICAS|READONLY|MASTERDOWN|UNBLOCKED|EXECABORT)\b/;
 const TRANSFER_SCRIPT =
@@ -29,11 +29,14 @@ type Result =
   | { readonly outcome: 'acknowledged'; readonly reply: RespValue; readonly witness: Witness }
   | { readonly outcome: 'refused' | 'unknown'; readonly reason: string };
 
-/** Stays with one node until that redirects it or fails, and never repeats a command. */
+/** A client that uses one node until that node redirects it or fails. It never retries a command. */
 class Client {
   #connection: RespClient | undefined;
 
-  /** A client with a `home` shares that host's partitions and gives up on a slow reply. One without reports a hang. */
+  /**
+   * A client with a `home` node is subject to that node's partitions, and gives up on a slow reply. A client
+   * without one reaches every node, and reports a slow reply as a hang.
+   */
   constructor(
     private readonly cluster: Cluster,
     private readonly random: Random,
@@ -42,7 +45,7 @@ class Client {
     readonly home: Node | undefined,
   ) {}
 
-  /** The result of the last command. With `confirm`, WAIT follows it. */
+  /** Sends the commands, followed by WAIT if `confirm` is set. Returns the result of the last command. */
   async send(commands: readonly Command[], confirm: boolean): Promise<Result> {
     const connection = await this.#connect();
     if (connection === undefined) return { outcome: 'refused', reason: 'no connection' };
@@ -73,7 +76,7 @@ class Client {
   }
 
   close(): void {
-    // A reset discards what a partition has held back.
+    // Reset the connection, so that data delayed by a partition is never delivered.
     if (this.#connection?.socket.destroyed === false) this.#connection.socket.resetAndDestroy();
     this.#connection = undefined;
   }
@@ -125,7 +128,10 @@ export class Workload {
     this.#accounts = Array.from({ length: ACCOUNTS }, (_, i) => `{${tag}}account${i}`);
   }
 
-  /** Runs until `stop`: a writer beside the owner, a writer that reaches every node, and a consumer anywhere. */
+  /**
+   * Runs three clients until `stop`: a writer on the owner's host, a writer that reaches every node, and a
+   * consumer at a random location.
+   */
   async run(owner: Node, stop: AbortSignal): Promise<void> {
     const { cluster, random } = this;
     const repeat = async (home: Node | undefined, operate: (client: Client) => Promise<void>) => {

@@ -6,9 +6,9 @@ import type { Walk } from './walk.js';
 /** One step of a walk. It must cope with a node in any state, including one that refuses it or exits meanwhile. */
 export interface Action {
   readonly name: string;
-  /** Relative to the other enabled actions. Default: 1. */
+  /** The probability, relative to the other enabled actions. Default: 1. */
   readonly weight?: number;
-  /** Default: any node. `kvasir` excludes Valkey. */
+  /** The kind of node that the action applies to. Default: any node. `kvasir` excludes Valkey. */
   readonly target?: 'primary' | 'replica' | 'kvasir' | undefined;
   /** Whether a walk with this plan can use the action. */
   readonly needs?: (plan: Plan) => boolean;

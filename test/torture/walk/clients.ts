@@ -1,4 +1,7 @@
-/** Clients beside the writer that block, pipeline, leave in every way, stop reading, and run busy scripts. */
+/**
+ * Actions of clients other than the writer (writer.ts). They block, pipeline, disconnect in every way, stop
+ * reading, and run busy scripts.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
 import { encode } from '../../interop/differential/resp.js';
@@ -12,7 +15,7 @@ import { sharedCertificates, type Walk } from './walk.js';
 /** The prefix of the keys that expire during a walk. */
 export const VOLATILE_PREFIX = `${SIDE_PREFIX}volatile:`;
 
-/** Ends a session without a finding: the server has refused a step of it. */
+/** Thrown when the server refuses a step. It ends the session without reporting a failure. */
 class Refused extends Error {}
 
 let sessions = 0;
@@ -131,7 +134,7 @@ interface Queue {
   readonly create?: string[];
   readonly wait: string[];
   readonly push: string[];
-  /** Replies with the number of jobs that no client has taken. */
+  /** A command that returns the number of jobs that no client has taken. */
   readonly count?: string[];
 }
 
@@ -156,7 +159,7 @@ interface Worker {
   readonly id: number;
   readonly key: string;
   readonly queue: Queue;
-  /** Pipelined behind the blocking command, if not empty. */
+  /** If not empty, the argument of an ECHO that is pipelined after the blocking command. */
   readonly token: string;
 }
 
@@ -220,7 +223,10 @@ async function abandonWaits(session: Session): Promise<void> {
   await removeQueues(producer, workers);
 }
 
-/** During one slow command, blocked clients leave, their keys change, and other clients arrive. */
+/**
+ * While the server runs one slow command, blocked clients disconnect, their keys change, and other clients
+ * connect.
+ */
 async function churnInOneIteration(session: Session): Promise<void> {
   const { random, walk } = session;
   const producer = await session.connect();
@@ -247,7 +253,7 @@ async function churnInOneIteration(session: Session): Promise<void> {
   await removeQueues(producer, workers);
 }
 
-/** A write that arrived before a half-close runs. */
+/** A write that arrived before a half-close must be executed. */
 async function writeAndHalfClose(session: Session): Promise<void> {
   const { random, key, walk } = session;
   const [client, observer] = [await session.connect(), await session.connect()];
@@ -265,7 +271,10 @@ async function writeAndHalfClose(session: Session): Promise<void> {
   await observer.send('DEL', key);
 }
 
-/** Replies wait for a reader while their value changes. They must arrive whole, and count against the reader's limits. */
+/**
+ * A client stops reading while the value in its pending replies changes. The replies must arrive intact, and
+ * count against the client's limits.
+ */
 async function stopReading(session: Session): Promise<void> {
   const { random, key, walk } = session;
   const [reader, updater] = [await session.connect(), await session.connect()];
@@ -345,7 +354,7 @@ async function useShortDeadlines(session: Session): Promise<void> {
   session.expect('INCR after SET PX in one transaction', (replies.at(-1) as RespValue[])[2], 2);
 }
 
-/** Clients race to change one key. A transaction that runs must see what its condition asked for. */
+/** Clients race to change one key. In a transaction that runs, its condition must hold. */
 async function compareAndSet(session: Session): Promise<void> {
   const key = VOLATILE_PREFIX + session.id;
   const race = async (client: RespClient, i: number): Promise<void> => {

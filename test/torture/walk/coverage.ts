@@ -1,4 +1,4 @@
-/** Records in which states of its node each action has run. */
+/** Records, for each action, the node states in which it has run. */
 import type { Action } from './action.js';
 import type { Node } from './node.js';
 

@@ -1,4 +1,4 @@
-/** Actions of the environment: a process that is not scheduled, and a disk or a network that fails. */
+/** Actions that inject faults: a process that is not scheduled, and a disk or a network that fails. */
 import type { Random } from '../../interop/differential/random.js';
 import type { DiskOperation, Fault, FaultScope, FaultyDisk } from '../../support/faulty-disk.js';
 import { type Action, needsReplica } from './action.js';
@@ -55,7 +55,7 @@ export const FAULT_ACTIONS: readonly Action[] = [
   {
     ...diskFault('failing write-back', failing('write-back')),
     weight: 3,
-    // Only large files are written back before their fsync.
+    // The server calls sync_file_range only for large files.
     needs: (plan) => plan.ballast > 2,
   },
   diskFault('failing directory fsync', failing('directory-sync'), { paths: ['*', '.', 'appendonlydir'] }),

@@ -1,4 +1,4 @@
-/** Loads a node's RDB file and its AOF, each alone into another server, and checks the states that they give. */
+/** Loads a node's RDB file and its AOF separately into another server, and checks the resulting states. */
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,14 +11,14 @@ import type { Walk } from './walk.js';
 
 const FILES = { RDB: 'dump.rdb', AOF: 'appendonlydir/appendonly.aof.manifest' };
 
-/** A copy of a node's directory, and the writes that the node had promised to keep when the copy was made. */
+/** A copy of a node's directory, and the writes that were guaranteed to be durable when the copy was made. */
 export interface Image {
   readonly name: string;
   readonly directory: string;
   readonly promised: Record<keyof typeof FILES, Entry | undefined>;
 }
 
-/** The node goes on running. */
+/** Copies the files as a power loss would leave them now. The node keeps running. */
 export function imageAfterPowerLoss(walk: Walk, node: Node): Image {
   const directory = walk.newPath(`image-of-${node.name}`);
   const cut = cutAofAtFirstGap(directory, node.disk.copyAfterPowerLoss(directory));
@@ -47,7 +47,10 @@ async function load(walk: Walk, image: Image, kind: keyof typeof FILES): Promise
   return walk.locate(what, state, image.promised[kind]);
 }
 
-/** Slower than DEBUG, which however reports an error for an AOF whose incomplete end a start would cut off. */
+/**
+ * Starts a server on the image and reads its state. This is slower than loading with DEBUG, but DEBUG rejects
+ * an AOF with an incomplete tail, which a start truncates.
+ */
 async function readAfterStart(
   walk: Walk,
   image: Image,
@@ -61,7 +64,7 @@ async function readAfterStart(
   return state;
 }
 
-/** The RDB file often stays the same from one image to the next. */
+/** Caches its results, because the RDB file often stays the same from one image to the next. */
 async function loadRdb(walk: Walk, image: Image): Promise<Entry | undefined> {
   const path = join(image.directory, FILES.RDB);
   if (!existsSync(path)) return undefined;

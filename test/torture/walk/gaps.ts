@@ -1,12 +1,13 @@
 /**
- * A failed fsync drops bytes in the middle of an increment. If the power fails before the rewrite that repairs it, the server
- * refuses to start, and docs/guarantees.md tells the operator to cut the AOF at the gap. Every promised write must precede it.
+ * A failed fsync drops bytes in the middle of an incremental AOF file. If the power fails before the rewrite
+ * that repairs the file, the server refuses to start, and docs/guarantees.md tells the operator to truncate
+ * the AOF at the gap. Every write that was guaranteed to be durable must precede the gap.
  */
 import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Gaps } from '../../support/faulty-disk.js';
 
-/** Returns the name of the increment that was cut, if any. */
+/** Returns the name of the incremental file that was truncated, if any. */
 export function cutAofAtFirstGap(directory: string, gaps: Gaps): string | undefined {
   const manifest = join(directory, 'appendonlydir/appendonly.aof.manifest');
   if (!existsSync(manifest)) return undefined;

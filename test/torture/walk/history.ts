@@ -1,8 +1,10 @@
 /**
- * Every state that the data set has had, as a tree of atomic writes. It branches where a crash or a promotion drops writes.
+ * Every state that the data set has had, as a tree of atomic writes. It branches where a crash or a promotion
+ * drops writes.
  *
- * The writer keeps setting the key `position` to the id of its entry, so a state names its own place in the tree.
- * The shadow replays the path to that place, which gives the expected state and the expected replies.
+ * The writer keeps setting the key `position` to the id of its entry, so any copy of the data identifies its
+ * entry in the tree. The shadow (the reference server) replays the path to that entry, which gives the
+ * expected state and the expected replies.
  */
 import { encode, formatCommand } from '../../interop/differential/resp.js';
 import type { RespValue } from '../../support/resp-client.js';
@@ -22,7 +24,10 @@ export interface Entry {
   readonly children: Entry[];
   readonly operation: Operation;
   readonly setsPosition: boolean;
-  /** The subject's replies, until the shadow has confirmed them. Unknown if the connection was lost. */
+  /**
+   * The replies of the server under test, kept until they are compared with the shadow's. Undefined if the
+   * connection was lost.
+   */
   replies: readonly RespValue[] | undefined;
 }
 
@@ -40,7 +45,7 @@ function highestPosition(state: State): number {
   return Math.max(...positions.map((position) => Number(position ?? 0)));
 }
 
-/** The entry, and those after it that leave `position` as it is. */
+/** The entry, and its descendants up to the next one that sets `position`. */
 const untilNextPosition = (entry: Entry): Entry[] => [
   entry,
   ...entry.children.filter((child) => !child.setsPosition).flatMap(untilNextPosition),
@@ -108,7 +113,7 @@ export class History {
     throw difference;
   }
 
-  /** The commands on the given keys, and the bulk writes, in all branches. */
+  /** The recorded commands on the given keys, plus all flushes and swaps, in all branches. */
   describe(labels: readonly string[]): string[] {
     return [...this.#entries.values()].flatMap(({ id, parent, operation: { db, calls } }) =>
       calls

@@ -1,4 +1,6 @@
-/** A member of the walk across its restarts: its settings, its disk, and what it has promised to keep. */
+/**
+ * One node of a walk, across its restarts: its settings, its disk, and the writes that it must keep durable.
+ */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
@@ -9,7 +11,10 @@ import type { NodePlan } from './plan.js';
 import type { Parameters, ServerProcess } from './process.js';
 import type { Relay } from './relay.js';
 
-/** The latest write that each kind of file must hold, by docs/guarantees.md. Only the primary has any. */
+/**
+ * The latest write that each kind of file must hold, according to docs/guarantees.md. Set only for the
+ * primary.
+ */
 export interface Guarantees {
   rdb?: Entry | undefined;
   aofAfterCrash?: Entry | undefined;
@@ -20,7 +25,7 @@ export class Node {
   readonly kind: NodePlan['kind'];
   /** The parameters for the next start. CONFIG SET changes them as if CONFIG REWRITE followed. */
   readonly parameters: Parameters;
-  /** Valkey has its directory there too, but runs without the faults. */
+  /** The disk that holds the node's directory. Valkey nodes use it too, but without fault injection. */
   readonly disk: FaultyDisk;
   process!: ServerProcess;
   upstream: Node | undefined;
@@ -33,7 +38,9 @@ export class Node {
   activeDiskFaults = 0;
   /** Whether a disk fault has been injected since the process started. */
   diskSuspect = false;
-  /** A BGSAVE that covers `entry`, and had not ended before that second of the clock. */
+  /**
+   * A BGSAVE in progress that includes `entry`. It has succeeded once rdb_last_save_time exceeds `second`.
+   */
   runningSave: { entry: Entry; second: number } | undefined;
   /** False until the first rewrite after turning the AOF on has ended. */
   aofComplete = false;
@@ -118,14 +125,17 @@ export class Node {
     return reply;
   }
 
-  /** To be called before a write is sent. The result records what its acknowledgement promises. */
+  /**
+   * Call this before sending a write. Call the returned function when the write is acknowledged, to record
+   * its durability guarantees.
+   */
   expectAcknowledgement(): (entry: Entry) => void {
     const version = this.#configVersion;
     const applies = this.aofComplete && this.hasAof && version % 2 === 0;
     return (entry) => {
       if (!applies || version !== this.#configVersion) return;
       const { appendfsync, 'no-appendfsync-on-rewrite': skipsSyncs } = this.parameters;
-      // With everysec, a sync that the scheduler delays postpones the write too.
+      // With everysec there is no guarantee: a delayed fsync postpones the write(2) too.
       if (appendfsync === 'always' || (appendfsync === 'no' && !this.diskSuspect))
         this.guarantees.aofAfterCrash = entry;
       if (appendfsync === 'always' && skipsSyncs === 'no') this.guarantees.aofAfterPowerLoss = entry;

@@ -40,7 +40,7 @@ function flush(name: string, draw: (walk: Walk, random: Random) => string[], tra
   };
 }
 
-/** After a clean shutdown, the files that the node was set to keep hold every acknowledged write. */
+/** Records that, after a clean shutdown, each enabled kind of file must hold every acknowledged write. */
 export function guaranteeEverything(walk: Walk, node: Node): void {
   const { head } = walk.writer;
   if (node.hasAof) node.guarantees.aofAfterCrash = node.guarantees.aofAfterPowerLoss = head;

@@ -25,7 +25,7 @@ export const SETTINGS: Choices = {
   'repl-backlog-size': ['16kb', '1mb'],
   'lazyfree-lazy-user-flush': ['yes', 'no'],
   hz: [10, 50],
-  // Microseconds for each of about 100 keys. It stands for a data set that is slow to save.
+  // Microseconds per key, for about 100 keys. Simulates a data set that is slow to save.
   'rdb-key-save-delay': [0, 0, 1000, 5000, 10_000],
 };
 
@@ -84,7 +84,7 @@ export interface Plan {
   readonly databases: readonly number[];
   /** The chance that the writer changes its database before an operation. */
   readonly selectChance: number;
-  /** Megabytes of large strings, which make files and transfers span many buffers. */
+  /** The megabytes of large strings to add, so that files and transfers span many buffers. */
   readonly ballast: number;
 }
 
@@ -104,7 +104,7 @@ export function drawPlan(random: Random, hasValkey: boolean): Plan {
     return {
       kind,
       upstream: i === 0 ? undefined : random.int(0, i - 1),
-      // Valkey is a peer, not a subject, and its client buffers can cause evictions.
+      // Valkey nodes get no maxmemory: they are not under test, and their client buffers can cause evictions.
       parameters: {
         ...common,
         ...draw(SETTINGS),

@@ -12,7 +12,10 @@ const WAIT_TIMES_MS = [20, 200, 1200];
 
 const replicasOf = (walk: Walk): Node[] => walk.nodes.filter((node) => node !== walk.primary);
 
-/** The writer stays paused, so that no later sync hides a false confirmation. */
+/**
+ * Sends WAITAOF and checks its reply against the disk. The writer stays paused, so that no later fsync hides
+ * a false confirmation.
+ */
 export async function waitForAof(
   walk: Walk,
   local: number,
@@ -43,7 +46,7 @@ export async function waitForAof(
   return onPrimary >= local && onReplicas >= replicas;
 }
 
-/** A node that has begun another full sync may have had the write. */
+/** Whether the node has the write or may have had it, for example before it began another full sync. */
 async function mayHaveReceived(node: Node, entry: Entry): Promise<boolean> {
   if ((await node.process.send('SELECT', entry.operation.db)) !== 'OK') return true;
   const position = await node.process.send('GET', POSITION_KEY);

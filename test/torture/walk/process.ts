@@ -15,7 +15,7 @@ export type Parameters = Record<string, string | number>;
 export interface Launch {
   readonly name: string;
   readonly program: Program;
-  /** A command to put before the server's, which must replace itself with the server. */
+  /** A command prefix for the server's command line. It must exec the server. */
   readonly wrapper?: readonly string[];
   readonly host?: string;
   readonly port: number;
@@ -40,7 +40,7 @@ const FAILED_ASSERTION = /^.*ASSERTION FAILED.*$/m;
 export const isDisconnection = (error: unknown): boolean =>
   error instanceof Error && ('code' in error || error.message === 'connection closed');
 
-/** Polls `holds` until it is true. Only a hang lasts for `patienceMs`. */
+/** Polls `holds` until it is true. Reports a hang after `patienceMs`. */
 export async function eventually(
   what: () => string,
   patienceMs: number,
@@ -179,7 +179,8 @@ export class ServerProcess {
     const connected = async (): Promise<boolean> => {
       try {
         const control = await this.connect();
-        // Exempts it from maxmemory-clients. The reply also shows that the server is not exiting.
+        // Exempt the control connection from maxmemory-clients. The reply also shows that the server is not
+        // exiting.
         await control.send('CLIENT', 'NO-EVICT', 'on');
         this.control = control;
         return true;

@@ -7,7 +7,7 @@ import { waitForAof } from './probes.js';
 import { eventually, Finding } from './process.js';
 import type { Walk } from './walk.js';
 
-/** A replica that needs more full syncs without any fault is in a loop. */
+/** More full syncs than this without any fault mean that the replica is in a resync loop. */
 const MAX_FULL_SYNCS = 6;
 
 const NO_LIMITS = {
@@ -124,7 +124,7 @@ export async function settle(walk: Walk): Promise<void> {
   await waitUntil(walk, 'writes stay refused', async () => (await writer.confirm('PING')) !== undefined);
   await waitForReplicas(walk, true);
 
-  // From here on, a slow machine must not start another sync.
+  // Raise the timeouts, so that a slow machine does not cause another sync from here on.
   await writer.pause();
   await configureAll(walk, {
     'repl-timeout': 3600,

@@ -11,7 +11,10 @@ import { PROBES } from './probes.js';
 import { checkEvictions, settle } from './settle.js';
 import type { Walk } from './walk.js';
 
-/** Each family has the chances with which a walk may enable its actions. */
+/**
+ * Groups of actions. For each group, a walk picks one of `chances` as the probability of enabling each
+ * action.
+ */
 const FAMILIES: readonly [actions: readonly Action[], chances: number[]][] = [
   [OPERATOR_ACTIONS, [0.15, 0.3, 0.5]],
   [FAULT_ACTIONS, [0, 0.2, 0.4]],
@@ -21,7 +24,10 @@ const FAMILIES: readonly [actions: readonly Action[], chances: number[]][] = [
 
 export const ACTIONS = FAMILIES.flatMap(([actions]) => actions);
 
-/** A node that is stopped or waits for its disk does not answer INFO, and is acted on all the same. */
+/**
+ * How long to wait for INFO before an action. A node that is stopped or blocked on its disk does not answer,
+ * and the action runs anyway.
+ */
 const OBSERVATION_WAIT_MS = 50;
 
 function drawSwarm(walk: Walk): Action[] {
@@ -56,7 +62,7 @@ export async function takeSteps(walk: Walk, coverage: Coverage): Promise<void> {
   await walk.open();
   let node = walk.primary;
   for (let step = 0; step < walk.plan.steps && performance.now() < walk.settings.deadline; step++) {
-    // Timing decides how many numbers an action draws, so each has a sequence of its own.
+    // Each action gets its own generator, because timing decides how many random numbers it draws.
     const random = new Random(walk.random.word());
     const action = pickWeighted(random, swarm);
     // Staying with one node makes its faults and jobs overlap.

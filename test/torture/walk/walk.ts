@@ -1,4 +1,7 @@
-/** The state of one walk: its nodes, its writer and their history. Actions change it, one at a time. */
+/**
+ * The state of one walk (a round of random actions, see docs/internals/torture-test.md): its nodes, its
+ * writer and their history. Actions change it one at a time.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '../../interop/differential/random.js';
@@ -54,7 +57,7 @@ export class Walk {
   readonly checkedRdbFiles = new Map<string, Entry | undefined>();
   /** Rejects with the first error of a background task. */
   readonly failed: Promise<never>;
-  /** Counts the events after which a side client cannot rely on its keys or connections. */
+  /** Counts the events after which the clients of clients.ts cannot rely on their keys or connections. */
   disruptions = 0;
   /** Whether the primary may have refused a write at some time. */
   mayRefuseWrites = false;
@@ -80,7 +83,7 @@ export class Walk {
     });
   }
 
-  /** False if keys may be evicted, which the history cannot follow. */
+  /** False if keys may be evicted, because the history does not model evictions. */
   get exact(): boolean {
     return this.plan.memory !== 'tight';
   }
@@ -132,7 +135,9 @@ export class Walk {
     );
   }
 
-  /** Reports of sanitizers and assertions, and exits: a likely cause of whatever else has failed. */
+  /**
+   * Sanitizer reports, failed assertions and process exits. These are the likely cause of any other failure.
+   */
   defects(): string[] {
     return this.nodes.flatMap(({ name, process }) => {
       if (process === undefined) return [];
@@ -144,7 +149,7 @@ export class Walk {
     return join(this.directory, `${name}-${this.#paths++}`);
   }
 
-  /** Runs a task beside the actions. It ends quietly if its server goes away. */
+  /** Runs a task concurrently with the actions. A lost connection to its server is not an error. */
   inBackground(task: Promise<unknown>): void {
     const tracked = task
       .then(
@@ -190,7 +195,7 @@ export class Walk {
     this.trace(`${node.name}: ${formatCommand(args.map(String))} -> ${text.slice(0, 70)}`);
   }
 
-  /** Restores values of every type, and enough keys to give a snapshot some length. */
+  /** Restores values of every type, and enough keys that a snapshot takes some time. */
   refill(random: Random): Promise<void> {
     const namespace = { db: this.writer.db, tag: TAG };
     const calls = [
@@ -205,7 +210,10 @@ export class Walk {
     return this.writer.write([...ballast, this.writer.operation(...calls)]);
   }
 
-  /** Valkey shares no code with the writer of the files. Restarts use Kvasir's loader. */
+  /**
+   * Starts a server for loading files. It is Valkey if possible, because Valkey shares no code with the
+   * server that wrote them. Restarts test Kvasir's own loader.
+   */
   launchLoader(parameters: Parameters): Promise<ServerProcess> {
     return this.#launchHelper('loader', this.plan.moduleTypes ? undefined : this.settings.valkey, parameters);
   }
@@ -255,7 +263,7 @@ export class Walk {
     this.trace(`${name} has started`);
   }
 
-  /** The entry of the history that gives `state`. */
+  /** Finds the history entry after which the data set was `state`. */
   async locate(what: string, state: State, wanted?: Entry): Promise<Entry> {
     return this.exact ? this.history.locate(what, state, wanted) : (wanted ?? this.writer.head);
   }
@@ -287,7 +295,7 @@ export class Walk {
     }
   }
 
-  /** @throws unless the process was killed, shut down as asked, or gave up on a disk that failed */
+  /** @throws unless the process was killed, shut down on request, or exited because of a disk failure */
   checkExit(node: Node, expected?: ServerProcess['ending']): void {
     const { ending, defect, lastWarnings, log } = node.process;
     if (defect !== undefined) throw new Finding(`${node.name} reported: ${defect}`);
@@ -302,7 +310,8 @@ export class Walk {
     await this.writer.pause();
     node.disk.heal();
     if (node.kind === 'valkey') return;
-    // The next process cannot know which cached bytes a failed sync has dropped, so the machine restarts too.
+    // The next process cannot know which cached bytes a failed fsync has dropped, so simulate a machine
+    // restart too.
     const failedSync = node.failedDiskCalls().some((call) => call.includes('sync'));
     if (powerLoss || failedSync) {
       const survivors = {
@@ -312,7 +321,7 @@ export class Walk {
       const cut = cutAofAtFirstGap(node.disk.directory, node.disk.losePower(survivors));
       if (cut !== undefined) {
         this.trace(`the AOF of ${node.name} is cut at a gap in ${cut}`);
-        // The manifest was rewritten in place, so the disk must learn its new size.
+        // The manifest was rewritten in place, so FaultyDisk must record its new size as durable.
         node.disk.syncAll();
       }
       node.guarantees.aofAfterCrash = node.guarantees.aofAfterPowerLoss;
@@ -350,7 +359,7 @@ export class Walk {
     }
   }
 
-  /** Repeats a REPLICAOF that the node has refused or that a failover has undone, going by its last INFO. */
+  /** Repeats REPLICAOF if the node's last INFO shows that the node refused it or that a failover undid it. */
   async repairLink(node: Node): Promise<void> {
     const { upstream, info } = node;
     if (upstream === undefined || info.role === undefined) return;

@@ -16,7 +16,7 @@ interface Request {
   readonly id: number;
   readonly operation: Operation;
   readonly setsPosition: boolean;
-  /** What the subject gets, if that is not `operation`. */
+  /** The operation sent to the server under test, if it differs from `operation`. */
   readonly sent?: Operation;
 }
 
@@ -86,7 +86,9 @@ export class Writer {
     return this.#enqueue(() => this.#send(operations.flatMap((operation) => this.#withPosition(operation))));
   }
 
-  /** Sends `call` where the shadow gets `equivalent`. */
+  /**
+   * Sends `call` to the server under test, but records `equivalent` in the history for the reference server.
+   */
   writeAs(call: Call, equivalent: Call): Promise<void> {
     return this.#enqueue(() => {
       const [request, position] = this.#withPosition(this.operation(equivalent));
@@ -119,7 +121,8 @@ export class Writer {
     const { random, plan } = this;
     if (random.chance(plan.selectChance)) this.db = random.pick(plan.databases);
     const operation = this.generator.next(random, [{ db: this.db, tag: TAG }]);
-    // Mirroring needs the reply, which may never arrive. Flushes are actions of their own.
+    // Skip calls that the shadow can only repeat from their reply (`mirror`), because a disconnection may
+    // lose the reply. Skip flushes too: operator.ts sends them.
     return operation.calls.some((call) => call.mirror || isBulkWrite(call)) ? [] : [operation];
   }
 
@@ -129,7 +132,11 @@ export class Writer {
     return { id, operation: { ...operation, calls: [...operation.calls, set] }, setsPosition: true };
   }
 
-  /** A single write stays outside MULTI. A read never does: a node that has become a replica must refuse it. */
+  /**
+   * Adds the update of `position` to an operation. A single write stays outside MULTI, and the update follows
+   * it. Anything else, including a single read, shares a transaction with the update, so that a node that has
+   * become a replica refuses it.
+   */
   #withPosition(operation: Operation): Request[] {
     const { calls, transaction } = operation;
     if (transaction || calls.length > 1 || !isWriteCall(calls[0]!)) return [this.#position(operation)];
