@@ -1,11 +1,14 @@
-/** The core's commit offset of `durable-replication` (native/core/engine/committer.h), for a simulated primary. */
+/**
+ * Models the core's commit offset for `durable-replication` (native/core/engine/committer.h) on a simulated
+ * primary.
+ */
 import type { DurableWorld } from '../../src/cluster/bus/world.js';
 import type { Keyspace } from './keyspace.js';
 import type { ReplicaStream } from './replica-stream.js';
 
 export class Commits implements DurableWorld {
   #committed = -1;
-  /** Client IDs; null: suspended. */
+  /** The client IDs of the replicas that must acknowledge a write; null while commits are suspended. */
   #required: readonly number[] | null = null;
 
   constructor(
@@ -43,7 +46,7 @@ export class Commits implements DurableWorld {
     return this.keyspace.offset;
   }
 
-  /** Simulated replicas have no readers. */
+  /** Nothing to do: no client reads from simulated replicas. */
   abandonReplies(): void {}
 }
 

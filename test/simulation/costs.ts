@@ -1,14 +1,18 @@
 /**
- * The time in ms for which work on the bus occupies a simulated node. The CPU times are rounded from `npm run bench -- --peers`,
- * with 2,000 nodes, and taken to be linear in the size of a message and in the number of nodes.
+ * The time in ms that cluster bus work takes on a simulated node. The CPU times are rounded from `npm run
+ * bench -- --peers` with 2,000 nodes, and assumed to be linear in the message size and in the number of
+ * nodes.
  */
 
-/** Sending or receiving. The fixed part was measured on an announcement, the per-byte part on answering a 23 KB ping. */
+/**
+ * The cost of sending or receiving a message. The fixed part was measured on an announcement, the per-byte
+ * part on answering a 23 KB ping.
+ */
 export function messageCost(bytes: number): number {
   return 0.005 + 0.007 * (bytes / 1000);
 }
 
-/** An assumption: a local SSD syncs the file and its directory. */
+/** The assumed time for a local SSD to fsync the file and its directory. */
 const FSYNC_WAIT = 2;
 
 /** Derived from the measured cost of a vote. */

@@ -25,16 +25,16 @@ export type DataWorld = Pick<
 
 export interface NodeData {
   readonly world: DataWorld;
-  /** Until when, on its own clock, the node may accept writes. */
+  /** The time, on the node's own clock, until which it may accept writes. */
   readonly leaseUntil: number;
   /** Called at process start: begin() before the bus exists, loaded() after. */
   begin(): void;
   loaded(): void;
-  /** The process ends. */
+  /** Called when the process ends. */
   end(): void;
-  /** Every 100 ms, before the bus. */
+  /** Called every 100 ms, before the bus's tick. */
   tick(): void;
-  /** Slot ownership or our role has changed. */
+  /** Called when slot ownership or this node's role has changed. */
   slotsChanged(): void;
   /** Accepts a connection on the client port, and returns its event handler. */
   serve?(peer: () => End): Holder;

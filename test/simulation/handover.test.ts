@@ -1,4 +1,7 @@
-/** One fault at the moment of the grant, while the target is cut off from the source's shard. */
+/**
+ * Injects one fault at the moment when the source grants the slot to the target, while the target is cut off
+ * from the source's shard.
+ */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Claims } from '../../src/cluster/bus/claims.js';
 import { Handover } from '../../src/cluster/bus/handover.js';
@@ -59,7 +62,7 @@ const FAULTS = {
   },
 };
 
-/** The target takes the slot after the fault, and cannot tell the source's shard. */
+/** The target takes the slot after the fault, and cannot notify the source's shard. */
 function interrupt(fault: keyof typeof FAULTS): Ledger {
   const scene = start();
   const { simulation, source, target, replicas, migrations } = scene;

@@ -45,18 +45,18 @@ export class KeyedData implements NodeData {
   readonly stream: ReplicaStream;
   readonly #commits: Commits;
   migrations: Migrations | null = null;
-  /** By client. */
+  /** The running exports, by client ID. */
   readonly exports = new Map<number, SlotExport>();
   readonly hidden = new Set<number>();
   /** Set while the data is being loaded from disk. */
   loading = false;
   leaseUntil = Number.POSITIVE_INFINITY;
-  /** What the process loads at its next start after loseUnsaved(). */
+  /** The data that the process loads at its next start after loseUnsaved(). */
   #saved: DataSet | null = null;
   /** The data are from an old file, and no full sync has replaced them yet. */
   #outdated = false;
   #acceptor: MigrationAcceptor | null = null;
-  /** The files have every change of the previous run. */
+  /** Whether the files hold every change of the previous run. */
   #intact = true;
   /** The command being executed, for propagateRunning(). */
   #running: readonly string[] | null = null;
@@ -118,7 +118,7 @@ export class KeyedData implements NodeData {
       setWriteLease: (until) => {
         const expired = node.now > this.leaseUntil;
         this.leaseUntil = until;
-        // Not within the bus's turn.
+        // Defer the retry, so that it does not run inside the bus's current event.
         if (expired && node.now <= until)
           node.simulation.clock.after(0, () => node.turn(() => this.retryWaiting()));
       },
@@ -130,7 +130,10 @@ export class KeyedData implements NodeData {
     this.#saved = this.keyspace.copy(this.migrations!.imports());
   }
 
-  /** While the process is down: its files are only as new as the last save, or empty. */
+  /**
+   * Reverts the files to the last save(), or empties them if there was none. Call it while the process is
+   * down.
+   */
   loseUnsaved(): void {
     const { keyspace } = this;
     const saved = this.#saved?.id === keyspace.id ? this.#saved : null;
@@ -336,11 +339,15 @@ export class KeyedData implements NodeData {
     for (const write of waiting) this.write(write);
   }
 
-  /** The offset is committed, or without durable-replication: every known replica, at least one, and every working node of the shard has it. */
+  /**
+   * With durable-replication, whether the offset is committed. Otherwise, whether there is at least one
+   * replica, and all known replicas and all other working nodes of the shard have acknowledged the offset.
+   */
   replicated(offset: number): boolean {
     if (this.node.simulation.settings.bus.durable) return this.#commits.committed >= offset;
     const { myself, table } = this.node.bus!;
-    // A client waits for a fixed number, which includes a replica that has just been promoted or follows a former primary.
+    // A real client passes a fixed count to WAIT. That count includes a replica that has just been promoted
+    // or still follows a former primary.
     const others =
       table.shards
         .get(myself.shardId)

@@ -83,7 +83,7 @@ export class Keyspace {
     }
   }
 
-  /** Whether a copy with this replication ID and offset holds nothing but our own changes. */
+  /** Whether a copy with this replication ID and offset is a prefix of this node's history. */
   continues(id: string, offset: number): boolean {
     return offset <= this.offset && (id === this.id || (id === this.secondId && offset <= this.secondOffset));
   }

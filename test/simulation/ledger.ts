@@ -39,11 +39,11 @@ interface UnawareReplica {
   readonly replica: SimNode;
   readonly primary: string;
   readonly epoch: number;
-  /** The offset at which it has the moved keys. */
+  /** The replication offset from which the replica has the migrated keys. */
   readonly offset: number;
-  /** Its replication ID, if its offset counts other changes than its primary's. */
+  /** The replica's replication ID, if its history has diverged from its primary's. */
   readonly divergedId: string | null;
-  /** Its epoch, if it is a replaced primary that has yet to become a replica. */
+  /** The node's epoch, if it is a replaced primary that has not become a replica yet. */
   readonly formerEpoch: number | null;
   readonly slots: readonly number[];
 }
@@ -57,7 +57,7 @@ export class Ledger {
   /** The number of completed slot handovers. */
   handovers = 0;
   #missedClaims: UnawareReplica[] = [];
-  /** Replicas that do not know of a grant. */
+  /** Replicas that do not know that their primary has granted a slot to a migration target. */
   #missedGrants: { readonly node: SimNode; readonly slot: number }[] = [];
 
   constructor(private readonly simulation: Simulation) {
@@ -114,7 +114,10 @@ export class Ledger {
     }
   }
 
-  /** Excuses a slot's keys from the promotion of an uninformed replica until it is the only node that claims the slot. */
+  /**
+   * After the promotion of a replica that missed a grant, allows the slot's keys to be lost until that node
+   * is the only one that claims the slot.
+   */
   #excuseStale(): void {
     this.#missedGrants = this.#missedGrants.filter(({ node, slot }) => {
       if (node.bus === null) return true;
@@ -135,7 +138,7 @@ export class Ledger {
     const replaced = table.shards.get(myself.shardId)!.filter((other) => other.isPrimary && other.failed);
     for (const { id, failed, isPrimary, configEpoch: ownEpoch } of [...myself.replicas, ...replaced]) {
       const replica = this.simulation.nodes.find((one) => one.id === id)!;
-      // The handover has waited for the other replicas to get the keys.
+      // A replica that is not marked as failed already has the keys, because the handover waited for it.
       const offset = failed ? keyspace.offset : 0;
       const copy = (replica.data as KeyedData).keyspace;
       const divergedId = failed && !keyspace.continues(copy.id, copy.offset) ? copy.id : null;

@@ -276,7 +276,7 @@ export class MigrationScenario {
       case 7: {
         const replica = random.pick([node, ...this.#replicasOf(node)]);
         if (replica.bus === null || !(replica.data as KeyedData).stream.connected) return;
-        // TAKEOVER waives the guarantee of durable-replication.
+        // TAKEOVER voids the guarantee of durable-replication.
         const how = random.pick([
           'default',
           'force',
@@ -322,7 +322,10 @@ export class MigrationScenario {
     return this.simulation.settings.bus.durable === true;
   }
 
-  /** The guarantee needs one surviving copy: another node that the shard's newest record lists, with its data. */
+  /**
+   * Whether another node has a copy of the data: a node that the shard's newest in-sync record lists, and
+   * that still has its files. The durability guarantee needs one surviving copy.
+   */
   #hasOtherCopy(node: SimNode): boolean {
     if (node.bus === null) return false;
     const { nodes } = this.simulation;
@@ -363,12 +366,15 @@ export class MigrationScenario {
       if (node.bus!.table.unclaimedOf(myself).length > 0) return false;
       const { mode, inSync } = node.bus!.durable.status;
       if (this.#durable && (mode !== 'in-force' || inSync === false)) return false;
-      // A replica with a silent link may not have noticed yet that it has lost its primary.
+      // A replica that has received nothing for a while may have lost its primary without noticing yet.
       return myself.isPrimary || (data.stream.connected && data.stream.age < 1000);
     });
   }
 
-  /** A write that a primary has held back may still be on its way to the replicas. */
+  /**
+   * Whether every replica has its primary's offset. A write that a primary has held back may still be in
+   * transit.
+   */
   #caughtUp(): boolean {
     const { nodes } = this.simulation;
     const offset = (node: SimNode) => (node.data as KeyedData).keyspace.offset;

@@ -21,7 +21,7 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
       expect(violation, `seed ${seed}`).toBeNull();
       expect(acknowledged, `seed ${seed}`).toBeGreaterThan(100);
     }
-    // A seed's faults may defeat all of its migrations.
+    // With some seeds, the faults make every migration fail.
     expect(outcomes.filter(({ handovers }) => handovers > 0).length).toBeGreaterThan(2);
   });
 

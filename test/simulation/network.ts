@@ -1,8 +1,8 @@
 /**
- * The simulated network. Each connection preserves order, but delays vary per message, so messages on different connections can
- * be reordered. One direction between two hosts can be cut: messages then wait, as with TCP retransmission, and arrive when the
- * cut is healed, unless the connection was closed. A host without power is silent; one whose process has died refuses
- * connections.
+ * The simulated network. Each connection preserves order, but delays vary per message, so messages on
+ * different connections can be reordered. One direction between two hosts can be cut: messages then wait, as
+ * with TCP retransmission, and arrive when the cut is healed, unless the connection was closed. A host
+ * without power never answers; one whose process has died refuses connections.
  */
 import type { Link } from '../../src/cluster/bus/node.js';
 import type { Clock } from './clock.js';
@@ -54,7 +54,7 @@ function isHolder(holder: Link | Holder): holder is Holder {
   return 'received' in holder;
 }
 
-/** A host whose process has died refuses connections; one without power is silent. */
+/** A host whose process has died refuses connections; one without power never answers. */
 function refuses(target: SimNode): boolean {
   return target.bus === null && target.powered;
 }
@@ -189,7 +189,8 @@ export class Network {
       this.#transmit(end, bytes);
       return;
     }
-    // The connection will be refused. With half of a large cluster down, queueing would copy gigabytes.
+    // Drop the message, because the connection will be refused. With half of a large cluster down, queueing
+    // would copy gigabytes.
     if (end.peer === null && end.target !== undefined && refuses(end.target)) return;
     this.#keep(end, this.ring === null ? bytes : Buffer.from(bytes));
     end.waitingBytes += bytes.length;

@@ -34,13 +34,17 @@ export class SimNode {
   /** The events queued while the process is frozen; null if it is not frozen. */
   #missed: (() => void)[] | null = null;
   #thawsAt = 0;
-  /** The messages that the current turn sends while the disk is slow. They leave after the fsync. */
+  /**
+   * The messages that the current turn (see `turn`) sends while the disk is slow. They leave after the fsync.
+   */
   #outbox: (() => void)[] = [];
-  /** The true time at which the process is done with the work that it has been charged for (costs.ts). */
+  /**
+   * The simulation time at which the process finishes its current work, according to the costs in costs.ts.
+   */
   #busyUntil = 0;
-  /** Network events that arrived while it was busy. */
+  /** Network events that arrived while the process was busy. */
   #inbox: ((bus: ClusterBus) => void)[] = [];
-  /** The bus messages of the current turn. They leave after its save. */
+  /** The bus messages of the current turn. They leave after the turn has saved nodes.conf. */
   #sends: { link: Link; bytes: Buffer }[] = [];
   #openTurns = 0;
   /** The clock's offset in ms, and its rate relative to true time. */
@@ -113,7 +117,7 @@ export class SimNode {
       if (this.frozen) return;
       this.data.tick();
       this.turn((bus) => {
-        // A real server skips idle ticks, so they must do nothing.
+        // A real server skips idle ticks, so check that an idle tick does nothing.
         const isIdle = bus.idleTicks > 0 && !bus.unsettled;
         const { bytesSent } = bus.stats;
         bus.tick();
@@ -174,7 +178,7 @@ export class SimNode {
     }
   }
 
-  /** The true time at which a message that is sent now leaves. */
+  /** The simulation time at which a message that is sent now leaves the node. */
   get freeAt(): number {
     return Math.max(this.#busyUntil, this.simulation.clock.now);
   }
@@ -183,7 +187,7 @@ export class SimNode {
     this.#busyUntil = this.freeAt + ms;
   }
 
-  /** A turn for a network event, which waits while the process is busy. */
+  /** Handles a network event in a turn, or queues it while the process is busy. */
   deliver(event: (bus: ClusterBus) => void): void {
     const { clock } = this.simulation;
     const inbox = this.#inbox;
@@ -196,7 +200,10 @@ export class SimNode {
     }
   }
 
-  /** As in a server, the bus settles once per batch of events. KeyedData needs a turn for each event. */
+  /**
+   * Handles the queued events. As in a real server, bus.settle() runs once per batch, but KeyedData needs a
+   * separate turn for each event.
+   */
   #readInbox(): void {
     const events = this.#inbox;
     const { incarnation } = this;
@@ -210,7 +217,7 @@ export class SimNode {
     }
   }
 
-  /** Runs one event and then settles. All of a node's work goes through here. */
+  /** Runs one "turn": an event, followed by settle(). All of a node's work goes through here. */
   turn(run: (bus: ClusterBus) => void): void {
     if (this.bus === null) return;
     if (this.#missed !== null) {

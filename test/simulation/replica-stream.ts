@@ -30,7 +30,7 @@ interface ReplicaFeed {
 }
 
 export interface StreamEvents {
-  /** A change came from our primary, and is to be applied. */
+  /** Applies a change that came from our primary. */
   change(change: Change): void;
   /** Called before and after a full sync replaces our data. */
   replacing(): void;
@@ -46,7 +46,7 @@ export class ReplicaStream {
   source: PrimaryAddress | null = null;
   #link: End | null = null;
   #connected = false;
-  /** Our data belongs to our primary's replication history, as far as we know, or to our own. */
+  /** Whether our data is believed to belong to our primary's replication history, or to our own. */
   #related = true;
   #heard = 0;
   #downSince = 0;

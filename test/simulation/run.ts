@@ -38,7 +38,7 @@ const { values } = parseArgs({
   },
 });
 
-// By default, every third message would allocate a new pool.
+// With the default size, every third message would allocate a new Buffer pool.
 Buffer.poolSize = 2 ** 18;
 
 const [first, last = first] = values.seeds.split('-').map(Number) as [number, number?];
@@ -47,7 +47,7 @@ const begin = Date.now();
 const seconds = () => ((Date.now() - begin) / 1000).toFixed(1);
 
 const summary: string[] = [];
-// A wrong path must fail before the run.
+// Read the file now, so that a wrong path fails before the run instead of after it.
 if (values.record !== undefined) readFileSync(values.record);
 
 function report(line: string): void {

@@ -11,7 +11,7 @@ import { BUS_PORT, SimNode } from './node.js';
 import { Random } from './random.js';
 import { Ring } from './ring.js';
 
-/** Any time but 0, which means never. */
+/** The initial simulation time. It must not be 0, which means "never". */
 const START = 1_000_000;
 const SLOTS = 16384;
 
@@ -48,7 +48,7 @@ export interface KeySettings {
   readonly pauseTimeout: number;
   /** repl-timeout */
   readonly replicationTimeout: number;
-  /** slot-migration-max-failover-repl-bytes, here in changes. */
+  /** slot-migration-max-failover-repl-bytes, counted in changes instead of bytes. */
   readonly maxFailoverBytes: number;
 }
 
@@ -147,7 +147,7 @@ export class Simulation {
     return this.nodes.filter((node) => node.bus !== null);
   }
 
-  /** Stopped nodes get other addresses. Each may get one that another of them had. */
+  /** Gives stopped nodes new addresses. A node may get the previous address of another one in `nodes`. */
   readdress(nodes: readonly SimNode[], addresses: readonly string[]): void {
     for (const { ip } of nodes) this.hosts.delete(`${ip}:${BUS_PORT}`);
     for (const [i, node] of nodes.entries()) {

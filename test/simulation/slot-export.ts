@@ -16,7 +16,7 @@ const SLICE_EVERY = 10;
 /** A backlog of this many changes is sent in one slice and applied quickly. */
 const SMALL_BACKLOG = 4;
 const PROBE_INTERVAL = 4;
-/** How long each temporary closing of the write gate lasts before the final one, in ms. */
+/** How long the write gate stays closed each time before its final closing, in ms. */
 const CLOSING = 30;
 
 export class SlotExport {
@@ -27,7 +27,10 @@ export class SlotExport {
   #queue: ExportItem[] = [];
   #awaiting: number | null = null;
   #gone = false;
-  /** Positions in parcels: sent, last asked about, and applied by the target (null until it reports). */
+  /**
+   * Positions in the export: the last sent, the last probed, and the last applied by the target (null until
+   * it reports).
+   */
   #given = 0;
   #asked = 0;
   #applied: number | null = null;
@@ -111,7 +114,7 @@ export class SlotExport {
     this.#pass(syncSlots('CAPA', PROBE, `${this.#asked}`));
   }
 
-  /** The parcels that the target has yet to apply, not counting the PLACE marker. */
+  /** The number of sent items that the target has yet to apply, not counting the PLACE marker. */
   get #ahead(): number {
     return this.#applied === null
       ? this.remaining

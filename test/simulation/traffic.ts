@@ -16,7 +16,7 @@ const HEADER = 2256;
 const GOSSIP_ENTRY = 104;
 const SHARD_ID = 48;
 const TICK = 0.1;
-/** In node timeouts: the warm-up, and the period over which pings are counted. */
+/** The lengths of the warm-up and of the period over which pings are counted, in node timeouts. */
 const SETTLE = 4;
 const COUNT = 8;
 const ROUNDS = 8;
@@ -51,7 +51,7 @@ function pingRate(observers: number, nodeTimeout: number, mentions: number): num
   for (let tick = 1; tick * TICK < (SETTLE + COUNT) * nodeTimeout; tick++) {
     const now = tick * TICK;
     for (let i = 0; i < observers; i++) {
-      // The random ping once a second, which the caller counts.
+      // Models the once-a-second ping to a random node. The caller counts those pings.
       if (random.chance(TICK / observers)) pongs[i] = now;
       if (now - pongs[i]! <= nodeTimeout / 2) continue;
       pongs[i] = now;

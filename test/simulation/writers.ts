@@ -80,7 +80,8 @@ export class Writers {
     const { clock, nodes, settings } = this.simulation;
     const node = nodes[to]!;
     const answer = (given: WriteAnswer) => {
-      // An acknowledgement counts from when it is sent, not from when it arrives.
+      // Deliver a confirmation without network delay: it counts from when it is sent, not from when it
+      // arrives.
       if (given.type === 'confirmed') return done(given);
       const moved = given.type === 'moved';
       const next = moved ? nodes.findIndex(({ id }) => id === given.to) : this.#randomNode();
