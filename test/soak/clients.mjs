@@ -1,10 +1,10 @@
 /**
- * A process full of clients for connections.mjs: `node clients.mjs wave|churn SOCKET PORT COUNT`.
+ * A client process for connections.mjs: `node clients.mjs wave|churn SOCKET PORT COUNT`.
  *
  *   wave    opens COUNT connections, uses each, closes all and ends
  *   churn   keeps about COUNT connections, opening, using and dropping them at random, until standard input ends
  *
- * Every reply is checked. A third of the connections is dropped hard: reset, often with requests unanswered.
+ * Every reply is checked. A third of the connections are reset ("hard"), often with requests unanswered.
  * Reports JSON lines: { requests, opened, hard } so far, or { error }.
  */
 import { connect } from 'node:net';
@@ -28,7 +28,7 @@ const pick = (n) => Math.floor(Math.random() * n);
 /** One connection, which writes a value, reads it back and compares it on each use. */
 class Client {
   constructor(onGone) {
-    // Many source addresses: ports in TIME_WAIT would run out on one.
+    // Use many source addresses, because one address would run out of ports due to TIME_WAIT.
     const tcp = {
       port: Number(port),
       host: '127.0.0.1',
@@ -128,7 +128,7 @@ if (mode === 'wave') {
     for (let i = 0; i < 100 && opened < target; i++, opened++) {
       const client = new Client((refused) => {
         gone(refused);
-        // Refused by a full backlog, so it counts as done.
+        // A connection that was refused because the backlog was full counts as done.
         if (refused.expected !== null) done();
       });
       clients.add(client);

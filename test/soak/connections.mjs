@@ -1,12 +1,12 @@
 /**
- * Soak test of connections: many are opened, used and dropped at random for minutes, a third of them hard (RST), and
- * whole client processes are killed with SIGKILL in the middle of requests. Afterwards the server must hold what it
- * held before: the same descriptors, and memory within the bounds below.
+ * Soak test of connections: many are opened, used and dropped at random for minutes, a third of them hard
+ * (RST), and whole client processes are killed with SIGKILL in the middle of requests. Afterwards the server
+ * must have the same file descriptors as before, and its memory must be within the bounds below.
  *
  *   npm run soak -- [--seconds 300] [--connections 10000]
  *
- * The exit code is 0 if everything held. Memory before is taken after a first wave of all connections, so that what
- * a server allocates once and keeps (tables grown to their size, arenas) does not count as growth.
+ * The exit code is 0 if all checks passed. The memory baseline is taken after a first wave of all
+ * connections, so that one-time allocations (grown tables, arenas) do not count as growth.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -80,7 +80,7 @@ async function freePort() {
   return free;
 }
 
-/** A control connection that survives everything. */
+/** A control connection that stays open for the whole run. */
 const control = connect({ path });
 await once(control, 'connect');
 let received = '';

@@ -1,4 +1,4 @@
-// The fuzzer of Lua sources, with the arguments that lua-sources.ts explains.
+// Launches the fuzzer of Lua sources. lua-sources.ts describes the arguments.
 import { fileURLToPath } from 'node:url';
 import { runTypeScript } from '../support/run-typescript.mjs';
 

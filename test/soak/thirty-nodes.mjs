@@ -1,4 +1,4 @@
-// The cluster of thirty processes, with the arguments that thirty-nodes.ts explains.
+// Launches the soak test of a thirty-process cluster. thirty-nodes.ts describes the arguments.
 import { fileURLToPath } from 'node:url';
 import { runTypeScript } from '../support/run-typescript.mjs';
 

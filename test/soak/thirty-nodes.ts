@@ -34,7 +34,7 @@ const WRITERS = 8;
 const LISTS = 25;
 /** The number of keys in flight at once. */
 const BATCH = 500;
-/** Nodes that start at the same time. */
+/** The number of nodes that start at the same time. */
 const AT_ONCE = 6;
 const LONGEST_MS = 180_000;
 /** The timeout for commands that move slots. Generous, because the cluster keeps the machine busy. */
