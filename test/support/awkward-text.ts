@@ -5,7 +5,7 @@ const PIECES = [
   ...['\r\n', '\\x41', '\\n', '"*"', '\xef\xbb\xbf', '\xc3\xa0', '\nuser extra on', '\nport 7'],
 ];
 
-/** A short latin1 string of the bytes that mean something in one of the server's text formats. */
+/** A short latin1 string of bytes that are special in one of the server's text formats. */
 export function awkwardText(random: Random): string {
   return Array.from({ length: random.below(5) }, () => random.pick(PIECES)).join('');
 }

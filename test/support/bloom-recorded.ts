@@ -1,4 +1,4 @@
-/** Bloom filters of Redis's scheme, with their history. */
+/** Bloom filters recorded from Redis, with the commands that built them. */
 import { readFileSync } from 'node:fs';
 
 interface RecordedFilter {
@@ -11,7 +11,10 @@ interface RecordedFilter {
   readonly dump: string;
 }
 
-/** What Redis 8.8 with RedisBloom (commit b28c2945) answered to inputs of our own. Each has a key of its own. */
+/**
+ * The replies of Redis 8.8 with RedisBloom (commit b28c2945) to our own inputs. Each filter has a separate
+ * key.
+ */
 export const REDIS_FILTERS: readonly RecordedFilter[] = readFileSync(
   new URL('./bloom-recorded.jsonl', import.meta.url),
   'utf8',

@@ -8,7 +8,10 @@ import tls from 'node:tls';
 import { openAddon } from '../../src/native/addon.js';
 
 const SOURCE = join(import.meta.dirname, '../../src/');
-/** Calls through a shared helper count as different sites if they differ within so many frames. */
+/**
+ * The number of stack frames that identify a call site, so that calls through a shared helper count as
+ * different sites.
+ */
 const DEPTH = 4;
 
 /** `once`: one call fails. `lasting`: all later calls fail too. `event`: a socket reports the error instead of throwing it. */
@@ -22,7 +25,7 @@ function callSite(callee: (...args: unknown[]) => unknown): string | undefined {
   Error.captureStackTrace(trace, callee);
   const frames = trace.stack.map((frame) => `${frame.getFileName()}:${frame.getLineNumber()}`);
   Error.prepareStackTrace = prepareStackTrace;
-  // The local client carries the test's own commands.
+  // Ignore the local client, which carries the test's own commands.
   if (!frames[0]?.startsWith(SOURCE) || frames.some((frame) => frame.includes('local-client')))
     return undefined;
   return frames
@@ -38,7 +41,7 @@ export class CallFaults {
   fired = false;
   readonly #restore: (() => void)[] = [];
 
-  /** Without `site`, it only records. */
+  /** Without `site`, call sites are only recorded and no call fails. */
   constructor(
     kind: 'file' | 'socket',
     private readonly site?: string,

@@ -1,4 +1,4 @@
-/** Unmodified cluster client libraries that write and read lists, in which every element is accounted for. */
+/** Unmodified cluster client libraries that write and read lists. Every element is checked afterwards. */
 import { GlideClusterClient } from '@valkey/valkey-glide';
 import { Cluster as IoCluster } from 'ioredis';
 import { createCluster, DisconnectsClientError } from 'redis';

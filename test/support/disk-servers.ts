@@ -1,4 +1,4 @@
-/** Servers on a FaultyDisk, which end with the test. */
+/** Servers on a FaultyDisk. They are stopped when the test ends. */
 import { expect, onTestFinished } from 'vitest';
 import { FaultyDisk, type PowerLoss } from './faulty-disk.js';
 import { KvasirProcess } from './kvasir-process.js';

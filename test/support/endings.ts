@@ -14,7 +14,7 @@ export interface Endpoints {
 
 export interface EndableClient {
   client: RespClient;
-  /** Resolves when the end, and all that was written before it, has been handed to the kernel. */
+  /** Resolves when the connection's end, and all data written before it, has been handed to the kernel. */
   end(): Promise<void>;
   destroy(): void;
 }

@@ -7,7 +7,7 @@ export interface LaunchedServer {
   readonly ready: Promise<unknown>;
   /** Resolves when a server that was ready has ended. */
   readonly ended: Promise<'clean' | 'failed'>;
-  /** The owner's orderly stop: SIGTERM, or close(). */
+  /** Stops the server cleanly: with SIGTERM, or with close(). */
   stop(): Promise<void>;
   /** Ends it without saving. */
   discard(): Promise<void>;

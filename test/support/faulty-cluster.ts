@@ -343,7 +343,7 @@ export class Writers {
     private readonly cluster: FaultyCluster,
     lists: readonly string[],
     start: FaultyNode,
-    /** How many replicas must have a write. */
+    /** The number of replicas that must acknowledge a write. */
     private readonly copies: number,
   ) {
     this.#running = lists.map((list) => this.#run(list, start));

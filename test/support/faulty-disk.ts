@@ -31,7 +31,7 @@ export type DiskOperation =
   | 'rename'
   | 'unlink';
 
-/** By path, the offset of the first zeros that a failed sync has left in a file. */
+/** By path, the offset of the first zero-filled range that a failed sync has left in the file. */
 export type Gaps = Map<string, number>;
 
 export interface FaultScope {
@@ -61,7 +61,7 @@ export interface DiskCall {
   size: number;
 }
 
-/** What happened to reach the disk without a sync. By default nothing did. */
+/** The unsynced changes that survive a power loss. By default none do. */
 export interface PowerLoss {
   /** The part of each file's unsynced tail that survives, from 0 to 1. */
   tail?: number;
@@ -172,7 +172,10 @@ export class FaultyDisk {
     return this.#addRule(operation, 'fail', constants.errno[scope.error ?? 'EIO'], scope);
   }
 
-  /** Accepts `freeBytes` more, the last of them in a short write. Further writes fail with ENOSPC. */
+  /**
+   * Lets `freeBytes` more be written; the write that reaches the limit is short. Further writes fail with
+   * ENOSPC.
+   */
   fill(freeBytes = 0, scope: FaultScope = {}): Fault {
     return this.#addRule('write', 'fill', freeBytes, scope);
   }
@@ -219,7 +222,10 @@ export class FaultyDisk {
     }
   }
 
-  /** Writes to `target` what a power loss would leave now. With `entries`, no process may be running. */
+  /**
+   * Writes to `target` the files as a power loss would leave them now. With `entries`, no process may be
+   * running.
+   */
   copyAfterPowerLoss(target: string, { tail = 0, entries = false }: PowerLoss = {}): Gaps {
     this.#readJournal();
     const gaps: Gaps = new Map();
@@ -245,7 +251,9 @@ export class FaultyDisk {
     return gaps;
   }
 
-  /** Reduces the directory to what a power loss leaves. Every process that uses it must have ended. */
+  /**
+   * Discards the changes that a power loss would lose. Every process that uses the directory must have ended.
+   */
   losePower(survivors: PowerLoss = {}): Gaps {
     const image = join(this.#home, 'image');
     const gaps = this.copyAfterPowerLoss(image, survivors);
@@ -302,7 +310,8 @@ export class FaultyDisk {
       const [call, outcome, inode, from, to, ...path] = line.split(' ');
       const event = { call, outcome, inode, from: Number(from), to: Number(to), path: path.join(' ') };
       pendingBytes += line.length + 1;
-      // The entries of a directory precede its sync, and count as read only together with it.
+      // In the journal, a directory's entries precede its sync record. They count as read only once that
+      // record has been read.
       if (call === 'entry') {
         listing.set(event.path, outcome === 'file' ? inode! : null);
         continue;

@@ -1,4 +1,4 @@
-/** The image of the Dockerfile as a folder, and its programs as plain processes. */
+/** Reproduces the Dockerfile's image as a folder, and runs its programs as plain processes. */
 import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { packageRoot } from '../../src/base/package-root.js';

@@ -1,6 +1,6 @@
 /**
- * One server process, in a directory that outlives it. For tests of what the next process finds there, and of failed starts. Most
- * tests should use kvasir.ts.
+ * One server process, in a directory that outlives it. Use it to test failed starts, or the files that the
+ * next process finds. Most tests should use kvasir.ts.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { WAIT_MS } from './timeouts.js';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** The program, as a user would call it. */
+/** The executable that users run. */
 export const KVASIR_SERVER = join(root, 'bin/kvasir-server');
 
 const READY = 'Ready to accept connections';
@@ -21,7 +21,7 @@ const PORTS = { first: 24_000, workers: 4, each: 2_100 };
 const WORKER = Number(process.env.VITEST_POOL_ID ?? 0);
 
 export interface ProcessSettings {
-  /** Without it a free port is looked for. 0: no TCP. */
+  /** Default: a free port. 0: no TCP. */
   port?: number;
   /** The configuration file. */
   config?: string;
@@ -131,7 +131,7 @@ export class KvasirProcess {
     }
   }
 
-  /** Waits for one line of readiness per kind of listener. */
+  /** Waits for the "ready" log line of each kind of listener. */
   async ready(): Promise<void> {
     const kinds = Number(this.port !== 0) + Number((this.settings.path ?? '') !== '');
     await this.logged(new RegExp(`(?:${READY}[^]*?){${kinds}}`));

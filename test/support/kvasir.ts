@@ -1,12 +1,12 @@
 /**
- * Our server as a program, for tests over real sockets.
+ * Runs Kvasir as a child process, for tests over real sockets.
  *
  *   const server = await startKvasir(['--maxclients', '100']);   // a free port of the loopback interface
  *   const client = await server.connect();
  *   …
  *   await server.stop();                                         // SIGTERM; throws unless it exits with 0
  *
- * It needs what `npm run build` makes: dist/ and the addon.
+ * It needs the output of `npm run build`: dist/ and the addon.
  */
 
 import { spawn } from 'node:child_process';
@@ -96,7 +96,7 @@ export class RunningKvasir {
     }
   }
 
-  /** Ends it as an operator would. @throws unless it exits with code 0. */
+  /** Stops the server with a signal. @throws unless it exits with code 0. */
   async stop(signal: 'SIGTERM' | 'SIGINT' = 'SIGTERM'): Promise<void> {
     await this.#end(signal);
     rmSync(this.directory, { recursive: true, force: true });
@@ -156,7 +156,7 @@ export interface Finished {
   stderr: string;
 }
 
-/** Runs the program to its end: --version, --help, configurations it refuses. */
+/** Runs the server until it exits by itself. Use it for --version, --help and invalid configurations. */
 export async function runKvasir(
   args: readonly string[],
   { stdin = '', env = {}, cwd = tmpdir() }: { stdin?: string; env?: NodeJS.ProcessEnv; cwd?: string } = {},

@@ -66,7 +66,7 @@ export function startTool(args: readonly string[], env: NodeJS.ProcessEnv = {}) 
           expect(output).toContain(text);
       }
     },
-    /** Ctrl-C, after which it must succeed. */
+    /** Sends SIGINT (Ctrl-C). The import must then exit successfully. */
     async finish() {
       child.kill('SIGINT');
       expect((await ended).code, output).toBe(0);
@@ -96,7 +96,10 @@ export async function run(client: RespClient, ...commands: (string | RespArgumen
   return replies;
 }
 
-/** Waits until `target` has what was written to `source` so far. The importer does not count for WAIT. */
+/**
+ * Waits until `target` has all writes made to `source` so far. WAIT cannot be used, because it does not count
+ * the importer.
+ */
 export async function forwarded(source: RespClient, target: RespClient, key: string) {
   await run(source, ['SET', key, 1]);
   await expect.poll(() => target.send('EXISTS', key)).toBe(1);

@@ -1,23 +1,24 @@
 /**
- * A small RESP2 and RESP3 client for tests, on a raw socket. It does what tests need and real clients hide: parsed
- * replies as they are (errors are values, not exceptions), the exact bytes of a reply, bytes of one's own on the wire,
- * pushes, and a time limit on everything.
+ * A small RESP2 and RESP3 client for tests, on a raw socket. Unlike a real client, it returns errors as
+ * values instead of throwing them, exposes pushes and the exact bytes of a reply, and can send arbitrary
+ * bytes. Every wait has a timeout.
  *
  *   const client = await RespClient.connect({ port });            // or { path } for a Unix socket
  *   await client.send('SET', 'key', 'value');                     // a parsed reply
  *   await client.pipeline([['GET', 'a'], ['GET', 'b']]);          // sent in one write
  *   (await client.raw('GET', 'key')).toString('latin1');          // '$5\r\nvalue\r\n'
  *   client.write('*1\r\n$4\r\nPI'); client.write('NG\r\n');       // any bytes, in any pieces
- *   await client.readReply();                                     // the next reply that nobody waits for yet
+ *   await client.readReply();                                     // the next reply that no call is waiting for
  *   await client.readPush();                                      // the next RESP3 push
  *   await client.closed();                                        // the server closes the connection
  *   client.close();
  *
- * Parsed values: bulk and simple strings are latin1 strings (a character is a byte; give bytes as Buffer or latin1
- * string and text outside ASCII as Buffer.from(text)), integers are numbers, or bigints beyond 2^53, doubles numbers,
- * nulls null, arrays arrays, maps Map, sets Set, errors RespError, verbatim strings VerbatimString, big numbers bigint.
- * Simple strings are plain strings unless the option `statuses` asks for SimpleString objects. RESP2 pub/sub messages
- * are ordinary arrays on the wire, hence replies here: take them with readReply().
+ * Parsed values: bulk and simple strings are latin1 strings (a character is a byte; give bytes as Buffer or
+ * latin1 string and text outside ASCII as Buffer.from(text)), integers are numbers (bigints beyond 2^53),
+ * doubles are numbers, and big numbers are bigints. Maps, sets, errors and verbatim strings become Map, Set,
+ * RespError and VerbatimString. Simple strings are plain strings unless the option `statuses` asks for
+ * SimpleString objects. RESP2 pub/sub messages are ordinary arrays on the wire, hence replies here: take them
+ * with readReply().
  */
 
 import { connect, type Socket } from 'node:net';
