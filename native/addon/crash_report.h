@@ -13,7 +13,8 @@ namespace kvasir {
 
 class Core;
 
-// The server whose state a report shows; nullptr: none. Has no effect until reports are installed.
+// Sets the server whose state a crash report shows; nullptr: none. Has no effect before
+// install_crash_report().
 void set_crash_subject(Core* core);
 Core* crash_subject();
 

@@ -49,7 +49,7 @@ void append_to_emergency_files(const char* message) {
 }
 
 void report_uncaught_exception() {
-  // std::current_exception() needs a newer libstdc++ than prebuilt binaries may.
+  // Avoids std::current_exception(), which needs a newer libstdc++ than the prebuilt binaries may require.
   if (abi::__cxa_current_exception_type() == nullptr) return;
   try {
     throw;
@@ -89,7 +89,7 @@ void install_crash_cause_handlers() {
     if (previous != nullptr) previous();
     abort();
   });
-  // V8 keeps one handler, so ours replaces Node's only if it can call it.
+  // V8 keeps one handler, so ours is installed only if it can chain to Node's.
   if (node_oom_handler() != nullptr) V8Isolate().set_oom_handler(report_v8_out_of_memory);
 }
 

@@ -1,4 +1,4 @@
-// Gets the cause of a crash into the log files of all servers in the process, without JavaScript and without
+// Writes the cause of a crash to the log files of all servers in the process, without JavaScript and without
 // allocating: a failed allocation (ours, operator new's or V8's), a thread that cannot start, a failed CHECK.
 #pragma once
 

@@ -56,14 +56,14 @@ class EpollHub : public std::enable_shared_from_this<EpollHub> {
   void watch(Watch* w, bool read, bool write) const;
   void remove(Watch* w);
   void ignore(Watch* w) const;
-  // A single poller owns the thread, so it decides how the thread waits.
+  // Whether a single poller owns the thread, and so decides how the thread waits.
   [[nodiscard]] bool alone() const { return owns_thread_ && pollers_.size() == 1; }
   // Dispatches ready events without waiting, ignoring Node's loop. Must not be called during a dispatch.
   void poll() { dispatch(epoll_wait(epoll_, events_, kMaxEvents, 0)); }
   [[nodiscard]] uint64_t now_ms() const { return uv_now(loop_); }
 
  private:
-  // Freed when libuv has closed all that were opened.
+  // Freed when libuv has closed every handle that was opened.
   struct Handles {
     uv_prepare_t prepare;
     uv_idle_t idle;    // on an owned thread
@@ -247,7 +247,8 @@ void EpollHub::on_prepare() {
 
 void EpollHub::run_shared() {
   if (std::exchange(readable_, false)) poll();
-  // For every poller: JavaScript has run since the last turn, and it need not have called wake().
+  // Runs a turn for every poller: JavaScript has run since the last turn, and may have queued work without
+  // calling wake().
   run_turns(true);
   uv_update_time(loop_);
   const int ms = timeout_ms(-1);
@@ -261,7 +262,7 @@ void EpollHub::run_owned() {
   // Saves a server that owns the thread from switching memory accounts for every event.
   const AccountScope scope(alone() && pollers_[0] != nullptr ? pollers_[0]->account_
                                                              : MemoryAccount::current());
-  // JavaScript has run since the last turn, and it need not have called wake().
+  // JavaScript has run since the last turn, and may have queued work without calling wake().
   bool all = true;
   while (!pollers_.empty()) {
     const bool due = uv_backend_timeout(loop_) == 0;

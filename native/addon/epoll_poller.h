@@ -1,11 +1,11 @@
-// The reactor's Poller: an epoll set of our own, combined with Node's event loop in one of two ways. Turns
-// run in the loop's prepare phase in both.
+// The reactor's Poller: an epoll set of our own, combined with Node's event loop in one of two ways. In both,
+// the reactor's turns run in the prepare phase of Node's loop.
 //
 // On a thread that the server owns, Node's loop is a member of our set. Its backend descriptor becomes
-// readable when it has work, and uv_backend_timeout() tells how long it can be left alone. We stay in the
-// prepare phase turn after turn and return only when Node has work (an I/O event, a timer, an immediate, a
-// watcher to register). That iteration never blocks, because an idle handle is active. A turn then costs one
-// epoll_wait and nothing of Node's.
+// readable when it has work, and uv_backend_timeout() tells when it must run next. We stay in the prepare
+// phase turn after turn and return only when Node has work (an I/O event, a timer, an immediate, a watcher to
+// register). That iteration never blocks, because an idle handle is active. A turn then costs one epoll_wait
+// and no iteration of Node's loop.
 //
 // On a thread shared with an application, our set is a member of Node's loop, and each iteration runs one
 // turn. This costs a second epoll_wait, but libuv does the waiting and counts it as idle time, which
@@ -28,8 +28,8 @@ class EpollHub;
 
 class EpollPoller final : public Poller {
  public:
-  // turn runs after the ready descriptors have been reported. The first poller of a thread decides
-  // owns_thread.
+  // `turn` is called after the ready descriptors have been reported. Only the `owns_thread` of a thread's
+  // first poller takes effect.
   EpollPoller(uv_loop_t* loop, bool owns_thread, std::function<void()> turn);
   ~EpollPoller() override;
   EpollPoller(const EpollPoller&) = delete;
@@ -49,7 +49,7 @@ class EpollPoller final : public Poller {
   std::shared_ptr<EpollHub> hub_;
   std::function<void()> turn_;
   MemoryAccount& account_ = MemoryAccount::current();  // of the server that owns this poller
-  bool waking_ = true;                                 // wants a turn without waiting
+  bool waking_ = true;                                 // the next turn must run without waiting for events
   uint32_t busy_poll_us_ = 0;
   uint64_t due_ms_ = 0;  // uv_now() time of the next timed turn; 0: none
 };

@@ -12,7 +12,8 @@ namespace kvasir {
 // time.
 class ExitOnInterrupt {
  public:
-  // The line is `before`, the time in seconds and `after`; logfile "": to standard output.
+  // The log line consists of `before`, the time in seconds and `after`. An empty logfile means standard
+  // output.
   struct Line {
     std::string logfile, before, after;
   };

@@ -17,7 +17,7 @@ namespace {
 constexpr int64_t kMaxString = (1 << 29) - 24;
 constexpr size_t kAtLeast = 1024;
 constexpr size_t kMaxNumberDigits = 10;
-// clear() frees larger buffers.
+// clear() frees buffers larger than this.
 constexpr size_t kKept = 1 << 20;
 // Arrays up to this length are made in one call. Its arguments fit the stack that ServerCall guarantees.
 constexpr int64_t kMaxArrayFromCall = 8192;
@@ -63,7 +63,7 @@ class ReplyReader {
         for (int64_t left = 2 * count(); left > 0; left--) value();
         return value();
       default:
-        // A push. No command that a script may run replies with one.
+        // A RESP3 push. No command that a script may run replies with one.
         return null();
     }
   }
@@ -111,7 +111,7 @@ class ReplyReader {
     const Slice s(p_, static_cast<size_t>(n));
     p_ += n + 2;
     if (n <= kMaxString) return text(s);
-    // See src/scripting/lua/huge-string.ts.
+    // A string above V8's length limit is passed as a Buffer; see src/scripting/lua/huge-string.ts.
     napi_value buffer = nullptr;
     check_status(env_, napi_create_buffer_copy(env_, s.size, s.data, nullptr, &buffer));
     return buffer;
@@ -228,7 +228,7 @@ bool ProgramStrings::add_bytes(napi_env env, napi_value value) {
   size_t n = 0;
   if (napi_get_value_string_latin1(env, value, at, room, &n) != napi_ok) return false;
   if (n + 1 >= room) {
-    // It may have been truncated.
+    // The copy may have been truncated, so get the length and copy again.
     check_status(env, napi_get_value_string_latin1(env, value, nullptr, 0, &n));
     check_status(env, napi_get_value_string_latin1(env, value, reserve(n + 1), n + 1, &n));
   }

@@ -23,9 +23,10 @@ class ProgramStrings {
   bool add(napi_env env, napi_value value, bool text);
   // Adds a slice without copying it. It must stay valid until clear().
   void refer_to(Slice s) { all_.push_back(s); }
-  // A number as text. Precondition: n >= 0.
+  // Adds a number as decimal text. Precondition: n >= 0.
   void add_digits(int32_t n);
-  // Everything added since the last clear(), valid until the next. Nothing may be added after this call.
+  // Everything added since the last clear(), valid until the next clear(). Nothing may be added after this
+  // call.
   std::span<const Slice> all();
   void clear();
   [[nodiscard]] size_t copied_bytes() const { return used_; }
@@ -34,7 +35,7 @@ class ProgramStrings {
   bool add_bytes(napi_env env, napi_value value);
   bool add_text(napi_env env, napi_value value);
   bool add_array(napi_env env, napi_value value);
-  // Room for n more bytes.
+  // Returns room for n more bytes.
   char* reserve(size_t n);
   void added(size_t n);
 
@@ -59,7 +60,7 @@ struct ReplyConstants {
 // An encoded reply as a value (ReplyValue in src/native/scripts.ts).
 napi_value program_reply(napi_env env, Slice reply, bool text, const ReplyConstants& constants);
 
-// textOf(bytes) and bytesOf(text).
+// Exports textOf(bytes) and bytesOf(text) to JavaScript.
 void define_text_functions(Napi::Env env, Napi::Object exports);
 
 }  // namespace kvasir

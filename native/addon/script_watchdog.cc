@@ -81,7 +81,7 @@ bool ScriptWatchdog::ServerCall::may_proceed() const {
 
 void ScriptWatchdog::on_interrupt(void* /*isolate*/, void* /*data*/) {
   ScriptWatchdog* const self = active_watchdog;
-  // Requests pile up during a slow command. One of them is enough.
+  // Interrupt requests accumulate during a slow command. Only one of them needs handling.
   if (self == nullptr || !self->in_script_ || self->terminating_ || !self->interrupt_due_.exchange(false))
     return;
   const Napi::HandleScope handles(self->env_);

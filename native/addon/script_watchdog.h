@@ -38,7 +38,8 @@ class ScriptWatchdog {
     return bytes < kUncheckedBytes || is_true(ask_supervisor("hasRoom", bytes));
   }
 
-  // The script calls into the server, which must be neither interrupted nor terminated.
+  // Marks a call from the script into the server, during which the script is neither interrupted nor
+  // terminated.
   class ServerCall {
    public:
     explicit ServerCall(ScriptWatchdog* watchdog)
@@ -68,7 +69,7 @@ class ScriptWatchdog {
   static void on_interrupt(void* isolate, void* data);
   void start_timer();
   void run_timer();
-  // Returns nullptr if the method threw, as it does at the end of the stack.
+  // Returns nullptr if the method threw, as it does on a stack overflow.
   napi_value ask_supervisor(const char* method, size_t argument) const;
   bool is_true(napi_value value) const;
 

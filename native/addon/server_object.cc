@@ -41,7 +41,7 @@ bool can_run_js(Napi::Env env) {
 void write_reply(Reply& reply, Slice bytes) {
   if (bytes.size == 0) return;
   if (bytes[0] == '-') {
-    // Through error(), so that it is counted.
+    // Written through error(), so that the error statistics count it.
     reply.error({bytes.data + 1, bytes.size - 3});
   } else {
     reply.raw(bytes);
@@ -118,7 +118,8 @@ void ServerObject::notify_js(const Notify& notify) {
   try {
     notify(Env());
   } catch (const Napi::Error&) {  // NOLINT(bugprone-empty-catch)
-    // The callbacks handle their own errors, so JavaScript could not run at all and cannot be told.
+    // The callbacks catch their own errors, so an exception means that JavaScript could not run at all. There
+    // is nowhere to report it.
   }
 }
 
@@ -173,7 +174,8 @@ void ServerObject::enter_handler(Call& call) {
   if (args[9] == nullptr) return;
   const napi_value result = enter(on_upcall_, args, call);
   if (result == nullptr) return;
-  // No string: the reply comes later, as the answer to a task.
+  // A result that is not a string means that the handler is asynchronous: the reply comes later, as the
+  // answer to a task (state/task.h).
   if (!write_string_reply(env, result, call.reply())) await_reply(call);
 }
 

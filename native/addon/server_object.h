@@ -39,7 +39,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
                            const Napi::CallbackInfo& info);
   Napi::Value stop(const Napi::CallbackInfo& info);
 
-  // server_script.cc
+  // Defined in server_script.cc.
   Napi::Value script_caller(bool text);
   void name_commands();  // fills program_words_
   bool add_by_number(napi_env env, napi_value value, bool is_name);
@@ -77,7 +77,7 @@ class ServerObject final : public Napi::ObjectWrap<ServerObject>, public Hooks {
   std::span<int32_t> ends_;  // the contents of offsets_
   std::string argument_bytes_;
   std::vector<std::string> program_words_;  // command names in lower and upper case, for scripts
-  ProgramStrings program_strings_;          // arguments of the command that a program runs, or its result
+  ProgramStrings program_strings_;  // arguments of the command that a script runs, or the script's result
   std::unique_ptr<ReplyConstants> reply_constants_;
   std::unique_ptr<ScriptWatchdog> watchdog_;
   Napi::AsyncContext async_;

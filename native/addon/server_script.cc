@@ -17,12 +17,14 @@ constexpr size_t kFewArguments = 8;
 constexpr size_t kMaxCommandBytes = 1 << 30;
 // Smaller replies are converted without checking the heap.
 constexpr size_t kLargeReply = 256 << 10;
-// Heap for one argument apart from its bytes. For a handler that includes its part of the reply.
+// JavaScript heap overhead per argument, excluding its bytes. kBytesPerHandlerArgument, for TypeScript
+// handlers, also covers the argument's share of the reply.
 constexpr size_t kBytesPerArgument = 40, kBytesPerHandlerArgument = 400;
-// A handler's arguments are joined, cut apart, changed in case and quoted in a reply.
+// Copies of its arguments that a TypeScript handler may hold: joined, split, case-converted and quoted in a
+// reply.
 constexpr size_t kHandlerCopies = 4;
-// Handlers cut lists, templates and quoted text into pieces. V8 aborts when an array grows beyond 2^26
-// elements.
+// TypeScript handlers may split an argument into words at separators (count_separators). Each word takes
+// kBytesPerWord of heap, and V8 aborts if an array exceeds kMaxWords elements.
 constexpr size_t kBytesPerWord = 24, kMaxWords = 1 << 26;
 
 size_t count_separators(std::span<const Slice> argv) {
@@ -77,7 +79,7 @@ bool ServerObject::add_by_number(napi_env env, napi_value value, bool is_name) {
   return true;
 }
 
-// Returned by script_caller(): runs a command for the running program.
+// Returned by script_caller(): runs a command for the running script.
 template <bool kText>
 napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info) try {
   napi_value few[kFewArguments];
@@ -115,7 +117,7 @@ napi_value ServerObject::call_from_script(napi_env env, napi_callback_info info)
   return nullptr;
 }
 
-// Returns the function above. It must not be called after this object is gone.
+// Returns call_from_script() as a JavaScript function. It must not be called after this object is gone.
 Napi::Value ServerObject::script_caller(bool text) {
   const Napi::Env env = Env();
   if (reply_constants_ == nullptr) reply_constants_ = std::make_unique<ReplyConstants>(env);

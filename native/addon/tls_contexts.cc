@@ -16,7 +16,7 @@ namespace {
 
 using namespace openssl;
 
-// Holds a connection's input for one turn, so that it arrives with one system call.
+// Large enough for a connection's input of one turn, so that one system call reads it.
 constexpr size_t kReadBuffer = 36 * 1024;
 
 const char* or_null(const std::string& s) { return s.empty() ? nullptr : s.c_str(); }
@@ -59,12 +59,12 @@ std::string load_identity(SSL_CTX* ctx, const TlsOptions::Identity& identity) {
   } else if (SSL_CTX_use_PrivateKey_file(ctx, identity.key.c_str(), kFilePem) <= 0) {
     error = "Failed to load private key: " + identity.key + ": " + reason();
   } else if (SSL_CTX_check_private_key(ctx) <= 0) {
-    // OpenSSL keeps one pair for each type of key, and has compared this key only with a certificate of its
-    // type.
+    // OpenSSL keeps one certificate and key for each type of key, and has compared this key only with a
+    // certificate of its type.
     ERR_clear_error();
     error = "Failed to load private key: " + identity.key + ": it does not match " + identity.certificate;
   }
-  // The password does not outlive the options.
+  // The password is freed with the options, so OpenSSL must not keep a pointer to it.
   SSL_CTX_set_default_passwd_cb_userdata(ctx, nullptr);
   return error;
 }
@@ -196,7 +196,7 @@ std::string TlsContexts::configure(const TlsOptions& options) {
     SSL_CTX_set_timeout(ctx, options.session_cache_timeout_s);
   } else {
     SSL_CTX_ctrl(ctx, kCtrlSessionCacheMode, kSessionCacheOff, nullptr);
-    // Tickets resume sessions without the cache.
+    // Session tickets would allow resumption even with the cache off.
     SSL_CTX_set_options(ctx, kNoTicket);
     SSL_CTX_set_num_tickets(ctx, 0);
   }

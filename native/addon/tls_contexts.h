@@ -35,7 +35,8 @@ class TlsContexts final : public TransportSource {
   // Reloads the files; existing connections keep their old context. Returns an empty string, or an error
   // message if nothing was changed.
   std::string configure(const TlsOptions& options);
-  // Applies to the handshakes that end from now on. After a change they cannot resume earlier sessions.
+  // Applies to the handshakes that complete from now on. After a change, clients cannot resume earlier
+  // sessions.
   void expect(ClientCertificate certificate, CertificateNames names) {
     if (certificate != certificate_ || names != names_) sessions_end_us_ = 0;
     certificate_ = certificate;

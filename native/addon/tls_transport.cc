@@ -15,9 +15,11 @@ namespace {
 constexpr size_t kRecord = 16 * 1024;  // the maximum plaintext size of a record
 // Bytes encrypted per send(), few enough to stay in the CPU cache until the kernel has copied them.
 constexpr size_t kBatch = 4 * kRecord;
-// send() leaves about one batch at most. The rest are OpenSSL's own answers, such as refusals to renegotiate.
+// The limit on unsent encrypted bytes. send() leaves about one batch at most; anything more is OpenSSL's own
+// protocol responses, such as refusals to renegotiate.
 constexpr size_t kMaxUnsentTlsBytes = 4 * kBatch;
-// In one receive(). A key update or a session ticket takes a few steps; data takes none.
+// The limit on steps of OpenSSL's state machine in one receive(). A key update or a session ticket takes a
+// few steps; data takes none.
 constexpr uint32_t kMaxProtocolSteps = 1024;
 
 // SSL_get_error() needs an empty error queue. The thread's queue is shared with Node, which leaves entries in
@@ -183,7 +185,8 @@ ssize_t TlsTransport::receive(const iovec* parts, int count) {
   for (int i = 0; i < count && end_ == End::kNo && !starved_; i++) {
     auto* p = static_cast<char*>(parts[i].iov_base);
     for (size_t room = parts[i].iov_len; room > 0;) {
-      // Asking OpenSSL once more would cost as much as a short request.
+      // No input is left. Skip the SSL_read() that would report this, since it costs as much as a short
+      // request.
       if (total > 0 && drained_ && SSL_has_pending(ssl_) == 0) {
         starved_ = true;
         break;

@@ -43,7 +43,7 @@ class TlsTransport final : public Transport {
   static void count_step(const SSL* ssl, int where, int result);
 
   void fail();
-  // Adds a record to what push() sends; false: the connection has failed.
+  // Encrypts one record for the next push(). Returns false if the connection has failed.
   bool encrypt(const char* p, size_t n);
   // Sends the encrypted bytes. False: some are unsent, and errno says why.
   bool push();
@@ -56,7 +56,7 @@ class TlsTransport final : public Transport {
   bool starved_ = false;  // OpenSSL was told to retry its read
   bool at_end_ = false;   // recv() has returned EOF
   End end_ = End::kNo;
-  uint32_t steps_ = 0;  // of OpenSSL's state machine since receive() began
+  uint32_t steps_ = 0;  // steps of OpenSSL's state machine since receive() began
   std::string error_;
   std::string unsent_;  // encrypted
 };

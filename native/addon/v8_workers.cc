@@ -18,7 +18,7 @@ namespace {
 
 constexpr int kLowestPriority = 19;
 constexpr std::chrono::milliseconds kLoadWindow{50};
-// Of a window: the main thread is saturated if it runs or waits for a CPU for longer.
+// The main thread counts as saturated if it runs or waits for a CPU for more than this share of kLoadWindow.
 constexpr double kSaturatedShare = 0.8;
 
 bool set_thread_priority(int thread_id, int policy, int nice) {
@@ -28,7 +28,7 @@ bool set_thread_priority(int thread_id, int policy, int nice) {
 }
 
 bool can_restore_priority(int nice) {
-  // Checked first, because a sandbox may punish the attempt.
+  // The limit is checked first, because a sandbox may penalize a forbidden attempt to raise the priority.
   rlimit limit{};
   getrlimit(RLIMIT_NICE, &limit);
   if (geteuid() != 0 && limit.rlim_cur < static_cast<rlim_t>(20 - nice)) return false;

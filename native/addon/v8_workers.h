@@ -11,11 +11,12 @@
 
 namespace kvasir {
 
-// For the main thread of the standalone server, once, before any script. Returns false and has no effect if
-// the process could not restore the priority: that takes root, or an RLIMIT_NICE of 20.
+// Call once, on the main thread of the standalone server, before any script runs. Returns false and has no
+// effect if the process could not restore the priority: that takes root, or an RLIMIT_NICE of 20.
 bool manage_v8_workers(const std::vector<int>& thread_ids);
 
-// For the script watchdog's thread: at each of its intervals, and with false before it goes idle.
+// Called by the script watchdog's thread at each of its intervals, and with false before that thread goes
+// idle.
 void update_v8_workers(bool scripts_running);
 
 }  // namespace kvasir

@@ -72,7 +72,7 @@ void ClusterBinding::finish_sweeps() {
 }
 
 void ClusterBinding::set_hidden(const std::vector<int>& slots, bool hidden) {
-  // Keys left from an earlier ownership must not mix with the imported ones.
+  // Keys left over from when this node last owned the slots must not mix with the imported ones.
   if (hidden) engine.sweeper.finish([&](int slot) { return std::ranges::find(slots, slot) != slots.end(); });
   for (const int slot : slots) {
     for (int i = 0; i < core.keyspace.databases(); i++) core.keyspace.db(i).hide(slot, hidden);

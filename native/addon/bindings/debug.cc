@@ -91,7 +91,7 @@ void DebugBinding::populate(int db_index, uint64_t count, const std::string& nam
   std::string value;
   for (size_t i = 0; i < count; i++) {
     const std::string number = std::to_string(i);
-    // Valkey builds the name in 128 bytes.
+    // Valkey formats the key name in a 128-byte buffer, so it is truncated to the same length.
     const std::string key = (prefix + number).substr(0, 127);
     KeyWriter writer(ks, db, ks.ref(key));
     if (writer.exists()) continue;

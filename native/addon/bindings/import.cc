@@ -25,7 +25,7 @@ Bytes copy_to_buffer(Napi::Env env, const std::string& bytes) {
 
 struct DecodedPayload {
   std::unique_ptr<Entry, void (*)(Entry*)> entry{nullptr, value_destroy};
-  std::string problem;  // without an entry: completes "The key holds"
+  std::string problem;  // if `entry` is null: the end of an error message that begins "The key holds"
 };
 
 DecodedPayload decode_payload(const Bytes& payload, Slice key) {
@@ -62,7 +62,7 @@ bool mix_field_deadlines(CollectionView hash, int64_t now_ms, Sha1::Digest* dige
   return any;
 }
 
-// Leaves out what a primary changes without telling its replicas: delivery times and counts, read counters,
+// Omits the state that a primary changes without replicating it: delivery times and counts, read counters,
 // and consumers that have nothing pending.
 void mix_stream_groups(const Stream& stream, Sha1::Digest* digest) {
   digest_mix(digest, StreamIdText(stream.last_id).slice());
@@ -76,7 +76,7 @@ void mix_stream_groups(const Stream& stream, Sha1::Digest* digest) {
   }
 }
 
-// The same text for every way to write a number.
+// Returns the same text for all notations of a number.
 std::string canonical_number(json::Value number) {
   if (number.kind() == json::Kind::kInteger) return std::to_string(number.integer());
   const double real = number.real();
@@ -86,8 +86,8 @@ std::string canonical_number(json::Value number) {
   return {text, format_double(text, real)};
 }
 
-// Ignores how numbers are written and the order of members: Redis prints numbers anew, and a deletion
-// reorders its members. Unlike DEBUG DIGEST, it depends on the order of elements.
+// Ignores how numbers are written and the order of members: Redis reformats numbers, and a deletion reorders
+// its members. Unlike DEBUG DIGEST, the digest depends on the order of elements.
 void mix_json_value(json::Value v, Sha1::Digest* digest) {
   if (v.is_numeric()) return digest_mix(digest, canonical_number(v));
   if (v.kind() == json::Kind::kString) return digest_mix(digest, '"' + v.text().str());

@@ -21,7 +21,8 @@ struct StrictestPause {
 StrictestPause strictest_pause(const Core& core, std::optional<double> migration_ms) {
   StrictestPause pause{nullptr, core.pauses.scope(), 0};
   pause.reason = core.pauses.longest(core.mono_ms, &pause.left_ms);
-  // The end was rounded up, and no more than the requested time may be shown.
+  // The pause's end time was rounded up. Correct for that, so that INFO never shows more than the requested
+  // duration.
   if (pause.left_ms > 1 && core.mono_us % 1000 != 0) pause.left_ms--;
   if (!migration_ms || pause.scope == PauseScope::kAll) return pause;
   const auto left_ms = static_cast<int64_t>(*migration_ms);
@@ -158,7 +159,7 @@ std::string InfoBinding::stats(uint64_t full_syncs, uint64_t partial_syncs, uint
   text.field("pubsub_channels", core.pubsub.topics(TopicKind::kChannel));
   text.field("pubsub_patterns", core.pubsub.topics(TopicKind::kPattern));
   text.field("pubsubshard_channels", core.pubsub.topics(TopicKind::kShardChannel));
-  // A snapshot takes the place of a fork.
+  // There is no fork, so this field reports the time taken to start a snapshot.
   text.field("latest_fork_usec", snapshot_start_us);
   text.field("total_forks", snapshots);
   text.field("migrate_cached_sockets", reactor.migrate_links().size());
@@ -234,7 +235,7 @@ std::string InfoBinding::commands() {
 std::string InfoBinding::errors() {
   InfoText text;
   for (const auto& [code, count] : core.counters.errors.counts()) {
-    // Scripts choose their own codes, which must not break the structure of INFO.
+    // Scripts choose their own error codes, which must not break the structure of INFO.
     std::string name(code);
     std::ranges::replace_if(
         name, [](char c) { return c == '#' || c == ':' || c == '\r' || c == '\n'; }, '_');

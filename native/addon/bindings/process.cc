@@ -109,7 +109,7 @@ void ProcessBinding::set_watchdog(int64_t ms) { kvasir::set_watchdog(ms); }
 bool ProcessBinding::disable_transparent_huge_pages() { return prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) == 0; }
 
 void ProcessBinding::keep_large_objects_in_heap() {
-// This avoids page faults for each new object.
+// Keeping freed memory in the heap avoids page faults for each new object.
 #if defined(__GLIBC__)
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
   mallopt(M_TRIM_THRESHOLD, 32 << 20);

@@ -113,7 +113,7 @@ std::optional<SaveFailure> RdbBinding::save_now(const std::string& path, const S
   deliver_all(core.keyspace, *target, [&] {
     if (pause_us != 0) delay(pause_us);
   });
-  // After a failure as well.
+  // The writer must be finished after a failure too.
   writer.finish();
   writer.wait();
   const FileWriter::Error error = writer.error();

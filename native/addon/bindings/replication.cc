@@ -76,7 +76,7 @@ std::optional<ReplicaInfo> ReplicationBinding::describe(uint64_t client) {
 }
 
 void ReplicationBinding::record_from(int64_t offset) {
-  // A primary without a backlog has not noted the offsets of its clients' latest writes.
+  // A primary without a backlog has not recorded the offsets of its clients' latest writes.
   if (!core.replica) core.replication.replaced_at = 0;
   const bool jumps = offset != core.replication.offset();
   core.replication.record_from(offset);
@@ -116,7 +116,7 @@ void ReplicationBinding::attach(uint64_t client, bool old_protocol) {
   c->replica->old_protocol = old_protocol;
   c->replica->stage = ReplicaStage::kWaitSave;
   c->replica->ack_s = core.mono_s;
-  // WAIT must not count it before its first ACK, not even for offset 0: it may still be loading.
+  // WAIT must not count the replica before its first ACK, not even for offset 0: it may still be loading.
   c->replica->ack_offset = -1;
   if (core.settings.repl_disable_tcp_nodelay) set_nodelay(c->socket.fd(), false);
   core.replication.add(c);
