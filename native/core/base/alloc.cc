@@ -112,10 +112,11 @@ class LargeCache {
 struct Heap : HeapFront {
   uint32_t partial[kClasses];
   LargeCache kept;
-  void* pending = nullptr;        // taken from `remote`, not yet returned to the slabs
-  std::atomic<int64_t> large{0};  // bytes outside slabs; negative if others' objects were freed here
+  void* pending = nullptr;  // taken from `remote`, not yet returned to the slabs
+  // Bytes outside slabs; negative if this heap freed objects that other heaps allocated.
+  std::atomic<int64_t> large{0};
   std::atomic<int64_t> slabs{0};
-  std::atomic<bool> of_server{false};  // else it counts for the default account
+  std::atomic<bool> of_server{false};  // if false, the heap counts for the default account
   std::atomic<int64_t> active{0};      // slabs with live > 0
   std::atomic<void*> remote{nullptr};  // freed by other threads, linked through their first word
 };
@@ -406,7 +407,7 @@ void* refill(HeapFront* front, unsigned cls) {
       if (i == kNone) {
         if (n > 0) break;
         i = slab_new(a, h, cls);
-        // The range is full, but malloc may have room.
+        // The reserved address range is full, but malloc may have room.
         if (i == kNone) return alloc_large(kClassSize[cls]);
       }
       n += slab_take(a, h, cls, i, out + n, want - n);
@@ -517,7 +518,7 @@ MemStats mem_stats() {
   s.used = non_negative(sum.small + sum.large);
   s.slab_live = non_negative(sum.small);
   s.large = non_negative(sum.large);
-  // Servers share the large arena, and its waste in proportion.
+  // Servers share the large arena. Each is charged a proportional share of its waste.
   const LargeArena::Stats large = arena().large.stats();
   const double share = s.large < large.blocks ? static_cast<double>(s.large) / large.blocks : 1;
   const auto waste = static_cast<size_t>(large.waste * share);
@@ -563,7 +564,7 @@ void mem_upkeep(uint64_t now_us) {
   }
   if (collapsing.exchange(true)) return;
   run_in_background([&a, idle] {
-    // One page under load: a loop that a collapse has stalled looks idle.
+    // Under load, collapse only one page: an event loop that is stalled by a collapse would look idle.
     bool more = true;
     do {
       more = a.chunks.collapse_next() || a.large.collapse_next();
@@ -598,7 +599,7 @@ bool mem_in_sparse_slab(const void* p, unsigned tolerance) {
   return s.listed && s.prev != kNone && (s.capacity - s.live) * 100U > s.live * tolerance;
 }
 
-// Bypasses the cache, which would hand out the place that the previous object has just left.
+// Bypasses the cache, which would hand out the address that the previously moved object has just freed.
 void* mem_move(void* p) {
   DCHECK(mem_movable(p));
   Arena& a = arena();

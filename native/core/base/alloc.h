@@ -83,7 +83,8 @@ class SmallPageScope {
   static inline thread_local bool active_ = false;
 };
 
-// Returns what other threads freed to the slabs, a bounded number of objects a call. Called once a turn.
+// Returns objects that other threads have freed to their slabs, a bounded number per call. Called once a
+// turn.
 void mem_collect();
 // Releases slabs that have been empty for a while, and has the background thread collapse full chunks into
 // huge pages, preferably while idle. Called from each server's cron; now_us is monotonic.

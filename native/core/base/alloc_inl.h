@@ -1,5 +1,5 @@
-// The allocator's fast paths: what has to be inlined for an allocation to cost a few nanoseconds. Included by
-// alloc.h only.
+// The allocator's fast paths: the code that must be inlined for an allocation to cost a few nanoseconds.
+// Included by alloc.h only.
 //
 // A slab's tag (two bytes, indexed by the address) names its size class and the heap that owns it, so
 // mem_free finds both with one load. Per class a heap keeps a small LIFO array of free objects; only when
@@ -23,9 +23,9 @@
 namespace kvasir::alloc_detail {
 
 inline constexpr unsigned kSlabShift = 16;
-inline constexpr unsigned kClassBits = 7;  // of a tag
+inline constexpr unsigned kClassBits = 7;  // bits of a slab's tag that hold the size class
 inline constexpr unsigned kClasses = 73;
-inline constexpr unsigned kSecondLine = kClasses - 1;  // the second class of 64 bytes, of mem_alloc_line
+inline constexpr unsigned kSecondLine = kClasses - 1;  // the second 64-byte class, used by mem_alloc_line()
 inline constexpr unsigned kCacheMax = 64;
 
 // Steps of 1/8 of the next lower power of two. Above 2 KiB, the largest sizes that fit 31, 30, ... 8 times
@@ -66,12 +66,13 @@ struct Cache {
 
 // The part of a heap that the fast paths use; alloc.cc derives the rest.
 struct HeapFront {
-  uint32_t tag = 0;  // heap number << kClassBits: xor with a slab's tag gives the class of an own slab
+  // Heap number << kClassBits; xor with the tag of one of this heap's slabs gives the class.
+  uint32_t tag = 0;
   std::atomic<int64_t> used{0};  // written by the owner only
   Cache cache[kClasses];
 };
 
-// Set once, before the first heap exists; with size 0 every pointer is malloc's.
+// Set once, before the first heap exists; if the size is 0, every pointer comes from malloc.
 struct Range {
   uintptr_t base;
   size_t size;

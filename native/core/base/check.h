@@ -4,7 +4,8 @@
 //   DCHECK(condition)  evaluated only in a checked build (KVASIR_CHECKED). For hot paths and costly
 //                      conditions.
 //
-// Neither validates input: what a client, a peer or a file can cause gets an error instead.
+// Neither validates input: a condition that a client, a peer or a file can cause must be reported as an error
+// instead.
 //
 // These functions may be called on any thread, and allocate nothing.
 #pragma once

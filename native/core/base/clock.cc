@@ -49,7 +49,8 @@ struct Sample {
   uint64_t ns;
 };
 
-// Reads both clocks at the same instant: the try with the shortest window wins.
+// Reads both clocks at nearly the same instant: of several attempts, it keeps the one that took the least
+// time.
 Sample sample() {
   Sample best{0, 0};
   uint64_t narrowest = ~uint64_t{0};

@@ -47,8 +47,8 @@ inline uint16_t crc16(const Slice& s) {
   return static_cast<uint16_t>(c);
 }
 
-// 0..16383. Only the hash tag counts if there is one: what stands between the first '{' and the next '}',
-// unless empty.
+// 0..16383. Only the hash tag counts if there is one: the text between the first '{' and the next '}', unless
+// empty.
 inline unsigned key_slot(const Slice& key) {
   Slice hashed = key;
   if (key.size != 0) {

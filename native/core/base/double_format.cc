@@ -98,7 +98,7 @@ ShortDecimal shortest_decimal(const RoundingInterval& interval) {
   const int point = interval.fraction_bits;
   int exponent = interval.decimal_exponent;
 
-  // Magnify the interval until it is sure to hold an integer. The candidates are those in (before, last].
+  // Scale the interval up until it is sure to hold an integer. The candidates are those in (before, last].
   uint64_t zoom = 1;
   for (; (interval.high - interval.low) * zoom >> point == 0; exponent--) zoom *= 10;
   const auto zoomed = [zoom](uint64_t x, int bits) {

@@ -3,8 +3,8 @@
 //
 // Everything runs on the thread that calls resume(). The stack is mapped memory with a guard page below it,
 // so that an overflow is a fault and not a corruption; pages that were never touched cost nothing.
-// AddressSanitizer and ThreadSanitizer are told of every switch. JavaScript must not run on a fiber: V8 knows
-// one stack.
+// AddressSanitizer and ThreadSanitizer are told of every switch. JavaScript must not run on a fiber: V8
+// supports only the thread's own stack.
 #pragma once
 
 #include <cstddef>

@@ -119,7 +119,7 @@ inline uint64_t hash_bytes(const Slice& s, const HashSeed& seed) {
 // Returns `known` if it is nonzero, and otherwise computes the hash.
 inline uint64_t hash_bytes(const Slice& s, uint64_t known) { return known != 0 ? known : hash_bytes(s); }
 
-// Equal for strings that equals_nocase: the hash of the lower-cased bytes.
+// The hash of the lower-cased bytes, so strings for which equals_nocase() holds have the same hash.
 uint64_t hash_nocase(const Slice& s);
 
 }  // namespace kvasir

@@ -1,8 +1,9 @@
 // Histograms of command latencies (INFO latencystats, LATENCY HISTOGRAM) and of element sizes (check-rdb).
 //
 // Log-linear like Valkey's HdrHistogram: values below 2^(kBits+1) have a counter each; above, every power of
-// two is cut into 2^kBits counters. A value is reported as the largest of its counter. The counters of a
-// power of two are allocated when the first value falls there: a command touches three or four segments.
+// two is cut into 2^kBits counters. A value is reported as the largest value that its counter covers. The
+// counters of a power of two are allocated when the first value falls there: a command touches three or four
+// segments.
 #pragma once
 
 #include <algorithm>
@@ -64,7 +65,7 @@ class LogHistogram {
     uint64_t emitted = 0;
     size_t i = 0;
     for (int64_t level = 1024; seen < count_; level *= 2) {
-      // The counter that begins at the level is part of the sum.
+      // The sum includes the counter whose range begins exactly at `level`.
       size_t last = i;
       for (; i < kCounters && lowest(i) <= level; i++) {
         seen += at(i);

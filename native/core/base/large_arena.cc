@@ -19,7 +19,7 @@ namespace {
 
 // Dirty bytes that are always left for reuse.
 constexpr size_t kRetainedDirtyBytes = size_t{4} << 20;
-// Free bytes that a chunk may have as a huge page.
+// The most free bytes that a chunk may have and still be backed by a huge page.
 constexpr size_t kHugePageSlack = kHugePage / 16;
 
 // The first chunks start in small pages, to keep small servers small.
@@ -174,7 +174,7 @@ void* LargeArena::move(void* p) {
   const std::lock_guard lock(mutex_);
   Block* const from = block_of(p);
   const bool fits = last_moved_ != nullptr && gap_after(last_moved_) >= from->size;
-  // At the end of the range, each new chunk is a chance to reuse a gap instead.
+  // When a move would extend the range by a new chunk, look for an existing gap instead.
   const bool extends = fits && chunk_index(last_moved_->end() + from->size) >= chunks_.size();
   Block* const before = fits && !extends ? last_moved_ : find_gap(kHugePage);
   if (!make_room_after(before, from->size)) return p;
@@ -183,7 +183,7 @@ void* LargeArena::move(void* p) {
   memcpy(static_cast<void*>(to + 1), p, usable(p));
   last_moved_ = to;
   remove(from);
-  // Moves may fill new pages, so the old ones must go at the same rate.
+  // Moves may fill new pages, so old pages must be released at the same rate.
   sweep_bytes_ += to->size;
   if (sweep_chunks_ == 0 && sweep_bytes_ > kRetainedDirtyBytes) sweep_chunks_ = chunks_.size();
   return to + 1;

@@ -25,13 +25,13 @@ class LargeArena {
  public:
   // From this size on, malloc maps each object separately and resizes it without copying.
   static constexpr size_t kMaxObject = size_t{32} << 20;
-  // An isolated object wastes one page on average, which for larger ones is not worth a copy.
+  // An isolated object wastes one page on average, which does not justify copying an object larger than this.
   static constexpr size_t kMaxMovable = 40 * 1024;
 
-  // Bytes.
+  // All fields are in bytes.
   struct Stats {
     size_t blocks;  // objects with their headers
-    size_t waste;   // free in occupied pages
+    size_t waste;   // free bytes in occupied pages
     size_t dirty;
   };
 
@@ -91,7 +91,7 @@ class LargeArena {
   static unsigned bin_of(size_t gap);
   static bool is_collapsible(const Chunk& c);
 
-  // The rest need the mutex.
+  // The methods below require the mutex.
   [[nodiscard]] size_t gap_after(const Block* b) const;
   [[nodiscard]] bool has_binned_gap(const Block* b) const;
   void bin_gap(Block* b);
@@ -110,7 +110,7 @@ class LargeArena {
   template <class Visit>
   void for_chunks(uintptr_t from, uintptr_t to, const Visit& visit);
   void occupy(uintptr_t from, uintptr_t to);
-  // The range has become part of the gap after `owner`.
+  // Records that the range has become part of the gap after `owner`.
   void vacate(uintptr_t from, uintptr_t to, const Block* owner);
   void mark_pages(Chunk& c, size_t first, size_t end, bool occupied);
   void mark_resident(Chunk& c);

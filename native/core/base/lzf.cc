@@ -18,7 +18,8 @@ constexpr size_t kMaxMatch = 264;
 // next, so stale entries are recognised without clearing the table.
 class TrigramIndex {
  public:
-  // Copies what it needs of the thread's table: in a shared library each thread-local access is a call.
+  // Caches the thread-local table's fields in members, because in a shared library each thread-local access
+  // is a call.
   explicit TrigramIndex(Slice in) : text_(reinterpret_cast<const uint8_t*>(in.data)) {
     static thread_local struct {
       std::unique_ptr<uint64_t[]> slots;

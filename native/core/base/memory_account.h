@@ -12,7 +12,7 @@ namespace kvasir {
 
 namespace alloc_detail {
 struct HeapFront;
-// Implemented by the allocator. nullptr stands for malloc.
+// Implemented by the allocator. A null heap means malloc.
 HeapFront* acquire_heap();
 void release_heap(HeapFront* heap);
 // Sets the calling thread's heap, and returns the previous one.

@@ -225,7 +225,7 @@ bool parse_long_double(const Slice& s, long double* out) {
 #if defined(__GLIBC__)
   const long double v = strtold_l(buffer, &end, c_locale());
 #else
-  const long double v = strtold(buffer, &end);  // musl knows no other decimal point
+  const long double v = strtold(buffer, &end);  // musl's decimal point is always '.'
 #endif
   if (end != buffer + s.size || std::isnan(v)) return false;
   if (errno == ERANGE && (std::isinf(v) || v == 0)) return false;

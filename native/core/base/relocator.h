@@ -12,7 +12,7 @@ namespace kvasir {
 // Implemented by the allocator, for the calling thread's heap.
 //
 // Whether the free space of the object's slab exceeds `tolerance` percent of its used space, and another slab
-// can take the object. For a large object, the same of the occupied pages of its chunk.
+// can take the object. For a large object, the same test applies to the occupied pages of its chunk.
 bool mem_in_sparse_slab(const void* p, unsigned tolerance);
 // Whether mem_move() accepts the object. It accepts every object in a sparse slab.
 bool mem_movable(const void* p);
@@ -31,18 +31,19 @@ class Relocator {
     if (!wanted) misses++;
     return wanted;
   }
-  // After should_move(). The copy is bytewise, and the caller must update every pointer to the object.
+  // Call only if should_move() returned true. The copy is bytewise, and the caller must update every pointer
+  // to the object.
   template <class T>
   [[nodiscard]] T* move(T* p) {
     hits++;
     return static_cast<T*>(mem_move(const_cast<void*>(static_cast<const void*>(p))));
   }
-  // Both in one. Returns the object's address, new or old.
+  // Combines should_move() and move(). Returns the object's address, new or old.
   template <class T>
   [[nodiscard]] T* relocate(T* p) {
     return should_move(p) ? move(p) : p;
   }
-  // A buffer stays while a reply, a snapshot or a second key refers to it.
+  // A buffer is not moved while a reply, a snapshot or a second key refers to it.
   [[nodiscard]] StrBuf* relocate_buffer(StrBuf* b) { return should_move(b) && b->unique() ? move(b) : b; }
 
   [[nodiscard]] uint64_t visited() const { return hits + misses; }

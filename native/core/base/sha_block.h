@@ -1,4 +1,5 @@
-// What SHA-1 and SHA-256 share: cutting a message into blocks of 64 bytes, padding it, and big-endian words.
+// Code shared by SHA-1 and SHA-256: splitting a message into blocks of 64 bytes, padding it, and big-endian
+// words.
 #pragma once
 
 #include <algorithm>

@@ -233,7 +233,8 @@ void SlabArena::give(uint32_t slab, Release when) {
   dirty_hint_ = std::max<size_t>(dirty_hint_, ci / 64);
   dirty_++;
   taken_--;
-  // Tolerate dirty slabs up to 1/16 of those in use. One chunk per call bounds the latency and keeps up.
+  // Tolerate dirty slabs up to 1/16 of those in use. One chunk per call bounds the latency, and is enough to
+  // keep up with the frees.
   if (when == Release::kIfExcess && dirty_ > std::max(kKeepSlabs, taken_ / 16)) release_highest();
 }
 

@@ -47,7 +47,7 @@ class SlabArena {
   // If the address space is too small (ulimit -v), returns nullptr and leaves `range` empty, so that all
   // allocations use malloc.
   void* reserve(size_t row);
-  // A slab; kNone if there is no memory.
+  // Takes a free slab and returns its index; kNone if there is no memory.
   uint32_t take();
   // kLater makes no system call: the caller follows up with release_one().
   enum class Release : uint8_t { kIfExcess, kLater };
@@ -64,11 +64,11 @@ class SlabArena {
   [[nodiscard]] size_t dirty_bytes() const;
 
  private:
-  // With the mutex held:
-  uint32_t chunk_with_free();  // the lowest; mapped if there is none, kNone if that is impossible
+  // These require the mutex.
+  uint32_t chunk_with_free();  // the lowest chunk with a free slab; maps one if needed, kNone on failure
   template <class F>
   uint32_t dirty_chunk(F&& wanted);  // the highest with a dirty slab for which the predicate holds, or kNone
-  size_t release(uint32_t chunk);    // nothing for kNone
+  size_t release(uint32_t chunk);    // does nothing for kNone
   size_t release_highest();
 
   mutable std::mutex mutex_;
@@ -77,11 +77,11 @@ class SlabArena {
   std::atomic<uint32_t> count_{0};
   std::vector<uint64_t> with_free_;   // bit per chunk with a free slab
   std::vector<uint64_t> with_dirty_;  // bit per chunk with a dirty slab
-  size_t free_hint_ = 0;              // no chunk with a free slab in words below
-  size_t dirty_hint_ = 0;             // no chunk with a dirty slab in words above
-  size_t dirty_ = 0;                  // slabs
+  size_t free_hint_ = 0;              // lower words of with_free_ are all zero
+  size_t dirty_hint_ = 0;             // higher words of with_dirty_ are all zero
+  size_t dirty_ = 0;                  // number of dirty slabs
   size_t dirty_low_ = 0;              // minimum of dirty_ since the last upkeep()
-  size_t taken_ = 0;                  // slabs
+  size_t taken_ = 0;                  // number of slabs that heaps have taken
 };
 
 }  // namespace kvasir::alloc_detail

@@ -19,7 +19,8 @@ namespace kvasir {
 
 namespace {
 
-// Disk space comes back a file at a time. Files grow with the total, which keeps their number small.
+// Disk space is freed only a whole file at a time. The file size grows with the total spilled, which keeps
+// the number of files small.
 constexpr size_t kMinSpillFileBytes = size_t{32} << 20;
 constexpr size_t kSpillFileShare = 8;
 constexpr uint64_t kSpillRetryUs = 5'000'000;
@@ -90,7 +91,7 @@ class SpillFile {
   const int fd_;
   SnapshotCharge size_;
   mutable std::mutex mutex_;
-  mutable int error_ = 0;  // of a write-back
+  mutable int error_ = 0;  // errno of a failed write-back
 };
 
 bool SpillExtent::read(size_t offset, size_t size, char* out) const {
@@ -117,8 +118,8 @@ SpillExtent SnapshotMemory::spill(Slice data) {
       file_ = file = std::make_shared<SpillFile>(fd, this);
     }
   }
-  // Saves and the AOF need the disk more. Leave room for the data set, and take a quarter of the rest at
-  // most.
+  // Saves and the AOF have priority on the disk. Leave room for the data set, and take a quarter of the rest
+  // at most.
   const size_t reserve = mem_used() + 3 * (bytes(Account::kSpilled) + data.size);
   if (file != nullptr && file->append(data, reserve)) return {file, file->size() - data.size, data.size};
   spill_error_ = errno;

@@ -1,5 +1,5 @@
 // The memory budget that all snapshots of one server share (snapshot-memory-limit), and the temporary files
-// that take what exceeds it. docs/internals/snapshots.md describes the policy.
+// that hold the data beyond it. docs/internals/snapshots.md describes the policy.
 //
 // Thread-safe: file writers and the background thread release what the event loop has charged.
 #pragma once
@@ -45,7 +45,7 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   };
 
   [[nodiscard]] size_t bytes(Account account) const { return accounts_[static_cast<size_t>(account)]; }
-  // What counts against the limit.
+  // The memory that counts against the limit.
   [[nodiscard]] size_t used() const { return bytes(Account::kBuffers) + bytes(Account::kRetained); }
   // The part of used_memory that must not cause eviction.
   [[nodiscard]] size_t exempt() const { return bytes(Account::kRetained) + bytes(Account::kFlushed); }
@@ -60,7 +60,7 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   // True if the limit is exceeded and spilling can help.
   [[nodiscard]] bool should_spill() const { return used() > limit_ && can_spill(); }
 
-  // Empty: nothing is ever spilled.
+  // Sets the directory for spill files. If it is empty, nothing is ever spilled.
   void set_directory(std::string directory);
   // Returns an empty extent if the bytes have to stay in memory.
   SpillExtent spill(Slice data);

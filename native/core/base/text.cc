@@ -7,7 +7,7 @@ namespace kvasir {
 
 namespace {
 
-constexpr char16_t kEscaped = 0xDC00;  // plus the byte
+constexpr char16_t kEscaped = 0xDC00;  // an invalid byte decodes to this plus its value
 
 bool is_continuation(uint8_t byte) { return (byte & 0xC0) == 0x80; }
 
