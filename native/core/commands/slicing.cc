@@ -18,7 +18,7 @@ Slicing plan_work(const Call& call, const Entry& e, size_t elements, size_t tota
   if (elements < threshold && value_bytes(e, kSizeSamples) / total * elements / kBytesPerElement < threshold)
     return Slicing::kWhole;
   const Slicing how = call.core.executor->request_slices(call);
-  // The handler will look the key up again.
+  // The handler will run again and repeat the lookup, which must not count as a second hit.
   const bool counted_hit = (call.command.flags & kCmdWrite) == 0 || call.command.db_args == DbArgs::kCopy;
   if (how == Slicing::kQueued && counted_hit) call.ks().stats.hits--;
   return how;

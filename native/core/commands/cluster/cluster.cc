@@ -69,7 +69,8 @@ void flushslot_command(Call& call) {
     lazy = equals_nocase(call.arg(3), "async");
     if (!lazy && !equals_nocase(call.arg(3), "sync")) return call.syntax_error();
   }
-  // A migration of the slot would bring the keys back, or finish without them.
+  // Tells the control plane, because a running migration of the slot would bring the keys back, or finish
+  // without them.
   if (!call.is_replay()) call.core.hooks->emit(FlushedEvent{static_cast<int>(slot)});
   Keyspace& ks = call.ks();
   // Propagate the command itself, even if the slot was empty.

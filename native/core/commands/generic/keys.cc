@@ -129,7 +129,7 @@ void move_command(Call& call) {
   KeyWriter target(ks, to, k);
   if (target.exists() && !replace) return call.reply().integer(0);
   if (replace && call.propagating()) {
-    // Valkey 9.1 has no REPLACE.
+    // Valkey 9.1 has no MOVE ... REPLACE, so the target's deletion is propagated as a separate command.
     if (target.exists()) call.propagation().before(id, {ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
     call.propagation().rewrite({"MOVE", k.key, call.arg(2)});
   }
@@ -161,7 +161,7 @@ void copy_command(Call& call) {
   if (e == nullptr) return call.reply().integer(0);
   KeyWriter key(ks, to, target);
   if (key.exists() && !replace) return call.reply().integer(0);
-  // Do not slice if clients are blocked on the target: they would be postponed and lose their order.
+  // Do not run in slices if clients are blocked on the target: they would be postponed and lose their order.
   const auto make_empty = descriptor_of(e->type()).make_empty;
   const bool awaited =
       call.core.waiting.clients() > 0 && !call.core.waiting.queue({id, target.key.str()}).empty();

@@ -1,4 +1,4 @@
-// What the files of the generic commands (keys*.cc) share.
+// Argument parsing shared by the generic commands (keys*.cc).
 #pragma once
 
 #include "commands/handlers.h"

@@ -10,7 +10,7 @@ namespace kvasir {
 
 namespace {
 
-// nullptr: null was replied.
+// Returns nullptr after replying with null.
 const Entry* object_lookup(const Call& call) {
   const Entry* e = call.ks().lookup_read(call.db(), call.key(2), Keyspace::kNoTouch | Keyspace::kNoNotify);
   if (e == nullptr) call.reply().null();

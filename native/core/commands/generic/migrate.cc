@@ -34,7 +34,7 @@ bool parse_options(const Call& call, Options* o) {
     } else if (equals_nocase(word, "replace")) {
       o->replace = true;
     } else if (equals_nocase(word, "auth") && more >= 1) {
-      // After AUTH2 it replaces the password only.
+      // An AUTH after AUTH2 replaces only the password.
       if (o->auth.empty()) o->auth.resize(1);
       o->auth.back() = secret(++i);
     } else if (equals_nocase(word, "auth2") && more >= 2) {
@@ -71,7 +71,7 @@ void append_restore(const Call& call, const Entry& e, bool replace, std::string*
   out.arg(Slice(ks.clustered() ? "RESTORE-ASKING" : "RESTORE"));
   out.arg(e.key());
   out.arg(e.expire_ms() == kNoExpiry ? 0 : std::max<int64_t>(1, e.expire_ms() - ks.now_ms));
-  // With room for the framing, a large payload is not copied a second time.
+  // Reserves room for the framing too, so that a large payload is not copied a second time.
   commands->reserve(commands->size() + payload.size() + 64);
   out.arg(Slice(payload));
   if (replace) out.arg(Slice("REPLACE"));
@@ -104,7 +104,8 @@ void reply_to_migrate(const Call& call, const std::string& error) {
 void migrate_command(Call& call) {
   Core& core = call.core;
   Options o;
-  // The second run parses too: that redacts the passwords in the command log.
+  // The rerun after the transfer parses the options too, because parsing redacts the passwords in the command
+  // log.
   if (!parse_options(call, &o)) return;
   if (call.client.task != nullptr) return reply_to_migrate(call, std::exchange(call.client.task, {})->answer);
   // Only a hand-written AOF gets here, as its commands are not postponed.
