@@ -59,7 +59,7 @@ bool parse_seed(const Call& call, Slice text, std::optional<Seed>* out) {
   return true;
 }
 
-// Redis recognises the options of BF.INSERT by single letters, and propagates them as they came.
+// Redis recognises the options of BF.INSERT by single letters, and propagates them unchanged.
 Slice option_name(const Call& call, Slice word) {
   if (!is_replayed(call)) return word;
   const auto letter = [&](size_t i) { return i < word.size ? ascii_lower(word[i]) : '\0'; };
@@ -218,7 +218,7 @@ void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int 
   }
   const auto changes = static_cast<uint64_t>(std::count(added.begin(), added.end(), true));
   // Redis also propagates the items that it has refused, and Valkey does if it has added others before them.
-  // That is no error of the replay.
+  // So a full filter is not an error during a replay.
   if (status == Status::kFull && is_replayed(call) && (chain.type() == kRedisBloom || changes > 0)) {
     status = Status::kOk;
     added.push_back(false);

@@ -26,7 +26,7 @@ bool read_narrow(ModuleReader& in, Integer* out) {
   return require(in, static_cast<uint64_t>(*out) == n);
 }
 
-// A copy, because more parts follow before the bits are used.
+// Copies the bytes, because more parts are read before the bits are used.
 bool read_bytes(ModuleReader& in, std::string* out) {
   Slice bytes;
   if (!in.string(&bytes)) return false;

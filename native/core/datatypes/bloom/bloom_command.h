@@ -1,4 +1,4 @@
-// What the BF commands share. A function that returns false has replied with an error.
+// Helpers shared by the BF commands. A function that returns false has replied with an error.
 #pragma once
 
 #include "commands/found_value.h"

@@ -182,7 +182,8 @@ bool add_redis_field(RdbInput& in, const EncodingLimits& limits, Slice field, Sl
          in.refuse("Duplicate hash fields detected");
 }
 
-// A count, then time, field and value of each. Time 0 means no deadline, and time 1 means `earliest`.
+// Loads a count, then that many (time, field, value) triples. Time 0 means no deadline, and time 1 means
+// `earliest`.
 bool load_redis_table(RdbInput& in, uint64_t earliest, const EncodingLimits& limits, Collection* c) {
   constexpr size_t kMinElementBytes = 3;
   uint64_t n, time;
@@ -199,7 +200,7 @@ bool load_redis_table(RdbInput& in, uint64_t earliest, const EncodingLimits& lim
   return true;
 }
 
-// A listpack with field, value and deadline of each.
+// Loads a listpack of (field, value, deadline) triples.
 bool load_redis_listpack(RdbInput& in, const EncodingLimits& limits, Collection* c) {
   Slice bytes;
   std::string scratch;
@@ -295,7 +296,7 @@ void rdb_save_field(RdbWriter& out, const Slice& field, const HashValue& value, 
 void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashValue& value) {
   char digits[kInt64Chars + 1];
   const Slice text = value.str(digits);
-  if (equals_nocase(key, "fields")) {  // HSETEX would take the key for its keyword
+  if (equals_nocase(key, "fields")) {  // HSETEX would mistake the key for its FIELDS keyword
     out.command({"HMSET", key, field, text});
     return out.command({"HPEXPIREAT", key, std::to_string(value.deadline), "FIELDS", "1", field});
   }

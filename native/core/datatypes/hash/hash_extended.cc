@@ -82,7 +82,8 @@ class SetWithDeadline {
     }
     hash.report_expired(revived.size());
     if (call_.propagating()) {
-      // Otherwise a replica would keep the old deadlines of the expired fields that were overwritten.
+      // With KEEPTTL, the removal of the expired fields that were overwritten is propagated first, or a
+      // replica would keep their old deadlines.
       if (keep && !revived.empty()) propagate_expiry(hash, revived);
       propagate_set();
     }

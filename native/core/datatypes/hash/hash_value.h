@@ -63,7 +63,7 @@ class HashWriter : public KeyWriter {
 // a command, so it would also change the expired fields that the command skipped here.
 class ChangedFields {
  public:
-  // `rewrite` false: only counts, and the command is propagated as it came.
+  // `rewrite` false: only counts, and the command is propagated unchanged.
   explicit ChangedFields(const Call& call, bool rewrite = true)
       : call_(call), rewrite_(rewrite && call.propagating()) {}
 
@@ -72,9 +72,9 @@ class ChangedFields {
     if (rewrite_) fields_.push_back(field);
   }
   [[nodiscard]] uint64_t count() const { return count_; }
-  // As HDEL.
+  // Propagates the changed fields as HDEL.
   void propagate_removal() const;
-  // As HPEXPIREAT, or HPERSIST for kNoExpiry.
+  // Propagates the changed fields as HPEXPIREAT, or as HPERSIST for kNoExpiry.
   void propagate_deadline(int64_t deadline) const;
 
  private:

@@ -1,4 +1,4 @@
-// What the JSON commands share: arguments, limits, and a path evaluated on a key's document.
+// Helpers shared by the JSON commands: arguments, limits, and a path evaluated on a key's document.
 //
 // A function that returns false has replied with an error. Every command makes all its checks before its
 // first edit, so an error changes nothing.
@@ -27,7 +27,7 @@ inline bool fail(const Call& call, Slice error) {
 
 bool wrong_arity(const Call& call);
 inline bool check_max_args(const Call& call, int argc) { return call.argc() <= argc || wrong_arity(call); }
-// The legacy root if the argument is absent.
+// Returns the path in argument `arg`, or the legacy root path if the argument is absent.
 inline Slice path_arg(const Call& call, int arg) { return arg < call.argc() ? call.arg(arg) : Slice("."); }
 // Leaves *out alone if the argument is absent.
 bool integer_arg(const Call& call, int arg, int64_t* out);
@@ -39,7 +39,7 @@ bool require_document(const Call& call, const Entry* entry);
 // Returns an empty Value after replying with null or an error.
 Value read_document(const Call& call, int key_arg);
 
-// Settings and the budget do not apply to a command that has already run elsewhere.
+// The configured limits and the work budget do not apply to a replayed command (is_replayed()).
 size_t max_document_bytes(const Call& call);
 bool check_depth(const Call& call, size_t depth);
 // Checks the length of the document's text after it has grown by `growth`. The root may be absent.
@@ -79,11 +79,11 @@ class Query {
   // The error for an index or wildcard that does not fit its value, or nullptr.
   [[nodiscard]] const char* mismatch() const;
   [[nodiscard]] bool check_mismatch() const { return mismatch() == nullptr || fail(call_, mismatch()); }
-  // valkey-json lets this mismatch pass in JSON.DEL, JSON.TYPE and JSON.OBJKEYS.
+  // valkey-json ignores this mismatch in JSON.DEL, JSON.TYPE and JSON.OBJKEYS.
   [[nodiscard]] bool has_legacy_wildcard_on_scalar() const {
     return path_.is_legacy() && selection().miss() == Selection::Miss::kNotContainer;
   }
-  // Requires of a legacy path that it matches a value that the command applies to.
+  // Fails if the path is a legacy path and matches no value that the command applies to.
   [[nodiscard]] bool check_legacy(const TargetType& applies) const;
 
   bool select_to_read(const TargetType& applies) {

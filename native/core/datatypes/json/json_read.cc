@@ -82,7 +82,8 @@ void json_mget_command(Call& call) {
     if (!check_document(call, entry)) return;
     roots.push_back(entry == nullptr ? Value() : root_of(entry->collection()));
   }
-  // Each document adds only its own share, so that repeating a key does not multiply the allowance.
+  // All keys share one work budget, to which each document adds only the part for its own size. Repeating a
+  // key thus does not multiply the base allowance.
   Budget budget;
   call.reply().array(static_cast<int64_t>(roots.size()));
   for (const Value root : roots) {

@@ -27,7 +27,7 @@ bool calculate(bool multiply, Value v, Value operand, double real, Builder& out)
   }
   const double result = multiply ? v.real() * real : v.real() + real;
   if (!std::isfinite(result)) return false;
-  // The text is that of valkey-json, so that its replicas stay equal.
+  // Formats the result as valkey-json does, so that a replica running valkey-json stores the same text.
   if (multiply && result == std::trunc(result) && result >= -0x1p63 && result < 0x1p63) {
     out.integer(static_cast<int64_t>(result));
   } else {

@@ -136,14 +136,14 @@ class MultiSet {
   }
 
  private:
-  // What the command does to one key.
+  // The command's planned edits to one key.
   struct Plan {
     std::vector<int> args;
     int64_t growth = 0;
     // The effect of a later path depends on earlier ones in a way that `growth` does not bound closely
     // enough.
     bool needs_dry_run = false;
-    size_t budgeted_size = 0;  // of the document when it was last added to the budget
+    size_t budgeted_size = 0;  // size of the document when it was last added to the budget
   };
 
   Parsed& value_of(int arg) { return values_[static_cast<size_t>(arg / 3)]; }
@@ -172,7 +172,8 @@ class MultiSet {
            (plan.needs_dry_run || check_placement(call_, query, parsed, !repeated, &plan.growth));
   }
 
-  // Whether `growth`, which leaves out what later paths replace, may pass the limit with this definite path.
+  // Whether `growth`, which ignores the values that later paths replace, may exceed the limit with this
+  // definite path.
   [[nodiscard]] bool nears_size_limit(Value root, const Plan& plan, int arg) const {
     const size_t most = text_size(root) + escaped_size(call_.arg(arg + 1)) + 4 + call_.arg(arg + 2).size;
     return static_cast<int64_t>(most) + plan.growth > static_cast<int64_t>(max_document_bytes(call_));
@@ -183,7 +184,7 @@ class MultiSet {
     accepted_.push_back(arg);
   }
 
-  // The paths that branch share one budget. The work of any other is bounded by its length.
+  // The paths that branch share one budget. The work for any other path is bounded by its length.
   bool select(Query& query, Plan& plan) {
     if (query.path().is_definite() || is_replayed(call_)) return query.select(Selection::Purpose::kSet);
     if (rough_size(query.root()) > 2 * plan.budgeted_size) {
@@ -271,7 +272,7 @@ void merge_at(Editor& editor, std::vector<Step>& location, Value patch) {
   }
 }
 
-// An upper bound of what merge_at() adds to the text.
+// An upper bound on the bytes that merge_at() adds to the document's text.
 int64_t merge_growth(Value target, Value patch) {
   if (!patch.is_object() || !target.is_object())
     return static_cast<int64_t>(text_size(patch) - text_size(target));

@@ -1,4 +1,4 @@
-// What the list commands share.
+// Helpers shared by the list commands.
 #pragma once
 
 #include "commands/found_value.h"

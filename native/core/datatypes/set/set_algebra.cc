@@ -163,8 +163,8 @@ struct Difference {
   bool tabled = false;  // merge the others into one table instead of probing each
 };
 
-// Chooses the algorithm as Valkey does, because it affects the result's encoding. One table suits many small
-// sets.
+// Chooses the algorithm as Valkey does, because it affects the result's encoding. Merging the other sets into
+// one table is better when they are many and small.
 Difference plan(const Sets& sets) {
   Difference d;
   CollectionView first = sets.front();
@@ -270,7 +270,7 @@ void sunion_command(Call& call) {
   out.end();
 }
 
-// What PFCOUNT would say after a PFADD of all members.
+// The estimate that PFCOUNT would return after a PFADD of all members.
 int64_t estimate_union(const Sets& sets) {
   struct Sketch final : hll::String {
     void resize(size_t bytes) override { size = bytes; }

@@ -1,4 +1,4 @@
-// What the set commands share: finding their keys and replying with members.
+// Helpers shared by the set commands: finding their keys and replying with members.
 #pragma once
 
 #include "commands/found_value.h"

@@ -188,7 +188,7 @@ bool append_entry(const Call& call, Stream* s, const AddArguments& a, StreamId* 
 void propagate_add(const Call& call, const AddArguments& a, const Stream& s, Slice id) {
   if (!call.propagating()) return;
   if (a.trim.policy != ReferencePolicy::kUnspecified) {
-    // This goes before the commands that trim_stream() has propagated.
+    // The rewritten XADD is propagated before the commands that trim_stream() has added.
     std::vector<Slice> argv{"XADD", call.arg(1), id};
     argv.insert(argv.end(), call.argv.begin() + a.id_arg + 1, call.argv.end());
     return call.propagation().rewrite(argv);
@@ -213,7 +213,8 @@ void xadd_command(Call& call) {
   if (a.id_given && a.seq_given && a.id.is_zero()) {
     return reply.error("ERR The ID specified in XADD must be greater than 0-0");
   }
-  // Redis also propagates a duplicate that it did not add. Only then is the ID still "*".
+  // Redis also propagates an idempotent XADD that was a duplicate and added nothing. Only in that case is the
+  // ID still "*".
   if (a.idempotent && !a.id_given) return reply.null();
   KeyWriter key = write_key(call, 1, Lookup::kUpsert);
   if (!check_type(call, key, Type::kStream)) return;

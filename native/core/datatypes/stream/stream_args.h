@@ -14,7 +14,7 @@ namespace kvasir {
 // sequence number, and stops at a NUL as Valkey does.
 bool parse_stream_id(const Slice& text, uint64_t missing_seq, StreamId* id);
 bool parse_stream_id(const Call& call, int arg, StreamId* id, uint64_t missing_seq = 0);
-// The same, and `-` and `+` for the least and the greatest.
+// Also accepts `-` and `+`, for the smallest and the greatest ID.
 bool parse_stream_bound(const Call& call, int arg, StreamId* id, uint64_t missing_seq);
 // Interval bounds. A "(" prefix makes a bound exclusive.
 bool parse_interval_start(const Call& call, int arg, StreamId* id);

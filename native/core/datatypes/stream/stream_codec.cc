@@ -3,9 +3,9 @@
 // groups: number, (name, last id, [entries read], pending: number, (raw id, time, deliveries) ...,
 //         consumers: number, (name, seen, [active], pending: number, raw id ...) ...) ...
 //
-// Ids are two lengths, except where said otherwise. What is in brackets came with type 19; `active` with 21.
-// Redis's type 26 appends the state of idempotent producers. Its type 27 also ends each group with the
-// entries that XNACK has released.
+// An id is stored as two RDB lengths, unless noted otherwise. The fields in brackets were added in RDB type
+// 19, and `active` in type 21. Redis's type 26 appends the state of idempotent producers. Its type 27 also
+// ends each group with the entries that XNACK has released.
 #include <algorithm>
 
 #include "base/numbers.h"
@@ -172,7 +172,8 @@ bool load_group(RdbInput& in, RdbType type, Stream* s) {
   return true;
 }
 
-// The two limits and the two counters have no effect without XADD IDMP, so only tracked IDs are unsupported.
+// Skips Redis's state of idempotent producers. Its limits and counters have no effect without XADD IDMP, so
+// the stream is unsupported only if it has tracked IDs.
 bool skip_producers(RdbInput& in) {
   uint64_t duration, max_size, producers, tracked, added, duplicates;
   Slice name;
@@ -246,7 +247,7 @@ void write_group(AofCommands& out, Slice key, const StreamGroup& group) {
 
 void write_metadata(AofCommands& out, Slice key, CollectionView c) {
   const Stream& s = Stream::of(c);
-  // An entry that is trimmed at once creates an empty stream.
+  // Creates an empty stream by adding an entry that is trimmed at once.
   if (s.length == 0) out.command({"XADD", key, "MAXLEN", "0", "0-1", "x", "y"});
   out.begin(7);
   out.arg(Slice("XSETID"));

@@ -49,7 +49,7 @@ void acknowledge_in_all_groups(const Call& call, KeyWriter& key, std::span<const
 
 struct TrimPlan {
   uint64_t leading = 0;           // entries to remove from the front
-  std::vector<StreamId> inner;    // ACKED: entries to remove after one that stays
+  std::vector<StreamId> inner;    // ACKED: entries to remove that follow an entry that is kept
   std::vector<StreamId> pending;  // DELREF: entries to remove that are pending
 };
 
@@ -198,7 +198,8 @@ uint64_t trim_stream(const Call& call, KeyWriter& key, const StreamTrim& rule, R
   leading.length = s->length - plan.leading;
   trim_and_propagate(call, s, leading);
 
-  // XDEL raises max_deleted_id on our replicas, so it rises here too. On a Redis primary it does not.
+  // The propagated XDEL raises max_deleted_id on our replicas, so it is raised here too. A Redis primary does
+  // not raise it, so a replayed command restores it.
   const StreamId max_deleted = s->max_deleted_id;
   for (const StreamId& id : plan.inner) s->erase(id);
   if (call.is_replay()) s->max_deleted_id = max_deleted;

@@ -404,7 +404,8 @@ void xclaim_command(Call& call) {
     if (result == Claimed::kYes) claimed++;
     if (result != Claimed::kNo) changes++;
   }
-  // A propagated claim already says how far the group has read.
+  // A propagated XCLAIM already carries the group's last ID, so XGROUP SETID is needed only if there was
+  // none.
   if (advanced && changes == 0) {
     propagate_group_id(call, key.name(), *g);
     changes = 1;
@@ -424,7 +425,7 @@ struct AutoclaimArguments {
 
 // Pending entries examined for each one requested.
 constexpr int64_t kAttempts = 10;
-// A COUNT that no machine has the memory for.
+// A COUNT from this value on is refused: no machine has the memory for it.
 constexpr int64_t kCountTooHigh = int64_t{1} << 43;
 
 bool parse_autoclaim(const Call& call, AutoclaimArguments* a) {

@@ -54,7 +54,7 @@ void reply_edge(const Call& call, const Stream& s, const char* name, bool last) 
 
 // ------------------------------------------------------------------ XINFO STREAM ... FULL
 
-// How many of n things are shown; count 0: all.
+// How many of n items are shown; count 0: all.
 int64_t shown(size_t n, int64_t count) {
   return count == 0 ? static_cast<int64_t>(n) : std::min(static_cast<int64_t>(n), count);
 }

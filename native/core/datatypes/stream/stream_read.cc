@@ -19,7 +19,7 @@ namespace {
 
 struct ReadArguments {
   bool group_command;
-  int group_arg = 0;  // the consumer's name follows
+  int group_arg = 0;  // index of the group's name, which the consumer's name follows
   int first = 0;      // index of the first key; the ids follow the keys
   int streams = 0;
   uint64_t count = 0;  // 0: all
@@ -32,7 +32,7 @@ struct ReadArguments {
   [[nodiscard]] int id_arg(int i) const { return first + streams + i; }
 };
 
-// One of the streams.
+// One of the streams that the command reads.
 struct StreamSource {
   const Stream* stream = nullptr;      // nullptr: the key is missing
   const StreamGroup* group = nullptr;  // XREADGROUP

@@ -1,4 +1,4 @@
-// What the bitmap commands share.
+// Helpers shared by the bitmap commands.
 #pragma once
 
 #include "datatypes/string/string_value.h"

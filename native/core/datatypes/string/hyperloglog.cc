@@ -63,7 +63,7 @@ void pfadd_command(Call& call) {
 // Merges the keys from argument 1 on into raw registers, and sets *dense if any is dense. Returns false after
 // replying with an error.
 bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
-  std::array<Slice, 16> waiting;  // dense ones, to be merged together
+  std::array<Slice, 16> waiting;  // dense HyperLogLogs, to be merged in one pass
   size_t n = 0;
   const bool valid = for_each_key(call, 1, call.argc(), 1, [&](int, const KeyRef& k) {
     const Entry* e = call.ks().lookup_read(call.db(), k);
@@ -84,7 +84,8 @@ bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
   return valid;
 }
 
-// The cache is part of the value, which must stay equal to the primary's, so this edit is temporary.
+// The cached cardinality is part of the value, which must stay equal to the primary's, so this edit is
+// temporary.
 void cache_on_replica(const Call& call, const KeyRef& k, uint64_t cardinality) {
   KeyWriter key = write_key(call, k, Lookup::kRaw);
   if (!call.core.local_edits.keep_original(key)) return;

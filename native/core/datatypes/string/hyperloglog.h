@@ -1,4 +1,4 @@
-// What the HyperLogLog commands share.
+// Helpers shared by the HyperLogLog commands.
 #pragma once
 
 #include "datatypes/string/string_value.h"

@@ -27,7 +27,7 @@ void switch_kernels(Call& call) {
   call.reply().status(is_portable() ? "disabled" : "enabled");
 }
 
-// The conversion does not touch WATCH, but counts as a change so that it is propagated to replicas.
+// The conversion does not affect WATCH, but counts as a change so that it is propagated to replicas.
 bool make_dense(const Call& call, KeyWriter& key, HllValue& value) {
   const bool converted = hll::to_dense(value);
   key.changed_metadata(converted ? 1 : 0);

@@ -1,4 +1,4 @@
-// What the geo commands share.
+// Helpers shared by the geo commands.
 #pragma once
 
 #include "datatypes/zset/zset_args.h"
@@ -8,9 +8,9 @@ namespace kvasir {
 
 // The parsers return false after replying with an error. This one reads longitude and latitude at `arg`.
 bool parse_point(const Call& call, int arg, geo::Point* out);
-// m, km, ft or mi: its length in metres.
+// Parses a unit (m, km, ft or mi) into its length in metres.
 bool parse_unit(const Call& call, int arg, double* metres);
-// With four decimals.
+// Replies with four decimals.
 void reply_distance(const Call& call, double d);
 void reply_point(const Call& call, const geo::Point& p);
 

@@ -288,7 +288,8 @@ void search_generic(const Call& call, Form form, bool read_only) {
   }
   Collection result = gathered.finish();
   zset_settle(&result, limits);
-  // Distances depend on the math library, and the choice among equal ones on the sort algorithm.
+  // Propagates the result instead of the command: distances depend on the math library, and the order of
+  // equal distances on the sort algorithm.
   if (call.propagating()) propagate_zset(call, s.store_arg, result);
   store_zset(call, s.store_arg, result, s.is_search() ? "geosearchstore" : "georadiusstore", n);
   reply.integer(static_cast<int64_t>(n));

@@ -58,7 +58,7 @@ double combine(double a, double b, Aggregate how) {
   if (how == Aggregate::kMin) return b < a ? b : a;
   if (how == Aggregate::kMax) return b > a ? b : a;
   const double sum = a + b;
-  return std::isnan(sum) ? 0 : sum;  // +inf and -inf
+  return std::isnan(sum) ? 0 : sum;  // +inf plus -inf is NaN
 }
 
 // COUNT is SUM with every score taken as 1.
@@ -66,14 +66,14 @@ double input_score(double score, Aggregate how) { return how == Aggregate::kCoun
 
 double weighted(double score, double weight) {
   const double v = score * weight;
-  return std::isnan(v) ? 0 : v;  // inf and 0
+  return std::isnan(v) ? 0 : v;  // inf times 0 is NaN
 }
 
 struct AlgebraCall {
   Op op;
   bool store, count_only;
   Aggregate aggregate = Aggregate::kSum;
-  bool names_count = false;  // even if a later AGGREGATE overrides it
+  bool names_count = false;  // AGGREGATE COUNT was given, even if a later one overrides it
   bool scores = false;
   int64_t limit = 0;
 };
@@ -235,7 +235,7 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   Collection members = result.finish();
   if (a.store) {
     zset_settle(&members, call.core.settings.encodings);
-    // Valkey 9.1 lacks COUNT.
+    // Valkey 9.1 lacks AGGREGATE COUNT, so the result is propagated instead of the command.
     if (a.names_count && call.propagating()) propagate_zset(call, 1, members);
     store_zset(call, 1, members, store_event(a.op), 1);
     return reply.integer(static_cast<int64_t>(n));

@@ -12,7 +12,7 @@ namespace kvasir {
 
 namespace {
 
-// Redis accepts and propagates all that strtod reads, such as hexadecimal numbers.
+// Redis accepts and propagates every number that strtod accepts, such as hexadecimal numbers.
 bool parse_replicated_float(const Call& call, Slice s, double* out) {
   if (!call.is_replay() || s.empty()) return false;
   const std::string text = s.str();

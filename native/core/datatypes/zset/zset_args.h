@@ -1,4 +1,5 @@
-// What the sorted set and geo commands share: reading their arguments, finding their keys, storing results.
+// Helpers shared by the sorted set and geo commands: reading their arguments, finding their keys, storing
+// results.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,7 @@ inline FoundZset read_zset(const Call& call, int key_arg) {
 // Replaces the key's value with the sorted set, or deletes the key if the set is empty. Takes ownership of
 // `c`. Counts `dirty` changes, or one for a deletion.
 void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty);
-// Before store_zset(): replicas get the members in place of the command.
+// Propagates the members instead of the command. Call before store_zset().
 void propagate_zset(const Call& call, int key_arg, CollectionView c);
 // Whether lexicographic ranges are well defined. With unequal scores they depend on the memory layout.
 bool scores_are_equal(CollectionView c);

@@ -19,8 +19,8 @@ void visit_random(const Call& call, CollectionView c, size_t size, F&& visit) {
   visit(at.member(tmp), at.score());
 }
 
-// `count` different ranks of `size` in random order (R. Floyd's sampling, CACM 1987; each is inserted at a
-// random place by the exchange below).
+// Returns `count` distinct ranks below `size`, in random order (R. Floyd's sampling, CACM 1987; each is
+// inserted at a random place by the exchange below).
 std::vector<size_t> random_ranks(Rng& rng, size_t count, size_t size) {
   std::vector<size_t> ranks;
   ranks.reserve(count);
