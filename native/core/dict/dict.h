@@ -77,7 +77,8 @@ class Dict {
 
    private:
     friend class Dict;
-    // Two words, which functions return in registers; buckets leave the low bits of their addresses free.
+    // A Slot is packed into two words, so that functions return it in registers. The table and the position
+    // go in the low bits of the bucket addresses, which alignment leaves zero.
     static constexpr uintptr_t kLow = 7;
     Slot(Bucket* top, Bucket* bucket, unsigned pos, unsigned table)
         : top_(reinterpret_cast<uintptr_t>(top) | table), place_(reinterpret_cast<uintptr_t>(bucket) | pos) {}
@@ -279,7 +280,8 @@ class Dict {
     const unsigned exp = exp_for(n);
     return (table_[0] == nullptr || exp > exp_[0]) && start_resize(exp);
   }
-  // Starts a resize if one is due. Called by the cron, to catch up after a policy change or a lifted veto.
+  // Starts a resize if one is due. Called by the cron, to catch up after a policy change or after
+  // Traits::growth_allowed() has refused a growth.
   bool resize_if_needed() {
     if (table_[0] == nullptr || table_[1] != nullptr || paused_ != 0) return false;
     return grow_if_needed(used_[0]) || shrink_if_needed();
@@ -326,7 +328,7 @@ class Dict {
     resume_rehash();
     return after(cursor, c.mask);
   }
-  // For readers. Like ConstIterator it may tidy the buckets, which changes no element.
+  // The const form of scan(). Like ConstIterator it may close holes in the buckets, which changes no element.
   template <class F>
   uint64_t scan(uint64_t cursor, F&& emit) const {
     return const_cast<Dict*>(this)->scan(cursor, [&](ConstElem e) { emit(e); });
@@ -424,7 +426,7 @@ class Dict {
   ConstElem random(Rng& rng) const {
     return empty() ? Elem{} : locate_random(rng).get();
   }
-  // The same with its place, for erase_slot(). Precondition: not empty.
+  // As random(), but returns the element's Slot, for erase_slot(). Precondition: not empty.
   template <class Rng>
   Slot random_slot(Rng& rng) {
     CHECK(!empty());
@@ -443,7 +445,7 @@ class Dict {
     size_t n = 0;
     unsigned t = start.table;
     size_t i = start.chain;
-    // Go once around the ring, ending with the skipped part of the first chain.
+    // Go once around the ring of chains (see ring_part()), ending with the skipped part of the first chain.
     for (size_t visited = 0; visited <= all && n < count && (n == 0 || visited < 8 * count + 64); visited++) {
       const size_t from = visited == 0 ? start.place : 0;
       const size_t to = visited == all ? start.place : ~size_t{0};
@@ -553,7 +555,7 @@ class Dict {
   static constexpr unsigned kMaxExp = 40;
   static constexpr unsigned kMaxShrink = 12;
   static constexpr size_t kDiscardBuckets = dict::kDiscardBytes / sizeof(Bucket);
-  // Percent of all slots of the top level.
+  // Resize thresholds, in percent of the array's slots (child buckets excluded).
   static constexpr size_t kGrowAbove = 100, kGrowAboveHard = 500;
   static constexpr size_t kShrinkBelow = 13, kShrinkBelowHard = 3;
 
@@ -665,7 +667,7 @@ class Dict {
 
   void before_insert() {
     if (table_[0] == nullptr) {
-      table_[0] = dict::child_alloc(0);  // one bucket is an array of one
+      table_[0] = dict::child_alloc(0);  // a single bucket serves as an array of size one
       exp_[0] = 0;
       count_arrays(1);
     } else if (table_[1] != nullptr) {
@@ -733,7 +735,7 @@ class Dict {
       const double fill = static_cast<double>(n) / static_cast<double>(slots);
       if (!hard && !Traits::growth_allowed(dict::table_bytes(size_t{1} << exp), fill)) return false;
     }
-    return start_resize(exp);  // without memory for it the chains get longer, and the next insert tries again
+    return start_resize(exp);  // if allocation fails, the chains get longer and the next insert retries
   }
   bool shrink_if_needed() {
     if (used_[0] * 100 > capacity(exp_[0]) * kShrinkBelow || exp_[0] == 0) return false;
@@ -780,7 +782,7 @@ class Dict {
       pass_bucket();
       if (cursor_ == end || used_[0] + children_[0] == 0) return drop_table0();
     }
-    // What the next step will touch.
+    // Prefetches the bucket that the next step will move.
     kvasir::prefetch(&table_[0][cursor_]);
     if (exp_[1] > exp_[0]) {
       kvasir::prefetch(&table_[1][cursor_]);
@@ -897,7 +899,7 @@ class Dict {
   RingPlace random_place(Rng& rng) const {
     const unsigned t = used_[1] != 0 && rng.below(size()) >= used_[0] ? 1 : 0;
     const size_t range = ring_part(t);
-    // During a shrink, some chains of array 1 have received one more bucket than others.
+    // During a shrink, some chains of array 1 have received the elements of one more old bucket than others.
     const bool uneven = t == 1 && exp_[1] < exp_[0];
     const size_t share = uneven ? (cursor_ + range - 1) / range : 1;
     const size_t limit = 2 * share * used_[t] / (uneven ? cursor_ : range) + 8;

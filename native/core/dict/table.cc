@@ -21,8 +21,8 @@ namespace {
 constexpr size_t kLine = sizeof(Bucket);
 static_assert(kDiscardBytes == alloc_detail::kHugePage, "an array is collapsed a huge page at a time");
 
-// Objects above the slabs are aligned to 16 bytes only. Such an array takes one line more, and the address of
-// the allocation is kept in the word before it.
+// Allocations larger than kMaxSlabObject are only 16-byte aligned. Such an array gets one extra cache line
+// for alignment, and the allocation's address is stored in the word before the array.
 constexpr bool needs_manual_alignment(size_t bytes) {
   return bytes > kMaxSlabObject && bytes < kMapThreshold;
 }

@@ -1,8 +1,8 @@
-// The memory of bucket arrays, and what all dicts of a server share.
+// Allocation of bucket arrays, and the resize policy and statistics shared by a server's dicts.
 //
 // Arrays of 1 MiB and more are mapped (zeroed lazily by the kernel, backed by huge pages once they are
-// filled, given back piece by piece while a rehash empties them); smaller ones come from the data plane's
-// allocator.
+// filled, returned to the OS piece by piece while a rehash empties them); smaller ones come from the data
+// plane's allocator.
 #pragma once
 
 #include <cstddef>
@@ -14,20 +14,21 @@
 namespace kvasir::dict {
 
 inline constexpr size_t kMapThreshold = size_t{1} << 20;
-// The unit in which a mapped array is given back: one huge page.
+// The unit in which a mapped array is returned to the OS: one huge page.
 inline constexpr size_t kDiscardBytes = size_t{2} << 20;
 
 // A zeroed, cache-line-aligned array of `buckets` (a power of two). Returns nullptr when out of memory.
 Bucket* table_try_alloc(size_t buckets);
 void table_free(Bucket* table, size_t buckets);
-// Gives the pages of buckets [first, first + count) back; they read as empty buckets afterwards. Only for
-// mapped arrays, and only a hint: without effect on a smaller one.
+// Returns the pages of buckets [first, first + count) to the OS; they read as empty buckets afterwards. Has
+// no effect on an array that is too small to be mapped.
 void table_discard(Bucket* table, size_t buckets, size_t first, size_t count);
 // Call when a rehash has finished filling the array: the background thread then collapses it into huge pages.
 // Enabling them earlier would make a first touch zero 2 MiB at once, which can take 5 ms in a virtual
 // machine.
 void table_rehash_done(Bucket* table, size_t buckets);
-// The same for the first array of a dict, which is still empty. In a long command this is a yield point.
+// As table_rehash_done(), for the first array of a dict, which is still empty. In a long command this is a
+// yield point.
 void table_presized(Bucket* table, size_t buckets);
 // Bytes that table_try_alloc(buckets) occupies.
 size_t table_bytes(size_t buckets);
@@ -41,17 +42,17 @@ void child_free(Bucket* b);
 // Whether tables may start to change their size. kAvoid: only when they are very full or very empty; kForbid:
 // only when very full. A resize that has started goes on.
 enum class ResizePolicy : uint8_t { kAllow, kAvoid, kForbid };
-// Of the current server (base/memory_account.h); any thread.
+// Set or get the current server's resize policy (base/memory_account.h). May be called from any thread.
 void set_resize_policy(ResizePolicy policy);
 ResizePolicy resize_policy();
 
 // Running totals over a set of dicts, so that INFO does not have to visit them.
 struct Usage {
-  size_t dicts = 0;  // that have an array
+  size_t dicts = 0;  // dicts that have an array
   size_t array_bytes = 0;
   size_t children = 0;
   size_t rehashing = 0;        // dicts that are being resized
-  size_t rehashing_bytes = 0;  // their old arrays
+  size_t rehashing_bytes = 0;  // bytes of their old arrays
 };
 
 // The DEBUG HTSTATS statistics of one table, or their sum over many dicts.
