@@ -114,7 +114,8 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
   const bool from_client = origin == Origin::kClient;
   c.last_command = &cmd;
   if (refuse_invalid(c, p)) return Verdict::kRefused;
-  // Before the redirect: ASK for a key that expired in flight would let a write overtake its RESTORE.
+  // Checked before the redirect: if a key expires during its MIGRATE, an ASK would let a write reach the
+  // target before the key's RESTORE.
   if (core_.migration != nullptr && waits_for_migration(core_, c, p)) [[unlikely]]
     return Verdict::kPostponed;
   if (core_.keyspace.clustered() && from_client && !c.flags.fake) {
@@ -128,7 +129,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     flags = engine_.scripts.command_flags(cmd, p.args());
   if (is_exec(c, cmd)) {
     flags |= transaction_flags(engine_.scripts, *c.transaction);
-    // Its conditions read keys.
+    // The conditions of EXEC read keys.
     if (p.request.argc > 1) flags = (flags | kCmdReadonly) & ~(kCmdLoading | kCmdStale);
   }
   const bool writes = (flags & kCmdWrite) != 0;
@@ -174,7 +175,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
 void Admission::refuse_unknown(Client& c, const Pending& p) {
   const Request& r = p.request;
   c.last_command = nullptr;
-  // A browser or proxy has been pointed at this port.
+  // An HTTP request: a browser or proxy has connected to this port.
   if (p.command == nullptr && (equals_nocase(r.argv[0], "host:") || equals_nocase(r.argv[0], "post"))) {
     core_.log(LogLevel::kWarning,
               "Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands "
@@ -183,7 +184,7 @@ void Admission::refuse_unknown(Client& c, const Pending& p) {
               c.peer_address().c_str());
     return core_.hooks->close(c);
   }
-  // No command's statistics count it, not even the container's.
+  // Counted for no command, not even the container of an unknown subcommand.
   const Pending unknown{r};
   const bool authenticated = !core_.settings.auth_required || c.flags.authenticated;
   reject(c, unknown, authenticated ? "ERR " + malformed_request_error(r, p.command) : kNoAuth);

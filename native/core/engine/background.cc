@@ -42,8 +42,8 @@ void Background::cron(int64_t hz) {
   if (!core_.loading) engine_.defrag.cron(core_.mono_us);
 }
 
-// A hash that long commands read back to back is always held when the expiry cycle runs, so its fields are
-// expired here, between two reads.
+// A hash that long commands read back to back is always held by one of them (keyspace/key_hold.h) when the
+// expiry cycle runs, so its fields are expired here, between two reads.
 bool Background::run_long_command(uint64_t clients_us) {
   Keyspace& ks = core_.keyspace;
   const Entry* const read = ks.hold().source;

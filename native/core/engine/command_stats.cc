@@ -13,8 +13,9 @@ namespace kvasir {
 
 namespace {
 
-// The commands with which the console and /metrics poll and sample; src/http/api/server.ts has the same.
-// Any client can take their connection name, so the list must have no command that affects other clients.
+// The commands that the web console and /metrics send for monitoring; src/http/api/server.ts has the same
+// list. Any client can use their connection name, so the list must have no command that affects other
+// clients.
 bool is_monitoring_command(const Command& command) {
   constexpr auto kPolling = std::to_array<std::string_view>(
       {"reset", "hello", "info", "config|get", "client|list", "latency|histogram", "latency|latest",

@@ -31,7 +31,8 @@ class CommandStats {
   // Adds the command to the command log if it was slow or large.
   void log_command(const Client& c, const Command& command, std::span<const Slice> argv,
                    uint64_t redacted_args, const CommandCost& cost);
-  // An error reply to the primary, a replica or the AOF loader, which means that copies of the data differ.
+  // Reports an error reply to the primary, a replica or the AOF loader, which means that copies of the data
+  // differ.
   void report_unexpected_error(Client& c, Slice error);
 
   // CLUSTER SLOT-STATS: a request that has been executed or queued.

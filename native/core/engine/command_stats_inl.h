@@ -33,7 +33,7 @@ inline void CommandStats::count_call(const Call& call, CommandCost cost) {
   c.commands++;
   core_.counters.commands_processed++;
   engine_.load.after_command(core_.counters.commands_processed, cost.ns);
-  // As unsigned numbers, limits of -1 are above everything.
+  // Compared as unsigned numbers, so that a limit of -1 is never reached.
   if (us >= static_cast<uint64_t>(s.commandlog_execution_slower_than_us) ||
       cost.request_bytes >= static_cast<uint64_t>(s.commandlog_request_larger_than) ||
       cost.reply_bytes >= static_cast<uint64_t>(s.commandlog_reply_larger_than)) [[unlikely]] {

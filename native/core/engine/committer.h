@@ -22,16 +22,16 @@ class Committer {
   // `replicas` are client IDs; an unknown one blocks all commits. `copies` of them count for
   // min-replicas-to-write.
   void require(std::vector<uint64_t> replicas, int64_t copies);
-  // A full sync replaces the data, or has replaced it.
+  // Called when a full sync starts to replace the data set, or has replaced it.
   void data_replaced();
   void role_changing(bool to_replica);
 
-  // Called after the AOF was written, while the mode is on.
+  // Called after the AOF was written, while durable-replication is on.
   void run();
   void cron();
   // On a replica: the next run() has to ask the primary for its commit offset.
   [[nodiscard]] bool has_unrequested_wait() const;
-  // Answers a replica that waits for a commit offset while the mode is off.
+  // Answers a replica that waits for a commit offset while durable-replication is off.
   void announce_off();
   // The highest offset that a replica may acknowledge. A restart must not lose what it has acknowledged.
   [[nodiscard]] int64_t acknowledgeable() const;

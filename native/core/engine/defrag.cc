@@ -9,10 +9,11 @@ namespace kvasir {
 
 namespace {
 
-// The pause after a pass that gained little, as a multiple of its work.
+// The pause after a pass that gained little, as a multiple of the pass's working time.
 constexpr uint64_t kRetryFactor = 500;
 constexpr uint64_t kMinRetryUs = 1'000'000, kMaxRetryUs = 600'000'000;
-// A slice that overran by more was preempted, which is no reason to pause longer.
+// A slice that overran by more than this is assumed to have been preempted, so the excess does not lengthen
+// the pause after it.
 constexpr uint64_t kMaxOverrunUs = 500;
 
 // Free bytes in slabs and pages that hold objects: allocator_frag_bytes.

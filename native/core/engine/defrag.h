@@ -64,7 +64,7 @@ class Defragmenter {
 
   Pass pass_;
   uint64_t due_us_ = 0, cpu_percent_ = 0, finished_us_ = 0;
-  // After a pass that gained little, the next waits for this time or this much waste.
+  // After a pass that gained little, the next starts only at this time, or once this many bytes are wasted.
   uint64_t retry_us_ = 0;
   size_t retry_waste_ = 0;
 };

@@ -40,7 +40,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
       engine_.propagator.has_readers() && !execution.is_replay() && execution.targets != kToNobody;
   Call call{core_, execution, c, cmd, p.args(), p.request.bufs, p.hash, p.element_hash, has_readers};
   Call* const outer = std::exchange(execution.call, &call);
-  // Not copied from `call`: a wide load of two narrow stores would stall.
+  // Not copied from `call`: one wide load after two narrow stores would cause a store-forwarding stall.
   const std::span<const Slice> outer_argv = c.argv;
   c.argv = p.args();
   const uint64_t written = c.reply.written();
@@ -81,7 +81,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
   uint64_t ns;
   {
     Execution execution(&core_, &c, origin, out_of_memory);
-    // A file may be replayed inside a command, which then keeps the pushes.
+    // A file may be replayed inside a command (DEBUG LOADAOF), and that command then sends the pushes.
     const bool owns_pushes = origin != Origin::kFile || core_.pushes.current() == nullptr;
     if (owns_pushes) core_.pushes.begin(&c);
     ns = run_call(execution, c, p);

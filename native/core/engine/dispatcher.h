@@ -49,7 +49,8 @@ class Dispatcher {
   bool run(Client& c, Pending& p, Origin origin, bool out_of_memory);
   // Returns the time that it took, in nanoseconds.
   uint64_t run_call(Execution& execution, Client& c, Pending& p);
-  // Sends what the execution pushed to its own client, and checks the limits of the other receivers.
+  // Sends the pushes (state/push.h) that the execution caused for its own client, and checks the output
+  // limits of the other receivers.
   void finish_pushes();
 
   Engine& engine_;

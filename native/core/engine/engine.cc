@@ -26,7 +26,7 @@ void Engine::forget(Client& c) {
     if (core.replication.primary == &c) core.replication.primary = nullptr;
     core.primary_alive = false;
     primary_stream.reset();
-    // The control plane decides from these whether a partial resynchronization is possible.
+    // The control plane decides from the event's fields whether a partial resynchronization is possible.
     core.hooks->emit(PrimaryGoneEvent{core.replication.missing_db.value_or(c.db), c.flags.protocol_error});
   }
   if (c.flags.protocol_error) report_close_reason(c, "Protocol error, or a value above proto-max-bulk-len");

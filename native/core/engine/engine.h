@@ -77,7 +77,7 @@ class Engine final : public Executor, private AofListener {
   void commands_done() {
     if (core.tracking.to_broadcast()) core.tracking.broadcast();
     if (core.replication.wants_acks) propagator.request_acks();
-    // Committer::run() does both after the AOF write.
+    // With durable-replication, Committer::run() sends both messages, after the AOF write.
     if (!core.commits.enabled) {
       if (core.replication.ack_due) primary_stream.acknowledge();
       if (core.commits.announcement_requested) committer.announce_off();

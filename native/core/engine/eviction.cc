@@ -34,7 +34,8 @@ uint64_t time_limit_us(int64_t tenacity) {
 
 Eviction::Eviction(Engine* engine) : engine_(*engine), sampler_(&engine->core.keyspace) {}
 
-// The log counts up to the configured backlog size. The excess is kept only for slow readers and is exempt.
+// The replication log counts up to the configured backlog size. The excess is kept only for slow readers and
+// is exempt.
 size_t Eviction::not_counted() const {
   const size_t held = engine_.stream.held_bytes();
   const Replication& r = engine_.core.replication;
@@ -50,7 +51,8 @@ size_t Eviction::excess() const {
   const auto limit = static_cast<size_t>(engine_.core.settings.maxmemory);
   if (limit == 0) return 0;
   if (used_memory() <= limit) return 0;
-  // In this order: the background thread frees memory first and then ends its exemption.
+  // The exempt bytes are read first, because the background thread frees memory before it stops counting that
+  // memory as exempt.
   const size_t exempt = not_counted();
   size_t used = used_memory();
   used -= std::min(used, exempt);

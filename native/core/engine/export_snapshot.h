@@ -35,7 +35,8 @@ class ExportSnapshot final : public AofTarget {
   std::deque<std::unique_ptr<Chunk>> waiting_;
   size_t waiting_bytes_ = 0;
   uint64_t chunks_read_ = 0;
-  // The read position in the first chunk: in its bytes, among its pinned strings, and in that string.
+  // The read position in the first chunk: the offset in its bytes, the index of a pinned string, and the
+  // offset in that string.
   size_t at_ = 0, pinned_index_ = 0, pinned_at_ = 0;
   std::string block_;
 };

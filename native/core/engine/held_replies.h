@@ -53,7 +53,7 @@ class HeldReplies {
   void abandon_if(const char* reason, const Predicate& matches);
 
   Core& core_;
-  std::vector<Client*> clients_;  // those with held parts
+  std::vector<Client*> clients_;  // clients that have held output
   uint64_t bytes_ = 0;
   int64_t released_offset_ = -1;
   bool has_unresolved_ = false;  // a part has the offset kUnresolved

@@ -31,7 +31,7 @@ bool needs_settled_data(const Command& command, std::span<const Slice> argv) {
 bool may_use_unnamed_keys(const Command& command, std::span<const Slice> argv) {
   if (command.program != Program::kNone) return true;
   if (command.key_rule == KeyRule::kSort || command.key_rule == KeyRule::kSortRo) {
-    // The patterns of BY and GET.
+    // The BY and GET patterns of SORT can read any key.
     return std::any_of(argv.begin() + 2, argv.end(),
                        [](Slice arg) { return std::find(arg.begin(), arg.end(), '*') != arg.end(); });
   }

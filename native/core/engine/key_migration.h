@@ -9,8 +9,8 @@ namespace kvasir {
 
 class Engine;
 
-// Both functions require a MIGRATE in flight.
-// Whether the request could touch the migrating keys.
+// Both functions require a MIGRATE in flight. This one returns whether the request could touch the migrating
+// keys.
 bool waits_for_migration(const Core& core, const Client& c, const Pending& p);
 // Commits or aborts the MIGRATE when it is ready to end. True: postponed requests may run.
 bool finish_migration(Engine& engine);

@@ -116,7 +116,7 @@ void Loading::begin_pushed(const Pushed& how) {
   }
 }
 
-// A starving loader needs the rest of an element, however large, so it gets no backpressure.
+// A loader that has run out of input needs the rest of an element, however large, so it gets no backpressure.
 bool Loading::has_enough() const {
   return loader_ != nullptr && !loader_->starving() && loader_->source().buffered() >= kMaxBufferedBytes;
 }
@@ -124,7 +124,7 @@ bool Loading::has_enough() const {
 void Loading::push(Slice bytes) {
   if (!expects_pushes_) return;
   if (loader_ == nullptr) {
-    // The data set has ended already.
+    // The loader has already reached the end of the RDB data.
     push_end(false);
     return;
   }
@@ -210,7 +210,7 @@ bool Loading::run() {
       return due_us() == 0 && !starving_;
     }
   }
-  // A pushed load is complete only when the transfer has ended too.
+  // A pushed load is complete only once push_end() has been called too.
   if (expects_pushes_ && result_ == RdbLoadResult::kOk) return false;
   finish();
   return true;

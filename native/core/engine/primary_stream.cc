@@ -9,7 +9,7 @@
 namespace kvasir {
 
 namespace {
-// The buffer of a larger transaction is freed.
+// The buffer is freed after a transaction larger than this.
 constexpr size_t kKeptTransactionBytes = 64 * 1024;
 }  // namespace
 

@@ -95,7 +95,7 @@ void Propagator::commit(Execution& execution) {
 void Propagator::set_role(bool replica) {
   if (!replica || core_.replica || !engine_.dispatcher.nested()) return apply_role(replica);
   demoted_by_ = core_.execution;
-  // Only an execution with a group is committed.
+  // Creates the group, because commit() is called only for an execution that has one.
   group_of(*core_.execution);
 }
 
@@ -118,7 +118,7 @@ void Propagator::record(int db, std::span<const Slice> argv) {
     note_time();
     append_it();
   } else if (execution->is_replay()) {
-    // The replicated or replayed command makes the same change wherever it runs.
+    // Nothing to record: the replicated or replayed command makes the same change wherever it runs.
   } else if (execution->depth == 0 && execution->call != nullptr &&
              (execution->call->command.flags & kCmdTouchesArbitraryKeys) != 0) {
     // The expired keys that SCAN finds may be in several slots, so they are not grouped in a MULTI.
@@ -139,7 +139,7 @@ void Propagator::record_field_delete(int db, Slice key, std::span<const Slice> f
   if (!has_readers()) return;
   std::vector<Slice> argv{{"HDEL", 4}, key};
   argv.insert(argv.end(), fields.begin(), fields.end());
-  // A replica's clients see both commands or neither.
+  // Wraps the HDEL and the key's deletion in MULTI, so that a replica's clients see both or neither.
   const bool wrapped = key_gone && core_.execution == nullptr;
   if (wrapped) record(-1, kMultiCommand);
   record(db, argv);
@@ -201,7 +201,7 @@ void Propagator::note_time() {
 }
 
 bool Propagator::persist() {
-  // With durable-replication, replies would wait for a postponed write.
+  // With durable-replication the AOF write is forced, because replies would have to wait for a postponed one.
   return !engine_.aof.active() || engine_.aof.flush(core_.mono_us / 1000, core_.commits.enabled);
 }
 

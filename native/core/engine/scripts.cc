@@ -285,7 +285,7 @@ Slice Scripts::call(std::span<const Slice> argv) {
     if ((p.command->flags & kCmdWrite) != 0) written_ = true;
     // WAIT applies to the caller's writes.
     c.write_offset = execution_->client.write_offset;
-    // The script's own time since its last command is not this command's.
+    // The time that the script has run since its previous command must not be charged to this one.
     engine_.core.last_ticks = ticks();
     engine_.dispatcher.run_nested(c, p);
     execution_->client.commands++;

@@ -14,9 +14,9 @@ namespace kvasir {
 
 namespace {
 
-// A slice is as long as the clients' part of the turn, within these limits.
+// A slice is as long as the time spent on clients in the turn, within these limits.
 constexpr uint64_t kShortestCommandSliceUs = 500, kLongestCommandSliceUs = 2000;
-// A low command-slice-threshold shortens the slices too.
+// Converts command-slice-threshold to a duration, so that a low threshold shortens the slices too.
 constexpr uint64_t kElementsPerUs = 4;
 
 }  // namespace
@@ -25,7 +25,7 @@ struct SlicedCommands::Job {
   explicit Job(std::function<void(Reply&)> body)
       : fiber([this, body = std::move(body)](Fiber&) { body(reply); }) {}
 
-  Client* client = nullptr;  // nullptr: it has been closed, or it is the primary
+  Client* client = nullptr;  // nullptr: the client has been closed, or is the primary
   ReplyArena arena;
   Output out;
   Reply reply{&out, &arena};
@@ -93,7 +93,7 @@ bool SlicedCommands::conflicts(const Command& command, std::span<const Slice> ar
 }
 
 bool SlicedCommands::postpones(const Client& c, const Pending& p) {
-  // A blocked client that is being served would lose its element to a later client.
+  // A blocked client that is being served must not be postponed, or a later client would take its element.
   if (c.flags.fake || c.flags.slot_import || c.resumed != nullptr) return false;
   const auto queued_conflicts = [&](const Transaction::Queued& queued) {
     return conflicts(*queued.command, queued.request.args());
@@ -140,7 +140,8 @@ bool SlicedCommands::continue_deletion() {
   return true;
 }
 
-// Key lookups call this, and GET inlines all that it calls. Inlining this too adds 15 minutes to the link.
+// Key lookups call this, and GET inlines all that it calls. Inlining this too adds 15 minutes to the link
+// time.
 [[gnu::noinline, gnu::cold]] void SlicedCommands::complete() {
   run_slice(std::numeric_limits<uint64_t>::max());
 }

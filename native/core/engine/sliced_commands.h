@@ -35,7 +35,8 @@ class SlicedCommands final : private KeyHolder {
 
   // The slice at the end of a turn in which clients took `clients_us`. True: the loop should turn again soon.
   bool run(uint64_t clients_us);
-  // Starts the next command if none is running. Work deferred by a key hold runs between run() and this.
+  // Starts the next command if none is running. Work that waited for the held keys runs between run() and
+  // this.
   void start_queued();
   // Continues a deletion at once, because memory is short. False: none is running.
   bool continue_deletion();

@@ -357,7 +357,8 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
     job.walk_due_us = delay_us == 0 ? 0 : mono_us() + delay_us;
   } else {
     job.end_snapshot();
-    // The answer shows whether the target reports its progress, before it asks for the pause at the mark.
+    // Probes before sending the mark, at which the target asks for the write pause. By then it is known
+    // whether the target answers probes.
     job.send_probe();
     job.emit_bytes(job.mark);
     engine_.core.hooks->emit(ExportSnapshotDoneEvent{job.id});

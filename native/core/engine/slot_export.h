@@ -3,9 +3,9 @@
 // target; whatever its socket cannot take yet is queued here.
 //
 // Changes are interleaved with the snapshot. The walk delivers a key before a command changes it, so the
-// target has the key as that command found it; keys that the command only reads are delivered early too. A
-// key that is sent in pieces must be complete before a change to it is sent. While the target is the
-// bottleneck, changes get half of the bandwidth.
+// target has the key's value from just before that command; keys that the command only reads are delivered
+// early too. A key that is sent in pieces must be complete before a change to it is sent. While the target is
+// the bottleneck, changes get half of the bandwidth.
 //
 // Bytes written to the socket may be far from applied, since the kernel buffers at both ends hold megabytes.
 // So the export includes progress probes with a byte offset, which a Kvasir target echoes when it reaches
@@ -49,7 +49,8 @@ class SlotExports {
   // of the replicas' output buffer limit.
   static constexpr uint64_t kMostQueued = 32 << 20;
   static constexpr uint64_t kCeiling = 128 << 20;
-  // A backlog this small is sent and applied within a few milliseconds, so the gate starts closing.
+  // A backlog this small is sent and applied within a few milliseconds, so the write gate enters its closing
+  // state.
   static constexpr uint64_t kCloseEnough = 256 << 10;
   // A target that makes no progress for this long counts as stalled.
   static constexpr uint64_t kStallUs = 250000;

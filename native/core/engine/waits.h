@@ -26,7 +26,7 @@ class Waits {
   bool end(Client& c, WaitEnd how);
   // Ends such a wait with the given error.
   void reject(Client& c, const std::string& error);
-  // The server is becoming a replica: rejects the clients whose waits cannot end here.
+  // The server is becoming a replica: rejects the clients whose waits cannot be served on a replica.
   void reject_for_demotion();
 
   // Stores the result of a client's task, for the next run_answered(). Ignored if the client has gone.
