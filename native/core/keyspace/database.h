@@ -27,7 +27,7 @@ struct EntryTraits {
   }
   static Slice key(Elem e) { return e->key(); }
   static uint64_t hash(Slice key) { return hash_bytes(key); }
-  // An entry starts anywhere in a line. Two lines usually hold the header, the key and a short value.
+  // An entry starts anywhere in a cache line. Two lines usually hold the header, the key and a short value.
   static void prefetch(const Entry* e) {
     kvasir::prefetch(e);
     kvasir::prefetch(reinterpret_cast<const char*>(e) + 64);
@@ -51,7 +51,7 @@ struct KeyRef {
 // The two dicts of a slot.
 enum class KeyIndex : uint8_t { kAll, kExpiring };
 
-// Indexes hashes that have expiring fields, by the deadline that each is filed under (field_expiry.cc).
+// Indexes hashes that have expiring fields, by each hash's indexed deadline, hash_filed_ms (field_expiry.cc).
 struct FiledHash {
   static int64_t deadline(const Entry* e) { return hash_filed_ms(e->collection()); }
 };
@@ -71,8 +71,8 @@ struct SlotDicts {
   EntryDict expires;
   EntryDict& dict(KeyIndex i) { return i == KeyIndex::kAll ? keys : expires; }
   [[nodiscard]] const EntryDict& dict(KeyIndex i) const { return i == KeyIndex::kAll ? keys : expires; }
-  size_t dated_hashes = 0;  // entries of `keys` that are hashes with deadlines
-  uint8_t walk_bits = 0;    // resting value of the walk bits of every entry in `keys` (entry.h)
+  size_t dated_hashes = 0;  // entries of `keys` that are hashes with expiring fields
+  uint8_t walk_bits = 0;    // the walk bits of every entry in `keys` while no walk is running (entry.h)
   // The owner of each walk bit, or nullptr (keyspace/snapshot.h).
   std::array<DictScan*, Entry::kWalkBits> scans = {};
 };

@@ -7,14 +7,14 @@ namespace kvasir {
 namespace {
 constexpr size_t kEmbstrLimit = 128;
 
-// The embedded key: the size of its header, the header, the bytes and a NUL.
+// The size of an embedded key in Valkey: a byte for the header size, the sds header, the key and a NUL.
 size_t valkey_key_size(size_t key) {
   return 1 + (key < 32 ? 1 : key < 256 ? 3 : key < 65536 ? 5 : 9) + key + 1;
 }
 }  // namespace
 
-// Valkey's rule: robj without its pointer, the embedded key, the deadline and an sds of one-byte lengths fit
-// two cache lines.
+// Valkey uses embstr if the robj without its pointer, the embedded key, the deadline and an sds of one-byte
+// lengths fit two cache lines.
 Encoding Entry::string_encoding(size_t value, size_t key, bool expires) {
   if (value > 255) return Encoding::kRaw;
   const size_t size = 8 + valkey_key_size(key) + (expires ? 8 : 0) + (3 + value + 1);

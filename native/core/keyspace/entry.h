@@ -4,7 +4,7 @@
 //   | header 8 | deadline 8, if any | value word 8, if any | key length 4, if above 255 | key | tail |
 //
 // The value is either the word or the tail. The word is an int64, a StrBuf* (long string) or a pointer to a
-// collection. The tail is an embedded string or an int32. It stands last, so that overwriting a string with
+// collection. The tail is an embedded string or an int32. It comes last, so that overwriting a string with
 // one of similar length happens in place; its length is in the header.
 //
 // `encoding` is what OBJECT ENCODING reports, and follows Valkey's embstr/raw rules. kEmbedded tells whether

@@ -133,7 +133,7 @@ ExpireCycle::End ExpireCycle::run_keys(uint64_t start, uint64_t limit_us) {
       uint64_t expired = 0;
       const int64_t samples_before = ttl_samples;
       bool wrapped = false;
-      // Empty buckets are cheap, but not free.
+      // Empty buckets are cheap but not free, so the number of buckets visited is limited too.
       for (uint64_t buckets = 0; sampled < want && buckets < want * 10; buckets++) {
         db.expire_cursor =
             db.scan(KeyIndex::kExpiring, db.expire_cursor, 0, last_slot, true, [&](const Entry* e) {

@@ -58,8 +58,8 @@ class ExpireCycle {
   // --- the current cycle ---
   bool active_ = false;
   uint64_t budget_us_ = 0;  // time left
-  int databases_left_ = 0;  // not visited yet
-  int database_quota_ = 0;  // how many more with expiring keys may be visited
+  int databases_left_ = 0;  // databases not visited yet
+  int database_quota_ = 0;  // how many more databases with expiring keys may be visited
   uint64_t sampled_ = 0, expired_ = 0;
   uint64_t hashes_sampled_ = 0, hashes_due_ = 0;
 

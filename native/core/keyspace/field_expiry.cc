@@ -1,10 +1,10 @@
 // The keyspace's part of hash field expiry. Each database has an index of the hashes that have expiring
 // fields, which the expiry cycle uses to remove expired fields.
 //
-// A hash is filed under a deadline (hash_filed_ms) no later than that of any of its fields, so the index
-// never misses an expired field. It may be earlier, since removing fields does not refile the hash; the cycle
-// then visits it once in vain and refiles it. The cycle defers hashes that a long command holds, and those in
-// a slot that is being imported, whose owner decides when fields expire.
+// A hash is indexed under a deadline (hash_filed_ms) no later than that of any of its fields, so the index
+// never misses an expired field. It may be earlier, since removing fields does not reindex the hash; the
+// cycle then visits it once without removing anything, and reindexes it. The cycle defers hashes that a long
+// command holds, and those in a slot that is being imported, whose owner decides when fields expire.
 #include <algorithm>
 #include <array>
 
@@ -59,7 +59,8 @@ size_t Keyspace::expire_fields(Database& db, size_t max, bool* looked) {
     return 0;
   }
   changing(db, k, e);
-  // take_before() has removed it from the index. Record that, or deleting the key would remove it again.
+  // take_before() has removed the hash from the index. Record that, or deleting the key would remove it
+  // again.
   Collection c = e->collection();
   hash_set_filed_ms(c, kNoExpiry);
   db.count_dated_hash(k.slot, false);

@@ -18,8 +18,8 @@ class KeyHolder {
 
 struct KeyHold {
   KeyHolder* holder = nullptr;    // nullptr: no key is held
-  const Entry* source = nullptr;  // is being read: it may be read, but not changed, moved or freed
-  const Entry* target = nullptr;  // is being written: its value may not be read either
+  const Entry* source = nullptr;  // the command reads it: others may read it, but not change, move or free it
+  const Entry* target = nullptr;  // the command writes it: others may not even read its value
   Database* target_db = nullptr;
 
   [[nodiscard]] bool covers(const Entry* e) const { return e == source || e == target; }

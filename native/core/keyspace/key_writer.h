@@ -7,8 +7,8 @@
 // The destructor stores the collection, deletes the key if the collection is empty, informs the observers
 // and sends the keyspace events.
 //
-// Every edit must be followed by a declaration, even if it changed nothing. A checked build aborts otherwise.
-// Several writers may be open at once, each on a different key.
+// Every edit must be followed by a declaration (changed(), unchanged() or a variant), even if it changed
+// nothing. A checked build aborts otherwise. Several writers may be open at once, each on a different key.
 #pragma once
 
 #include <cstdint>
@@ -72,7 +72,8 @@ class KeyWriter {
     expect_declaration();
     return collection_;
   }
-  // The same for an edit that happens later, under a hold (key_hold.h). The destructor leaves it alone.
+  // As edit(), for an edit that happens later, under a hold (key_hold.h). The destructor does not store the
+  // collection.
   Collection defer_edit() {
     DCHECK(exists() && entry_->type() != Type::kString && (pending_ & kStore) == 0);
     expect_declaration();
@@ -133,12 +134,13 @@ class KeyWriter {
     declare(count > 0);
     if (count > 0) ks_.count_changes(count);
   }
-  // A change that another key of the command counts (RENAME), or that is not a command's (eviction).
+  // A change that is already counted for another key of the command (RENAME), or that no command made
+  // (eviction).
   void changed_uncounted() {
     declare(true);
     inform_observers();
   }
-  // At most the encoding changed.
+  // Declares that the value is unchanged, although its encoding may have changed.
   void unchanged() { declare(false); }
 
   // Queues a further keyspace event. Events are sent in order, before the "del" of an emptied collection.
@@ -206,8 +208,8 @@ class KeyWriter {
   EntrySlot slot_;
   EntryInsertPoint room_;
   // The rest is initialized on first use, to keep SET cheap.
-  Collection collection_;  // with kStore
-  uint8_t event_count_;    // with kEvents
+  Collection collection_;  // valid with kStore
+  uint8_t event_count_;    // valid with kEvents
   QueuedEvent events_[kMaxEvents];
   bool undeclared_, declared_change_;
   size_t size_before_;

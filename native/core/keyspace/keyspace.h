@@ -47,13 +47,15 @@ struct KeyspaceStats {
   uint64_t expired = 0;
   uint64_t expired_fields = 0;
   uint64_t expired_time_cap_reached = 0;
-  // Percent, running averages: of keys with a deadline, and of hashes that have fields with one.
+  // Running averages of the percentage of sampled items that had expired: keys with a deadline, and hashes
+  // with expiring fields.
   double expired_stale_perc = 0, hashes_stale_perc = 0;
   uint64_t expire_cycle_cpu_us = 0;
   uint64_t evicted = 0;
 };
 
-// What the keyspace reports to the engine, apart from what observers get (observer.h). By default nothing.
+// Events that the keyspace reports to the engine, in addition to those for observers (observer.h). The
+// default implementations do nothing.
 class Signals {
  public:
   virtual ~Signals() = default;
@@ -310,7 +312,8 @@ class Keyspace : public AccessContext {
   void complete_held_work() const {
     if (hold_.holder != nullptr) hold_.holder->complete();
   }
-  // Ends a hold on the entry, and hands it to the snapshots that still need it. Precedes every write access.
+  // Completes a long command that holds the entry, and hands the entry to the snapshots that still need it.
+  // Precedes every write access.
   [[gnu::always_inline]] void changing(const Database& db, const KeyRef& k, Entry* e) {
     if (hold_.holder != nullptr && hold_.covers(e)) [[unlikely]]
       complete_held_work();
@@ -320,7 +323,7 @@ class Keyspace : public AccessContext {
   // Updates the index of hashes with expiring fields after an edit of e.
   void reindex_hash(Database& db, int slot, Entry* e);
   void file(Database& db, int slot, Entry* e);
-  // Takes it out of the index if it is in it.
+  // Removes the hash from that index if it is there.
   void unindex_hash(Database& db, int slot, Entry* e);
   static bool may_be_indexed(const Entry& e) {
     return e.type() == Type::kHash && e.encoding() != Encoding::kPackedListpack;

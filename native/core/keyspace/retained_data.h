@@ -15,7 +15,7 @@ namespace kvasir {
 class RetainedSize {
  public:
   RetainedSize(SnapshotMemory* memory, SnapshotCharge::Account account) : charge_(memory, account) {}
-  // The charge ends after the lazy frees that were queued before.
+  // Releases the memory charge only after the lazy frees that are already queued have run.
   ~RetainedSize();
   RetainedSize(const RetainedSize&) = delete;
   RetainedSize& operator=(const RetainedSize&) = delete;
@@ -51,7 +51,7 @@ class FlushedDatabase {
 
  private:
   std::vector<const SlotDicts*> unmeasured_;
-  uint64_t cursor_ = 0;  // in the last of them
+  uint64_t cursor_ = 0;  // the scan cursor in the last element of unmeasured_
 };
 
 }  // namespace kvasir

@@ -83,7 +83,8 @@ uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
 bool SnapshotWalk::holds_flushed() const { return starts_with_flushed(open_) || starts_with_flushed(scans_); }
 
 void SnapshotWalk::advance(uint64_t until_us) {
-  // A flushed database stays exempt from maxmemory while it is freed, when it can no longer be measured.
+  // A flushed database stays exempt from maxmemory while it is being freed. It cannot be measured then, so
+  // finish measuring it first.
   if (holds_flushed() && owner_.measure_flushed()) return;
   if (open_.empty() || (starts_with_flushed(scans_) && !starts_with_flushed(open_))) {
     step_scan(until_us);
@@ -268,7 +269,8 @@ bool Snapshots::maintain_once(uint64_t until_us) {
   }
   for (SnapshotWalk* walk : walks_) {
     if (!over_budget || walk->open_.empty()) continue;
-    // Serialized data can be spilled. The newest collection is the one that the consumer needs last.
+    // Serializes the newest open collection, because serialized data can be spilled and the consumer needs
+    // this collection last.
     walk->step_collection(std::prev(walk->open_.end()), until_us);
     return true;
   }

@@ -35,7 +35,8 @@ namespace kvasir {
 class Snapshots;
 class SnapshotWalk;
 
-// Where entries live. Walks refer to dicts, not databases, so SWAPDB and FLUSHDB do not disturb them.
+// Identifies the dicts of one slot. Walks refer to dicts, not databases, so SWAPDB and FLUSHDB do not disturb
+// them.
 struct DictRef {
   SlotDicts* dicts;
   int slot;
@@ -95,7 +96,7 @@ class SnapshotWalk {
 
   Snapshots& owner_;
   SnapshotTarget& target_;
-  // In both lists, the elements that hold a flushed database come first.
+  // In scans_ and open_, the elements that refer to a flushed database come first.
   std::list<DictScan> scans_;
   OpenList open_;
   bool refused_ = false;
@@ -120,13 +121,13 @@ class Snapshots {
 
   // Whether Keyspace has to make the four calls below.
   [[nodiscard]] bool active() const { return active_; }
-  // Before an entry is changed or taken out of its dict.
+  // Called before an entry is changed or taken out of its dict.
   static void hand_over(const SlotDicts& dicts, Entry* e) {
     if (e->walk_bits() != dicts.walk_bits) deliver_to_all(dicts, e);
   }
-  // After an entry was added, since its value may come from another database.
+  // Called after an entry was added, since its value may come from another database.
   void added(SlotDicts* dicts, int slot, const Entry& e);
-  // Before an entry or a database is destroyed. Returns true if walks need it and have taken it over.
+  // Called before an entry or a database is destroyed. Returns true if walks need it and have taken it over.
   bool retain(Entry* e);
   bool retain(Database::Contents* contents);
 
@@ -134,14 +135,14 @@ class Snapshots {
   // brings memory back within the budget and cleans up after abandoned walks. Returns true if there is more.
   bool maintain(uint64_t until_us);
   // Makes memory().exempt() more exact. Returns false if it is exact already. A step can take as long as
-  // reading one whole collection, so this is for when the alternative is eviction.
+  // reading one whole collection, so call it only when keys would otherwise be evicted.
   bool measure_retained();
 
   [[nodiscard]] SnapshotMemory& memory() const { return *memory_; }
   // Bytes of all the entries that retain() has ever taken.
   [[nodiscard]] uint64_t total_retained_bytes() const { return total_retained_bytes_; }
 
-  // A collection is opened from this much work (CollectionOps::walk_effort).
+  // A collection is opened (delivered in pieces) if its CollectionOps::walk_effort is at least this.
   size_t open_from = 2048;
 
  private:

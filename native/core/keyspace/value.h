@@ -22,7 +22,8 @@ inline const CollectionOps* value_ops(Type t) { return descriptor_of(t).ops; }
 // shared until one of the two is written.
 Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms);
 
-// How much work freeing is, in allocations; more than kLazyfreeEffort is worth the background thread.
+// The effort of freeing a value is its number of allocations. Above kLazyfreeEffort, the background thread is
+// worth using.
 inline constexpr size_t kLazyfreeEffort = 64;
 size_t value_free_effort(const Entry& e);
 
