@@ -88,7 +88,8 @@ class Connection final : public Client, public Pollable {
     return auth_required && !flags.authenticated;
   }
 
-  static constexpr uint8_t kShapeRepeats = 2;  // requests of one shape before the next is guessed
+  // Consecutive requests of one shape before that shape is predicted.
+  static constexpr uint8_t kShapeRepeats = 2;
   // See RequestReader::read_shaped().
   [[nodiscard]] bool predicts_shape() const { return shape_seen >= kShapeRepeats && shape_holdoff == 0; }
   // The poller does not report input that is already in `buffered` or inside the TLS transport.
@@ -131,13 +132,13 @@ class Connection final : public Client, public Pollable {
   bool expects_big = false;      // the last request had an argument with a buffer of its own
   Shape shape;                   // of the last request with a long last argument
   uint8_t shape_seen = 0;        // consecutive requests with that shape
-  uint8_t shape_holdoff = 0;     // reads left without a guess, after a wrong one
+  uint8_t shape_holdoff = 0;     // reads left without shape prediction, after a misprediction
   uint64_t read_turn = 0;        // the turn of the last read
   uint32_t turn_bytes = 0;       // size of the last read
   uint32_t turn_requests = 0;    // requests of the last read that have not run
 
   // See net/io_threads.h. The main thread must not use a socket or parser that is lent to an I/O thread.
-  std::shared_ptr<IoChannel> channel;  // set while either is lent
+  std::shared_ptr<IoChannel> channel;  // set while the socket or the parser is lent
   bool socket_lent = false, parser_lent = false;
   uint8_t lendable_turns = 0;  // see IoThreads::place()
   uint32_t load_stamp = 0;     // see IoLoad::count_client()
@@ -145,7 +146,7 @@ class Connection final : public Client, public Pollable {
 
  private:
   ConnectionHandler* handler_;
-  mutable std::string peer_, local_;  // addresses never change and cost a system call
+  mutable std::string peer_, local_;  // cached: they never change, and a lookup is a system call
   mutable int8_t ipv6_ = -1;          // -1: not looked up yet
 };
 

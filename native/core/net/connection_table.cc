@@ -18,8 +18,8 @@ namespace kvasir {
 
 namespace {
 
-// Limits on clients that have not authenticated: the input of one, and the memory of all. Beyond the second,
-// a client may hold only as much input as an ordinary AUTH or HELLO needs.
+// Limits on clients that have not authenticated: the input of one, and the memory of all. Once the second
+// limit is exceeded, such a client may hold only as much input as an ordinary AUTH or HELLO needs.
 constexpr size_t kMaxUnauthenticatedInput = 256 * 1024;
 constexpr size_t kMaxUnauthenticatedMemory = 32 << 20;
 constexpr size_t kOrdinaryAuthInput = 4096;
@@ -146,7 +146,7 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
 int ConnectionTable::connect_local() {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) return -errno;
-  // A client that was refused reads the reason from its end.
+  // A client that was refused reads the error from its end of the socket pair.
   if (Connection* c = admit(ends[0], ListenerKind::kUnix, true)) {
     c->user = nullptr;
     c->flags.authenticated = c->flags.ever_authenticated = true;

@@ -128,7 +128,8 @@ void HandshakePool::cancel(Connection& c) {
     std::unique_lock lock(mutex_);
     if (!job.queued) {
       lock.unlock();
-      // Closing it would let the step use the descriptor of the next connection.
+      // Only shuts the socket down. If it were closed, a new connection could reuse the descriptor while the
+      // step still uses it.
       ::shutdown(c.socket.fd(), SHUT_RDWR);
       job.orphan = std::move(c.socket);
       return;
@@ -144,7 +145,8 @@ void HandshakePool::collect(const std::function<void(Connection&, Transport::Han
   if (ended_ != nullptr) ended_->take(&ended);
   ended.insert(ended.end(), ended_inline_.begin(), ended_inline_.end());
   ended_inline_.clear();
-  // `stepped` may close any connection. The jobs later in the list stay, since they are still in flight.
+  // `stepped` may close any connection. The later jobs in the list remain valid, since they still count as in
+  // flight.
   for (Job* const job : ended) {
     end_step(*job);
     Connection* const c = job->connection.get();
@@ -182,7 +184,7 @@ void HandshakePool::add_thread() {
 
 void HandshakePool::run(MemoryAccount& account) {
   const AccountScope scope(account, AccountScope::Thread::kOther);
-  // Keeps its share of a CPU, but does not preempt the main thread that wakes it.
+  // With this policy the thread keeps its share of a CPU, but does not preempt the main thread that wakes it.
   const sched_param no_priority{};
   pthread_setschedparam(pthread_self(), SCHED_BATCH, &no_priority);
   std::vector<Job*> ended;

@@ -54,7 +54,7 @@ class HandshakePool final : private Pollable {
     explicit Job(const Connection& c) : id(c.id), connection(c.handle) {}
     const uint64_t id;
     const ConnectionHandle connection;
-    Socket orphan;  // of a connection that closed during its step
+    Socket orphan;  // the socket of a connection that closed during its step
     bool in_flight = false, first_step = true;
     bool more_input = false;  // arrived since the step was queued
     // Guarded by mutex_.

@@ -13,7 +13,7 @@ class HostLookup {
   using Addresses = std::vector<std::string>;
 
   // The numeric addresses of the host, empty if it has none; nullopt: ask again later. getaddrinfo() cannot
-  // be cancelled, so a name waits for an abandoned lookup to end. That limits the threads to one.
+  // be cancelled, so a new lookup waits for an abandoned one to end. There is thus at most one lookup thread.
   std::optional<Addresses> poll(const std::string& host);
   // Discards the result of the running lookup.
   void abandon() { wanted_ = false; }

@@ -45,7 +45,7 @@ void IoChannel::read(const IoSettings& settings, IoReports* reports) {
   send(reports);
   const std::lock_guard lock(mutex_);
   if (socket_ == nullptr) return;
-  // Copying from here keeps a connection's memory as small as its requests.
+  // Reading onto the stack and copying keeps the connection's own buffer as small as its requests.
   char fresh[kReadSize];
   size_t room = sizeof fresh;
   char* const buffer = parser_->has_pending() ? parser_->read_buffer(kPendingReadSize, &room) : fresh;

@@ -31,7 +31,7 @@ struct alignas(64) IoSettings {
 struct IoReport {
   enum class Kind : uint8_t {
     kInput,    // see IoChannel::input()
-    kSent,     // output that stage() refused can follow now
+    kSent,     // the previous batch is sent, so stage() accepts output again
     kStalled,  // a full socket, EOF or an error, which the main thread handles
   };
   std::shared_ptr<IoChannel> channel;
@@ -43,7 +43,7 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
  public:
   struct Input {
     std::vector<Pending> requests;
-    size_t bytes = 0;       // of the read; the main thread clears it before the next
+    size_t bytes = 0;       // bytes read; the main thread clears it before the next read
     bool unparsed = false;  // parsing stopped at a protocol error or at the query buffer limit
   };
 
@@ -51,7 +51,7 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
       : connection(c), thread(owner), socket_(&c->socket), parser_(&c->parser) {}
 
   // --- main thread ---
-  Connection* connection;  // nullptr once it has its socket and parser back, or is closed
+  Connection* connection;  // nullptr once the connection has its socket and parser back, or is closed
   IoThread* const thread;  // valid until detach()
   // Valid from a kInput report to the next allow_read(), and after detach().
   Input& input() { return input_; }
@@ -67,7 +67,7 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   }
   void allow_read() { may_read_ = true; }
   void allow_send() { may_send_ = true; }
-  // Each does nothing unless it was allowed since it last acted.
+  // read() and send() do nothing unless the main thread has allowed them since they last ran.
   void read(const IoSettings& settings, IoReports* reports);
   void send(IoReports* reports);
 
@@ -89,7 +89,7 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   std::mutex mutex_;
   Socket* socket_;  // nullptr: detached
   RequestParser* parser_;
-  StrRef received_;  // holds the arguments of the requests that came whole
+  StrRef received_;  // holds the arguments of the requests that arrived in one read
   ArgArena args_{kArgChunk};
   const Command* last_command_ = nullptr;
   bool readable_ = true;  // TLS may hold input that epoll does not report

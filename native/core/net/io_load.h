@@ -1,5 +1,5 @@
-// Decides whether the load calls for I/O threads. They add two thread switches to a request, which pays only
-// if several clients together keep the server busy.
+// Decides whether the load calls for I/O threads. They add two thread switches to a request, which pays off
+// only if several clients together keep the server busy.
 #pragma once
 
 #include <cstdint>

@@ -28,7 +28,7 @@ class IoThread {
 
   // Returns false if the kernel refuses to watch the socket.
   bool add(IoChannel* channel, int fd);
-  // The channel must be detached. It is kept until no event or task can refer to it.
+  // The channel must be detached. It is kept until no event or task of the thread can refer to it.
   void remove(std::shared_ptr<IoChannel> channel, int fd);
   [[nodiscard]] size_t channels() const { return channels_; }
 

@@ -7,9 +7,11 @@ namespace kvasir {
 
 namespace {
 
-// Lending and recalling cost four system calls, too much for a client that soon blocks or leaves.
+// Turns with traffic before a connection is lent. Lending and recalling cost four system calls, too much for
+// a client that soon blocks or leaves.
 constexpr uint8_t kTurnsBeforeLending = 8;
-// More output than this does not wait for the batch in flight, where it would count against output limits.
+// The most output that may stay queued while the I/O thread sends the previous batch. Above this, send()
+// returns false, because queued output counts against the output buffer limits.
 constexpr size_t kMaxWaitingOutput = 512 * 1024;
 
 void lend_parser(Connection& c) {
@@ -23,7 +25,8 @@ bool has_uncollected_input(const Connection& c) { return c.parser_lent && c.chan
 
 void drop_channel(Connection& c) {
   c.parser_lent = false;
-  // RequestParser::parse_alike() compares with the I/O thread's last request, not with this command.
+  // Clears the lookup hint: RequestParser::parse_alike() compares with the last request that the I/O thread
+  // parsed, which may not be this command.
   c.last_parsed = nullptr;
   c.channel->connection = nullptr;
   c.channel.reset();
@@ -117,7 +120,8 @@ Output& IoThreads::detach(Connection& c) {
   Output& unsent = c.channel->detach();
   c.channel->thread->remove(c.channel, c.socket.fd());
   c.socket_lent = false;
-  // send() counted it in advance. CONFIG RESETSTAT may have run since.
+  // send() has already counted the unsent bytes, so subtract them. CONFIG RESETSTAT may have lowered the
+  // total since.
   c.net_out -= unsent.bytes();
   core_.counters.net_output -= std::min<uint64_t>(unsent.bytes(), core_.counters.net_output);
   return unsent;

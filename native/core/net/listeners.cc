@@ -76,8 +76,9 @@ class Listeners::Listener final : public Pollable {
   ListenerKind kind_;
   std::string path_;
   Poller::Handle handle_ = nullptr;
-  // Accepted sockets inherit their options from the listener, which saves five system calls each. Those that
-  // were in the backlog when the options changed get them one by one, and so do those of Multipath TCP.
+  // Accepted sockets inherit their options from the listener, which saves five system calls each. The options
+  // are set individually on Multipath TCP sockets, and on sockets that were in the backlog when the options
+  // changed.
   std::optional<int64_t> keepalive_s_;  // of the listener; empty if its options are not inherited
   bool backlog_inherits_ = keepalive_s_.has_value();
   bool suspended_ = false;

@@ -24,7 +24,7 @@ class alignas(64) Mailbox {
   Mailbox(const Mailbox&) = delete;
   Mailbox& operator=(const Mailbox&) = delete;
 
-  // Each write is an edge, so the counter is never read.
+  // Each write to the eventfd triggers an epoll event, so the counter is never read.
   [[nodiscard]] int fd() const { return fd_; }
   void wake() const { eventfd_write(fd_, 1); }
 

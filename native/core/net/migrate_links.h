@@ -56,7 +56,7 @@ class MigrateLinks final : public MigrateTransport, private LinkOwner {
 
   void link_connected(OutboundLink& link) override;
   void link_line(OutboundLink& link, Slice line) override;
-  // run() notices a closed link, and no data set is received.
+  // Nothing to do: run() detects a closed link, and these links never receive an RDB payload.
   void link_failed(OutboundLink&, const std::string&) override {}
   void link_received(OutboundLink&) override {}
   void link_unwritable(OutboundLink&, const std::string&) override {}

@@ -20,7 +20,7 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kReadBytes = 128 * 1024;
-// Lines are short, and the room for a read is zeroed first.
+// A smaller read size for lines, because they are short and the buffer is zeroed before each read.
 constexpr size_t kLineReadBytes = 4096;
 // A link may read this much in a turn, or more if more was waiting in its socket.
 constexpr size_t kMinBytesPerTurn = 1 << 20;
@@ -91,8 +91,8 @@ int OutboundLink::connect_to(const std::string& address) {
   if (fd < 0) return -1;
   bool bound = true;
   if (!target_.source.empty()) {
-    // A name blocks while it is resolved, as with `bind`. It names this machine, so it is usually in
-    // /etc/hosts.
+    // Resolving the source name blocks, as it does for `bind`. The name is this machine's, so it is usually
+    // in /etc/hosts.
     const Addresses from = find_address(target_.source, 0, to->ai_family, 0);
     if (from == nullptr) errno = EINVAL;
     bound = from != nullptr && bind(fd, from->ai_addr, from->ai_addrlen) == 0;

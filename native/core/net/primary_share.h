@@ -14,12 +14,12 @@ namespace kvasir {
 class PrimaryShare {
  public:
   static constexpr uint64_t kMaxFactor = 8;
-  // The factor does not stretch a share beyond this.
+  // Doubling does not extend the primary's time beyond this.
   static constexpr uint64_t kMaxStretchedUs = 100'000;
 
   // All times are mono_us().
   [[nodiscard]] uint64_t deadline_us(uint64_t turn_began_us, uint64_t now_us) const {
-    // The loop does not sleep while input is left, so all time since the last share went to others.
+    // The loop does not sleep while input is left, so all time since the last share went to other clients.
     const uint64_t others_us = now_us - (factor_ > 1 ? ended_us_ : turn_began_us);
     return now_us + std::max(others_us, std::min(others_us * factor_, kMaxStretchedUs));
   }
@@ -27,7 +27,7 @@ class PrimaryShare {
     factor_ = std::min(2 * factor_, kMaxFactor);
     ended_us_ = now_us;
   }
-  // A long command holds a key that the primary needs. The wait counts as time that went to others.
+  // A long command holds a key that the primary needs. The wait counts as time that went to other clients.
   void postponed(uint64_t turn_began_us) {
     if (factor_ == 1) note_lag(turn_began_us);
   }

@@ -46,7 +46,7 @@ void Reactor::shutdown() {
   listeners_.close();
   links_.close_all();
   connections_.for_each([this](Connection& c) {
-    c.output_backlog = 0;  // there is no further turn
+    c.output_backlog = 0;  // no further turn would send the rest
     if (!c.closing) writer_.flush(c);
     connections_.close(c);
   });
@@ -197,7 +197,8 @@ void Reactor::release_turn_memory() {
 // Runs a slice of background work and schedules the next turn.
 void Reactor::finish_turn() {
   if (io_threads_.size() > 1 && !turn_.halted) {
-    // Recalling a connection may touch it, but it is in the list already.
+    // Recalling a connection may call touch(). That does not change the list, which already has the
+    // connection.
     for (const ConnectionHandle handle : connections_.touched()) {
       if (Connection* const c = handle.get()) io_threads_.place(*c);
     }

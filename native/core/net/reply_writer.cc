@@ -11,7 +11,8 @@ namespace kvasir {
 namespace {
 
 // A client that reads as fast as we write never fills its socket, so without a limit one flush would send a
-// whole long reply. New output is not limited, so the limit cannot make a client fall behind.
+// whole long reply. The limit applies only to Client::output_backlog. New output is exempt, so it cannot make
+// a client fall behind.
 constexpr size_t kBacklogPerFlush = size_t{512} << 10;
 
 // Shortens the ranges to at most `bytes`, and returns their new number.
@@ -31,7 +32,7 @@ int truncate_iovecs(iovec* iov, int count, size_t bytes) {
 void ReplyWriter::close_writers_if_lease_expired(const Connection* busy) {
   const uint64_t offset = engine_->stream.offset();
   const uint64_t replied = std::exchange(replied_offset_, offset);
-  // The replies of the client that runs a long command are held back, so its writes are checked later.
+  // The replies of the client that runs a long command are not sent yet, so its writes are checked later.
   if (busy != nullptr && busy->write_offset > replied) replied_offset_ = busy->write_offset - 1;
   const int64_t until_ms = engine_->core.write_lease.replies_until_ms;
   if (offset == replied || until_ms == WriteLease::kUnlimited || mono_ms() <= until_ms) return;

@@ -14,16 +14,17 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kProbeSize = 1024;  // a short first read avoids copying a big argument
-// Extra space after an expected request: a read that does not fill it has emptied the socket.
+// Extra space after an expected request: if a read does not fill it, the socket is known to be empty.
 constexpr size_t kSlack = 256;
-constexpr uint8_t kHoldoff = 64;  // reads without a guess after a wrong one
+// Number of reads for which shape prediction (read_shaped) is off after a misprediction.
+constexpr uint8_t kHoldoff = 64;
 
 RequestParser::Limits limits_of(const Core& core, const Connection& c) {
   RequestParser::Limits limits;
   limits.max_bulk = core.settings.proto_max_bulk_len;
   limits.authenticated = !core.settings.auth_required || c.flags.authenticated;
   limits.replicated = c.flags.primary;
-  // A lowered proto-max-bulk-len must not keep out values that the source has accepted.
+  // A lowered proto-max-bulk-len must not reject values that the source of a slot import has accepted.
   if (c.flags.slot_import) limits.max_bulk = std::max(limits.max_bulk, RequestParser::Limits().max_bulk);
   return limits;
 }
@@ -49,7 +50,8 @@ void RequestReader::receive() {
     stats_.mark_active();
     read(c);
   });
-  // Last, so that a connection that is recalled at EOF gets its replies before the next turn closes it.
+  // Collected last, so that a connection that is recalled at EOF gets its replies before the next turn closes
+  // it.
   io_threads_.collect([this](Connection& c, const IoChannel::Input& input) { queue_parsed(c, input); });
 }
 
@@ -317,10 +319,11 @@ void RequestReader::parse(Connection& c, const char* p, const char* end) {
     engine_->dispatcher.prepare(&item.pending, c.last_parsed);
     c.last_parsed = item.pending.command;
     c.turn_requests++;
-    // Shapes are not guessed for pipelines.
+    // Shapes are not predicted for pipelines (see read_shaped()).
     if (p == end && *begin == '*' && c.turn_requests == 1) record_shape(c, item.pending.request);
     if (!limits.authenticated) {
-      // The limits depend on what this request does (AUTH): the rest is parsed after it ran.
+      // This request may be an AUTH, which changes the parser's limits, so the rest is parsed after it has
+      // run.
       c.has_unparsed = p < end;
       break;
     }

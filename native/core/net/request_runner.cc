@@ -11,7 +11,7 @@ namespace kvasir {
 
 namespace {
 
-// prefetch_bytes() runs this many requests ahead: a whole batch would exceed the misses that a CPU can
+// prefetch_bytes() runs this many requests ahead: a whole batch would exceed the cache misses that a CPU can
 // overlap.
 constexpr size_t kBytesLookahead = 2;
 constexpr size_t kBatchWithoutPrefetch = 16;
@@ -45,7 +45,7 @@ void advance_reply_skip(Connection& c) {
   }
 }
 
-// Inside MULTI a command is only queued, so EXEC stands for all of them.
+// Inside MULTI a command is only queued, so the check is made at EXEC, for all queued commands.
 bool request_consumes_data(const Connection& c, const Pending& p) {
   if (p.command == nullptr) return false;
   if (c.transaction == nullptr) return consumes_data(*p.command);
@@ -168,7 +168,8 @@ void RequestRunner::run(QueuedRequest& item) {
   } else if (c != nullptr && item.state == State::kResume) {
     run_resumed(*c);
   } else if (c != nullptr && item.state == State::kProtocolError) {
-    // The error follows the replies to the saved requests. Parsing the rest again finds it again.
+    // The protocol error must follow the replies to the saved requests. It is detected again when the
+    // remaining input is parsed.
     if (c->suspended) {
       c->has_unparsed = true;
     } else if (!c->flags.close_after_reply) {
@@ -244,7 +245,7 @@ void RequestRunner::report_protocol_error(Connection& c) {
   engine_->stats.count_errors(c, nullptr);
   const LogLevel level = c.flags.primary ? LogLevel::kWarning : LogLevel::kVerbose;
   if (!core.logs(level)) {
-    // Nothing to format.
+    // The message would not be logged, so it is not formatted.
   } else if (core.settings.hide_user_data_from_log) {
     core.log(level, "Protocol error (%s) from client: %s. Query buffer: *redacted*",
              parse_error_log(c.parser.error()), client_info(core, c, true).c_str());

@@ -7,7 +7,7 @@ namespace kvasir {
 
 struct TurnState {
   uint64_t number = 1;
-  bool running = false;  // work that is queued outside a turn must wake the poller
+  bool running = false;  // true during a turn; work queued outside a turn must wake the poller
   bool halted = false;   // see Reactor::halt()
 };
 

@@ -31,7 +31,7 @@ class TurnStats {
   uint64_t turn_began_us_ = 0;
   uint64_t commands_before_ = 0;
   uint64_t busy_since_us_ = 0;  // 0: no socket was ready in this turn
-  uint64_t cron_us_ = 0;        // since the last turn
+  uint64_t cron_us_ = 0;        // time spent in the cron since the last turn
 };
 
 }  // namespace kvasir
