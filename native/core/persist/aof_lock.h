@@ -13,7 +13,7 @@ class AofLock {
  public:
   enum class Result : uint8_t {
     kAcquired,
-    kUnsupported,  // acquired, but the file system has no locks to enforce it
+    kUnsupported,  // the caller may proceed, but the file system has no locks
     kHeld,         // this object had the lock already
     kBusy,         // another server has it
     kFailed,       // the directory cannot be opened; see errno

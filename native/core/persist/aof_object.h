@@ -59,7 +59,7 @@ class AofCommands {
   void line(char type, uint64_t n);
   std::string* out_;
   Chunk* chunk_ = nullptr;
-  // The buffer pinned last, whose pieces share one pin.
+  // The most recently pinned buffer. All pieces of one string share its pin.
   const StrBuf* pinned_ = nullptr;
 };
 

@@ -51,7 +51,7 @@ class AofPieces final : public CollectionSink {
   const int db_;
   const std::string key_;
   const AofAddCommand add_;
-  std::string items_;      // the arguments gathered for the next add_
+  std::string items_;      // the arguments collected for the next add_ command
   size_t count_ = 0;       // items in items_
   std::string trailer_;    // the last commands: a stream's counters, the key's deadline
   std::string group_;      // name of the current consumer group

@@ -14,7 +14,7 @@ namespace kvasir {
 namespace {
 
 constexpr int kAofIovecs = 512;
-// An empty queue gives back buffers that have grown beyond this.
+// An empty queue frees buffers that have grown beyond this.
 constexpr size_t kAofQueueKeptBytes = 64 * 1024;
 
 // Writes all of `iov`, which it modifies. Returns false after setting written->error.

@@ -22,7 +22,7 @@ class AofQueue {
       open_range(begin, db);
     open_end_ = end;
   }
-  // The last range has itself selected `db`.
+  // Records that the last range itself selects `db`.
   void set_database(int db) { db_ = db; }
   // Adds a command that is not in the log.
   void add_command(int db, std::span<const Slice> argv);

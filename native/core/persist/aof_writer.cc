@@ -72,7 +72,7 @@ void AofWriter::stop(uint64_t now_ms) {
 
 void AofWriter::discard() {
   if (!active()) return;
-  // These files are given up, so the results of their fsyncs and closes do not matter.
+  // These files are discarded, so the results of their fsyncs and closes do not matter.
   for (; !running_syncs_.empty(); running_syncs_.pop_front()) (void)sync_thread_.take_result(true);
   for (const Increment& increment : std::exchange(unfinished_, {})) ::close(increment.fd);
   ::close(std::exchange(current_, {}).fd);
@@ -179,7 +179,7 @@ bool AofWriter::write(Increment& increment, uint64_t now_ms) {
   if (increment.queue.empty()) return true;
   if (flush_sleep_us > 0) usleep(flush_sleep_us);
   const uint64_t began = mono_us();
-  // Otherwise a power loss could keep these bytes and lose earlier ones.
+  // Earlier increments must be synced first, or a power loss could keep these bytes and lose earlier ones.
   const auto precedes = [&](const RunningSync& sync) {
     return sync.increment >= first_needed_ && sync.increment < increment.number;
   };

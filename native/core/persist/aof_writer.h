@@ -2,7 +2,7 @@
 // power loss would load. src/persistence owns the directory and the manifest.
 //
 // flush() runs once per iteration, before any reply leaves. It guarantees, by fsync policy:
-//   always    Everything appended is on disk. Otherwise it returns false, now and for good.
+//   always    Everything appended is on disk. Otherwise it returns false, as do all later calls.
 //   everysec  Everything is written, except that writes wait up to two seconds for a running fsync. A thread
 //             syncs once a second.
 //   no        Everything is written.
@@ -64,8 +64,8 @@ class AofWriter {
   // Takes fd, which is open for appending and holds `size` synced bytes, as the current increment. The
   // previous one is completed, synced and closed in the background.
   void open(int fd, uint64_t size, uint64_t now_ms);
-  // A synced manifest names the current increment, after synced files that hold all earlier writes. Earlier
-  // increments and their errors no longer matter.
+  // Call once a synced manifest lists the current increment, preceded by synced files that hold all earlier
+  // writes. Earlier increments and their errors no longer matter.
   void mark_loadable();
   // Flushes, syncs and closes.
   void stop(uint64_t now_ms);

@@ -13,7 +13,7 @@ void park_contents(Container& contents, SnapshotMemory* spill_to, SpillExtent* e
         {reinterpret_cast<const char*>(contents.data()), contents.size() * sizeof contents[0]});
     if (*extent) contents.clear();
   }
-  // The charge is by size, so unused capacity must stay small.
+  // The budget is charged for the size, not the capacity, so unused capacity must stay small.
   if (contents.size() < contents.capacity() / 4 * 3) contents.shrink_to_fit();
 }
 

@@ -16,7 +16,7 @@ namespace kvasir {
 
 class Chunk {
  public:
-  // A string at offset `at` of `bytes`, not yet in RDB encoding. Size 0 stands for the next of `pinned`.
+  // A string at offset `at` of `bytes`, not yet in RDB encoding. Size 0 means the next string in `pinned`.
   struct String {
     size_t at;
     size_t size;
@@ -49,7 +49,7 @@ class Chunk {
   [[nodiscard]] bool load();
 
   std::string bytes;
-  std::vector<String> strings;  // by `at`
+  std::vector<String> strings;  // sorted by `at`
   std::vector<Pinned> pinned;
   bool checksum_follows = false;  // the file's checksum so far follows `bytes`
 

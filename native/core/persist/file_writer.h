@@ -57,9 +57,9 @@ class FileWriter {
   // Returns an empty chunk, recycled if possible.
   std::unique_ptr<Chunk> take_chunk();
   void push(std::unique_ptr<Chunk> chunk);
-  // True if the queue is full and producers should pause. Requests a notify for when there is room.
+  // True if the queue is full and producers should pause. Options::notify is then called once there is room.
   [[nodiscard]] bool crowded();
-  // The same test without a lock, and without a later notify.
+  // The same test as crowded(), but without a lock and without requesting Options::notify.
   [[nodiscard]] bool full() const { return waiting_bytes_.load(std::memory_order_relaxed) > read_ahead_; }
   // Blocks until the queue is no longer full.
   void wait_for_room();

@@ -31,7 +31,8 @@ void RdbCheck::record(RdbRecord::Kind kind, std::string data) {
 void RdbCheck::report_unsupported(RdbRecord::Kind kind, const std::string& message) {
   constexpr uint64_t kMaxListed = 1000;
   if (records_ != nullptr) return record(kind, message);
-  // Valkey's own versions get the verdict of valkey-check-rdb, which accepts module data.
+  // Listed only for Redis's RDB versions. Valkey's get the verdict of valkey-check-rdb, which accepts module
+  // data.
   if (is_redis_version(version()) && unsupported_++ < kMaxListed) add_line(message);
 }
 
@@ -235,11 +236,11 @@ RdbCheck::Step RdbCheck::read_entry(uint8_t type) {
     case RdbLoaded::kCorrupt:
       return Step::kShort;
     case RdbLoaded::kEmpty:
-      // A server skips an empty collection, but valkey-check-rdb takes it for the end of the file.
+      // A server skips an empty collection, but valkey-check-rdb treats it as the end of the file.
       if (records_ == nullptr) return Step::kShort;
       break;
     case RdbLoaded::kUnsupported:
-      // The end of such a value cannot be found.
+      // The end of a value of an unknown type cannot be found.
       if (!rdb_type_known(type, version()))
         return failed(rdb_unsupported_message(&key_, db_, source_.unsupported));
       report_unsupported(RdbRecord::Kind::kUnsupportedKey,

@@ -25,7 +25,7 @@ struct RdbRecord {
     kScript,           // data: the source of a cached EVAL script
     kStreamDb,         // data: the database in which the replication log continues
     kUnsupportedKey,   // data: the message
-    kUnsupportedData,  // the same, outside keys
+    kUnsupportedData,  // data: the message, for data that is not part of a key
   };
   Kind kind;
   uint64_t db;

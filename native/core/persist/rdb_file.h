@@ -29,7 +29,7 @@
 
 namespace kvasir {
 
-inline constexpr uint16_t kRdbOldVersion = 11;  // what replicas before 9.0 read
+inline constexpr uint16_t kRdbOldVersion = 11;  // the version that replicas before 9.0 read
 // The range of versions that Valkey leaves to other products.
 inline constexpr int kFirstForeignVersion = 12, kLastForeignVersion = 79;
 
@@ -49,8 +49,9 @@ enum class RdbOpcode : uint8_t {
   kEnd = 255,
 };
 
-// In version 81 this precedes a command that ran during a forkless full sync. Only a replica that announces
-// the capability `inband-repl` is sent them, and they stay in its file until its next save.
+// In version 81 this opcode precedes a command that ran during a forkless full sync. Only a replica that
+// announces the capability `inband-repl` is sent such commands, and they stay in its file until its next
+// save.
 constexpr bool is_inline_command(uint8_t code, int version) {
   return code == 242 && version == kRdbNewestVersion;
 }

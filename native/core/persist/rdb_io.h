@@ -19,11 +19,11 @@
 namespace kvasir {
 
 inline constexpr uint16_t kRdbVersion = 80;
-// Of Valkey 9.2.
+// The RDB version of Valkey 9.2.
 inline constexpr uint16_t kRdbNewestVersion = 81;
 // The versions of Redis 7.4 to 8.12, which are read but never written.
 constexpr bool is_redis_version(int version) { return version >= 12 && version <= 17; }
-// Those from Redis 8.10 on.
+// The versions of Redis 8.10 and later.
 constexpr bool is_recent_redis_version(int version) { return version >= 15 && is_redis_version(version); }
 // The rest of the range that Valkey leaves to other products.
 constexpr bool is_foreign_version(int version) { return version > 17 && version < kRdbVersion; }
@@ -62,7 +62,7 @@ class RdbWriter {
 
  private:
   static constexpr size_t kDrainBytes = size_t{16} * 1024;
-  // False: v has more than 32 bits.
+  // Writes v in RDB's integer encoding. Returns false if v needs more than 32 bits.
   bool short_integer(int64_t v);
   void next_chunk_if_full() {
     if (sink_->chunk->size() < ChunkSink::kChunkBytes) return;
@@ -143,11 +143,11 @@ class RdbInput {
     unsupported = what + ", which Kvasir does not support. " + remedy + ".";
   }
 
-  // Decides what the types from 22 on mean.
+  // The RDB version of the input. It determines the meaning of type numbers from 22 on.
   int version = kRdbVersion;
-  // Set if the current key is valid but cannot be held: what it holds, and the remedy.
+  // Set if the current key is valid but cannot be loaded: describes its value and the remedy.
   std::string unsupported;
-  // Of a file from Redis; null until it has defined one.
+  // The hash templates of a file from Redis; null until the file has defined one.
   std::shared_ptr<RdbHashTemplates> hash_templates;
 
  protected:

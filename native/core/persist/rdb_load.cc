@@ -45,7 +45,7 @@ void RdbLoader::read(int fd, uint64_t size) {
 
 void RdbLoader::expect_pushes() { source_ = std::make_unique<RdbSource>(static_cast<Pacer*>(this)); }
 
-// ------------------------------------------------------------------ the loop's side
+// ------------------------------------------------------------------ called by the event loop
 
 bool RdbLoader::run(uint64_t until_us) {
   if (!fiber_) {
@@ -61,7 +61,7 @@ bool RdbLoader::run(uint64_t until_us) {
   return !fiber_->done();
 }
 
-// ------------------------------------------------------------------ the fiber's side
+// ------------------------------------------------------------------ running on the fiber
 
 bool RdbLoader::pause(bool starving) {
   if (cancelled_) return false;
@@ -470,7 +470,7 @@ RdbLoader::Step RdbLoader::read_entry(uint8_t type) {
     case RdbLoaded::kUnsupported:
       return refuse_key();
     case RdbLoaded::kEmpty:
-      // A bug of old versions left such keys behind.
+      // A bug in old versions left empty keys in RDB files.
       if (empty_keys_++ >= kEmptyKeysNamed) break;
       if (options_.hide_user_data) {
         log(LogLevel::kNotice, "rdbLoadObject skipping empty key");

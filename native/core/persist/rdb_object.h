@@ -48,7 +48,7 @@ inline constexpr uint8_t kFirstForeignType = 22;
 // The type's name in check-rdb output.
 [[nodiscard]] const char* rdb_type_name(uint8_t type, int version);
 [[nodiscard]] RdbType rdb_type_of(const Entry& e);
-// `version`, or a later one if the type needs it.
+// Returns `version`, or a later RDB version if the type needs one.
 [[nodiscard]] uint16_t rdb_version_for(Type type, uint16_t version);
 void rdb_save_value(RdbWriter& out, const Entry& e);
 

@@ -24,7 +24,7 @@ class RdbRecords {
   // put() takes the next chunk of the first record; take_chunk() supplies an empty one.
   virtual void put(std::unique_ptr<Chunk> full) = 0;
   virtual std::unique_ptr<Chunk> take_chunk() = 0;
-  // A record is complete; `rest` are its chunks that have not been put.
+  // A record is complete; `rest` are its chunks that have not been passed to put().
   virtual void ended(const RdbPieces* record, std::vector<std::unique_ptr<Chunk>> rest) = 0;
   // The record was abandoned before its end.
   virtual void on_abandoned(const RdbPieces* record) = 0;
@@ -65,7 +65,7 @@ class RdbPieces final : public CollectionSink, private ChunkSink {
 
   RdbRecords& records_;
   const bool compress_;
-  bool dated_ = false;  // a hash with deadlines
+  bool dated_ = false;  // a hash with expiring fields
   bool going_ = false;  // go() was called
   bool ended_ = false;
   std::string numbers_;  // stream metadata, which follows the nodes

@@ -3,7 +3,7 @@
 // Records go straight to the writer, unless a large one is being written in pieces (persist/rdb_pieces.h).
 // Then only that record does, and all others queue behind it. The order in the file is
 //
-//   whole records | first record in pieces | whole records that came since it began | second | ...
+//   whole records | first record in pieces | whole records serialized since it began | second | ...
 //
 // and each part has its own SELECTDB. A record in pieces that ends while queued joins the whole records.
 #pragma once

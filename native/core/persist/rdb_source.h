@@ -78,7 +78,7 @@ class RdbSource final : public RdbInput {
   Pacer& pacer_;
   int fd_ = -1;
   uint64_t size_ = kUnknown;
-  uint64_t fetched_ = 0;  // bytes that have come so far
+  uint64_t fetched_ = 0;  // bytes received so far
   char* data_ = nullptr;  // the window: [data_, end_) of capacity_
   size_t capacity_ = 0;
   uint64_t window_offset_ = 0;  // offset of data_ in the input

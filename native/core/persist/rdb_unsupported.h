@@ -17,12 +17,14 @@ constexpr bool rdb_is_newer_type(uint8_t type, int version) {
   return type >= kFirstForeignType && (is_recent_redis_version(version) || version == kRdbNewestVersion);
 }
 
-// The typed parts that a module has written, up to their end marker. Sets nothing.
+// Skips the typed parts that a module has written, up to their end marker. Does not set
+// RdbInput::unsupported.
 bool rdb_skip_module_parts(RdbInput& in);
-// What follows the id. `known_name`: only the encoding version is unknown.
+// Skips the value that follows the module id. `known_name`: only the encoding version is unknown.
 bool rdb_skip_module_value(RdbInput& in, uint64_t id, bool known_name);
 bool rdb_skip_array(RdbInput& in);
-// What follows kRdbKeyMetadata. Metadata that its module has declared dispensable is not unsupported.
+// Skips the data that follows kRdbKeyMetadata. Metadata that its module has declared dispensable does not
+// count as unsupported.
 bool rdb_skip_key_metadata(RdbInput& in);
 
 // The complete message for a module's data outside keys.

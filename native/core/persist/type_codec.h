@@ -20,13 +20,13 @@ inline constexpr AofAddCommand kNeverInPieces = {nullptr, 0};
 struct TypeCodec {
   // Every RDB type that loads as this type, including those of older versions.
   std::span<const RdbType> rdb_types = {};
-  // Of a type that is newer than kRdbVersion: the version that introduced it.
+  // For a type that is newer than kRdbVersion: the RDB version that introduced it.
   uint16_t first_rdb_version = 0;
   RdbType (*rdb_type)(CollectionView c) = nullptr;
   void (*rdb_save)(RdbWriter& out, CollectionView c) = nullptr;
   // On kOk the caller owns *c.
   RdbLoaded (*rdb_load)(RdbInput& in, RdbType type, const EncodingLimits& limits, Collection* c) = nullptr;
-  // Replaces the four members above in a type that is stored as a module value.
+  // Used instead of the four members above, for a type that is stored as a module value.
   const ModuleCodec* module = nullptr;
 
   // Writes the commands that rebuild the value.

@@ -54,7 +54,7 @@ bool FseTable::read(Slice* in, unsigned max_log, unsigned max_symbol) {
     }
     counts[symbol++] = static_cast<int16_t>(static_cast<int>(value) - 1);
     remaining -= value == 0 ? 1 : value - 1;
-    // A count of 0 is followed by the number of further ones, in groups of two bits.
+    // A count of 0 is followed by the number of further zero counts, in groups of two bits.
     for (uint32_t zeros = value == 1 ? 3 : 0; zeros == 3; at += 2) {
       zeros = bits_at(*in, at, 2);
       symbol += zeros;
@@ -116,7 +116,8 @@ bool HuffmanTable::read(Slice* in) {
   return build({weights.data(), count + 1});
 }
 
-// A symbol of weight w takes 2^(w-1) cells. The last weight, which is 0 so far, fills up to a power of two.
+// A symbol of weight w takes 2^(w-1) cells. The last weight, which is 0 so far, is chosen to bring the total
+// to a power of two.
 bool HuffmanTable::build(std::span<uint8_t> weights) {
   const auto cells_of = [](unsigned weight) { return 1U << weight >> 1; };
   uint32_t total = 0;

@@ -105,7 +105,7 @@ class HuffmanTable {
     uint8_t bits, symbol;
   };
   std::array<Cell, 1 << kMaxBits> cells_{};
-  unsigned bits_ = 0;  // of the longest code; 0: there is no table
+  unsigned bits_ = 0;  // length of the longest code; 0: there is no table
 };
 
 }  // namespace kvasir::zstd

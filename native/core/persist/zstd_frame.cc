@@ -72,7 +72,7 @@ bool read_table(Slice* in, uint32_t mode, const Alphabet& alphabet, FseTable* ta
       return true;
     case kDescribed:
       return table->read(in, alphabet.max_log, alphabet.max_symbol);
-    default:  // that of the previous block
+    default:  // reuse the table of the previous block
       return table->built();
   }
 }
@@ -88,7 +88,8 @@ bool read_sequence_count(Slice* in, uint32_t* count) {
 
 class Decoder final : public FrameDecoder {
   static constexpr uint32_t kMagic = 0xfd2fb528;
-  // Of blocks and of literals. The fourth is invalid for a block; for literals it reuses the Huffman table.
+  // The type of a block or of its literals. A fourth value is invalid for a block; for literals it means that
+  // the previous Huffman table is reused.
   enum Kind : uint8_t { kRaw, kRepeatedByte, kCompressed };
 
   bool read_header(RdbInput& in) override {
