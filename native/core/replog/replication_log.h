@@ -55,7 +55,8 @@ class ReplicationLog {
     char data[1];
   };
   static constexpr uint32_t kBlockBytes = 16 * 1024;
-  // A reader holds a whole block for its last byte, so a large value spans several.
+  // A reader retains a whole block even if it needs only its last byte, so a large value is split over
+  // several blocks.
   static constexpr uint32_t kMaxBlockBytes = 1 << 20;
 
   void write(const char* p, size_t n);
