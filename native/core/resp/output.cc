@@ -9,7 +9,8 @@ namespace kvasir {
 namespace {
 constexpr size_t kArenaChunk = 256 * 1024;
 constexpr size_t kKeptChunks = 4;
-constexpr size_t kMinBlock = 16 * 1024;  // as Valkey's reply block, so that limits and sizes compare
+// The size of Valkey's reply block, so that limits and sizes are comparable.
+constexpr size_t kMinBlock = 16 * 1024;
 // A reference is usually followed only by the next one's framing, which would not fill a normal block.
 constexpr size_t kMinBlockAfterRef = 512;
 // settle() copies shorter referenced strings, because the block that follows a reference would cost more.

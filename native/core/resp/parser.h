@@ -5,9 +5,9 @@
 // becomes parser state: its bytes move to the connection's own buffer (`pending`), and the arguments found so
 // far are kept as offsets into it, so that a huge command costs O(its size) however it is split. An
 // incomplete argument of at least kBigArg bytes is read directly into a StrBuf of its size, which SET stores
-// without a copy. If a client's requests have the same Shape (equal sizes before and of a long last
-// argument), even the first read is skipped: the reactor guesses that the next request has that shape and
-// reads its two parts into separate buffers, and adopt() checks the guess.
+// without a copy. If a client's requests have the same Shape (a long last argument of the same size, at the
+// same offset), even the first read is not copied: the reactor guesses that the next request has that shape
+// and reads its two parts into separate buffers, and adopt() checks the guess.
 //
 // Lengths announced by a client never cause an allocation beyond the bytes that it has sent, except for one
 // big argument of an authenticated client (bounded by proto-max-bulk-len).
@@ -149,7 +149,7 @@ enum class ParseError : uint8_t {
   kUnauthBulkLength,
   kExpectedDollar,
   kCrlf,
-  kReplicatedInline,  // an inline command from the primary, which sends only arrays: the stream is corrupt
+  kReplicatedInline,  // an inline command from the primary, which sends only arrays, so its input is corrupt
 };
 // The error's reply ("ERR Protocol error: …"); got is the character of kExpectedDollar.
 std::string parse_error_reply(ParseError e, char got);

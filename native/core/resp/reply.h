@@ -1,5 +1,5 @@
-// Writes replies in RESP2 or RESP3 into a client's Output. What differs between the two protocols is decided
-// here and nowhere else: handlers say what a reply is (a map, a double, a null), not how it looks.
+// Writes replies in RESP2 or RESP3 into a client's Output. All differences between the two protocols are
+// handled here: handlers give a reply's type (a map, a double, a null), not its encoding.
 #pragma once
 
 #include <cstdint>

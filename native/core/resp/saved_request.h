@@ -38,8 +38,8 @@ class SavedRequest {
   [[nodiscard]] bool buffered(size_t i) const {
     return request_.bufs != nullptr && request_.bufs[i] != nullptr;
   }
-  // Copies r into one allocation: the slices, the buffers if there are any, the other arguments' bytes. Long
-  // ones get a buffer.
+  // Copies r into one allocation: the slices, the buffer pointers if there are any, and the bytes of the
+  // arguments without a buffer. A long argument gets a buffer of its own.
   void copy(const Request& r);
 
   Request request_;
