@@ -125,8 +125,8 @@ KVASIR_TARGET void bit_not(uint8_t* out, const uint8_t* a, size_t n) {
   portable::bit_not(out + i, a + i, n - i);
 }
 
-// 32 registers from 24 bytes, as unpack_high() in sse42.cc; the upper half is loaded four bytes early so that
-// no load leaves the 24.
+// Unpacks 32 registers from 24 bytes, as unpack_high() in sse42.cc; the upper half is loaded four bytes early
+// so that no load reads outside those 24 bytes.
 KVASIR_TARGET inline __m256i unpack_high(const uint8_t* dense) {
   const __m256i spread = _mm256_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11, 4, 5, 5, 6, 7, 8,
                                           8, 9, 10, 11, 11, 12, 13, 14, 14, 15);

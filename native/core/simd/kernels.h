@@ -20,7 +20,7 @@ namespace kvasir::simd {
 
 inline constexpr size_t kHllRegisters = 16384;
 inline constexpr size_t kHllDenseBytes = kHllRegisters * 6 / 8;
-inline constexpr size_t kHllValues = 64;  // of a register
+inline constexpr size_t kHllValues = 64;  // possible values of a register
 
 struct Kernels {
   const char* name;

@@ -133,7 +133,8 @@ void hll_count_dense(const uint8_t* dense, uint32_t* histogram) {
 void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
   DCHECK(std::all_of(raw, raw + kGroups * 8, [](uint8_t value) { return value < kHllValues; }));
   Histograms h;
-  uint32_t zeros = 0;  // in groups of only zeros: most groups, if the sources were sparse
+  // Counts the registers in all-zero groups of eight. Most groups are all zero if the sources were sparse.
+  uint32_t zeros = 0;
   for (size_t g = 0; g < kGroups; g++) {
     const uint64_t eight = load64(raw + g * 8);
     if (eight == 0) {

@@ -80,7 +80,8 @@ KVASIR_TARGET inline __m128i unpack_high(__m128i bytes, __m128i spread) {
 }
 
 KVASIR_TARGET void hll_merge(uint8_t* raw, const uint8_t* const* dense, size_t n) {
-  // Blocks of 24 bytes, the second load four bytes early so that neither leaves the block.
+  // Works on blocks of 24 bytes. The second load starts four bytes early, so that neither load reads outside
+  // the block.
   const __m128i first = _mm_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11);
   const __m128i second = _mm_setr_epi8(4, 5, 5, 6, 7, 8, 8, 9, 10, 11, 11, 12, 13, 14, 14, 15);
   const __m128i six_bits = _mm_set1_epi8(63);
