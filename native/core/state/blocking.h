@@ -26,7 +26,7 @@ struct Client;
 
 inline constexpr int64_t kNoDeadline = 0;
 
-// What a blocked client waits for; lives in the client while it is blocked on keys.
+// The wait state of a client, stored in the Client while it is blocked on keys.
 struct BlockedOnKeys {
   Type type;             // the value type that can serve it
   bool unblock_on_gone;  // also wake if the key is deleted or changes type (XREADGROUP)

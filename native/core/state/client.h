@@ -38,7 +38,7 @@ enum class Blocked : uint8_t {
   kSlices,     // its long command runs in slices, or waits to start (engine/sliced_commands.h)
 };
 
-// What a blocked command keeps when it runs again.
+// The state that a blocked command keeps when it runs again.
 struct ResumedWait {
   int64_t deadline_ms;
   uint64_t order;   // its place among the clients that wait for the same key
@@ -123,7 +123,8 @@ struct Client {
     int slot = -1;
     bool queued = false;  // the command has not taken effect yet
   } sliced;               // while blocked == kSlices
-  // The part of `out` that is sent a piece per turn: a long command's reply, and what a flush has left.
+  // The part of `out` that is sent in pieces, one per turn: a long command's reply, and the output that a
+  // flush left unsent.
   size_t output_backlog = 0;
 
   // --- socket state, implemented by Connection ---

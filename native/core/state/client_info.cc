@@ -57,7 +57,7 @@ class Line {
   std::string text_;
 };
 
-// Attributes are shown up to a NUL.
+// A client attribute is shown only up to its first NUL.
 Slice shown(const std::string& s) { return {s.c_str(), strlen(s.c_str())}; }
 
 }  // namespace

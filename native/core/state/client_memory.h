@@ -35,11 +35,12 @@ class ClientMemory {
   // Removes the client from the sums and lists.
   void forget(Client& c);
   [[nodiscard]] size_t bytes(ClientGroup group) const { return sums_[static_cast<size_t>(group)]; }
-  // What counts against maxmemory-clients: normal and Pub/Sub clients, whether or not they may be evicted.
+  // The memory that counts against maxmemory-clients: normal and Pub/Sub clients, whether or not they may be
+  // evicted.
   [[nodiscard]] size_t limited_bytes() const;
   // The part of the sums that belongs to clients that have not authenticated.
   [[nodiscard]] size_t unauthenticated_bytes() const { return unauthenticated_; }
-  // The first client in the list of the largest, or nullptr if none is evictable.
+  // The first client in the highest non-empty size list, or nullptr if no client is evictable.
   [[nodiscard]] Client* largest() const;
   // Aborts unless the sums and lists match the accounts of exactly these clients.
   void verify(const std::map<uint64_t, Client*>& clients) const;

@@ -36,7 +36,7 @@ OptionKeys georadius_option_keys(std::span<const Slice> argv) {
   return with_destination(store);
 }
 
-// The first half of what follows STREAMS.
+// The keys are the first half of the arguments after STREAMS.
 OptionKeys xread_option_keys(std::span<const Slice> argv) {
   for (size_t i = 1; i < argv.size(); i++) {
     if (is_word(argv[i], "group")) {
@@ -49,7 +49,7 @@ OptionKeys xread_option_keys(std::span<const Slice> argv) {
   return {};
 }
 
-// One key, or an empty one and the real ones after KEYS.
+// MIGRATE has either one key, or an empty key argument and a list of keys after KEYS.
 OptionKeys migrate_option_keys(std::span<const Slice> argv) {
   for (size_t i = 6; i < argv.size(); i++) {
     if (is_word(argv[i], "auth")) {

@@ -12,7 +12,7 @@ Client::~Client() = default;
 size_t Client::limited_output(bool ignore_exemption) const {
   const size_t n = out.bytes() + sliced.reply_memory;
   if (n == 0 || (n <= kExemptOutput && !ignore_exemption)) return 0;
-  // Replies are kept in blocks of at least that size.
+  // Counts at least kExemptOutput, the minimum size of a reply block.
   return std::max(kExemptOutput, out.memory() + out.turn_bytes() + out.ref_bytes() + sliced.reply_memory);
 }
 

@@ -155,7 +155,7 @@ struct Counters {
   uint64_t unexpected_errors = 0;
   uint64_t payloads_validated = 0;  // by RESTORE
   uint64_t total_reads = 0, total_writes = 0;
-  uint64_t threaded_reads = 0, threaded_writes = 0;  // the part of those done by I/O threads
+  uint64_t threaded_reads = 0, threaded_writes = 0;  // reads and writes done by I/O threads
   // Turns of the loop, from the first ready socket to the last reply; the cron counts with the turn after it.
   uint64_t eventloop_cycles = 0, eventloop_us = 0, eventloop_max_us = 0;
   uint64_t eventloop_cmd_ns = 0;  // in commands
@@ -208,7 +208,7 @@ class Hooks {
   virtual void emit(const Event& event) = 0;
 };
 
-// How a wait ends when it is not served.
+// How a blocked client's wait ends when the client is not served.
 enum class WaitEnd : uint8_t { kTimeout, kError };
 
 // The engine's services to commands, such as running nested commands (EXEC, scripts) and ending another
@@ -226,7 +226,7 @@ class Executor {
   virtual bool enforce_output_limit(Client& c) = 0;
   // Asks whether the running command, which is long, can run in slices.
   virtual Slicing request_slices(const Call& call) = 0;
-  // Ends the handler's part of the command. Returns the writer that the body will get.
+  // Ends the handler's part of the command. Returns the Reply that SlicedWork::body will write to.
   virtual Reply& start_slices(const Call& call, SlicedWork work) = 0;
   // The number of writes so far that went to the AOF but not to the replication log.
   [[nodiscard]] virtual uint64_t aof_inserts() const = 0;
@@ -340,7 +340,7 @@ class Core {
   Execution* execution = nullptr;  // the running one
   // The innermost running command, or nullptr.
   [[nodiscard]] Call* running_call() const { return execution == nullptr ? nullptr : execution->call; }
-  // Its client, or nullptr.
+  // The client of running_call(), or nullptr.
   [[nodiscard]] Client* executing() const {
     const Call* call = running_call();
     return call == nullptr ? nullptr : &call->client;

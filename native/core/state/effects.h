@@ -61,7 +61,7 @@ class Propagation {
   void insert(size_t at, Item item);
 
   std::unique_ptr<std::vector<Item>, DeleteItems> items_;
-  uint32_t before_ = 0;  // how many of them precede the command
+  uint32_t before_ = 0;  // the number of items that precede the command
   bool suppressed_ = false, forced_ = false, replicas_only_ = false, rewritten_ = false;
 };
 

@@ -19,7 +19,8 @@ class ErrorStats {
 
   void add(Slice code, uint64_t times, bool custom) {
     std::string key = code.str();
-    // A code becomes part of a field's name, and a script can choose it.
+    // A code becomes part of an INFO field name, and a script can choose it, so unsafe characters are
+    // replaced.
     for (char& c : key) {
       if (static_cast<unsigned char>(c) <= ' ' || c == '\x7f' || c == ':' || c == '#') c = '_';
     }

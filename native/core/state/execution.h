@@ -40,7 +40,8 @@ class Execution {
   Execution(const Execution&) = delete;
   Execution& operator=(const Execution&) = delete;
 
-  // It repeats this shard's own history, so nothing may refuse it and its effects are not encoded again.
+  // Whether the request comes from the primary or a file. It then repeats this shard's own history, so
+  // nothing may refuse it and its effects are not encoded again.
   [[nodiscard]] bool is_replay() const { return origin == Origin::kPrimary || origin == Origin::kFile; }
 
   Client& client;
@@ -48,7 +49,7 @@ class Execution {
   const Origin origin;
   const bool out_of_memory;  // memory was above maxmemory when it was admitted
   bool changed = false;  // one of its commands changed the data set or must be in the AOF for another reason
-  uint8_t targets = kToAll;            // of its commands' effects: ReplicateTo
+  uint8_t targets = kToAll;            // ReplicateTo bits: where its commands' effects go
   int depth = 0;                       // of the innermost command: 0 at the top level
   Call* call = nullptr;                // the innermost running command
   std::unique_ptr<EffectGroup> group;  // created by the first effect that must be deferred
@@ -83,7 +84,8 @@ struct Call {
   uint64_t first_hash;        // of argv[command.first_key], computed when the command was parsed; 0: none
   uint64_t element_hash = 0;  // of argument Command::element, if it was needed already
   bool has_readers = false;   // see propagating()
-  mutable uint64_t redacted_args = 0;  // bit i hides argument i in logs; bit 63 all from there on
+  // Bit i hides argument i in logs; bit 63 hides argument 63 and all later ones.
+  mutable uint64_t redacted_args = 0;
   mutable Propagation effects{};
 
   [[nodiscard]] int argc() const { return static_cast<int>(argv.size()); }
@@ -117,7 +119,7 @@ struct Call {
   // Ends the command without a reply and blocks the client until Waits::answer(); see task.h.
   void start_task() const;
 
-  // Asked between the elements of an unbounded reply: false when the client is over its output limit.
+  // Called between the elements of an unbounded reply: false when the client is over its output limit.
   [[nodiscard]] inline bool within_output_limit() const;
 
   // Common replies.

@@ -62,7 +62,7 @@ void HotKeys::draw_next_sample() {
 void HotKeys::sample(const Call& call) {
   draw_next_sample();
   const Command& command = call.command;
-  // A command that waits runs more than once, and counts once.
+  // A command that blocks or is queued runs more than once, but must be counted once.
   if (call.client.resumed != nullptr || call.client.sliced.queued) return;
   if (call.execution.origin != Origin::kClient || !is_key_access(command)) return;
   if (command.lone_key_flags != 0 && static_cast<size_t>(command.first_key) < call.argv.size())

@@ -47,7 +47,7 @@ class HotKeys final : private KeyObserver {
       sample(call);
   }
 
-  // Of the last complete window, the hottest first.
+  // The keys of the last complete window, hottest first.
   [[nodiscard]] std::vector<Entry> hottest() const;
   [[nodiscard]] uint64_t last_samples() const { return last_.keys.total(); }
   [[nodiscard]] uint64_t last_duration_us() const { return last_.duration_us; }

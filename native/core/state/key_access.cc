@@ -69,7 +69,8 @@ uint32_t set_access(std::span<const Slice> argv) {
   return kOverwrite;
 }
 
-// Read only as long as there is nothing but GET and OVERFLOW; what does not parse counts as a write.
+// BITFIELD is read-only if it has only GET and OVERFLOW operations. Arguments that do not parse count as a
+// write.
 uint32_t bitfield_access(std::span<const Slice> argv) {
   for (size_t i = 2; i < argv.size(); i++) {
     const size_t following = argv.size() - i - 1;
@@ -97,7 +98,7 @@ void keys_by_rule(const Command& command, std::span<const Slice> argv, Keys* out
     case KeyRule::kSet:
       return out->push_back({1, set_access(argv)});
     case KeyRule::kDelex:
-      // Whether a condition reads the value makes no difference to permissions.
+      // DELEX needs the same permissions whether or not it has a condition that reads the value.
       return out->push_back({1, kKeyReadsAndWrites | kKeyDelete});
     case KeyRule::kExec:
       return each_key(command, argv, [&](int at) { out->push_back({at, kRead}); });
@@ -144,7 +145,8 @@ void find_keys(const Command& command, std::span<const Slice> argv, Keys* out) {
   out->clear();
   const bool variable = any_spec(command, [](uint32_t flags) { return (flags & kKeyVariable) != 0; });
   if (!variable && !has_option_keys(command) && has_real_spec(command)) {
-    // One spec that does not fit, such as PFMERGE's without sources, leaves the keys of the earlier ones.
+    // If a spec does not fit the arguments, as for PFMERGE without sources, the keys from the earlier specs
+    // are kept.
     if (keys_by_specs(command, argv, out) || command.key_rule == KeyRule::kSpecs) return;
     out->clear();
   }

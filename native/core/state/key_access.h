@@ -1,6 +1,6 @@
-// The keys of a request and what it does with each: by the key specs, or by a rule of the command's own where
-// these do not tell everything (SORT ... STORE) or the kind of access depends on options (SET ... GET).
-// Positions and flags are those of COMMAND GETKEYSANDFLAGS.
+// The keys of a request and the kind of access to each. They follow from the key specs, or from a
+// command-specific rule where the specs are incomplete (SORT ... STORE) or the kind of access depends on
+// options (SET ... GET). Positions and flags are those of COMMAND GETKEYSANDFLAGS.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ enum KeyFlag : uint32_t {
   kKeyUpdate = 1U << 5,
   kKeyInsert = 1U << 6,
   kKeyDelete = 1U << 7,
-  kKeyNone = 1U << 8,  // no key: only routes the request to a slot
+  kKeyNone = 1U << 8,  // not a key: the argument only routes the request to a slot
   kKeyIncomplete = 1U << 9,
   kKeyVariable = 1U << 10,
 };
@@ -39,8 +39,8 @@ struct KeyAccess {
 // of arguments matches the command's arity.
 void find_keys(const Command& command, std::span<const Slice> argv, std::vector<KeyAccess>* out);
 
-// For assertions: whether both the ACL check and cluster routing take argument `at` for a key. Commands
-// without key specs pass unexamined.
+// For assertions: whether both the ACL check and cluster routing treat argument `at` as a key. Commands
+// without key specs always pass.
 [[nodiscard]] bool is_checked_and_routed(const Command& command, std::span<const Slice> argv, int at);
 
 }  // namespace kvasir

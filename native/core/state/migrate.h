@@ -23,7 +23,7 @@ struct KeyMigration {
   std::string host;
   int64_t port = 0, target_db = 0;
   bool tls = false, copy = false;
-  int64_t timeout_ms = 0;         // without progress
+  int64_t timeout_ms = 0;         // the longest time without progress
   std::vector<std::string> auth;  // [user,] password
   int source_db = 0;
   std::vector<std::string> keys;
@@ -32,7 +32,7 @@ struct KeyMigration {
   // The result.
   bool done = false;
   std::vector<bool> accepted;  // for each key that has a reply
-  std::string error;           // the first one, as an error reply
+  std::string error;           // the first error, as an error reply
 
   // Set while other clients run.
   std::unordered_set<std::string_view> locked;  // views of `keys`

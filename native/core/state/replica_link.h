@@ -24,7 +24,7 @@ struct ReplicaLink {
   ReplicaStage stage = ReplicaStage::kNone;
   // --- from REPLCONF ---
   bool capa_eof = false, capa_psync2 = false, capa_dual_channel = false;
-  bool skip_checksum = false;  // its connection checks integrity: the data set needs no checksum
+  bool skip_checksum = false;  // its connection checks integrity, so the RDB needs no checksum
   bool rdb_only = false;       // wants no replication log
   bool rdb_channel = false;    // the RDB channel of a dual-channel sync
   bool observer = false;       // reads the log but keeps no copy, so it never counts as a replica

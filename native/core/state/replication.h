@@ -49,7 +49,7 @@ class Replication {
   void record_from(int64_t offset);
   // Drops the backlog. Precondition: only the AOF still reads the log.
   void stop_recording();
-  // Adds `bytes` to the offsets of everything recorded.
+  // Adds `bytes` to the offsets of all data in the backlog.
   void shift(int64_t bytes) { base_ += bytes; }
   // Sets the offset while there is no backlog.
   void set_offset(int64_t offset) { stopped_offset_ = offset; }
@@ -59,7 +59,8 @@ class Replication {
   }
   // repl-backlog-size. More is kept while a replica still needs it.
   uint64_t backlog_size = 10 << 20;
-  // One call frees this much and an eighth of the excess, which is gigabytes after a slow replica is dropped.
+  // One trim of the backlog frees at most this much plus an eighth of the excess, which can be gigabytes
+  // after a slow replica is dropped.
   static constexpr uint64_t kMinTrimBytes = 4 << 20;
   void trim();
   // The backlog has the bytes (first_offset(), offset()].
@@ -73,7 +74,7 @@ class Replication {
   void add(Client* c);
   // Removes the client, if it is listed. The log position of an RDB channel moves to `places`.
   void remove(Client* c);
-  // The log retained for closed RDB channels, by client ID.
+  // For each closed RDB channel, by client ID: the position from which the replication log is retained.
   struct Place {
     std::unique_ptr<ReplicationLog::Reader> reader;
     int64_t offset;  // replication offset
@@ -88,7 +89,7 @@ class Replication {
 
   // --- the primary of this server ---
   Client* primary = nullptr;     // its connection, once we are synchronised
-  uint64_t failed_commands = 0;  // of the primary, since the last full sync
+  uint64_t failed_commands = 0;  // failed commands of the primary, since the last full sync
   // Set once a write of the primary has failed: the last offset at which the data was equal to the primary's.
   // No later offset is acknowledged until a full sync.
   std::optional<int64_t> diverged_at;
@@ -105,8 +106,8 @@ class Replication {
   // --- clients that wait ---
   // The log's offset when a full sync last replaced this server's data.
   uint64_t replaced_at = 0;
-  // The write that ends at `stream_offset` may be gone, although replicas reach its offset. Without a backlog
-  // the answer is false, because later writes do not move a client's offset.
+  // Whether the write that ends at `stream_offset` may have been lost in a full sync, even if replicas reach
+  // its offset. Without a backlog the answer is false, because later writes do not move a client's offset.
   [[nodiscard]] bool precedes_full_sync(uint64_t stream_offset) const {
     return recording() && stream_offset != 0 && stream_offset <= replaced_at;
   }

@@ -17,7 +17,7 @@ enum class Slicing : uint8_t {
 };
 
 struct SlicedWork {
-  KeyHold hold;  // without its holder
+  KeyHold hold;  // the keys to hold; KeyHold::holder is not set
   // Runs on a fiber, after the handler has returned, so it must own what it uses apart from the held values.
   // It writes the whole reply, and may use Reply::begin_aggregate() only for the outermost length.
   std::function<void(Reply&)> body;

@@ -33,7 +33,7 @@ TopKeys::Counter& TopKeys::claim_counter(uint64_t id) {
     sift_up(counter.heap_index);
     return counter;
   }
-  // The node keeps its address.
+  // Reusing the map node keeps the counter's address, to which heap_ points.
   auto node = by_id_.extract(heap_.front()->id);
   node.key() = id;
   return by_id_.insert(std::move(node)).position->second;

@@ -38,8 +38,8 @@ struct TrackingOptions {
 };
 
 struct TrackedPrefix {
-  // Sorted by id. Only a pointer each, because a client may have thousands of prefixes and they count against
-  // maxmemory-clients. This stays below Valkey's estimate.
+  // Sorted by id. Only one pointer per client is stored, because a client may have thousands of prefixes and
+  // they count against maxmemory-clients. This stays below Valkey's estimate.
   std::vector<Client*> clients;
   bool add(Client* c);  // false: already present
   void remove(const Client* c);
@@ -107,7 +107,8 @@ class Tracking final : private KeyObserver {
   // Sends this turn's changed keys to the clients of each prefix.
   void broadcast();
   [[nodiscard]] bool to_broadcast() const { return !changed_.empty(); }
-  // Invalidates a batch of random keys while the table exceeds max_keys. The batch grows the longer it does.
+  // Invalidates a batch of random keys while the table exceeds max_keys. The batch grows the longer the table
+  // stays over the limit.
   void limit_keys();
 
  private:

@@ -28,7 +28,7 @@ struct Transaction {
   uint64_t command_flags = 0;            // union of the queued commands' flags
   uint64_t common_flags = ~uint64_t{0};  // their intersection
   size_t bytes = 0;                      // size of their arguments
-  int db = 0;                            // where the next command that is queued will run
+  int db = 0;                            // the database in which the next queued command will run
   bool refused = false;                  // a command could not be queued: EXEC will discard
 
   // Frees the queue once EXEC is certain to run nothing.
