@@ -28,7 +28,8 @@ bool hash_defrag(const Collection& c, DefragCursor& cursor, Relocator& relocator
 bool list_defrag(const Collection& c, DefragCursor& cursor, Relocator& relocator) {
   if (c.encoding != Encoding::kQuicklist) return false;
   auto& list = *static_cast<Quicklist*>(c.data);
-  // Counts the nodes down, or a queue that is appended to fast enough would never be finished.
+  // Visits at most as many nodes as the list had at the start. Otherwise the scan of a queue that grows fast
+  // enough would never end.
   const bool first = cursor.index == 0;
   if (first) cursor.index = list.nodes();
   return list.defrag_node(first, relocator) && --cursor.index > 0;

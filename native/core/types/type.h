@@ -108,9 +108,9 @@ struct CollectionOps {
   bool (*defrag)(const Collection& c, DefragCursor& cursor, Relocator& relocator);
   // DEBUG HTSTATS-KEY of its hash table; false if it has none now. nullptr: it never has one.
   bool (*table_stats)(CollectionView c, bool chains, std::string* out) = nullptr;
-  // Prefetches what a command will read, in steps (keyspace/value_prefetch.h). The memory at c.data has been
-  // prefetched already. `hash` is that of the element to be looked up, or 0 for none. nullptr: the type has
-  // nothing worth prefetching.
+  // Prefetches the memory that a command will read, in steps (keyspace/value_prefetch.h). The memory at
+  // c.data has been prefetched already. `hash` is that of the element to be looked up, or 0 for none.
+  // nullptr: the type has nothing worth prefetching.
   static constexpr unsigned kPrefetchSteps = 2;
   void (*prefetch)(CollectionView c, uint64_t hash, unsigned step) = nullptr;
   // For types whose elements have deadlines: mix() without the elements that expire before `time` (ms).

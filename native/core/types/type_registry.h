@@ -27,7 +27,8 @@ struct TypeDescriptor {
   const CollectionOps* ops = nullptr;
   const TypeCodec* codec = nullptr;
   std::span<const RegisterCommands> commands;
-  // Optional: a value without elements, which stands in while COPY runs in slices.
+  // Optional: a value without elements, which the target key holds as a placeholder while COPY runs in
+  // slices.
   Collection (*make_empty)() = nullptr;
 };
 

@@ -34,7 +34,7 @@ struct Extent {
   bool add(const Shape& shape, uint64_t max_bytes);
 };
 
-// How far a chain can grow, and what stops it.
+// The largest capacity that a chain can grow to, and the limit that stops further growth.
 struct Reach {
   uint64_t capacity;
   Status obstacle;
@@ -61,7 +61,8 @@ class Chain {
   [[nodiscard]] const Extent& extent() const { return extent_; }
   [[nodiscard]] uint64_t items() const;
 
-  // Adds a filter with a copy of `bits`, or with zeros for nullptr. Checks all that a decoder may pass.
+  // Adds a filter with a copy of `bits`, or with zeros for nullptr. Validates its arguments, since they may
+  // come from untrusted input.
   Status append(const Shape& shape, uint64_t items, const char* bits, uint64_t max_bytes);
 
   [[nodiscard]] bool contains(Slice item) const { return contains(recipe_.probes(item)); }
@@ -70,7 +71,7 @@ class Chain {
 
   // The bytes from `offset` in the concatenated bitmaps to the end of that filter; empty beyond the last.
   [[nodiscard]] Slice bits_from(uint64_t offset) const;
-  // Precondition: they fit into bits_from(offset).
+  // Precondition: `bits` fits into bits_from(offset).
   void overwrite_bits(uint64_t offset, Slice bits);
 
   // Relocates the allocations of the filter at `index`.

@@ -9,7 +9,7 @@
 
 namespace kvasir::bloom {
 
-// These hold for every chain, wherever it comes from.
+// These limits apply to every chain, however it was created.
 inline constexpr uint64_t kMaxBytes = uint64_t{64} << 30;
 inline constexpr size_t kMaxFilters = 4096;
 inline constexpr uint32_t kMaxHashes = 1100;  // the smallest error rate needs about 1080

@@ -11,7 +11,7 @@ static_assert(std::endian::native == std::endian::little, "fields are copied as 
 
 constexpr uint8_t kFormatVersion = 1;
 constexpr uint64_t kBitmapHeaderBytes = 45;
-// In place of Redis's options, which makes Redis refuse the header.
+// Written in the header field that holds Redis's options, so that Redis refuses a header of Valkey's scheme.
 constexpr uint32_t kValkeySchemeMark = uint32_t{1} << 31;
 
 template <class... Fields>
@@ -133,7 +133,7 @@ Status decode_header(Slice header, uint64_t max_bytes, std::unique_ptr<Chain>* c
     recipe.options = 0;
     if (!take_rates(&header, &recipe) || !take(&header, &recipe.seed)) return Status::kCorrupt;
   }
-  // A few bytes can ask for much memory, so the whole header is read before any is allocated.
+  // A short header can declare huge filters, so all of it is parsed before any bitmap is allocated.
   std::vector<Filter> filters;
   Extent extent;
   for (; count > 0; count--) {

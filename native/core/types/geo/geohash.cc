@@ -56,7 +56,8 @@ struct Axis {
 constexpr Axis kColumns{kLongitudeMin, kLongitudeMax};
 constexpr Axis kRows{kLatitudeMin, kLatitudeMax};
 
-// The projection of a shape onto one axis. A side is -1, 0 or 1 strips from the centre's.
+// The projection of a shape onto one axis. `side` is an offset (-1, 0 or 1) from the strip that holds the
+// shape's centre.
 struct Projection {
   Axis axis;
   double low, centre, high;
@@ -69,7 +70,8 @@ struct Projection {
   [[nodiscard]] bool exceeds_neighbours(int level) const {
     return low < axis.start_of(strip(-1, level), level) || high > axis.start_of(strip(1, level) + 1, level);
   }
-  // At level 1 nothing is ruled out: so large a shape may pass over a pole.
+  // Whether the shape ends before the neighbouring strip on `side`. Always false at level 1, because a shape
+  // that large may pass over a pole.
   [[nodiscard]] bool stops_short_of(int side, int level) const {
     if (side == 0 || level == 1) return false;
     const uint32_t own = strip(0, level);

@@ -67,15 +67,16 @@ enum class HashStored : uint8_t {
   kRevived,  // overwrote an expired field; counts as added
 };
 
-// Every access to a PackedHash is a linear search. These bound it where no config parameter does.
+// Every access to a PackedHash is a linear search. These limits bound its length where no config parameter
+// does.
 inline constexpr size_t kPackedTableFields = 128, kPackedTableBytes = 4096;
 
 // An empty hash in the encoding for `fields` fields with names and values of at most `longest` bytes. A
 // PackedHash reserves `room` bytes.
 Collection hash_make(const EncodingLimits& limits, size_t fields, size_t longest, size_t room = 0);
-// The same, but reported as a hashtable in any case.
+// As hash_make(), but the encoding is always reported as hashtable.
 Collection hash_make_table(const EncodingLimits& limits, size_t fields, size_t room = 0);
-// As a BigHash, with room for that many fields.
+// An empty BigHash with room for `fields` fields.
 Collection hash_make_big(size_t fields);
 // Converts a listpack of distinct fields, each followed by its value. Their lengths do not affect the
 // encoding.
@@ -83,7 +84,7 @@ Collection hash_of_listpack(const ListpackView& lp, const EncodingLimits& limits
 // Converts the encoding ahead of adding `fields` fields, with strings of up to `longest` bytes and `bytes`
 // bytes in total.
 void hash_expect(Collection* c, const EncodingLimits& limits, size_t fields, size_t longest, size_t bytes);
-// Makes it report hashtable.
+// Converts the hash to an encoding that OBJECT ENCODING reports as hashtable.
 void hash_to_table(Collection* c);
 void hash_to_big(Collection* c);
 
@@ -145,7 +146,7 @@ void hash_for_each(CollectionView c, const FieldClock& clock, F&& visit) {
   }
 }
 
-// BigHash only: one step of a scan, with what Dict::scan() guarantees; emit(const HashField*) for all but
+// BigHash only: one step of a scan, with the guarantees of Dict::scan(); emit(const HashField*) for all but
 // hidden fields.
 template <class F>
 uint64_t hash_scan(CollectionView c, const FieldClock& clock, uint64_t cursor, F&& emit) {

@@ -68,8 +68,8 @@ PackedHashView::Pos PackedHashView::find(Slice name) const {
     return same_bytes(stored + 1, head + 1, wanted.head_size - 1) &&
            same_bytes(stored + wanted.head_size, wanted.text.data, wanted.text.size);
   };
-  // Neighbouring records often have the same sizes. Reusing the previous size after a predicted comparison
-  // means that a step need not wait for the load of the head.
+  // Neighbouring records often have the same sizes. If the head byte is unchanged, the previous size is
+  // reused. The CPU predicts that branch, so a step need not wait for the head byte to load.
   struct Stride {
     unsigned head = ~0U;
     Pos size = 0;
@@ -104,7 +104,7 @@ PackedHash PackedHash::copy_of(const PackedHashView& other) {
 
 PackedHash PackedHash::of_listpack(const ListpackView& lp) {
   CHECK(lp.bytes() <= kMaxBytes);
-  // No part is larger here than in a listpack.
+  // The listpack's size is enough room: no name or value is larger in a PackedHash.
   PackedHash hash = make(lp.bytes() - Listpack::kEmpty);
   uint8_t* to = hash.p_ + sizeof(Header);
   uint32_t parts = 0;

@@ -149,7 +149,7 @@ class PackedHash : public PackedHashView {
   uint8_t* resize(Pos at, size_t old_size, size_t new_size);
   // Adds the Deadlines if they are missing. Returns how far the records have moved.
   Pos make_dated();
-  // After a field's deadline changed; either may be kNoExpiry.
+  // Call after a field's deadline has changed. `before` and `after` may be kNoExpiry.
   void update_earliest(int64_t before, int64_t after);
   void find_earliest();
 };

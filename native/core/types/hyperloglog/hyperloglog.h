@@ -62,7 +62,7 @@ Change raise(String& s, size_t index, uint8_t value, size_t sparse_max_bytes);
 bool to_dense(String& s);
 // Raises each register of `raw` to that of `s`. Returns false if `s` is corrupt; `raw` may then have changed.
 bool merge(uint8_t* raw, Slice s);
-// The same with several dense strings at once, which costs less.
+// As merge(), for several dense strings in one pass, which is faster.
 void merge_dense(uint8_t* raw, std::span<const Slice> strings);
 // False: corrupt.
 bool cardinality(Slice s, uint64_t* estimate);

@@ -38,7 +38,7 @@ class BigArray {
   void insert(size_t index, Cell cell);
   void erase(size_t index);
 
-  // Without the allocations of the children.
+  // Memory of the array itself, excluding its children's allocations.
   [[nodiscard]] size_t own_bytes() const;
   // Relocates the nodes that begin at this position.
   void defrag_nodes(size_t index, Relocator& relocator);
@@ -82,7 +82,7 @@ class BigObject {
   void set(Value name, Cell cell);
   void erase(Member& member);
 
-  // Without the members.
+  // Memory of the object itself, excluding its members.
   [[nodiscard]] size_t own_bytes() const;
   // Relocates the table and the members, but not their values. See Dict::defrag().
   bool defrag_members(size_t* cursor, Relocator& relocator);

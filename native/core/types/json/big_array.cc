@@ -8,7 +8,7 @@ namespace kvasir::json {
 // Followed by its items: cells in a leaf, and branches above. No node is empty.
 struct BigArray::Node {
   struct Branch {
-    size_t count;  // of the cells below
+    size_t count;  // number of cells in the subtree
     Node* node;
   };
 
@@ -73,7 +73,7 @@ Node* insert_or_split(Node*& node, size_t at, const void* item) {
     insert_items(node, at, item, 1);
     return nullptr;
   }
-  // Appending leaves the leaves full.
+  // An append to a full leaf starts a new leaf instead of splitting it, so that leaves stay full.
   const uint32_t kept = node->height == 0 && at == node->used ? node->used : node->used / 2;
   Node* right = make_node(node->height);
   insert_items(right, 0, node->item(kept), node->used - kept);

@@ -21,7 +21,7 @@ class Builder {
   void null() { put(kTagNull); }
   void boolean(bool v) { put(v ? kTagTrue : kTagFalse); }
   void integer(int64_t v);
-  // Valid JSON, which is stored as an integer if it is one.
+  // `text` must be a valid JSON number. It is stored as an integer if it is one.
   void number(Slice text);
   // A value, or the name that precedes each value in an object.
   void string(Slice bytes);
@@ -39,10 +39,11 @@ class Builder {
     bytes_.commit(kContainerHeader);
     return container;
   }
-  // Of members with the same name, the first gives the position and the last the value.
+  // Of several members with the same name, the result has the position of the first and the value of the
+  // last.
   void close(const Open& container);
 
-  // Takes the one value that was built, and starts anew.
+  // Takes the one value that was built, and resets the builder.
   Owned finish();
 
  private:

@@ -10,8 +10,8 @@ namespace kvasir::json {
 
 static_assert(std::endian::native == std::endian::little);
 
-// One word that holds a value: a packed one of up to seven bytes itself, any other by its address. Like a raw
-// pointer it is copied bytewise, and destroyed explicitly.
+// One word that holds a value: a packed value of up to seven bytes inline, any other value by its address.
+// Like a raw pointer it is copied bytewise, and destroyed explicitly.
 class Cell {
  public:
   Cell() = default;

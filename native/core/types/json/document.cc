@@ -112,7 +112,7 @@ class DocumentDefrag {
 
 size_t memory_size(Value v, size_t samples) {
   if (!v.is_big()) return v.packed_size();
-  // Members of an object differ too much for a small sample.
+  // Measures at least kMaxPackedCount children, because an object's members vary too much for a small sample.
   const size_t measured = std::min(v.count(), std::max(samples, kMaxPackedCount));
   size_t children = 0;
   if (v.is_array()) {

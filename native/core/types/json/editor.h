@@ -1,4 +1,5 @@
-// Changes a document in place. An edit costs its own size, one packed value and a step per level.
+// Changes a document in place. The cost of an edit is proportional to its own size, plus the size of one
+// packed value, plus the nesting depth.
 #pragma once
 
 #include <span>

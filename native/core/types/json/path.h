@@ -74,10 +74,10 @@ class Path {
 
   // Empty if the path is valid; else an error reply.
   [[nodiscard]] const std::string& error() const { return error_; }
-  // It does not start with '$'.
+  // Whether the path does not start with '$'.
   [[nodiscard]] bool is_legacy() const { return legacy_; }
   [[nodiscard]] bool is_root() const { return segments_.empty(); }
-  // It has only names and indexes, so it matches at most one value.
+  // Whether the path has only names and indexes, so it matches at most one value.
   [[nodiscard]] bool is_definite() const;
   [[nodiscard]] bool is_recursive() const;
   [[nodiscard]] const std::vector<Segment>& segments() const { return segments_; }

@@ -260,7 +260,7 @@ Selection::Selection(Value root, const Path& path, Purpose purpose, Budget& budg
   if (!edits) return;
   if (std::ranges::count(segments, Segment::Op::kUnion, &Segment::op) > 0)
     evaluator.remove_duplicates(&matches_);
-  // Each edit starts at the root.
+  // Charges the budget for the edits too: each one descends from the root.
   for (const Match& match : matches_) budget.spend(depth(match) / 2);
 }
 

@@ -52,7 +52,7 @@ class Selection {
  public:
   // Except for kRead, the matches are distinct and have locations.
   enum class Purpose : uint8_t { kRead, kUpdate, kSet };
-  // Why the path ended before it first branched.
+  // Why a path matched nothing, if it failed before its first segment that can match several values.
   enum class Miss : uint8_t { kNone, kNoMember, kNotObject, kNotArray, kOutOfBounds, kNotContainer };
 
   // The result is incomplete if the budget is exhausted afterwards.
@@ -75,7 +75,7 @@ class Selection {
   };
 
   std::vector<Match> matches_;
-  std::vector<Link> trail_;  // the first is the root
+  std::vector<Link> trail_;  // the first link is the root
   Miss miss_ = Miss::kNone;
 };
 

@@ -38,8 +38,9 @@ void append_utf8(uint32_t code, std::string* out) {
   while (rest-- > 0) *out += static_cast<char>(0x80 | (code >> 6 * rest & 63));
 }
 
-// The limit of valkey-json, so that each server loads the other's documents: 308, plus the decimals up to the
-// 18th digit or, below 1, up to the 17th significant one.
+// The largest exponent that valkey-json accepts, so that each server can load the other's documents. It is
+// 308 plus the number of decimals, counted up to the 18th digit or, for a mantissa below 1, up to the 17th
+// significant digit.
 size_t largest_exponent(std::string_view mantissa) {
   const size_t point = mantissa.find('.');
   if (point == std::string_view::npos) return 308;

@@ -23,7 +23,7 @@ inline constexpr size_t kMaxPackedBytes = 2048;
 inline constexpr size_t kMaxPackedCount = 128;
 inline constexpr size_t kContainerHeader = 3;
 inline constexpr size_t kLongHeader = 5;
-// No setting raises these. The depth bounds every recursion over a value.
+// No setting raises these limits. The depth bounds every recursion over a value.
 inline constexpr size_t kMaxDepth = 1000;
 inline constexpr size_t kMaxTextBytes = size_t{2} << 30;
 
@@ -101,10 +101,10 @@ class Value {
     if (tag() < kTagSmallInteger) return {bytes + 1, size_t{1} + (tag() - kTagShortNumber)};
     return {bytes + kLongHeader, long_size()};
   }
-  // Of a kInteger or a kNumber. Infinite if it exceeds the range of a double.
+  // The value of a kInteger or a kNumber. Infinite if it exceeds the range of a double.
   [[nodiscard]] double real() const;
 
-  // The rest is for containers.
+  // The methods below are for containers.
   [[nodiscard]] size_t count() const;
   [[nodiscard]] Value child(Step step) const;
   // The result has no value if the object has no such member.

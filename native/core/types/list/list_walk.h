@@ -41,7 +41,8 @@ class ListWalk final : public OpenWalk<ListWalk> {
   };
   static constexpr uint32_t kNoPlace = UINT32_MAX;
   void deliver(size_t place);
-  // The element of places_ that has the node's index in nodes_, or the free one where it would be.
+  // The element of places_ that has the node's index in nodes_, or the free element where that index would
+  // go.
   uint32_t& place_of(const Quicklist::Node* n);
 
   std::vector<const Quicklist::Node*> nodes_;  // in list order; nullptr: see images_

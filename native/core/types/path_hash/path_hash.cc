@@ -52,7 +52,7 @@ class PathHashWalk final : public OpenWalk<PathHashWalk> {
   }
 
   const PathHash& value_;
-  std::optional<std::string> passed_;  // the last path behind the cursor
+  std::optional<std::string> passed_;  // the last path that the cursor has passed
   MemberDict side_;                    // its elements belong to the tree
 };
 
@@ -72,7 +72,8 @@ PathHash::Place PathHash::after(Slice path) const {
 }
 
 PathHash::Place PathHash::longest_prefix_of(Slice query) const {
-  // Every prefix of the query that is stored is also a prefix of the query's predecessor.
+  // A stored path that is a prefix of the query is also a prefix of the query's predecessor in the tree. So
+  // each round shortens the query to its common prefix with that predecessor.
   for (;;) {
     const Place place = tree_.at_or_before(query);
     if (!place) return place;

@@ -72,7 +72,7 @@ class BTree {
   BTree() = default;
   BTree(const BTree&) = delete;
   BTree& operator=(const BTree&) = delete;
-  // Frees the nodes, not what keys and values point to.
+  // Frees the nodes, not the objects that keys and values point to.
   ~BTree() {
     if (root_ != nullptr) free_tree(root_, height_);
   }
@@ -285,7 +285,7 @@ class BTree {
   Leaf* last_ = nullptr;
   size_t size_ = 0;
   size_t bytes_ = 0;
-  unsigned height_ = 0;  // of inner nodes above the leaves
+  unsigned height_ = 0;  // levels of inner nodes above the leaves
 };
 
 // ------------------------------------------------------------------ adding

@@ -209,7 +209,8 @@ uint64_t Stream::trim_node(const StreamNodes::Place& place, const StreamTrim& ru
   walks.before_change(place.id(), lp);
   StreamNode node(lp, place.id());
   uint64_t gone = 0;
-  // Trimming by id also ends at a deleted entry.
+  // Trimming by id stops at the first id that is high enough, even that of a deleted entry, so it cannot skip
+  // to front().
   for (StreamEntry e = rule.by == StreamTrim::By::kLength ? front(place, node) : node.first(); e;) {
     if (rule.by == StreamTrim::By::kLength ? length <= rule.length : e.id >= rule.least) break;
     if (e.deleted) {

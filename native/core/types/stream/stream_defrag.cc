@@ -57,7 +57,7 @@ bool DeliveryOrder::defrag_stamps(StreamId* at, Relocator& relocator) {
   return defrag_id_leaf(stamps_, at, relocator);
 }
 
-// *at holds the two numbers of a stamp.
+// The cursor *at holds a Stamp here: delivered_ms in `ms` and the sequence in `seq`.
 bool DeliveryOrder::defrag_ids(StreamId* at, Relocator& relocator) {
   const Place next = ids_.defrag_leaf({static_cast<int64_t>(at->ms), at->seq}, relocator).second;
   *at = next ? StreamId{static_cast<uint64_t>(next.key().delivered_ms), next.key().sequence} : StreamId{};

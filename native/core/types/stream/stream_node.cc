@@ -49,7 +49,7 @@ StreamEntry StreamNode::before(Pos end) const {
 }
 
 bool StreamNode::is_nearer_end(const StreamId& id) const {
-  // A short node is not worth decoding its last entry.
+  // For a short node, decoding the last entry costs more than it saves.
   if (live_ + deleted_ < 8) return false;
   const StreamId end = last().id;
   if (id >= end) return true;

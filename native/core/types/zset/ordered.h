@@ -117,7 +117,7 @@ class OrderedMembers {
     Leaf* prev;
     uint32_t count;
     uint32_t capacity;
-    // capacity scores, then as many pointers.
+    // The leaf is followed by `capacity` scores, then by as many member pointers.
     [[nodiscard]] double* scores() { return reinterpret_cast<double*>(this + 1); }
     [[nodiscard]] const double* scores() const { return reinterpret_cast<const double*>(this + 1); }
     [[nodiscard]] ScoredMember** members() { return reinterpret_cast<ScoredMember**>(scores() + capacity); }
@@ -182,7 +182,7 @@ class OrderedMembers {
   Leaf* first_ = nullptr;
   size_t size_ = 0;
   size_t bytes_ = 0;
-  unsigned height_ = 0;  // of inner nodes above the leaves
+  unsigned height_ = 0;  // levels of inner nodes above the leaves
 };
 
 inline double OrderedMembers::Place::score() const { return leaf_->scores()[at_]; }

@@ -135,7 +135,8 @@ std::optional<size_t> zset_rank(CollectionView c, Slice member, double* score, u
 RankInterval zset_interval(CollectionView c, const ScoreRange& range);
 // Assumes that all scores are equal. Otherwise the interval is unspecified.
 RankInterval zset_interval(CollectionView c, const LexRange& range);
-// Cheaper per member the more there are. Has yield points.
+// Removes the members with these ranks. The cost per member falls as their number grows. Has yield points
+// (base/time_slice.h).
 void zset_erase(Collection* c, RankInterval ranks);
 
 // Big encoding only: one step of a scan, which calls emit(Slice member, double score).
