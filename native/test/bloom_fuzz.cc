@@ -1,5 +1,5 @@
 // Any input is refused as a BF.LOAD blob and as a BF.LOADCHUNK header, or gives a chain that encodes to the
-// same bytes, finds what is added to it, and stays within its limit. rdb_value_fuzz covers the RDB forms.
+// same bytes, finds the items added to it, and stays within its limit. rdb_value_fuzz covers the RDB forms.
 #include "types/bloom/serialized.h"
 
 using namespace kvasir;

@@ -39,7 +39,7 @@ bool reads_as(const StringPin& pin, const std::string& expected) {
   return pin.read(0, bytes.size(), bytes.data()) && bytes == expected;
 }
 
-// What SETRANGE does, for an offset within the string or at its end.
+// Writes as SETRANGE does, at an offset within the string or at its end.
 StrBuf* write_range(StrBuf* buffer, size_t offset, const std::string& part) {
   const size_t size = std::max(buffer->size(), offset + part.size());
   buffer = StringPin::ensure_capacity(buffer, size);
