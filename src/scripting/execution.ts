@@ -18,10 +18,13 @@ import type { RetainedMemory } from './retained-memory.js';
 
 /** How often other clients are answered while a script is busy. */
 const INTERVAL_MS = 5;
-/** An interrupt answers them only if tick() is this late. */
+/** An interrupt answers other clients only if tick() is overdue by this many ms. */
 const OVERDUE_MS = 100;
 const LOAD_LIMIT_MS = 500;
-/** A library that is still compiling, or is inside one built-in, gets this much longer. */
+/**
+ * The time beyond LOAD_LIMIT_MS that a library gets while it is still compiling, or is inside a single
+ * built-in call.
+ */
 const LOAD_GRACE_MS = 2000;
 const LOAD_TIMEOUT = 'FUNCTION LOAD timeout';
 
@@ -33,7 +36,7 @@ export interface ExecutionDependencies {
 
 export class Execution implements ScriptSupervisor {
   #running: NamedProgram | null = null;
-  /** performance.now() at its first tick or interrupt; 0: there was none yet. */
+  /** performance.now() at the running script's first tick or interrupt; 0: there was none yet. */
   #began = 0;
   #nextAnswer = 0;
   #busy = false;
@@ -92,7 +95,10 @@ export class Execution implements ScriptSupervisor {
     }
   }
 
-  /** Confines a termination to `work`, so that the caller can clean up. Throws a LibraryError after one. */
+  /**
+   * Runs `work` so that a termination by the watchdog unwinds only `work`, and the caller can clean up.
+   * Throws a LibraryError after a termination.
+   */
   watch<T extends NonNullable<unknown>>(work: () => T): T {
     const result = this.deps.native.scripts.watch(work);
     if (result !== undefined) return result;
@@ -105,7 +111,10 @@ export class Execution implements ScriptSupervisor {
     return { encoded: `-ERR ${reason}\r\n` };
   }
 
-  /** Does the work of the `finally` blocks that a termination has skipped. Returns its reason. */
+  /**
+   * Does the work of the `finally` blocks that a termination has skipped. Returns the reason for the
+   * termination.
+   */
   #recover(): string {
     const reason = this.#stop!;
     this.#stop = null;
@@ -172,7 +181,7 @@ export class Execution implements ScriptSupervisor {
     return refusal;
   }
 
-  /** Answers other clients if that has been due for `delay` ms. */
+  /** Answers other clients if an answer is overdue by at least `delay` ms. */
   #answerClients(now: number, delay: number): void {
     if (this.#began === 0) {
       this.#nextAnswer = now + (this.deps.config.int('busy-reply-threshold') || Infinity);

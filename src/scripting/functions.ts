@@ -26,7 +26,7 @@ const bytesOf = (libraries: readonly Library[]): number =>
   libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
 
 interface Entry {
-  /** In the ProgramTable. */
+  /** The function's index in the ProgramTable. */
   readonly number: number;
   readonly library: Library;
 }
@@ -162,7 +162,10 @@ export class Functions {
     }
   }
 
-  /** Compiles the libraries of a command, and checks that there is memory for them in place of those that they replace. */
+  /**
+   * Compiles the libraries of a command, and checks that there is memory for them once the libraries that
+   * they replace are freed.
+   */
   #admit(sources: readonly string[], replacesAll: boolean): Library[] {
     if (this.native.scripts.isReplaying()) return sources.map((source) => this.#compile(source, true));
     let room = this.retained.roomFor('function') + (replacesAll ? bytesOf(this.libraries) : 0);

@@ -1,11 +1,20 @@
 /** Limits the memory of one script run, measured as the growth of the heap since the run's first check. */
 import { collectGarbage, heapInUse, heapRoom, MB, systemRoom } from './heap.js';
 
-/** A run that needs less is not stopped for a heap or a machine that something else has filled. */
+/**
+ * A script run that uses less than this is not stopped when something else has filled the heap or the
+ * system's memory.
+ */
 const SMALL_RUN = 16 * MB;
-/** A run that needed more is followed by a collection, so that its garbage does not hide the next run's growth. */
+/**
+ * A run that used more than this is followed by a garbage collection, so that its garbage does not hide the
+ * next run's growth.
+ */
 const LARGE_RUN = 128 * MB;
-/** Allocation between two forced collections. Without it a run near its limit would do little else. */
+/**
+ * The minimum allocation between two forced garbage collections. Without it, a run near its limit would spend
+ * most of its time collecting.
+ */
 const COLLECTION_STEP = 24 * MB;
 
 export class HeapLimit {

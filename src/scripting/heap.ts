@@ -5,7 +5,10 @@ import { runInNewContext } from 'node:vm';
 import { hardMemoryLimit } from './cgroup.js';
 
 export const MB = 1024 * 1024;
-/** The rest of the heap is for garbage, for the server, and for what a script allocates between two checks. */
+/**
+ * The share of the heap that counts as its capacity. The rest is for garbage, for the server, and for a
+ * script's allocations between two checks.
+ */
 const USABLE_SHARE = 0.7;
 
 /** V8's limit includes the young generation, which newer versions make larger. Long-lived values cannot use that. */
@@ -55,7 +58,7 @@ export const heapResident = (): number => getHeapStatistics().total_physical_siz
 /** Negative if the heap is over its capacity. */
 export const heapRoom = (): number => heapCapacity() - heapUsed();
 
-/** What the process can still allocate, less a reserve. */
+/** The bytes that the process can still allocate, less a reserve. */
 export function systemRoom(): number {
   const heap = heapInUse();
   try {

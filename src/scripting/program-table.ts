@@ -3,7 +3,7 @@ import type { NativeServer } from '../native/addon.js';
 import type { NamedProgram } from './program.js';
 
 export class ProgramTable {
-  /** By their numbers. */
+  /** Indexed by program number. */
   readonly #programs: (NamedProgram | undefined)[] = [];
   readonly #free: number[] = [];
 

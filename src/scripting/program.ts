@@ -41,19 +41,19 @@ export interface FunctionEngine {
 }
 
 export interface CompiledScript extends Program {
-  /** Heap that the generated code takes. */
+  /** The heap used by the generated code, in bytes. */
   readonly compiledBytes: number;
 }
 
 export interface CompiledLibrary {
   readonly functions: readonly RegisteredFunction[];
-  /** Heap that the generated code and the library's globals take. */
+  /** The heap used by the generated code and the library's globals, in bytes. */
   readonly compiledBytes: number;
-  /** Why Valkey does not load the library, although it has the engine. */
+  /** The reason why Valkey would refuse the library even though it has this engine. */
   readonly errorInValkey?: string | null;
 }
 
-/** Ends the error of FUNCTION LOAD for a library with an `errorInValkey`. */
+/** Appended to the error of FUNCTION LOAD for a library with an `errorInValkey`. */
 export const NOT_PORTABLE = 'Valkey cannot load this library, or a file that holds it.';
 
 /** An error for the client whose script or library failed to load. The message has no ERR prefix. */

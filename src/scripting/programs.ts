@@ -75,7 +75,7 @@ export class Programs {
     const js = new JsFunctions(
       {
         call: native.scripts.textCaller(),
-        // Lazy: only JavaScript libraries need the names.
+        // Lazy: only JavaScript libraries need the command names.
         get words() {
           return native.scripts.commandNames();
         },
@@ -88,7 +88,7 @@ export class Programs {
     this.functions = new Functions(native, log, this.#table, this.execution, this.retained, [lua, js]);
   }
 
-  /** For the server's periodic work. */
+  /** Called from the server's cron. */
   tick(): void {
     this.scripts.trim();
     this.retained.tick();
@@ -111,7 +111,7 @@ export class Programs {
       if (!(error instanceof LibraryError)) throw error;
       return { encoded: `-ERR ${oneLine(error.message)}\r\n` };
     }
-    // The source and the number of keys.
+    // Skip the source and the number of keys, if the arguments include them.
     const first = number < 0 ? 2 : 0;
     // A library can keep values between calls. A script cannot.
     const isFunction = program.kind === 'function';

@@ -1,8 +1,9 @@
 /**
  * The JavaScript heap that clients make the server keep between commands. It counts in used_memory.
  *
- * Cached scripts and libraries are counted as they come and go. The rest (variables of libraries, ACL users, ...) can only be
- * measured as a whole, after a collection, and only in a heap that no application shares.
+ * Cached scripts and libraries are counted when they are added and removed. The rest (variables of libraries,
+ * ACL users, ...) can only be measured as a whole, after a collection, and only in a heap that no application
+ * shares.
  */
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind } from '../native/scripts.js';
@@ -19,7 +20,9 @@ import {
 
 /** The server's own code and tables stay below this, and are not counted. */
 const SERVER_HEAP = 24 * MB;
-/** Growth is measured when it has exceeded this size for this time. Garbage and buffers rarely do. */
+/**
+ * Heap growth is measured once it has exceeded this size for this long, which garbage and buffers rarely do.
+ */
 const MEASURED_GROWTH = { bytes: 48 * MB, ms: 1000 };
 /** Repeated measurements take at most this share of the time. */
 const COLLECTION_SHARE = 0.01;
@@ -45,7 +48,7 @@ export class RetainedMemory {
 
   constructor(private readonly native: NativeServer) {}
 
-  /** Bytes beyond `code`, as of the last measurement. */
+  /** The retained bytes other than script and library code, as of the last measurement. */
   get measured(): number {
     return this.#measured;
   }
@@ -76,7 +79,7 @@ export class RetainedMemory {
 
   remove(kind: ProgramKind, { source, compiled }: CodeSize): void {
     this.add(kind, { source: -source, compiled: -compiled });
-    // The library's variables go with it.
+    // A removed library frees its variables too, so allow a new measurement at once.
     if (kind === 'function') this.#nextCollection = 0;
   }
 
@@ -87,14 +90,15 @@ export class RetainedMemory {
 
   isHeapFull(): boolean {
     if (!this.#mayBeFull) return false;
-    // Only a heap that was full after its last collection is taken to be full without a new one.
+    // If the heap looks full, collect garbage and look again. Skip that only if it was also full after a
+    // recent collection.
     if (heapRoom() < 0 && (!this.#wasFull || performance.now() >= this.#nextCollection)) this.#measure();
     this.#wasFull = heapRoom() < 0;
     this.#mayBeFull = this.#wasFull;
     return this.#wasFull;
   }
 
-  /** For the server's periodic work. */
+  /** Called from the server's cron. */
   tick(): void {
     if (!ownsHeap()) return;
     const now = performance.now();

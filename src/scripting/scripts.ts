@@ -51,8 +51,9 @@ const bytesOf = ({ source, compiled }: CodeSize): number => source + compiled;
 
 export class Scripts {
   /**
-   * The maps hold numbers of the table. V8 keeps the deleted entries of a long-lived Map reachable until a full collection, so every
-   * evicted script would be copied to the old generation.
+   * The maps hold ProgramTable indices instead of scripts. V8 keeps the deleted entries of a long-lived Map
+   * reachable until a full collection, so every evicted script would otherwise be copied to the old
+   * generation.
    */
   readonly #byDigest = new Map<string, number>();
   /** Sources that were sent more than once, which saves computing their digest. */
@@ -94,7 +95,7 @@ export class Scripts {
     return script.name;
   }
 
-  /** For EVAL: use() for a source, which may be new. */
+  /** For EVAL: like use(), but takes a source, and adds it to the cache if it is new. */
   evaluate(source: string): NamedProgram {
     return this.use(this.#bySource.get(source) ?? this.#add(source, true));
   }
@@ -157,7 +158,10 @@ export class Scripts {
     return number;
   }
 
-  /** With a full cache the code serves one run. */
+  /**
+   * Compiles a script from SCRIPT LOAD at its first call. If the cache is full, the code is used for this run
+   * only.
+   */
   #compileDeferred(script: Script): NamedProgram {
     const program = this.compiler.compile(header(script.source).body);
     if (!this.#makeRoom(program.compiledBytes)) return { ...script, program };

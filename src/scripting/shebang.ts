@@ -1,4 +1,4 @@
-/** The first line of a program: `#!lua name=mylib flags=no-writes,allow-oom`. */
+/** Parses the first line of a script or library: `#!lua name=mylib flags=no-writes,allow-oom`. */
 
 import { splitWords } from '../config/quoting.js';
 

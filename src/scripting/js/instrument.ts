@@ -28,7 +28,10 @@ import {
 
 /** The prefix of names that the source may not use. They are declared in the code that wraps it. */
 export const RESERVED = 'kvasir$';
-/** Spreading a long array counts as many steps: doubling an array 27 times would abort the process. */
+/**
+ * Calls weigh(), which counts the spread of a long array as many steps. Otherwise doubling an array 27 times
+ * would abort the process.
+ */
 const WEIGH = `${RESERVED}weigh(`;
 const STEP = `--${RESERVED}left<0&&(${RESERVED}left=${RESERVED}tick())`;
 /** LINE holds the line of a function's current statement. TRACED reports it when an exception leaves the function. */
@@ -53,7 +56,7 @@ export function instrument(library: string, source: string): string {
 }
 
 class Instrumenter {
-  /** In the order of the text. */
+  /** The pieces of the output, in source order. */
   readonly #pieces: string[] = [];
   /** The source offset up to which text has been copied to #pieces or dropped. */
   #at = 0;
@@ -239,7 +242,7 @@ function isStatementOf(node: AnyNode, child: Node): boolean {
   return node.type === 'Program' || node.type === 'BlockStatement' || node.type === 'StaticBlock';
 }
 
-/** In the order of the text. */
+/** The node's children, in source order. */
 function childrenOf(node: AnyNode): Node[] {
   const children: Node[] = [];
   let ordered = true;

@@ -80,7 +80,7 @@ export function realm(library: string, hostApi: HostApi): Realm {
   const { now } = Date;
   const { call: callHost } = hostApi;
 
-  /** Maps a command name to its index in border.words. */
+  /** Maps a command name to its index in hostApi.words. */
   const places: Record<string, number> = { __proto__: null } as never;
   for (let i = 0; i < hostApi.words.length; i++) places[hostApi.words[i]!] = i;
 

@@ -27,7 +27,7 @@ export function reserve(bytes: number): void {
 export function reserveString(length: number): void {
   if (length <= UNCHECKED_BYTES) return;
   if (length > MAX_STRING) outOfMemory();
-  // A string that grows by small pieces is not checked for each one.
+  // A string that grows by small pieces is not checked again for each piece.
   if (length > checkedLength && length < checkedLength + UNCHECKED_BYTES) return;
   reserve(length);
   checkedLength = length;

@@ -33,7 +33,7 @@ export function mayCallLua(expression: Expression): boolean {
   return root.type !== 'global' || WRITABLE_GLOBALS.includes(root.name);
 }
 
-/** Whether the callee may go on with a tail call of its own. */
+/** Whether the callee may itself end with a tail call. */
 export function mayChainTailCalls(call: Call): boolean {
   const { callee } = call;
   const known =
@@ -119,7 +119,7 @@ export function describe(expression: Expression): string {
   }
 }
 
-/** describe() as a last argument. */
+/** describe(), formatted as the last argument of a generated call. */
 export function nameArgument(expression: Expression): string {
   const name = describe(expression);
   return name === '' ? '' : `,${quote(name)}`;

@@ -37,13 +37,13 @@ export function exceededLimit(main: FunctionBody): BytecodeLimit | null {
   }
 }
 
-/** Jumps that wait for their target, as the position of the first. */
+/** A list of jumps whose target is not known yet, represented by the position of its first jump. */
 type Jumps = number;
 const NO_JUMPS: Jumps = Infinity;
 
 type Constant = string | number | boolean | undefined;
 
-/** An expression whose value has no final place yet. */
+/** An expression whose value has not been stored in its final register yet. */
 type Operand = (
   | { readonly kind: 'constant'; readonly value: Constant }
   | { readonly kind: 'local'; readonly local: Local }
@@ -82,9 +82,9 @@ class FunctionCounter {
   #instructions = 0;
   #declarations = 0;
   #functions = 0;
-  /** With their indices. */
+  /** The function's constants, with their indices. */
   readonly #constants = new Map<Constant, number>();
-  /** Their target is the next instruction. */
+  /** The jumps whose target is the next instruction. */
   #pendingJumps = NO_JUMPS;
   #breaks = NO_JUMPS;
 
@@ -135,7 +135,7 @@ class FunctionCounter {
     this.#instructions += count;
   }
 
-  /** Jumps that arrive at a jump take its target. */
+  /** Emits a jump. Pending jumps to it are redirected to its target. */
   #jump(): Jumps {
     const jumps = Math.min(this.#pendingJumps, this.#instructions);
     this.#emit();
@@ -287,7 +287,7 @@ class FunctionCounter {
     return TEMPORARY;
   }
 
-  /** Missing values are filled up to `count`. */
+  /** Puts the values into new registers, padded with nil up to `count`. */
   #pushAll(values: readonly Expression[], count = 0): void {
     for (const value of values) this.#push(this.#evaluate(value));
     if (count <= values.length) return;
@@ -488,7 +488,7 @@ class FunctionCounter {
     });
   }
 
-  /** `count` covers everything up to the jump back. */
+  /** Counts a loop. The callback `count` counts its instructions, except the jump back to the start. */
   #loop(count: () => void): void {
     const outer = this.#breaks;
     const start = this.#instructions;

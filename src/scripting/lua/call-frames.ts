@@ -55,7 +55,7 @@ export class CallFrame {
     readonly name: string,
   ) {}
 
-  /** Its locals at the moment, the latest declaration last. */
+  /** The frame's current locals, the latest declaration last. */
   get variables(): readonly Variable[] {
     return this.#variables();
   }

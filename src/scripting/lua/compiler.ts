@@ -36,7 +36,7 @@ import type {
 import { constructorSizes } from './table-shape.js';
 import { DIRECT_TAIL_CALLS } from './tail-calls.js';
 
-/** What compiled code finds in its first argument. */
+/** The runtime functions and values that compiled code receives in its first argument. */
 export const IMPORTS = [
   'LuaTable',
   'NOTHING',
@@ -112,7 +112,9 @@ class Chunk {
     readonly hoists: boolean,
   ) {}
 
-  /** Statements that declare what was hoisted, and return the main function. */
+  /**
+   * Returns statements that declare the hoisted functions and variables, and then return the main function.
+   */
   surrounding(main: string): string {
     const { functions, variables } = this;
     if (variables.length === 0) return `${functions.join('')}return (${main});`;
@@ -147,7 +149,7 @@ function functionSource(chunk: Chunk, written: FunctionBody, self?: Local): stri
 }
 
 class FunctionCompiler {
-  /** Temporary variables in use, and the most that ever were. */
+  /** The number of temporary variables in use. #most is its maximum so far. */
   #used = 0;
   #most = 0;
   #loops = 0;
@@ -244,7 +246,7 @@ class FunctionCompiler {
     return name;
   }
 
-  /** Whether the present place is reached at most once in a run of a script. */
+  /** Whether the code being compiled is reached at most once per run of a script. */
   get #hoists(): boolean {
     return this.chunk.hoists && this.body.parent === undefined && this.#loopStatements === 0;
   }
@@ -466,7 +468,7 @@ class FunctionCompiler {
     return `{${source}while(${at(line)}${iteration}.advance()){${variables.join('')}${this.#loop(body, line)}}}`;
   }
 
-  /** An expression for what a function returns. */
+  /** An expression for a function's return values. */
   #returned(values: readonly Expression[]): string {
     const last = values[values.length - 1];
     if (last === undefined) return 'NOTHING';
@@ -489,7 +491,7 @@ class FunctionCompiler {
 
   // Expressions.
 
-  /** One value. */
+  /** Compiles an expression to a single value. */
   #value(expression: Expression): string {
     return this.#releasing(() => this.#expression(expression));
   }
@@ -543,7 +545,10 @@ class FunctionCompiler {
     }
   }
 
-  /** Lua's functions keep constants by value, in which 0 and -0 are the same: the first one counts. */
+  /**
+   * Lua stores a function's constants by value, and 0 equals -0. So the function's first zero decides the
+   * sign of all its zeros.
+   */
   #constant(value: number): number {
     if (value !== 0) return value;
     this.body.zero ??= value;
@@ -667,7 +672,7 @@ class FunctionCompiler {
     const isOpen = last !== undefined && last.key === undefined && isMulti(last.value);
     const counted = positional.length - (isOpen ? 1 : 0);
     const keyed = fields.length - positional.length;
-    // Lua counts literals in advance, unlike the values of `...`.
+    // Lua sizes the table in advance for a list of literals (templates.ts), but not for the values of `...`.
     const list = last?.value.type === 'vararg' ? last.value.parameter : undefined;
     const sizes =
       list === undefined
@@ -712,7 +717,7 @@ class FunctionCompiler {
         const label = name === '' ? '' : `,${quote(name)}`;
         target = `(typeof(${found}=${value})==='function'?${found}:callable(${found}${label}))`;
       }
-      // What follows the function in the call, up to the first argument.
+      // The generated text between the callee and the first argument.
       let open = '(';
       if (isTail && mayChainTailCalls(call)) {
         const [chain, held] = [this.#take(), this.#take()];

@@ -30,7 +30,7 @@ class Coroutine extends LuaObject {
 
 let running: Coroutine | undefined;
 
-/** For a script that was terminated inside a coroutine. */
+/** Resets the coroutine state after a script was terminated inside a coroutine. */
 export function abandonCoroutine(): void {
   if (running !== undefined) running.status = 'dead';
   running = undefined;

@@ -80,7 +80,7 @@ export class DebugLines {
     return statements;
   }
 
-  /** Each condition is a line of its own. */
+  /** Each condition is a separate stop for the debugger. */
   #if(
     [first, ...others]: readonly Clause[],
     otherwise: Block | undefined,

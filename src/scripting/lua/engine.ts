@@ -217,7 +217,7 @@ export class LuaEngine implements FunctionEngine {
 
   loadLibrary(source: string): CompiledLibrary {
     const registered = new Map<string, RegisteredFunction>();
-    // While it is loaded, a library sees nothing but what it needs to register functions.
+    // While a library is loading, it sees only the globals that it needs to register functions.
     const globals = new LuaTable();
     let loading = true;
     const server = this.#api.loading((...args: LuaValue[]) => {

@@ -27,7 +27,7 @@ interface Directive {
 type Format = readonly (string | Directive)[];
 
 const formats = new ParseCache(parse);
-/** No call has arguments for more, so the rest of such a format is never reached. */
+/** No call can have more arguments than this, so the rest of a longer format is never reached. */
 const MAX_PARTS = 2 ** 21;
 
 /** args: all arguments of string.format, including the format. given: their number. */
@@ -132,7 +132,7 @@ function decimal(directive: Directive, value: number): string {
 }
 
 function unsigned(directive: Directive, value: number): string {
-  // As C's conversion to unsigned: what is too large for the signed type keeps its bits.
+  // As in C's conversion to unsigned, a value that is too large for the signed type keeps its bits.
   const whole = Math.trunc(value);
   const bits =
     Math.abs(whole) < 2 ** 53 && whole >= 0
@@ -153,7 +153,7 @@ function unsigned(directive: Directive, value: number): string {
   return number({ ...directive, plus: false, space: false }, false, prefix, size, directive.precision < 0);
 }
 
-/** As many digits as the precision asks for; none at all for a zero with precision 0. */
+/** Pads the digits with zeros to the precision. A zero with precision 0 has no digits. */
 function atLeast(directive: Directive, digits: string): string {
   return directive.precision === 0 && digits === '0' ? '' : digits.padStart(directive.precision, '0');
 }
@@ -188,7 +188,7 @@ function real(directive: Directive, value: number): string {
   return number(directive, negative, '', upper ? text.toUpperCase() : text, true);
 }
 
-/** Puts a sign, a prefix and what the width asks for around digits. */
+/** Adds the sign, the prefix and the padding for the field width to the digits. */
 function number(
   directive: Directive,
   negative: boolean,

@@ -28,7 +28,7 @@ export function iterate(iterator: LuaValue, state: LuaValue, control: LuaValue):
   return new CallIteration(typeof iterator === 'function' ? iterator : callable(iterator), state, control);
 }
 
-/** iterate() on what one call has returned. */
+/** Like iterate(), for the results of one call. */
 export function iterateResult(result: LuaResult): Iteration {
   const values = all(result);
   return iterate(values[0], values[1], values[2]);

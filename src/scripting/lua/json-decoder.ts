@@ -11,7 +11,7 @@ import type { LuaValue } from './value.js';
 const MAX_DEPTH = 2000;
 const END = -1;
 
-/** What C's strtod and strtoul would read. */
+/** The syntax that C's strtod and strtoul accept. */
 const NUMBER =
   /[-+]?(?:0x(?=\.?[\da-f])[\da-f]*\.?[\da-f]*(?:p[-+]?\d+)?|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan(?:\(\w*\))?)/iy;
 /** Numbers that strtod accepts but JSON does not. */
@@ -60,7 +60,7 @@ export class JsonDecoder {
     this.#settings = settings;
   }
 
-  /** Throws a Mistake if the text is no JSON. */
+  /** Throws a DeferredError if the text is not valid JSON. */
   decode(): LuaValue {
     const value = this.#value(0);
     if (this.#next() !== END) this.#fail('the end');
@@ -70,7 +70,7 @@ export class JsonDecoder {
   /** Skips whitespace and peeks at the next character. Returns END at the end. */
   #next(): number {
     const text = this.#text;
-    // One read past the end would make V8 stop inlining charCodeAt().
+    // A single read past the end of the string would make V8 stop inlining charCodeAt().
     while (this.#at < text.length) {
       const code = text.charCodeAt(this.#at);
       if (code !== 32 && code !== 10 && code !== 13 && code !== 9) return code;

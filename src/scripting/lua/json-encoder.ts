@@ -1,4 +1,4 @@
-/** Lua's values as JSON. */
+/** Encodes Lua values as JSON. */
 
 import { TableIteration } from './iteration.js';
 import type { JsonSettings } from './json-settings.js';
@@ -10,7 +10,7 @@ import type { LuaValue } from './value.js';
 
 /** The nesting limit of Lua's stack, regardless of the setting. */
 const MAX_DEPTH = 2000;
-/** Arrays are counted as C's int. */
+/** The largest array index, which must fit a C int. */
 const MAX_INDEX = 0x7fffffff;
 /** Slashes are escaped too, so that "</script>" cannot end an HTML script element. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what has to be escaped.
@@ -38,7 +38,7 @@ export class JsonEncoder {
     this.#settings = settings;
   }
 
-  /** Throws a Mistake if the value cannot be encoded. */
+  /** Throws a DeferredError if the value cannot be encoded. */
   encode(value: LuaValue): string {
     const out = new LongText();
     this.#write(out, value, 1);

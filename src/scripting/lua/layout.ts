@@ -6,7 +6,7 @@
 import type { Site } from './positions.js';
 
 export interface Compiled {
-  /** The body of a function of CHUNK_PARAMETERS (state.ts); it returns the program as a function. */
+  /** The body of a function of CHUNK_PARAMETERS (state.ts); it returns the chunk as a function. */
   readonly source: string;
   /** Indexed by line of the generated source. */
   readonly sites: readonly Site[];
@@ -19,7 +19,7 @@ const MARK = '\u0001';
 const MARK_END = '\u0002';
 const MARK_TAIL = '\u0003';
 
-/** A mark; `callee` has no control characters, as it is JSON. */
+/** Returns the mark for a source position. `callee` is JSON, so it has no control characters. */
 export function at(line: number, callee = '""', isTail = false): string {
   return MARK + line + (isTail ? MARK_TAIL : MARK_END) + callee + MARK_END;
 }

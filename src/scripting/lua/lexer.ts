@@ -1,4 +1,4 @@
-/** Cuts the source of a Lua 5.1 program into tokens. Messages are those of Lua's own lexer. */
+/** Splits Lua 5.1 source into tokens. Error messages match Lua's own lexer. */
 
 import { parseNumber } from './number-text.js';
 import { LuaError } from './value.js';
@@ -26,7 +26,10 @@ const KEYWORDS = [
   'until',
   'while',
 ];
-/** Gives the literal for a slice of the source. V8 compares literals by address, and slices by content. */
+/**
+ * Maps a keyword that was sliced from the source to the equal string literal. V8 compares literals by
+ * address, but slices by content.
+ */
 const KEYWORD_KINDS = new Map(KEYWORDS.map((word) => [word, word]));
 
 /** Keywords and symbols are their own kind. */
@@ -34,12 +37,12 @@ export type TokenKind = '<name>' | '<string>' | '<number>' | '<eof>' | (string &
 
 export interface Token {
   readonly kind: TokenKind;
-  /** Of a name or string. */
+  /** The value of a name or string token. */
   readonly text: string;
-  /** Of a number. */
+  /** The value of a number token. */
   readonly number: number;
   readonly line: number;
-  /** As error messages quote it. */
+  /** The token as error messages quote it. */
   readonly quoted: string;
 }
 
@@ -57,7 +60,10 @@ const isDigit = (code: number) => code >= 48 && code <= 57;
 const isWord = (code: number) =>
   (code >= 97 && code <= 122) || (code >= 65 && code <= 90) || code === 95 || isDigit(code);
 
-/** How messages name a chunk: Lua's luaO_chunkid. Its buffer has 60 bytes at run time, 80 in the lexer. */
+/**
+ * Formats a chunk name for messages, as Lua's luaO_chunkid does. `room` is its buffer size: 60 bytes at run
+ * time, 80 in the lexer.
+ */
 export function displayName(chunkName: string, room = 60): string {
   if (chunkName[0] === '=') return cString(chunkName.slice(1)).slice(0, room - 1);
   if (chunkName[0] === '@') {
@@ -165,7 +171,7 @@ export class Lexer {
     return this.source[this.#at + 1] === '=' ? this.#symbol(withEquals, 2) : this.#symbol(alone, 1);
   }
 
-  /** \n, \r, \r\n and \n\r are one end of a line each. */
+  /** \n, \r, \r\n and \n\r each count as one line break. */
   #newline(): void {
     const first = this.source[this.#at++];
     const second = this.source[this.#at];
@@ -273,7 +279,7 @@ export class Lexer {
     return this.#token('<string>', text, 0, quote + text + quote);
   }
 
-  /** What follows a backslash. */
+  /** Reads the escape sequence after a backslash. */
   #escape(before: string): string {
     const { source } = this;
     const character = source[this.#at];

@@ -184,7 +184,7 @@ export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
 /** The function to call for `error(...)` at this line. Knowing the position saves a stack trace. */
 export function errorAt(callee: LuaValue, chunkName: string, line: number): LuaValue {
   if (callee === undefined || callee !== baseFunctions.error) return callee;
-  // Made here because V8 never optimizes a function that always throws.
+  // The position is created outside the closure, because V8 never optimizes a function that always throws.
   const position = { chunkName, line };
   return (value: LuaValue, level: LuaValue) => {
     if (level !== undefined && level !== 1) return callee(value, level);
@@ -192,7 +192,10 @@ export function errorAt(callee: LuaValue, chunkName: string, line: number): LuaV
   };
 }
 
-/** C's strtoul: an unsigned 64-bit number, of which a minus sign takes the complement. */
+/**
+ * Parses as C's strtoul does: the result is an unsigned 64-bit number, and a minus sign takes its two's
+ * complement.
+ */
 function parseDigits(text: string, radix: number): number | undefined {
   const match = /^[ \t-\r]*([+-]?)(?:0[xX](?=[\da-fA-F]))?([\da-zA-Z]+)[ \t-\r]*(?:\0|$)/.exec(text);
   if (match === null) return undefined;

@@ -8,7 +8,9 @@ import type { LuaValue } from './value.js';
 
 const double = new DataView(new ArrayBuffer(8));
 
-/** A number as 32 bits, rounded to even: what is left in the low half of a double after 2^52 + 2^51 was added. */
+/**
+ * Converts a number to 32 bits, rounding half to even: adds 2^52 + 2^51 and takes the low half of the double.
+ */
 function bits(value: LuaValue, index: number, name: string, given: number): number {
   const number = checkNumber(value, index, name, given);
   if (number === (number | 0)) return number | 0;

@@ -14,7 +14,7 @@ const MAX_INT = 0x7fffffff;
 type Numbers = 'encodeMaxDepth' | 'decodeMaxDepth' | 'precision' | 'sparseRatio' | 'sparseSafe';
 type Words = 'encodeInvalidNumbers' | 'decodeInvalidNumbers' | 'sparseConvert' | 'keepBuffer';
 
-/** With its own settings, which last as long as the library. */
+/** Creates a cjson table with its own settings, which last as long as the table. */
 export function cjsonLibrary(): LuaTable {
   const settings: JsonSettings = {
     encodeMaxDepth: 1000,

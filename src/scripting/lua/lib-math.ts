@@ -17,7 +17,7 @@ function binary(
   operation: (x: number, y: number) => number,
 ): (x: LuaValue, y: LuaValue) => number {
   return function (x: LuaValue, y: LuaValue): number {
-    // The second is checked first, as compilers of C on x86 do it.
+    // The second argument is checked first, matching the evaluation order of C compilers on x86.
     const right = checkNumber(y, 2, name, arguments.length);
     return operation(checkNumber(x, 1, name, arguments.length), right);
   };
@@ -35,7 +35,7 @@ function extreme(name: string, before: (a: number, b: number) => boolean): (x: L
   };
 }
 
-/** As C's pow, to which 1 to the power of anything is 1. */
+/** Like C's pow, which returns 1 for base 1 with any exponent. */
 export function power(x: number, y: number): number {
   return x === 1 || (x === -1 && (y === Infinity || y === -Infinity)) ? 1 : x ** y;
 }
@@ -72,7 +72,8 @@ function frexp(x: LuaValue): LuaResult {
 function ldexp(x: LuaValue, n: LuaValue): number {
   const exponent = Math.max(-2200, Math.min(2200, checkInt(n, 2, 'ldexp', arguments.length)));
   const value = checkNumber(x, 1, 'ldexp', arguments.length);
-  // In steps, since 2^exponent alone may be too large or too small; the small steps first, so that it is rounded once.
+  // Multiplies in steps, because 2^exponent alone may overflow or underflow. The smaller steps come first, so
+  // that the result is rounded only once.
   const half = Math.trunc(exponent / 3);
   return value * 2 ** half * 2 ** half * 2 ** (exponent - 2 * half);
 }

@@ -54,7 +54,7 @@ function dump(f: LuaValue): LuaResult {
   return '\x1bLuaQ';
 }
 
-/** Checks a string that is about to be copied to a buffer and back. */
+/** Checks that there is memory to copy a string to a buffer and back. */
 function copied(text: string): string {
   reserve(2 * text.length);
   return text;
@@ -130,13 +130,13 @@ function find(s: LuaValue, pattern: LuaValue, init?: LuaValue, plain?: LuaValue)
   return [match.index + 1, end, ...match.slice(1)];
 }
 
-/** Where a search begins, from 0. */
+/** The 0-based offset at which a search begins. */
 function start(subject: string, init: LuaValue, name: string): number {
   const from = position(checkInteger(init, 3, name, 3), subject.length) - 1;
   return from < 0 ? 0 : Math.min(from, subject.length);
 }
 
-/** The captures of a match, or all of it if there are none. */
+/** The captures of a match, or the whole match if there are none. */
 function captures(match: Match): LuaResult {
   if (match.length <= 2) return match[match.length - 1];
   return match.slice(1);

@@ -1,8 +1,8 @@
 /**
- * What Lua's libraries have in common: checks of arguments with Lua's messages, conversions between types, errors and calls.
+ * Helpers for Lua's libraries: argument checks with Lua's messages, type conversions, errors and calls.
  *
- * A library's function is a plain function with named parameters. Its checks take `given`, the number of arguments it was called
- * with (arguments.length), because messages tell "nil" from "no value".
+ * A library's function is a plain function with named parameters. Its checks take `given`, the number of
+ * arguments it was called with (arguments.length), because messages tell "nil" from "no value".
  */
 
 import { HUGE_STRING_ERROR, HugeString } from './huge-string.js';
@@ -14,10 +14,10 @@ import { first, LuaError, type LuaFunction, LuaObject, type LuaResult, type LuaV
 
 const endOfOperations = operationsFromHere();
 
-/** The only userdata there is: a null pointer, which is cjson.null. */
+/** The only userdata value: a null pointer, which is cjson.null. */
 export const NULL_POINTER = Object.freeze(new LuaObject('userdata'));
 
-/** Values that Lua's stack has room for in a call: arguments and results. */
+/** The most arguments and results that fit on Lua's stack in one call. */
 export const MAX_STACK = 8000;
 
 let callSite: () => CallSite | undefined = () => undefined;
@@ -38,7 +38,7 @@ export class DeferredError {
   constructor(readonly message: string) {}
 }
 
-/** Raises a Mistake as a Lua error at the library call's position. Rethrows anything else. */
+/** Raises a DeferredError as a Lua error at the library call's position. Rethrows anything else. */
 export function raiseDeferred(error: unknown): never {
   if (error instanceof DeferredError) raise(error.message);
   throw error;
@@ -69,7 +69,7 @@ export function typeError(
   argumentError(index, name, `${wanted} expected, got ${index > given ? 'no value' : typeName(value)}`);
 }
 
-/** As type() names it. */
+/** The value's type, as type() names it. */
 export function typeName(value: LuaValue): string {
   switch (typeof value) {
     case 'undefined':
@@ -81,14 +81,14 @@ export function typeName(value: LuaValue): string {
   }
 }
 
-/** An argument that has to be a string; a number will do. */
+/** Checks a string argument. A number is converted. */
 export function checkString(value: LuaValue, index: number, name: string, given: number): string {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return numberText(value);
   return typeError(value, index, name, given, 'string');
 }
 
-/** An argument that has to be a number; a string that reads as one will do. */
+/** Checks a number argument. A numeric string is converted. */
 export function checkNumber(value: LuaValue, index: number, name: string, given: number): number {
   if (typeof value === 'number') return value;
   return toNumber(value) ?? typeError(value, index, name, given, 'number');
@@ -99,7 +99,7 @@ export function checkInteger(value: LuaValue, index: number, name: string, given
   return toInteger(checkNumber(value, index, name, given));
 }
 
-/** An argument that has to be a number, as C's int: the low 32 bits of what checkInteger gives. */
+/** A numeric argument as C's int: the low 32 bits of checkInteger()'s result. */
 export function checkInt(value: LuaValue, index: number, name: string, given: number): number {
   return toInteger(checkNumber(value, index, name, given)) | 0;
 }
@@ -122,19 +122,19 @@ export function toInteger(value: number): number {
   return Math.abs(value) < 2 ** 63 ? Math.trunc(value) : -(2 ** 63);
 }
 
-/** A value as a number, as arithmetic takes it; undefined if it is none. */
+/** Coerces a value to a number as arithmetic does; undefined if that is not possible. */
 export function toNumber(value: LuaValue): number | undefined {
   if (typeof value === 'number') return value;
   return typeof value === 'string' ? parseNumber(value) : undefined;
 }
 
-/** A string, or a number as one, as concatenation takes it; undefined for everything else. */
+/** Coerces a string or number to a string as concatenation does; undefined for other types. */
 export function toText(value: LuaValue): string | undefined {
   if (typeof value === 'string') return value;
   return typeof value === 'number' ? numberText(value) : undefined;
 }
 
-/** What tostring() returns: whatever __tostring does, if there is one. */
+/** The result of tostring(), which uses the __tostring metamethod if there is one. */
 export function describe(value: LuaValue): LuaValue {
   switch (typeof value) {
     case 'string':

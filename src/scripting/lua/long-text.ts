@@ -8,7 +8,9 @@ import { checked } from './allocation.js';
 /** The maximum number of characters for one replace() call. */
 export const AT_ONCE = 1 << 20;
 const BLOCK_PIECES = 1024;
-/** The tree nodes of longer pieces are not worth a copy. */
+/**
+ * A longer block is not flattened: its pieces are so long that saving their rope nodes is not worth a copy.
+ */
 const MAX_COPIED_BLOCK = 256 * BLOCK_PIECES;
 
 /** text.replace() of single characters. */
@@ -23,7 +25,7 @@ export function replaceCharacters(text: string, pattern: RegExp, replace: (found
 /** Builds a string from many small pieces, without keeping a V8 rope node for each. */
 export class LongText {
   #done = '';
-  /** The latest pieces, for each of which V8 keeps a tree node. */
+  /** The latest pieces. V8 keeps a rope node for each. */
   #block = '';
   #pieces = 0;
 

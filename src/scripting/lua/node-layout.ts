@@ -1,7 +1,8 @@
 /**
- * Which nodes the numeric keys of a table would occupy in the hash part of Lua 5.1: a chained scatter table with Brent's
- * variation. A key whose value is nil keeps its node until another key hashes to it. So the layout decides when the hash part
- * is full and the table is resized, and with that `#t` (table-shape.ts). It stores no values.
+ * Simulates which nodes the numeric keys of a table would occupy in the hash part of Lua 5.1: a chained
+ * scatter table with Brent's variation. A key whose value is nil keeps its node until another key hashes to
+ * it. So the layout decides when the hash part is full and the table is resized, and with that `#t`
+ * (table-shape.ts). It stores no values.
  */
 import type { LuaValue } from './value.js';
 
@@ -62,7 +63,7 @@ export class NodeLayout {
       nodes[free] = { key, next: occupant.next };
       occupant.next = free;
     } else {
-      // The occupant belongs to another chain and makes way.
+      // The occupant belongs to another collision chain, so it moves to the free node.
       predecessor.next = free;
       nodes[free] = occupant;
       nodes[home] = { key, next: undefined };

@@ -1,6 +1,6 @@
 /**
- * Numbers and text as C has them: what strtod reads, what printf writes. JavaScript rounds halves up where C rounds exact halves
- * to even digits; otherwise both give the digits of the exact value.
+ * Converts between numbers and text as C's strtod and printf do. JavaScript rounds exact halves up, while C
+ * rounds them to an even digit; otherwise both give the digits of the exact value.
  */
 
 const DECIMAL = /^[\t-\r ]*([-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)[\t-\r ]*(?:\0|$)/;
@@ -20,7 +20,7 @@ function parseShortInteger(text: string): number {
   return value;
 }
 
-/** The number that a string is to Lua, undefined if it is none. As in C, a string ends at a zero byte. */
+/** Parses a string as a Lua number; undefined if it is not one. As in C, a string ends at a zero byte. */
 export function parseNumber(text: string): number | undefined {
   const integer = parseShortInteger(text);
   if (integer >= 0) return integer;
@@ -55,7 +55,7 @@ export function numberText(value: number): string {
   if (size >= 1e-4 && size < 1e14) {
     // Only a number with few fractional bits can lie exactly halfway between two 14-digit decimals.
     if (!Number.isInteger(size * 2 ** 20)) return withoutZeros(value.toPrecision(14));
-    // The shortest text that means this number is also what 14 digits give, if it has no more.
+    // If the shortest round-trip text has at most 14 digits, it equals the 14-digit form.
     const shortest = `${value}`;
     if (shortest.length <= 15) return shortest;
   }
@@ -88,7 +88,7 @@ export function fixed(value: number, digits: number): string {
 export function exponential(value: number, digits: number): string {
   const text = roundedExponential(value, digits);
   const at = text.indexOf('e');
-  // C writes two digits of an exponent at least.
+  // C writes at least two exponent digits.
   return text.length - at === 3 ? `${text.slice(0, at + 2)}0${text.slice(at + 2)}` : text;
 }
 

@@ -55,7 +55,7 @@ export function index(object: LuaValue, key: LuaValue, name?: string): LuaValue 
   return indexValue(object, key, name);
 }
 
-/** How many slots a table of globals may have before names without a value get none. */
+/** Once a table of globals has this many slots, undefined names get no new slot. */
 const MAX_PLACES = 500;
 const LONGEST_NAME = 100;
 const NO_SLOT: Slot = { key: undefined, value: undefined, place: 0, pinned: true };
@@ -67,7 +67,7 @@ export function globalSlot(globals: LuaTable, name: string): Slot {
   return isKept ? globals.slot(name) : NO_SLOT;
 }
 
-/** index() for a key that is no number. */
+/** index() for a key that is not a number. */
 export function field(object: LuaValue, key: string, name?: string): LuaValue {
   if (object instanceof LuaTable) {
     const value = object.getField(key);
@@ -112,7 +112,7 @@ export function setIndex(object: LuaValue, key: LuaValue, value: LuaValue, name?
   else setViaMetatable(object, key, value, name);
 }
 
-/** setIndex() for a key that is no number. */
+/** setIndex() for a key that is not a number. */
 export function setField(object: LuaValue, key: string, value: LuaValue, name?: string): void {
   if (object instanceof LuaTable && !object.isReadonly) {
     if (object.metatable === undefined) {
@@ -149,7 +149,7 @@ function setViaMetatable(object: LuaValue, key: LuaValue, value: LuaValue, name:
   throw operationError('loop in settable');
 }
 
-/** Throws if Lua does not allow a program to set this key. */
+/** Throws if Lua does not allow a script to set this key. */
 export function checkWrite(table: LuaTable, key: LuaValue): void {
   if (table.isReadonly) throw operationError('Attempt to modify a readonly table');
   if (key === undefined) throw operationError('table index is nil');
@@ -242,7 +242,7 @@ export function equal(left: LuaValue, right: LuaValue): boolean {
   return isTrue(first(asFunction(handler)(left, right)));
 }
 
-/** The handler that both operands have for a comparison. */
+/** The comparison metamethod that both operands share, if any. */
 function comparison(left: LuaValue, right: LuaValue, event: string): LuaFunction | undefined {
   const handler = metamethod(left, event);
   return handler !== undefined && handler === metamethod(right, event) ? asFunction(handler) : undefined;
@@ -282,14 +282,14 @@ export function forNumber(value: LuaValue, what: 'initial value' | 'limit' | 'st
   return number;
 }
 
-/** Adds all that a call returned to a list. */
+/** Appends all results of a call to a list. */
 export function append(list: LuaValue[], result: LuaResult): LuaValue[] {
   if (Array.isArray(result)) for (const value of result) list.push(value);
   else list.push(result as LuaValue);
   return list;
 }
 
-/** `...` as a result. */
+/** Converts the values of `...` to a LuaResult. */
 export function results(values: readonly LuaValue[]): LuaResult {
   return values.length === 1 ? values[0] : values;
 }
@@ -301,13 +301,15 @@ export function oldVararg(values: LuaValue[]): LuaTable {
   return table;
 }
 
-/** Gives a function its twin. */
+/** Attaches a function's generator form (LuaFunction.twin), which coroutines call. */
 export function twinned(plain: LuaFunction, twin: LuaGenerator | null): LuaFunction {
   plain.twin = twin;
   return plain;
 }
 
-/** A function that only exists as a generator. */
+/**
+ * Returns a plain function for one that was compiled only as a generator. A yield inside it raises an error.
+ */
 export function driven(twin: LuaGenerator): LuaFunction {
   const plain: LuaFunction = function (this: unknown, ...args) {
     const run = twin.apply(this, args);

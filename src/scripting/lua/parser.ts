@@ -1,4 +1,4 @@
-/** Reads a Lua 5.1 program. Grammar, limits and messages are those of Lua's own parser. */
+/** Parses Lua 5.1 source. Grammar, limits and error messages match Lua's own parser. */
 
 import { inferKinds, mayCallLua } from './analysis.js';
 import { Lexer, type Token, type TokenKind } from './lexer.js';
@@ -64,7 +64,7 @@ function negated(literal: Literal): Literal {
 class Parser {
   #token: Token;
   #ahead: Token | undefined;
-  /** The line of the last token that was taken. */
+  /** The line of the last consumed token. */
   #lastLine = 1;
   #function!: FunctionBody;
   /** The locals in scope, including those of enclosing functions, innermost last. */
@@ -203,7 +203,7 @@ class Parser {
   #capture(local: Local): void {
     local.captured = true;
     local.owner.isCaptured = true;
-    // Functions between them have it as an upvalue, too.
+    // Every function between the use and the declaration has the local as an upvalue, too.
     for (let at: FunctionBody | undefined = this.#function; at && at !== local.owner; at = at.parent) {
       at.upvalues.add(local);
       if (at.upvalues.size > MAX_UPVALUES) this.#tooMany(MAX_UPVALUES, 'upvalues');

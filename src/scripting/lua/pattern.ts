@@ -9,13 +9,13 @@ import { raise } from './library.js';
 import { ParseCache } from './parse-cache.js';
 import type { LuaValue } from './value.js';
 
-/** What matched: the whole, then the captures. */
+/** A match: the whole matched text, then the captures. */
 export interface Match extends Array<LuaValue> {
-  /** Where it begins, from 0. */
+  /** The 0-based offset of the match. */
   index: number;
 }
 
-/** A set of characters: one byte for each, and the same as a piece of a regular expression. */
+/** A set of characters, as a lookup table with one byte per character and as regular expression source. */
 interface CharacterSet {
   readonly has: Uint8Array;
   readonly source: string;
@@ -205,7 +205,7 @@ class Parser {
   readonly #usable: boolean[] = [];
 
   constructor(source: string, from: number) {
-    // To the matcher of Lua 5.1 a pattern ends at a zero byte.
+    // In Lua 5.1, a pattern ends at a zero byte.
     const zero = source.indexOf('\0');
     this.#source = zero < 0 ? source : source.slice(0, zero);
     this.#at = from;
@@ -272,7 +272,7 @@ class Parser {
     return { op: 'one', set, repeat };
   }
 
-  /** The set of characters that begins here; a message if it is malformed. */
+  /** Parses the character set at the current position. Returns an error message if it is malformed. */
   #set(): CharacterSet | string {
     const source = this.#source;
     const code = source.charCodeAt(this.#at++);
@@ -289,7 +289,7 @@ class Parser {
     const not = source[this.#at] === '^';
     if (not) this.#at++;
     const from = this.#at;
-    // The first character belongs to the set whatever it is.
+    // The first character always belongs to the set, even if it is `]`.
     let end = from;
     do {
       if (end >= source.length) return "malformed pattern (missing ']')";
@@ -314,7 +314,7 @@ class Parser {
   }
 }
 
-/** The steps as a regular expression, undefined if there is none that does the same. */
+/** Translates the steps to a regular expression; undefined if there is no equivalent one. */
 function translate(steps: readonly Step[]): string | undefined {
   if (steps.length > MAX_REGEXP_STEPS) return undefined;
   let source = '';
@@ -368,7 +368,7 @@ function hex(code: number): string {
 
 const ANY: CharacterSet = characterSet(new Uint8Array(256).fill(1));
 
-/** Sets of one character, as they are needed. */
+/** A cache of the single-character sets, filled on demand. */
 const singles: CharacterSet[] = [];
 
 function single(code: number): CharacterSet {

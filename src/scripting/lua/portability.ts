@@ -5,7 +5,7 @@ import { parse } from './parser.js';
 
 /** Returns why Valkey does not compile a library, or null. Precondition: it has compiled here. */
 export function compileErrorInValkey(source: string): string | null {
-  // Valkey's compiler stops reading there.
+  // Valkey's compiler stops reading at a zero byte.
   if (source.includes('\0')) return 'the source has a zero byte; write it as \\0 in a string';
   try {
     const limit = exceededLimit(parse(source, ''));

@@ -13,7 +13,7 @@ const structured = (_: Error, sites: NodeJS.CallSite[]) => sites;
 let prepareStackTrace = Error.prepareStackTrace;
 let stackTraceLimit = Error.stackTraceLimit;
 
-/** Lines of a file. */
+/** A range of lines in a JavaScript file. */
 interface Lines {
   readonly file: string | null;
   readonly first: number;
@@ -23,7 +23,10 @@ interface Lines {
 /** The line ranges of runtime functions that implement operations, and so do not count as Lua stack frames. */
 const operations: Lines[] = [];
 
-/** Call this above such functions, and call its result below them. File names are not enough: a bundle is a single file. */
+/**
+ * Adds a line range to `operations`: call this above the functions, and call its result below them. File
+ * names are not enough: a bundle is a single file.
+ */
 export function operationsFromHere(): () => void {
   const here = () => callSites(3)[2]!;
   const begin = here();
@@ -41,7 +44,7 @@ function isOperation(site: NodeJS.CallSite, file: string): boolean {
   return operations.some((lines) => lines.file === file && lines.first < line && line < lines.last);
 }
 
-/** What a line of compiled code stands for. */
+/** The Lua source position of a line of compiled code. */
 export interface Site {
   readonly line: number;
   /** The name of the function called there, such as "global 'f'". */
@@ -95,7 +98,7 @@ export function restoreStackTraces(): void {
 function callSites(depth: number, thrown?: Error): readonly NodeJS.CallSite[] {
   ({ prepareStackTrace, stackTraceLimit } = Error);
   const holder: { stack?: unknown } = thrown ?? {};
-  // Where a stack overflow is caught there may be no room for any of this.
+  // After a stack overflow has been caught, there may be too little stack left for the calls below.
   try {
     Error.prepareStackTrace = structured;
     Error.stackTraceLimit = depth;
@@ -151,7 +154,10 @@ function positionOf(found: readonly (Frame | Native)[]): Position | undefined {
   return frame && { chunkName: frame.chunkName, line: frame.site.line };
 }
 
-/** An error of an operation of the language; has the position of the Lua function that is running, if it is one. */
+/**
+ * Creates the error of a Lua operation. It has the position of the running function, if that is a Lua
+ * function.
+ */
 export function operationError(message: string): LuaError {
   const found = frames(2);
   return new LuaError(prefix(found[0]) + message, positionOf(found));
@@ -167,17 +173,17 @@ function stackOverflow(thrown: RangeError): LuaError {
 /** The number of running calls of pcall. Only an uncaught error needs its `position`. */
 export const protectedCalls = { depth: 0 };
 
-/** Where the running Lua function is. */
+/** The source position of the running Lua function. */
 export const currentPosition = (): Position | undefined => positionOf(frames(2));
 
-/** What error(value) throws at a known position. */
+/** Creates the error that error(value) throws at a known position. */
 export function raisedAt(value: LuaValue, position: Position): LuaError {
   const message = typeof value === 'number' ? numberText(value) : value;
   if (typeof message !== 'string') return new LuaError(value, position);
   return new LuaError(`${displayName(position.chunkName)}:${position.line}: ${message}`, position);
 }
 
-/** What error(value, level) throws; called from there. */
+/** Creates the error that error(value, level) throws. Must be called from inside that library function. */
 export function raised(value: LuaValue, level: number): LuaError {
   const message = typeof value === 'number' ? numberText(value) : value;
   if (typeof message !== 'string' || level < 1)
@@ -190,7 +196,7 @@ export function raised(value: LuaValue, level: number): LuaError {
   return new LuaError((replaced ? '' : prefix(frame)) + message, positionOf(found));
 }
 
-/** Where the innermost call of a library's function was made, for library.ts. */
+/** The call site of the innermost library function call, for library.ts. */
 export function callSite(): CallSite {
   const caller = frames(2)[1];
   if (caller === undefined || !('site' in caller)) return { position: '', name: undefined, method: false };
@@ -203,7 +209,7 @@ export function callSite(): CallSite {
   };
 }
 
-/** The place of that call alone: "user_script:1: ". */
+/** Only the position prefix of callSite(), such as "user_script:1: ". */
 export const where = (): string => callSite().position;
 
 /**
@@ -214,7 +220,7 @@ export function caught(thrown: unknown): LuaError {
   if (thrown instanceof LuaError) return thrown;
   if (isRangeError(thrown)) {
     if (thrown.message.startsWith('Maximum call stack')) return stackOverflow(thrown);
-    // Strings, arrays and maps have a largest size.
+    // V8 limits the size of strings, arrays and maps.
     if (/^(Invalid|Map) /.test(thrown.message)) return new LuaError('not enough memory');
   }
   throw thrown;
@@ -227,7 +233,7 @@ export interface CallSite {
   /** The position prefix, such as "user_script:1: ". Empty if the caller is not a Lua function. */
   readonly position: string;
   readonly place?: Position | undefined;
-  /** What the caller calls the function; undefined if it has no name there. */
+  /** The name by which the caller refers to the function; undefined if it has none. */
   readonly name: string | undefined;
   /** Called with a colon: the object before it does not count as an argument. */
   readonly method: boolean;

@@ -67,7 +67,7 @@ const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const bulkSeparator = (length: number): string => `\r\n$${length}\r\n`;
 const SHORT_SEPARATORS = Array.from({ length: 256 }, (_, length) => bulkSeparator(length));
 
-/** Encodes the results of programs for one client. */
+/** Encodes the results of scripts and functions for one client. */
 export class ResultWriter {
   /** resp: the client's protocol. spoken: the protocol that the script selected with setresp(). */
   constructor(
@@ -121,7 +121,10 @@ export class ResultWriter {
     }
   }
 
-  /** For a table that stands for another reply type: its encoding, or the members of a map or a set. */
+  /**
+   * Handles a table that represents another reply type. Returns its encoding, or the members of a map or set;
+   * null for an ordinary table.
+   */
   #special(table: LuaTable): string | LuaTable | null {
     const status = table.untouchedStatus;
     if (status !== undefined) return `+${oneLine(status)}\r\n`;

@@ -25,7 +25,7 @@ export interface ScriptCalls {
   replicateTo(targets: number): void;
   /** level: 0 debug to 3 warning. */
   log(level: number, message: string): void;
-  /** Whether the client that called the program may run the command; undefined if there is no such command. */
+  /** Whether the client that called the script may run the command; undefined if there is no such command. */
   mayRun(argv: readonly string[]): boolean | undefined;
 }
 
@@ -39,7 +39,7 @@ export interface DebugFunctions {
 
 const NO_DEBUGGER: DebugFunctions = { breakpoint: () => false, debug: () => [] };
 
-/** Ends the program, or the function under pcall, with an error that is a table. */
+/** Raises an error table, which ends the script or the function under pcall. */
 function fail(text: string): never {
   throw raised(errorTable(text), 1);
 }
@@ -148,12 +148,12 @@ export class ServerApi {
     return tableOf(CONSTANTS, REPLICATION, this.#functions, { replicate_commands: () => true, ...debugging });
   }
 
-  /** For functions, when they are called. */
+  /** The table for a library's functions while they run. */
   functions(): LuaTable {
     return tableOf(CONSTANTS, REPLICATION, this.#functions);
   }
 
-  /** For libraries, while they are loaded. */
+  /** The table for a library while it is loading. */
   loading(register: LuaFunction): LuaTable {
     return tableOf(CONSTANTS, { log: this.#log, register_function: register });
   }
@@ -188,7 +188,10 @@ export class ServerApi {
 const numberArgument = (value: number): string =>
   Number.isSafeInteger(value) ? `${value}` : Number.isNaN(value) ? specialText(value) : formatDouble(value);
 
-/** For error_reply: a code, and a message without line breaks at its ends. One word is a message for the code ERR. */
+/**
+ * Formats the text of error_reply as a code and a message, without line breaks at its ends. A single word is
+ * taken as the message, with the code ERR.
+ */
 function errorText(given: string): string {
   const text = cString(given.startsWith('-') ? given.slice(1) : given);
   const afterCode = text.indexOf(' ') + 1;
@@ -213,7 +216,7 @@ function commandOf(args: LuaValue[]): string[] | null {
       (args as unknown[])[i] = value.bytes;
     } else return null;
   }
-  // The core copies them.
+  // The core copies the arguments.
   reserve(bytes);
   return args as string[];
 }

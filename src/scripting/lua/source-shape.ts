@@ -1,10 +1,10 @@
-/** Splits a source into its literals and its shape, for templates.ts. */
+/** Splits a source into its literals and its shape (all other tokens), for templates.ts. */
 import { detach } from '../../native/joined.js';
 import { Lexer } from './lexer.js';
 import type { Literal } from './syntax.js';
 import { LuaError } from './value.js';
 
-/** Shorter lists are part of the shape. */
+/** The minimum length of a LiteralList. A shorter list is part of the shape. */
 const MIN_LIST = 4;
 
 /** The literals that end an argument list or a table constructor. */
@@ -40,7 +40,7 @@ function scan(lexer: Lexer): SourceShape | undefined {
   let shape = '';
   let line = 1;
   let previous = '';
-  /** The possible list that reaches up to this token, with the state of the scan at its start. */
+  /** The candidate LiteralList that extends to this token, with the state of the scan at its start. */
   let list: { values: Literal['value'][]; start: number; line: number; shape: string } | undefined;
   for (let token = lexer.next(); token.kind !== '<eof>'; token = lexer.next()) {
     const { kind } = token;

@@ -64,7 +64,10 @@ const imports: Readonly<Record<(typeof IMPORTS)[number], unknown>> = {
 
 /** The function of a whole source text. */
 export interface LoadedChunk extends LuaFunction {
-  /** Heap that the generated JavaScript and its line table take. V8 adds and drops bytecode as it sees fit. */
+  /**
+   * The heap used by the generated JavaScript and its line table. Bytecode is not counted, because V8 creates
+   * and discards it at any time.
+   */
   readonly compiledBytes: number;
   /** Drops the values that a run of a script has left in hoisted variables. */
   readonly release?: () => void;
@@ -85,7 +88,10 @@ export function endScript(): void {
   runningScript = undefined;
 }
 
-/** Resets what the runtime shares between scripts, after one was terminated without running its `finally` blocks. */
+/**
+ * Resets the runtime state that scripts share, after a script was terminated without running its `finally`
+ * blocks.
+ */
 export function recoverFromTermination(): void {
   endScript();
   abandonCoroutine();
@@ -238,14 +244,14 @@ function compileChunk(
   }
 }
 
-/** All that a reader function returns until it has no more. */
+/** Concatenates the pieces that a reader function of load() returns, until it signals the end. */
 function read(reader: LuaFunction, tick: () => void): string {
   let source = '';
   for (;;) {
     const piece = first(reader());
     if (piece === undefined || piece === '') return source;
     source = checked(source + (toText(piece) ?? raise('reader function must return a string')));
-    // A reader that never ends has to be stopped from outside.
+    // Count a step, so that a reader that never ends can be stopped.
     tick();
   }
 }

@@ -207,7 +207,10 @@ function checkAlignment(bytes: number): number {
   return bytes === 2 ** (31 - Math.clz32(bytes)) ? bytes : raise(`alignment ${bytes} is not a power of 2`);
 }
 
-/** The zero bytes before a field. Stored data also depends on the result for widths such as 3, which is no true alignment. */
+/**
+ * The number of zero bytes before a field. For widths such as 3 the result is not a true alignment, but
+ * stored data depends on it.
+ */
 export function paddingBefore({ alignment }: Field, offset: number): number {
   const mask = alignment - 1;
   return ((~offset & mask) + 1) & mask;

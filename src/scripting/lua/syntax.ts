@@ -1,13 +1,13 @@
-/** The syntax tree of a Lua 5.1 program, its names resolved. */
+/** The syntax tree of a Lua 5.1 chunk, with names resolved. */
 
 /** A local variable or parameter. */
 export interface Local {
   readonly name: string;
   /** Unique in the chunk. */
   readonly id: number;
-  /** The function whose variable it is. */
+  /** The function that declares it. */
   readonly owner: FunctionBody;
-  /** Whether the program uses it at all. */
+  /** Whether any code refers to it. */
   mentioned: boolean;
   /** Whether a nested function uses it. */
   captured: boolean;
@@ -21,11 +21,14 @@ export interface Local {
 
 export interface FunctionBody {
   readonly parent: FunctionBody | undefined;
-  /** Where it begins; 0 for the chunk itself. */
+  /** The line on which the function begins; 0 for the chunk itself. */
   readonly line: number;
   readonly parameters: Local[];
   readonly isVararg: boolean;
-  /** The table that Lua 5.0 had for further arguments; 5.1 still makes it where `...` is not used. */
+  /**
+   * The `arg` table of Lua 5.0 for extra arguments. Lua 5.1 still creates it in a vararg function that does
+   * not use `...`.
+   */
   oldVararg: Local | undefined;
   usesVararg: boolean;
   /** How many functions are nested in it. */
@@ -34,9 +37,9 @@ export interface FunctionBody {
   calls: boolean;
   /** Whether it has a tail call that may reach a Lua function. */
   hasTailCalls: boolean;
-  /** Whether functions inside use variables of it. */
+  /** Whether nested functions use any of its variables. */
   isCaptured: boolean;
-  /** The sign of its first constant that is 0. */
+  /** Its first zero constant, 0 or -0, which decides the sign of all its zeros. */
   zero: number | undefined;
   upvalues: Set<Local>;
   body: Block;
@@ -45,7 +48,7 @@ export interface FunctionBody {
 
 export type Block = readonly Statement[];
 
-/** `line` is the one that an error in the operation itself is reported with. */
+/** `line` is the line that is reported for an error in the operation itself. */
 export type Expression =
   | { readonly type: 'nil' | 'true' | 'false' }
   | Vararg
@@ -65,7 +68,7 @@ export type Expression =
   | { readonly type: 'not'; readonly operand: Expression }
   | Binary
   | { readonly type: 'table'; readonly fields: readonly Field[] }
-  /** In parentheses: one value, whatever is inside. */
+  /** An expression in parentheses, which always yields exactly one value. */
   | { readonly type: 'single'; readonly operand: Expression };
 
 export type Literal = (
@@ -88,7 +91,7 @@ export type LiteralMapper = (literal: Literal) => Literal | Vararg;
 export interface Call {
   readonly type: 'call';
   readonly callee: Expression;
-  /** Of callee:method(...). */
+  /** The method name in callee:method(...). */
   readonly method: string | undefined;
   readonly args: readonly Expression[];
   readonly line: number;
@@ -133,7 +136,7 @@ export type Statement = {
       readonly condition: Expression;
       readonly body: Block;
       readonly line: number;
-      /** Of `until`. */
+      /** The line of `until`. */
       readonly endLine: number;
     }
   | {
@@ -159,7 +162,7 @@ export type Statement = {
     }
   | { readonly type: 'return'; readonly values: readonly Expression[]; readonly line: number }
   | { readonly type: 'break' }
-  // What debug-lines.ts adds to a program that is debugged.
+  // The statements that debug-lines.ts adds to a debugged script.
   /** Execution reaches a line, with these locals in scope. */
   | {
       readonly type: 'line';
@@ -177,6 +180,6 @@ export type Statement = {
 export interface Clause {
   readonly condition: Expression;
   readonly body: Block;
-  /** Where the condition begins. */
+  /** The line on which the condition begins. */
   readonly line: number;
 }

@@ -1,9 +1,10 @@
 /**
  * A Lua table: values at 1..n in an array, everything else in an ordered hash part.
  *
- * Invariants: a key is in one of the two parts only; integers from 1 to `items.length` are in the array, which may have holes
- * (nil) but does not end with one, unless a constructor has made it so. Entries of the hash part keep their places when they
- * become nil, until it has to grow, so that a traversal may clear what it finds.
+ * Invariants: a key is in one of the two parts only; integers from 1 to `items.length` are in the array,
+ * which may have holes (nil) but does not end with one, unless a constructor has made it so. Entries of the
+ * hash part keep their places when they become nil, until the hash part has to grow, so that a traversal may
+ * clear the entries that it visits.
  */
 
 import { createHash } from 'node:crypto';
@@ -18,7 +19,7 @@ export interface Slot {
   value: LuaValue;
   /** Its index in the order of traversals. */
   place: number;
-  /** Compiled code holds it: it stays in the table, whatever its value. */
+  /** Compiled code refers to this slot, so it stays in the table even if its value is nil. */
   pinned: boolean;
 }
 
@@ -97,7 +98,7 @@ export class LuaTable {
     return this.#getHashed(key);
   }
 
-  /** get() for what cannot be in the array. */
+  /** get() for a string key, which cannot be in the array. */
   getField(key: string): LuaValue {
     const slots = this.#slots;
     return slots !== undefined && key.length <= LONGEST_HASHED ? slots.get(key)?.value : this.#getHashed(key);
@@ -276,7 +277,9 @@ export class LuaTable {
     return this.#indexSlot.value;
   }
 
-  /** A border: a key whose successor is nil. */
+  /**
+   * Returns a border, as `#t` does: an index n for which t[n + 1] is nil, and t[n] is not nil unless n is 0.
+   */
   length(): number {
     return this.#isSparse ? this.#searchBorder() : this.items.length;
   }
@@ -344,7 +347,9 @@ export class LuaTable {
     return [found.key, found.value];
   }
 
-  /** The first place of the hash part from this one on that has a value; below 0 if there is none. */
+  /**
+   * The first index in the hash part, at or after `place`, whose slot has a value; negative if there is none.
+   */
   placeFrom(place: number): number {
     if (this.#status !== undefined) this.#complete();
     const order = this.#order;
@@ -357,7 +362,7 @@ export class LuaTable {
     return this.#order![place]!;
   }
 
-  /** How many places the hash part has, whether they have values or not. */
+  /** The number of slots in the hash part, with or without values. */
   get places(): number {
     if (this.#status !== undefined) this.#complete();
     return this.#order === undefined ? 0 : this.#order.length;
@@ -424,7 +429,8 @@ export class LuaTable {
     const order = this.#order!;
     if (countValues(order) > order.length / 2) return;
     const kept = order.filter((slot) => slot.value !== undefined || slot.pinned);
-    // Unless half the slots go, a table that is repeatedly cleared at the same size would be compacted every time.
+    // Compact only if that removes half the slots. Otherwise a table that is repeatedly cleared at the same
+    // size would be compacted every time.
     if (kept.length > order.length / 2) return;
     const slots = this.#slots;
     for (const slot of order) {

@@ -8,7 +8,7 @@ import type { Literal, LiteralMapper, Vararg } from './syntax.js';
 
 const MAX_SOURCE_BYTES = 16 * 1024;
 const MAX_TEMPLATES = 256;
-/** Of the sources of all templates. Their compiled code is up to a hundred times as large. */
+/** The size limit for the sources of all templates. Their compiled code is up to a hundred times as large. */
 const MAX_TOTAL_BYTES = 64 * 1024;
 
 export type LiteralValues = readonly SourceLiteral[];
@@ -67,7 +67,7 @@ export class Templates<Code> {
         parameters.push({
           type: typeof literal,
           parameter,
-          // Whatever the compiler derives from the value holds for this value alone.
+          // Reading the value makes the compiled code depend on it, so record it as fixed.
           get value() {
             fixed[index] = literal;
             return literal;

@@ -1,6 +1,7 @@
 /**
- * Lua 5.1 values as JavaScript has them: nil is undefined, booleans and numbers are themselves, a string is a JavaScript
- * string of which each character is one byte (latin1), a function is a JavaScript function, a table a LuaTable.
+ * The JavaScript representation of Lua 5.1 values: nil is undefined, booleans and numbers are themselves, a
+ * string is a JavaScript string of which each character is one byte (latin1), a function is a JavaScript
+ * function, a table a LuaTable.
  */
 
 import type { LuaTable } from './table.js';
@@ -31,28 +32,31 @@ export type LuaResult = LuaValue | readonly LuaValue[];
 
 export const NOTHING: readonly LuaValue[] = Object.freeze([]);
 
-/** The first of what a function returned; nil if it returned nothing. */
+/** A function's first result, or nil if it has none. */
 export function first(result: LuaResult): LuaValue {
   return Array.isArray(result) ? (result[0] as LuaValue) : (result as LuaValue);
 }
 
-/** All that a function returned. */
+/** All results of a function, as an array. */
 export function all(result: LuaResult): readonly LuaValue[] {
   return Array.isArray(result) ? result : [result as LuaValue];
 }
 
-/** An error as Lua throws it: any value. Not an Error, which would cost a stack trace each. */
+/**
+ * A Lua error, which can carry any value. It does not extend Error, which would capture a stack trace every
+ * time.
+ */
 export class LuaError {
   constructor(
     readonly value: LuaValue,
-    /** Where the function was that raised it; undefined if that is not known. */
+    /** The source position at which the error was raised; undefined if unknown. */
     readonly position?: Position,
   ) {}
 }
 
 /** A source position. */
 export interface Position {
-  /** As the chunk was named when it was loaded: "@user_script". */
+  /** The name under which the chunk was loaded, such as "@user_script". */
   readonly chunkName: string;
   readonly line: number;
 }
@@ -61,7 +65,7 @@ export interface Position {
 export class ScriptStopped {
   constructor(
     readonly message: string,
-    /** Where the program was, if that is known. */
+    /** The source position at which the script was stopped, if known. */
     readonly position?: Position,
   ) {}
 }
