@@ -42,7 +42,7 @@ export class AofFatal extends ServerError {
   }
 }
 
-/** It is unknown whether a file exists. */
+/** The check whether a file exists has failed. */
 export class AofInaccessible extends AofFatal {}
 
 export class AofFiles {
@@ -275,7 +275,10 @@ export class AofFiles {
     return this.#stat(path)?.isFile() ?? false;
   }
 
-  /** @throws AofInaccessible. A server that took such a file for missing would start empty and overwrite it. */
+  /**
+   * @throws AofInaccessible. A server that treated an inaccessible file as missing would start empty and
+   * overwrite it.
+   */
   #stat(path: string): Stats | null {
     try {
       return statSync(this.absolute(path));

@@ -32,7 +32,7 @@ export interface AofLoadDependencies {
 /** How long commands are replayed before clients are served again, in microseconds. */
 const SLICE_US = 2000;
 
-/** What a step of loading waits for: another turn of the loop, or the RDB part. */
+/** A loading step waits for the next event loop iteration (undefined), or for the RDB part. */
 type Wait = undefined | Promise<RdbPart>;
 type Steps<T> = Generator<Wait, T, RdbPart | undefined>;
 
@@ -94,7 +94,7 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
         const kind = file.type === 'b' ? 'base' : 'incr';
         log.notice(`DB loaded from ${kind} file ${file.name}: ${seconds(began)} seconds`);
       }
-      // Other files have contents.
+      // An empty file is no error, because other files have contents.
       if (outcome === 'empty') outcome = 'ok';
       if (outcome === 'missing') outcome = 'failed';
       if (outcome === 'failed') break;

@@ -19,7 +19,7 @@ export type BaseFormat = 'rdb' | 'aof';
 /** `new`: this server has just locked the directory. `busy`: another server holds the lock. */
 export type Claim = 'held' | 'new' | 'busy' | 'failed';
 
-/** Bytes. An RDB file without keys is no larger. */
+/** The maximum size of an RDB file without keys, in bytes. */
 const EMPTY_RDB_MAX = 96;
 
 export class AofStore {
@@ -37,7 +37,7 @@ export class AofStore {
   #manifest = Manifest.empty;
   /** The value of `dir` when the manifest was read. */
   #manifestRoot: string | null = null;
-  /** If false, a power loss may bring an earlier manifest back, so the files of that one must stay. */
+  /** If false, a power loss may bring an earlier manifest back, so the files that it names must be kept. */
   #manifestSynced = false;
   /** The size of all files except the current increment. */
   #closedSize = 0;
@@ -161,8 +161,9 @@ export class AofStore {
   }
 
   /**
-   * Without a manifest the server would start empty and overwrite the files. A crash before the first manifest leaves the
-   * first base, which is complete, and perhaps its increment: those are listed. Other files with data are refused.
+   * Recreates a missing manifest, without which the server would start empty and overwrite the files. A crash
+   * before the first manifest was written leaves the first base, which is complete, and perhaps its increment:
+   * the new manifest lists those. Any other file with data is a fatal error.
    * @throws AofFatal
    */
   recoverManifest(): void {
@@ -195,7 +196,7 @@ export class AofStore {
   openAtStart(format: BaseFormat, writeBase: (path: string) => boolean): void {
     const { files } = this;
     let manifest = this.#manifest;
-    // The previous process may have ended before it synced what has just been loaded.
+    // The previous process may have ended before it synced the files that were just loaded.
     if (!manifest.files.every(({ name }) => files.sync(name))) throw new AofFatal();
     if (manifest.isEmpty) {
       manifest = manifest.withBase(this.#name, format);

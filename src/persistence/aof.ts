@@ -224,7 +224,7 @@ export class AppendOnlyFile {
     this.#releaseIfUnused();
     if (loaded?.outcome !== 'ok' && loaded?.outcome !== 'empty') return false;
     this.#deps.slots.loadEnded();
-    // What was loaded is on disk.
+    // The loaded data is already on disk, so it does not count as unsaved changes.
     this.#deps.native.rdb.markSaved(Number.MAX_SAFE_INTEGER);
     this.#deps.log.notice('Append Only File loaded by DEBUG LOADAOF');
     return true;
@@ -269,7 +269,7 @@ export class AppendOnlyFile {
 
   /** Locks the AOF in the present `dir`. */
   #claim(): boolean {
-    // Its temporary files are in the previous directory.
+    // Cancel a running rewrite, because its temporary files are in the previous directory.
     if (this.#store.displaced) this.#running?.cancel('command');
     const claim = this.#store.claim();
     if (claim !== 'new') return claim === 'held';
@@ -491,7 +491,7 @@ export class AppendOnlyFile {
     return this.#finishRewrite(rewriteNow(this.#temporaryBase, this.#format));
   }
 
-  /** Syncs what was acknowledged and releases the files, however the server ends. */
+  /** Syncs the acknowledged writes and releases the files, however the server ends. */
   close(): void {
     this.#closed = true;
     this.#running?.cancel('shutdown');

@@ -31,7 +31,7 @@ const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'module', 'stream'] as c
 /** Formats a ratio as C's printf does for a float: ties round to even. */
 function ratio(of: number, by: number): string {
   if (by === 0) return '0.00';
-  // Exact: a float has 24 bits.
+  // The multiplication by 100 is exact in a double, because a float has only 24 significant bits.
   const hundredths = Math.fround(Math.fround(of) / Math.fround(by)) * 100;
   const below = Math.floor(hundredths);
   const rounded = hundredths - below === 0.5 ? below + (below % 2) : Math.round(hundredths);

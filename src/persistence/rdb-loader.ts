@@ -116,7 +116,7 @@ export class RdbLoader {
   #finishLoad(result: LoadResult): RdbLoaded {
     const { slots, native, checkLibraries } = this.#deps;
     if (result === 'ok' && this.#kind === 'aside') {
-      // The swap cannot be undone.
+      // Check the libraries first, because the swap of the keyspaces cannot be undone.
       if (!this.#acceptLibraries(checkLibraries(native.links.loadedLibraries()))) return 'unreadable';
     } else if (result === 'ok') {
       if (!this.#compileLibraries()) return this.#stopIfFatal('unreadable');

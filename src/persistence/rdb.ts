@@ -108,7 +108,7 @@ export class Rdb {
   /** Writes `dbfilename`, blocking the server. Returns false after logging a failure. */
   save(options: SaveOptions = {}): boolean {
     const { native } = this.#deps;
-    // Both use the same temporary file, and the older snapshot must not replace the newer one.
+    // A background save uses the same temporary file, and the older snapshot must not replace the newer one.
     this.#cancelFileSave('replaced', 'Background saving cancelled: a foreground save replaces it');
     const files = this.#saveFiles();
     const { keepCache = false, unlogged = false, interrupt } = options;

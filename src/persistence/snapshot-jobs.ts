@@ -97,7 +97,7 @@ export class SnapshotJobs {
     return this.#start(() => this.#native.rdb.beginSave(path, options), false);
   }
 
-  /** Starts writing them to the connections of replicas. */
+  /** Starts writing the current contents of all databases to the connections of replicas. */
   startDiskless(clients: readonly number[], options: SaveFileOptions): SnapshotJob | SaveFailure {
     if (this.#diskless !== null) return { operation: 'pipe', error: 'A diskless sync is already running' };
     return this.#start(() => this.#native.rdb.beginSync(clients, options), true);
@@ -132,7 +132,7 @@ export class SnapshotJobs {
       this.#running.delete(id);
       if (diskless) {
         this.#diskless = null;
-        // First, because the writer thread may be blocked on the pipe.
+        // Close the pipe first, because the writer thread may be blocked on it.
         this.#native.replication.closeDatasetPipe();
       }
       this.#native.rdb.cancelSave(id);

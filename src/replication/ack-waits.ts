@@ -39,7 +39,9 @@ export class AckWaits {
     return reached;
   }
 
-  /** Called at a demotion. A later history could reach the same offsets without these commands. */
+  /**
+   * Called at a demotion. A later replication history could reach the same offsets without these commands.
+   */
   failAll(): void {
     for (const { done } of this.#waits) done(false);
   }

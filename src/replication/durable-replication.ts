@@ -9,7 +9,7 @@ import type { ReplicaInfo } from '../native/replication.js';
 import { InSyncSet } from './in-sync-set.js';
 import { replicaName } from './primary-side.js';
 
-/** In addition to two node timeouts, in ms. */
+/** How long replies may be held in addition to two node timeouts, in ms. */
 const EXTRA_HOLD_TIME = 2000;
 
 export interface DurableStatus {
@@ -32,7 +32,10 @@ interface DurableDependencies {
   clusterStatus: () => DurableStatus | null;
 }
 
-/** A replica is known by its address, which it keeps when it reconnects. Behind a NAT several can have the same one. */
+/**
+ * Assigns each replica its key in the in-sync set. The key is its address, which survives a reconnection.
+ * Behind a NAT, several replicas can have the same address.
+ */
 function assignKeys(replicas: readonly ReplicaInfo[], old: ReadonlyMap<number, string>): Map<number, string> {
   const keys = new Map([...old].filter(([client]) => replicas.some(({ id }) => id === client)));
   for (const replica of replicas) {
@@ -52,7 +55,10 @@ export class DurableReplication {
   #inSync: InSyncSet | null = null;
   /** The key in `#inSync` of each replica's connection, by client ID. */
   #keys = new Map<number, string>();
-  /** On a replica outside a cluster: when the lagging commit offset last moved, and the log's end offset when that wait timed out. */
+  /**
+   * Set on a replica outside a cluster while the commit offset lags. `since`: when that offset last moved.
+   * `overdueAt`: the end offset of the replication log when the wait timed out.
+   */
   #stuck: { readonly committed: number; readonly since: number; overdueAt: number | null } | null = null;
 
   constructor(deps: DurableDependencies, following: () => boolean) {

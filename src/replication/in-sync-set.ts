@@ -28,7 +28,7 @@ export interface InSyncPolicy {
   mayJoin(key: string): boolean;
 }
 
-/** An unknown client, which blocks all commits. */
+/** A client ID that no replica has. Waiting for it blocks all commits. */
 const NO_CLIENT = 0;
 /** A replica that lags by more than this, in ms, would slow the writers too much by joining. */
 const MAX_JOIN_LAG = 1000;
@@ -39,7 +39,7 @@ interface Entry {
   state: 'catching-up' | 'joining' | 'member' | 'leaving';
   client: number;
   ackOffset: number;
-  /** The commit offset when it began to be waited for. */
+  /** The commit offset at the time when the primary began to wait for this replica. */
   joinOffset: number;
   /** The write whose acknowledgement is being timed; null: the replica has acknowledged every write. */
   awaited: { readonly offset: number; since: number } | null;
@@ -83,7 +83,7 @@ export class InSyncSet {
     return [...this.#entries.values()].filter(counts).length;
   }
 
-  /** `required` must reach the core before it commits beyond `progress`. */
+  /** The caller must pass `required` to the core before the core commits beyond `progress`. */
   update(
     now: number,
     progress: CommitProgress,
@@ -92,7 +92,7 @@ export class InSyncSet {
   ): void {
     const stall = now - this.#updatedAt > MAX_UPDATE_GAP ? now - this.#updatedAt : 0;
     this.#updatedAt = now;
-    // Of two connections of one replica, the later one is alive.
+    // If a replica has two connections, the later one is the live one.
     const linkOf = new Map(links.map((link) => [link.key, link]));
     for (const key of linkOf.keys()) {
       if (!this.#entries.has(key)) this.#entries.set(key, newEntry('catching-up', now));

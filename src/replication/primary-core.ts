@@ -10,7 +10,7 @@ import { type SnapshotOutcome, unknownOutcome } from '../persistence/snapshot-jo
 export type Stage = 'wait-save' | 'saving' | 'sending' | 'online' | 'transmitted';
 
 export interface SyncRequirements {
-  /** For the log. */
+  /** The replica's name in log lines. */
   name: string;
   /** It understands EOF marks (capa eof). */
   eof: boolean;
@@ -75,7 +75,7 @@ export type PrimaryEffect =
   | { type: 'log'; level: 'notice' | 'warning'; text: string }
   /** Starts the save, tells its replicas the offset, and positions them in the log. */
   | { type: 'save'; plan: SavePlan }
-  /** Attaches `client` to the running save, at the log position of `like`. */
+  /** Attaches `client` to the running save, at the log position of `copyFrom`. */
   | { type: 'join'; client: number; copyFrom: number }
   /** Cancels the running save; `save-ended` follows. */
   | { type: 'abort' }

@@ -134,7 +134,7 @@ export class PrimaryLinks {
   }
 
   #take(channel: Channel): number | null {
-    // The buffer only grows until its link is given up.
+    // Record the peak now: the buffer only grows until its link is released.
     this.#bufferPeak = this.bufferPeak;
     const link = this.#ids[channel];
     this.#ids[channel] = null;

@@ -120,7 +120,8 @@ export class PrimarySide {
         return;
       }
       if (wanted.id[0] !== '?') this.stats.partialFailed++;
-      // The main channel could not continue from the ID of #snapshotId().
+      // Diverged data gets no dual-channel sync, because the main channel could not continue from the ID of
+      // #snapshotId().
       if (link.dualChannel && !native.replication.state().diverged) {
         log.notice(
           `Dual channel replication: Replica ${name} is capable of dual channel synchronization, and partial sync isn't possible. ` +
@@ -186,7 +187,7 @@ export class PrimarySide {
       native.replication.setStage(client, 'online', false);
       this.#deps.log.notice(`Synchronization with replica ${replicaName(link)} succeeded`);
     } else {
-      // A cluster treats a replica at offset 0 as not synchronized.
+      // A cluster treats a replica at offset 0 as not synchronized, so advance the offset with a PING.
       if (this.#deps.history.offset === 0) native.replication.ping();
       this.#step({ type: 'acknowledged', client });
     }
@@ -268,7 +269,8 @@ export class PrimarySide {
     if (now - this.#idleSince <= ttl * 1000 || config.bool('durable-replication')) return;
     // Later writes no longer advance the offset, so the old ID must not be accepted again.
     history.renew();
-    // A manual failover compares only offsets, and a lost replica must not appear to have those writes.
+    // A manual failover compares only offsets. Advance ours with a PING, so that a disconnected replica does
+    // not appear to have the later writes.
     if (config.bool('cluster-enabled')) native.replication.append(['PING']);
     native.replication.stopRecording();
     log.notice(`Replication backlog freed after ${ttl} seconds without connected replicas.`);
@@ -401,7 +403,10 @@ export class PrimarySide {
     );
   }
 
-  /** Diverged data gets an ID that no primary knows, so that a replica that copies it cannot do a partial sync with one. */
+  /**
+   * The replication ID for a snapshot. Diverged data gets an ID that no primary knows, so that a replica that
+   * copies the data cannot do a partial sync with any primary.
+   */
   #snapshotId(): string {
     const { native, history } = this.#deps;
     return native.replication.state().diverged ? newId() : history.id;

@@ -117,7 +117,10 @@ export class RdbReceiver {
     this.#deps.native.links.receiveFile(link, fd, length, mark);
   }
 
-  /** A file that may not load is read once before it replaces any keys: one in a format other than ours, or one after a failed write. */
+  /**
+   * Installs the received file. If it might fail to load (a foreign format, or a sync after a failed write of
+   * the primary), it is checked first, before it replaces any keys.
+   */
   checkAndInstall(): void {
     const { native, config, log } = this.#deps;
     const path = this.#transfer!.file!;

@@ -95,7 +95,7 @@ export class FullSyncStep extends LinkStep {
   protected onReceived(): void {
     if (!this.receiving) return;
     if (this.state.mode !== 'file') {
-      // The loader has all its input, so the primary's silence is no timeout any more.
+      // The loader has all its input, so the replication timeout no longer applies.
       this.state.stage = 'loading';
       return;
     }

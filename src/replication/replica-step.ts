@@ -105,8 +105,9 @@ export class LinkStep {
   }
 
   /**
-   * Reconnects at once, while the primary's backlog may still hold what we need. Soon after another attempt it leaves
-   * that to the next tick, so that a lasting failure costs one attempt a second.
+   * Reconnects at once, while the primary's backlog may still hold the bytes that we lack. If the last
+   * attempt was recent, it waits for the next tick instead, so that a lasting failure costs one attempt a
+   * second.
    */
   protected reconnect(logSuffix = ''): void {
     this.state.phase = 'connect';

@@ -45,7 +45,7 @@ export interface ReplicationDependencies {
   roleChanged: (replica: boolean) => void;
   /** Called before a full sync replaces the data. */
   dataReplaced: () => void;
-  /** Called earlier still, before the full sync changes any file. */
+  /** Called before `dataReplaced`, and before the full sync changes any file. */
   discardsData: () => void;
   clusterStatus: () => DurableStatus | null;
   rewriting: () => boolean;
@@ -133,7 +133,8 @@ export class Replication {
   /** The offset by which the cluster ranks this node. A diverged replica reports 0. */
   get clusterOffset(): number {
     if (!this.following) return this.history.offset;
-    // Otherwise a restarted primary would fail over to this replica's stale file, and deleted keys would come back.
+    // Report 0 until the first sync. Otherwise a restarted primary would fail over to this replica's stale
+    // file, and deleted keys would come back.
     if (this.#loadedSyncFile && this.replicaSide.dataAge === Infinity) return 0;
     return this.replicaSide.diverged ? 0 : this.replicaSide.offset;
   }
@@ -163,7 +164,8 @@ export class Replication {
     const { recording, offset, failedCommands } = this.#deps.native.replication.state();
     // A restarted replica has a position, but no backlog until it reconnects.
     if (!recording && !this.replicaSide.cached) return null;
-    // Data with a gap gets an ID that no primary knows, so that a restart leads to a full sync.
+    // Data that lacks a write of the primary gets an ID that no primary knows, so that a restart leads to a
+    // full sync.
     const replicationId = failedCommands > 0 ? randomBytes(20).toString('hex') : this.history.id;
     return { replicationId, replicationOffset: offset, streamDb: this.#streamDb };
   }
