@@ -192,11 +192,12 @@ export function accessOf(
   variables: readonly string[] = side ? [] : PASSWORD_VARIABLES,
 ): Access {
   const prefix = prefixOf(side);
-  // An empty value counts.
+  // An option with an empty value counts as given.
   const tlsName = TLS_NAMES.find((name) => options[propertyOf(name)] !== undefined);
   if (!options.tls && tlsName !== undefined)
     throw new ToolError(`TLS options such as --${prefix}${tlsName} need --${prefix}tls.`);
-  // Scripts pass -a "$PASSWORD" and --user "$USERNAME" also when there is none.
+  // Treat empty values as absent: scripts pass -a "$PASSWORD" and --user "$USERNAME" even if the variables
+  // are empty.
   const user = options.user || undefined;
   const password = options.password ?? variables.map((name) => process.env[name]).find(Boolean);
   if (user !== undefined && password === undefined)

@@ -9,7 +9,7 @@
 import v8 from 'node:v8';
 import { claimHeap } from '../scripting/heap.js';
 
-// Bun has no V8. Its user must get as far as the message that a server needs Node.js.
+// Bun has no V8. Skip this there, so that the user reaches the message that a server needs Node.js.
 if (process.versions.bun === undefined) {
   v8.setFlagsFromString('--gc-memory-reducer-start-delay-ms=2000000000');
   claimHeap();

@@ -1,6 +1,6 @@
-/** What a command does when its output cannot be written. */
+/** Handles errors in writing a command's output. */
 
-/** The reader of a pipe or socket has gone, or the terminal has. */
+/** The error codes for a pipe or socket whose reader has closed, or a terminal that has hung up. */
 const READER_GONE = ['EPIPE', 'ECONNRESET', 'EIO'];
 const EXIT_SIGPIPE = 141;
 

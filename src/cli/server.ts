@@ -1,6 +1,7 @@
 /**
  * The `kvasir-server` program up to the point where a server has to be started: reads the command line,
- * answers what needs no server, reads standard input when asked to, and hands over to `serve`.
+ * handles the options that need no server, such as --version, reads standard input when asked to, and hands
+ * over to `serve`.
  */
 
 import { readFileSync } from 'node:fs';
@@ -32,7 +33,10 @@ export interface ServerStart {
   bare: boolean;
   /** The program's path as it was called, for the process title and messages. */
   program: string;
-  /** What to run again for this server: Node's flags, the program, its arguments (daemonize, DEBUG RESTART). */
+  /**
+   * The command line that starts this server again: Node's flags, the program, its arguments (daemonize,
+   * DEBUG RESTART).
+   */
   command: readonly string[];
   /** The working directory before `dir` is applied. Paths in `command` are relative to it. */
   cwd: string;

@@ -32,8 +32,8 @@ export function tlsSettings(options: TlsOptions, host: string | undefined): TlsS
     servername: sni,
     seedHost: host,
     rejectUnauthorized: !insecure,
-    // The operator's own authority signs only for nodes. A public one, as in a system's directory, signs for anyone,
-    // so there the name must match.
+    // The operator's own CA signs only for nodes, so the name is not checked. A public CA, as in a system's
+    // directory, signs for anyone, so there the name must match.
     ...(cacert !== undefined && cacertdir === undefined && { checkServerIdentity: () => undefined }),
   };
 }

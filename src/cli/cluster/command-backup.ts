@@ -10,7 +10,7 @@ import { type FileContent, writeFiles } from '../write-files.js';
 import { showFindings } from './command-check.js';
 import type { Context } from './context.js';
 
-/** A cluster with errors is still saved, as before a repair, but the result is false. */
+/** A cluster with errors is still saved, since the backup may precede a repair, but the result is false. */
 export function runBackup(context: Context, seed: Address, directory: string): Promise<boolean> {
   const { report, access } = context;
   return ClusterView.use(seed, access, async (view) => {

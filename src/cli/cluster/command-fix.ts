@@ -43,7 +43,8 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
   const { report } = context;
   const found = showFindings(context, view);
   if (found.inDoubt > 0) {
-    // The doubt may be waiting for an unreachable primary. Its slots are not in doubt, so they can be reassigned.
+    // Resolving the slots in doubt may need an answer from an unreachable primary. That primary's own slots
+    // are not in doubt, so they can be reassigned.
     if (options.withUnreachable && found.uncovered.count > 0)
       return fixSlots(context, view, found, [...found.uncovered], options);
     return (await waitForSlotsInDoubt(context, view)) && fix(context, await view.refresh(), options);

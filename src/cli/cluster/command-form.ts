@@ -111,7 +111,8 @@ function assignReplicas(
   replicas: number,
 ): Promise<void> {
   return ClusterView.use(seed, context.access, async (view) => {
-    // A dry run has not added the new nodes. Otherwise a node that is down would look like a missing replica.
+    // A dry run has not added the new nodes, so it uses them as they are. All others must be reachable
+    // members, because a node that is down would look like a missing replica.
     const listed = nodes.map((node) => (context.dryRun && isAlone(node) ? node : view.member(node.id)));
     const all = [...new Set([...listed, ...view.members])];
     const assignments = replicaAssignments(all, listed, replicas);

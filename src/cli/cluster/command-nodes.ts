@@ -33,7 +33,7 @@ export function runAddNode(
       const role = primary === null ? 'a primary without slots' : `a replica of ${primary.name}`;
       report.step(`${member.name} becomes ${role} in the cluster of ${formatAddress(seed)}`);
       if (context.dryRun) return true;
-      // A replica gets them from its primary.
+      // A replica gets the function libraries from its primary.
       if (primary === null) await copyFunctions(context, view.members[0]!, member);
       const [first] = view.members;
       await meet(member, meetAddress(view, first!), first!.busPort);

@@ -221,7 +221,7 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .option('--threshold <percent>', 'minimum imbalance that triggers a rebalance', percent, 2)
     .addOption(new Option('--simulate', 'alias for --dry-run').implies({ dryRun: true }))
     .addOption(resumeOption('by', 'weight', 'useEmpty', 'threshold'))
-    // It never asks, but scripts pass this to every command.
+    // rebalance never asks for confirmation, but scripts pass --yes to every command.
     .addOption(new Option('-y, --yes').hideHelp())
     .action(
       onSeed((context, seed, options: PlanFlags & RebalanceFlags) => {

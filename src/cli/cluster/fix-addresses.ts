@@ -1,4 +1,7 @@
-/** The first step of `kvasir cluster fix` with several addresses: tells nodes that have lost each other where they are now. */
+/**
+ * The first step of `kvasir cluster fix` with several addresses: gives nodes that cannot reach each other
+ * their current addresses.
+ */
 import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
 import { type Address, formatAddress } from '../../client/address.js';

@@ -44,7 +44,8 @@ export async function runStep(view: ClusterView, mover: KeyMover, step: FixStep)
     case 'move-keys':
       return mover.moveKeys(step.slot, view.member(step.from.id), view.member(step.to.id));
     case 'move-slot':
-      // Opening it again fails if the source has restarted or been demoted, and so may lack keys.
+      // moveSlot() opens the slot again. That fails if the source has restarted or been demoted, in which
+      // case it may lack keys.
       return mover.moveSlot(step.slot, view.member(step.from.id), view.member(step.to.id));
   }
 }

@@ -39,7 +39,8 @@ export class KeyMover {
     if (reply instanceof ReplyError && !EXPECTED_OF_SOURCE.test(reply.message)) {
       throw new NodeError(from.name, reply.message);
     }
-    // The bus will tell the others; until it has, they would send clients to the wrong node.
+    // The cluster bus will inform the other primaries too, but until then they would redirect clients to the
+    // wrong node.
     const others = this.view.primaries.filter(({ id }) => id !== from.id && id !== to.id);
     await Promise.allSettled(others.map(({ connection }) => connection.request(order)));
   }

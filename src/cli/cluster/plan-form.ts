@@ -14,7 +14,10 @@ export function isAlone(node: QueriedNode): boolean {
   return peersOf(node).length === 0 && node.slots.count === 0;
 }
 
-/** The steps of `plan` that are left. Null if the nodes have finished it, or are in a state that it does not lead through. */
+/**
+ * The steps of `plan` that are left. Null if the nodes have finished it, or are in a state that the plan
+ * cannot have produced.
+ */
 export function remainingCreation<N extends QueriedNode>(
   nodes: readonly N[],
   plan: CreatePlan<N>,

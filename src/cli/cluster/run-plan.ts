@@ -1,4 +1,7 @@
-/** What reshard and rebalance share: checking the cluster, showing and saving a plan, and continuing an unfinished one. */
+/**
+ * The steps that reshard and rebalance share: checking the cluster, showing and saving a plan, and continuing
+ * an unfinished one.
+ */
 import { errorCode } from '../../base/errno.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
@@ -15,7 +18,7 @@ import { SavedPlan } from './saved-plan.js';
 import { waitForAgreement, waitForMigrations } from './waiting.js';
 
 export interface PlanOptions extends MoveOptions {
-  /** Continue the unfinished plan, whatever it was made for. */
+  /** Continue the unfinished plan, even if it was made for another request. */
   readonly resume: boolean;
   readonly planFile: string | undefined;
   /** Ask before moving, unless --yes was given. */
@@ -68,7 +71,10 @@ export function runPlan(
   });
 }
 
-/** A migration goes on when the tool that started it has ended. Its outcome decides what remains. */
+/**
+ * Waits for running migrations, which continue after the tool that started them has exited. Their outcome
+ * decides which moves remain.
+ */
 async function settle(context: Context, view: ClusterView): Promise<ClusterView> {
   if ((await runningMigrations(view.primaries)).length > 0) {
     context.report.step('Waiting for a running migration');

@@ -1,4 +1,4 @@
-/** What `kvasir cluster check` and `info` say about `durable-replication`. */
+/** The `durable-replication` output of `kvasir cluster check` and `info`. */
 import {
   hasModeOn,
   mixedModeProblem,
@@ -19,7 +19,7 @@ export async function showDurable({ report }: Context, view: ClusterView): Promi
   report.line('durable-replication:');
   for (const { id, name, mode, inSyncReplicas, addedLatencyUs } of nodes) {
     if (inSyncReplicas === null) continue;
-    // The table of the primary also has the replicas that do not answer.
+    // The primary's CLUSTER NODES output also lists the replicas that do not answer.
     const replicas = view.member(id).lines.filter(({ primaryId }) => primaryId === id).length;
     const latency = (addedLatencyUs / 1000).toFixed(2);
     report.line(

@@ -18,7 +18,7 @@ const DECLARATIONS = join(packageRoot, 'types/functions.d.ts');
 
 export interface Bundle {
   readonly name: string;
-  /** For FUNCTION LOAD: bytes, a character each. */
+  /** The source for FUNCTION LOAD, as latin1 bytes. */
   readonly source: string;
 }
 

@@ -49,7 +49,7 @@ export interface DaemonCommand {
   args: readonly string[];
   /** The directory where the server was started. Paths in `args` are relative to it, regardless of `dir`. */
   cwd: string;
-  /** What was read from standard input (one character per byte), for a server configured there. */
+  /** The configuration text that was read from standard input, if any, one character per byte. */
   stdin?: string | undefined;
   env?: NodeJS.ProcessEnv;
 }

@@ -7,9 +7,15 @@ import type { ProcessBinding } from '../../native/process.js';
 import { heapInUse, MB } from '../../scripting/heap.js';
 
 const PERIOD_MS = 2000;
-/** If JavaScript allocates and collects more in a period, its heap would only grow again. */
+/**
+ * No trimming while JavaScript allocates and collects more than this per period: its heap would only grow
+ * again.
+ */
 const BUSY_BYTES = 8 * MB;
-/** A burst can undo one trim unnoticed. Overhead that survives this many in a row is taken to be in use. */
+/**
+ * A burst of activity can undo one trim unnoticed. Overhead that remains after this many trims in a row is
+ * assumed to be in use.
+ */
 const MAX_ATTEMPTS = 2;
 
 interface MemorySample {
@@ -24,7 +30,10 @@ export class HeapTrimmer {
   #dueMs = 0;
   /** The lowest overhead since trimming last gave up. */
   #baseline = Infinity;
-  /** Limits the baseline: allocated pages that were never written make the overhead look smaller. */
+  /**
+   * The overhead at start, a lower limit for the baseline: allocated pages that were never written make the
+   * overhead look smaller.
+   */
   #atStart: number | undefined;
   #attempts = 0;
   #lastHeap = 0;
@@ -43,7 +52,7 @@ export class HeapTrimmer {
     if (this.#stage === 'trimming' && ++this.#attempts === MAX_ATTEMPTS) this.#baseline = Infinity;
 
     if (this.#stage === 'collecting') {
-      // After the collection, which frees buffers and long strings into malloc.
+      // Trim after the garbage collection, which returns buffers and long strings to malloc.
       this.addon.trimMalloc();
       this.#stage = 'trimming';
     } else if (!this.#overheadHasGrown()) {

@@ -44,7 +44,7 @@ export async function serve(start: ServerStart): Promise<void> {
     send: addon.unixDatagramSend,
     stop: () => process.kill(process.pid, 'SIGSTOP'),
   });
-  // A supervisor watches the process that it started.
+  // A supervised server does not daemonize, because the supervisor watches the process that it started.
   if (config.bool('daemonize') && daemon === null && supervisor.active === 'none') {
     process.exit(await startDaemon({ args: start.command, cwd: start.cwd, stdin: start.stdin ?? undefined }));
   }
@@ -155,7 +155,8 @@ function hostServer(
     onFatal: () => process.exit(1),
     onUnsupportedData: (message) => process.stderr.write(`${message}\n`),
   });
-  // Signal handlers, Node itself and preloaded modules run outside the boundary. Their errors must not cost the data.
+  // Signal handlers, Node itself and preloaded modules run outside the ErrorBoundary. Their errors must not
+  // end the process and lose the data.
   process.on('uncaughtException', (error) => server.boundary.report('the process', 'continue', error));
   installSignalHandlers(server, () => {
     server.rdb.close();

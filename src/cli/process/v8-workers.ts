@@ -28,7 +28,7 @@ export function findV8Workers(): number[] {
     );
     if (named.length > 0) return named;
     const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
-    // Tracing starts a thread before them.
+    // These flags change the number of workers, or start a tracing thread before them.
     if (/--(v8[-_]pool[-_]size|trace[-_]event)/.test(flags)) return [];
     return ids.slice(FIRST_WORKER, FIRST_WORKER + DEFAULT_POOL_SIZE);
   } catch {

@@ -78,7 +78,7 @@ export class InteractiveShell {
       if (!this.#session.streaming) return void editor.close();
       editor.submit();
     } else if (this.#interrupted || !this.#session.connected) {
-      // Connecting hangs.
+      // A connection attempt is hanging, so exit.
       editor.close();
       process.exit(EXIT_SIGINT);
     }

@@ -37,7 +37,7 @@ export class LineEditor {
         this.#deliver = null;
       });
     stdin.prependListener('keypress', () => this.#eraseHint());
-    // Once for a whole paste, not for each of its characters.
+    // Draw the hint once per chunk of input, not for each character of a paste.
     stdin.on('data', () => this.#drawHint());
   }
 
@@ -67,7 +67,7 @@ export class LineEditor {
     const { rows } = this.#readline.getCursorPos();
     stdout.write(`${'\x1b[A'.repeat(rows)}\r\x1b[J`);
     stdout.write(text);
-    // readline moves up by as many rows before it redraws.
+    // readline moves the cursor up by `rows` before it redraws, so move down first.
     stdout.write('\n'.repeat(rows));
     this.setPrompt(this.#readline.getPrompt());
   }

@@ -129,7 +129,7 @@ export class Session {
       throw new ToolError(`kvasir cli cannot run ${name.toUpperCase()} in a transaction.`);
     }
     if (this.#connection !== null || (this.#queued === null && !this.#watching)) return;
-    // On a new connection, the rest of the transaction would run unprotected.
+    // On a new connection, the remaining commands would run outside the transaction, or without its WATCH.
     if (!['exec', 'discard', 'reset'].includes(name)) {
       throw new ToolError(
         'Not sent: the connection was lost after MULTI or WATCH. DISCARD ends the transaction.',

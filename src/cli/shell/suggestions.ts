@@ -8,7 +8,7 @@ export const COMMANDS = new CommandTable();
 export const SHELL_COMMANDS = ['help', 'connect', 'clear', 'exit'];
 const GROUPS = [...new Set(COMMANDS.all.map(({ group }) => `@${group}`))].sort();
 
-/** A line can match a syntax in many ways; only the most likely are followed. */
+/** A line can match a syntax in many ways. Only this many of the most likely are followed. */
 const MAX_READINGS = 16;
 
 /** The arguments that may still follow. */

@@ -34,7 +34,10 @@ const AUTHORITY_KEY_ID = oid('551d23');
 
 const distinguishedName = (name: string): Buffer =>
   sequence(der(0x31, sequence(COMMON_NAME, der(0x0c, Buffer.from(name)))));
-/** The start of the public point's x coordinate. Strict verifiers need an identifier; how it is derived is free. */
+/**
+ * A key identifier: the start of the public point's x coordinate. Strict verifiers need one, but it may be
+ * derived in any way.
+ */
 const keyId = (key: KeyObject): Buffer =>
   Buffer.from(key.export({ format: 'jwk' }).x!, 'base64url').subarray(0, 20);
 

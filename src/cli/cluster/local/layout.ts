@@ -16,7 +16,7 @@ interface Shape {
   readonly shards: number;
   readonly replicas: number;
   readonly host: string;
-  /** Of the first node. */
+  /** The port of the first node. */
   readonly port: number;
 }
 

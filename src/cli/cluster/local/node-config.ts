@@ -60,7 +60,7 @@ function isReplaced(line: string, overrides: readonly string[]): boolean {
     // CONFIG REWRITE adds an absolute path, but a moved or copied cluster must use its own files.
     case 'dir':
       return true;
-    // Save points add up.
+    // A later `save` line adds its save points instead of replacing these.
     case 'save':
       return overrides.some((override) => nameOf(override) === 'save');
     // A user or role can be declared only once.

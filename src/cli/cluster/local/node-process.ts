@@ -62,7 +62,8 @@ export class NodeProcess {
       const started = monotonicMs();
       const failure = await this.#run().catch((error: Error) => error.message);
       this.#child = null;
-      // SIGTERM kills a server only before it has opened its data.
+      // Death by SIGTERM counts as clean, because that signal kills a server only before it has opened its
+      // data.
       if (this.#stopping) return failure === null || failure === 'SIGTERM';
       if (!this.#hasServed)
         throw new ToolError(`${this.name} did not start (${failure}). ${await this.#logTail()}`);

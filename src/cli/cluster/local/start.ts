@@ -67,7 +67,8 @@ async function bringUp(
   nodes: readonly NodeProcess[],
 ): Promise<void> {
   await Promise.all(nodes.map(({ ready }) => ready));
-  // Only now, so that a taken port or an invalid parameter is not remembered.
+  // Save the manifest only after the nodes have started, so that a port in use or an invalid parameter is not
+  // stored.
   await saveManifest(directory, manifest);
   const { layout } = nodes[0]!;
   const tls = manifest.tls ? supervisorTls(layout.directory, layout.overrides) : null;
@@ -120,7 +121,10 @@ async function resetUnfinished({ members }: ClusterView): Promise<void> {
   await Promise.all(members.map(resetMember));
 }
 
-/** A primary that has crashed refuses until it has seen its replicas go. */
+/**
+ * Retries CLUSTER RESET, which a primary that has crashed refuses until its replicas have left or are
+ * unreachable.
+ */
 async function resetMember({ connection }: Member): Promise<void> {
   const deadline = monotonicMs() + WAIT_MS;
   for (;;) {
@@ -173,7 +177,7 @@ function stopSignal(force: () => void): Promise<void> {
   return new Promise((resolve) => {
     let first: number | undefined;
     const onSignal = (signal: NodeJS.Signals): void => {
-      // Under nohup.
+      // Without a terminal, as under nohup, SIGHUP is ignored.
       if (signal === 'SIGHUP' && !process.stdout.isTTY) return;
       first ??= monotonicMs();
       if (signal === 'SIGINT' && monotonicMs() - first > DUPLICATE_SIGNAL_MS) force();

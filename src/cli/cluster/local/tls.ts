@@ -77,7 +77,7 @@ export async function prepareCertificates(
   ]);
 }
 
-/** The supervisor connects to its own processes as they connect to each other. */
+/** The supervisor's TLS settings. It connects to the nodes as they connect to each other. */
 export function supervisorTls(nodeDirectory: string, overrides: readonly string[]): TlsSettings {
   const prefix = lastValue(overrides, 'tls-client-cert-file') ? 'tls-client' : 'tls';
   const value = (name: string): string => toUtf8(lastValue(overrides, name) ?? '');

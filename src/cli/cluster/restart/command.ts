@@ -170,7 +170,7 @@ class RollingRestart {
     await watcher.untilHealthy(async (view) =>
       (await describe(view, id)).runId === runId ? `${name} is still the same process` : null,
     );
-    // The new process may have appeared in the middle of that check.
+    // Check again: the new process may have appeared in the middle of the previous health check.
     await watcher.untilHealthy();
     this.#restarted.add(id);
     if (wasDurable && !(await this.#isDurable()))

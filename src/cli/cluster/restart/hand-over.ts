@@ -40,7 +40,8 @@ export async function runHandOver(context: Context, address: Address): Promise<b
         report.warning(error.message);
       });
     }
-    // Until then, other nodes redirect clients to the node that is about to stop.
+    // Wait until all nodes know the new primary. Until then they redirect clients to the node that is about
+    // to stop.
     const problem = await watcher.until(async (view) => unawareNode(view, id), context.waitMs);
     if (problem !== null) report.warning(problem);
     report.ok(`${name} has handed over its slots.`);
@@ -50,7 +51,10 @@ export async function runHandOver(context: Context, address: Address): Promise<b
   }
 }
 
-/** Also false as soon as a former replica claims them, which the node itself hears a moment later. */
+/**
+ * Whether the node still owns slots. False as soon as a former replica claims them, even if the node itself
+ * has not learned that yet.
+ */
 function ownsSlots(view: ClusterView, id: string): boolean {
   const { slots, epoch } = view.member(id);
   const [first] = slots;

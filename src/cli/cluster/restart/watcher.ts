@@ -10,7 +10,7 @@ const FIRST_POLL_MS = 50;
 const MAX_POLL_MS = 1000;
 const NOTICE_MS = 5000;
 
-/** Returns what is still awaited, or null. */
+/** Returns a description of the unmet condition, or null. */
 export type Condition = (view: ClusterView) => Promise<string | null>;
 
 export class ClusterWatcher {

@@ -41,7 +41,7 @@ export function runRestore(
       if (survey.expired > 0) report.line(`  Expired since the backup: ${counted(survey.expired, 'key')}`);
       if (context.dryRun) return true;
       try {
-        // Also on primaries without slots, which get no functions when slots move to them.
+        // Primaries without slots get the libraries too, because a slot migration does not copy them.
         for (const { connection } of view.primaries)
           for (const source of survey.libraries.values())
             await copyLibrary(connection, Buffer.from(source, 'latin1'));
@@ -127,7 +127,7 @@ async function waitForReplicas(
     const id = String(await shard.ask(['CLUSTER', 'MYID']));
     const replicas = view.replicasOf(id).length;
     if (replicas === 0) return;
-    // In steps, because the keepalive's PING waits behind each of them.
+    // Wait in short steps, because the keepalive's PING is queued behind each one.
     const stepMs = Math.ceil(Math.min(1000, access.timeoutMs / 2));
     for (let waitedMs = 0; waitedMs < waitMs; waitedMs += stepMs)
       if (Number(await shard.ask(['WAIT', replicas, stepMs])) >= replicas) return;

@@ -7,7 +7,10 @@ import type { Shard } from '../../import/deployment.js';
 
 const RDB_TYPE_STRING = 0;
 const RDB_LZF_STRING = 0xc3;
-/** Memory per byte of the commands that build a value, generously. Hash tables and skip lists cost the most. */
+/**
+ * A generous estimate of the memory per byte of the commands that build a value. Hash tables and skip lists
+ * cost the most.
+ */
 const STRING_FACTOR = 2;
 const COLLECTION_FACTOR = 8;
 

@@ -23,7 +23,7 @@ export interface KeyVisitor {
 
 const CALLS_PER_PAUSE = 100;
 const DEFAULT_COUNT = 100;
-/** valkey-cli's COUNT, with which -i slows a scan down as much as it does there. */
+/** valkey-cli's COUNT, so that -i slows a scan down as much as it does in valkey-cli. */
 const PACED_COUNT = 10;
 /** The most commands in one pipeline. */
 const BATCH_KEYS = 100;

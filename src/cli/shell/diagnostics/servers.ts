@@ -117,7 +117,7 @@ export class Servers {
     return messages.size === 0;
   }
 
-  /** The words that place a key in a report. */
+  /** The text that tells in a report which node holds a key. */
   locate(node: string): string {
     return this.clustered ? ` on ${node}` : '';
   }
