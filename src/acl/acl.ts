@@ -42,7 +42,7 @@ const unmatchedParenthesis = (start: string) =>
 
 export class Acl {
   readonly log = new AclLog();
-  /** By client id, the address of the HTTP peer for which an in-process client acts. */
+  /** By client ID: the address of the HTTP peer on whose behalf an in-process client acts. */
   readonly origins = new Map<number, string>();
   readonly #options: AclOptions;
   readonly #context: RuleContext;
@@ -290,7 +290,7 @@ export class Acl {
     const channels = all
       .flatMap((selector) => (selector.maySubscribe ? [selector.channelRules] : []))
       .join(' ');
-    // The push may scan all clients.
+    // Push only if the channels have changed, because the push may scan all clients.
     if (channels !== this.#subscribable.get(user.name)) {
       const selectors = compiled.selectors.map((selector, i) =>
         all[i]!.maySubscribe ? selector : { ...selector, allChannels: false, channels: [] },

@@ -54,7 +54,7 @@ export class Permissions {
     return this.#selectors;
   }
 
-  /** The rules that turn new permissions into these. */
+  /** The rules that recreate these permissions from empty ones. */
   rules(): string[] {
     return [
       ...this.root.rules(),

@@ -33,7 +33,7 @@ export class Role {
     return this.permissions.apply(rule);
   }
 
-  /** The name and the rules that turn a new role into this one, separated by single spaces. */
+  /** The role's name and the rules that recreate it, separated by single spaces. */
   describe(): string {
     return [this.name, ...this.permissions.rules()].join(' ');
   }

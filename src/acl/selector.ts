@@ -15,7 +15,7 @@ import { hasSpaces, type RuleError } from './rules.js';
 /** The server state that applying a rule needs. */
 export interface RuleContext {
   readonly commands: CommandTable;
-  /** acl-pubsub-default: what new users and selectors may subscribe to. */
+  /** acl-pubsub-default: whether new users and selectors may access all channels. */
   readonly allChannels: () => boolean;
   readonly warn: (message: string) => void;
 }
@@ -253,7 +253,7 @@ export class Selector {
     return this.#databases.length === 0 ? '' : `db=${this.#databases.join(',')}`;
   }
 
-  /** The rules that turn a new selector into this one. None contains a space. */
+  /** The rules that recreate this selector. None contains a space. */
   rules(): string[] {
     // `~*` would be read back as `allkeys`, which excludes other patterns.
     const keys = this.keyRules.split(' ').map((rule) => (rule === '~*' && !this.#allKeys ? '%RW~*' : rule));

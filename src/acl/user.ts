@@ -133,10 +133,10 @@ export class User {
     return this.#roles.find((name) => !roles.has(name));
   }
 
-  /** The name and the rules that turn a new user into this one, separated by single spaces. */
+  /** The user's name and the rules that recreate it, separated by single spaces. */
   describe(): string {
     const passwords = this.passwords.map((hash) => `#${hash}`);
-    // Servers without roles must be able to read a user that has none.
+    // Omit an empty `role=`, so that servers that do not support roles can read the line.
     const roles = this.#roles.length === 0 ? [] : [`role=${this.#roles.join(',')}`];
     return [this.name, ...this.flags, ...passwords, ...this.#permissions.rules(), ...roles].join(' ');
   }

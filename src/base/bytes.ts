@@ -88,7 +88,10 @@ function escapeMatches(bytes: string, pattern: RegExp): string {
   return escaped;
 }
 
-/** Writes control characters other than tab as `\xHH`, so that a value cannot end its line or drive a terminal. */
+/**
+ * Writes control characters other than tab as `\xHH`, so that a value cannot end its line or send escape
+ * sequences to a terminal.
+ */
 export function escapeControls(bytes: string): string {
   return escapeMatches(bytes, /[^\t -~\x80-\uffff]/g);
 }

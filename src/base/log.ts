@@ -56,7 +56,7 @@ const DEFAULTS: LogSettings = {
 
 const LEVELS: Record<LogLevel, number> = { debug: 0, verbose: 1, notice: 2, warning: 3, nothing: 4 };
 const LEVEL_CHARS = '.-*#';
-/** What logfmt and json call the levels; `verbose` is `info` there. */
+/** The level names in the logfmt and json formats, where `verbose` is called `info`. */
 const LEVEL_WORDS = ['debug', 'info', 'notice', 'warning'] as const;
 /** LOG_DEBUG, LOG_INFO, LOG_NOTICE, LOG_WARNING of syslog(3). */
 const SYSLOG_SEVERITY = [7, 6, 5, 4] as const;

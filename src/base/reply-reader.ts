@@ -1,4 +1,6 @@
-/** Parses RESP2 and RESP3 replies from a byte stream, in linear time however the stream is cut. */
+/**
+ * Parses RESP2 and RESP3 replies from a byte stream, in linear time however the stream is split into chunks.
+ */
 
 /** An error reply. `code` is its first word, such as WRONGTYPE or MOVED. */
 export class ReplyError extends Error {

@@ -199,7 +199,7 @@ export function formatDouble(value: number): string {
   if (value === Number.NEGATIVE_INFINITY) return '-inf';
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
   if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return BigInt(value).toString();
-  // Both notations agree here.
+  // In this range, JavaScript's notation equals Valkey's.
   if (value >= 0.001 && value < 10_000) return String(value);
 
   const sign = value < 0 ? '-' : '';

@@ -54,14 +54,17 @@ export interface ReplaceOptions {
   /** Overrides `mode`. */
   readonly access?: KeptAccess;
   /**
-   * Whether the rename is synced too. Otherwise a power loss may bring back the old file. The contents are always synced,
-   * or it could leave an empty one.
+   * Whether the rename is synced too. Otherwise a power loss may bring back the old file. The contents are
+   * always synced, or a power loss could leave an empty file.
    */
   readonly sync?: boolean;
   readonly beforeRename?: () => void;
 }
 
-/** Copies as much as the process and the file system allow. What cannot be copied leaves the file more private. */
+/**
+ * Copies the old file's owner, group, mode and ACL, as far as the process and the file system allow. If a
+ * part cannot be copied, the new file gets fewer permissions.
+ */
 function copyAccess(fd: number, path: string, { uid, gid, mode }: Stats, access: KeptAccess): void {
   const succeeds = (change: () => void): boolean => {
     try {
@@ -72,7 +75,7 @@ function copyAccess(fd: number, path: string, { uid, gid, mode }: Stats, access:
     }
   };
   const sameGroup = succeeds(() => fchownSync(fd, uid, gid)) || succeeds(() => fchownSync(fd, -1, gid));
-  // With an ACL, the group's bits are the most that any named user or group may do.
+  // With a POSIX ACL, the group bits of the mode are the upper limit for every named user and group.
   const groupBits = sameGroup && access.copyPosixAcl(path, fd) ? 0o070 : 0;
   succeeds(() => fchmodSync(fd, mode & (0o700 | groupBits | (access.secret ? 0 : 0o007))));
 }

@@ -11,9 +11,12 @@ import { packageRoot } from './package-root.js';
 
 /** The Valkey version whose behaviour clients see. */
 export const VALKEY_VERSION = '9.1.2';
-/** What a replica announces with REPLCONF VERSION. The primary sends the newest RDB version that this release reads. */
+/**
+ * The version that a replica announces with REPLCONF VERSION. The primary sends the newest RDB version that
+ * this release reads.
+ */
 export const REPLICA_VERSION = '9.2.0';
-/** What Valkey 9 reports as `redis_version`. */
+/** The version that Valkey 9 reports as `redis_version`. */
 export const REDIS_VERSION = '7.2.4';
 /** `valkey_release_stage` of INFO. */
 export const RELEASE_STAGE = 'ga';

@@ -11,7 +11,7 @@ export interface QueriedNode extends NodeState {
 }
 
 export interface Findings {
-  /** Each of them makes the check fail. */
+  /** Any of these makes the check fail. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
   /** All nodes agree on the owner of every slot. */

@@ -40,7 +40,7 @@ interface PendingRequest<T> {
   readonly reject: (error: NodeError) => void;
 }
 
-/** What Connection and ReconnectingConnection have in common. */
+/** The methods that Connection and ReconnectingConnection share. */
 export type Requester = Pick<
   Connection,
   'name' | 'ip' | 'address' | 'access' | 'request' | 'ask' | 'askAll' | 'close'
@@ -215,7 +215,7 @@ export function encodeRequest(args: readonly Argument[]): Buffer {
   return Buffer.concat([...parts, Buffer.from(text, 'latin1')]);
 }
 
-/** Without arguments, which may be secrets. */
+/** The command's name for messages, without its arguments, which may be secrets. */
 export function nameOf([command, subcommand]: readonly Argument[]): string {
   return command === 'CLUSTER' ? `${command} ${subcommand}` : `${command}`;
 }

@@ -55,14 +55,17 @@ export function mixedModeProblem(nodes: readonly DurableNode[]): string | null {
   );
 }
 
-/** One for each node that has the mode on, but not in force. */
+/** One problem for each node on which durable-replication is on but not in force. */
 export function modeProblems(nodes: readonly DurableNode[]): string[] {
   return nodes
     .filter((node) => hasModeOn(node) && node.mode !== 'in-force')
     .map(({ name, reason }) => `durable-replication is not in force on ${name}: ${reason}`);
 }
 
-/** A replica may hear of its removal late, and of its admission before that is confirmed, so both ends must agree. */
+/**
+ * Reports replicas that are not in sync. A replica may learn of its removal late, and of its admission before
+ * that is confirmed, so both the replica and its primary must report it as in sync.
+ */
 export function syncProblems(nodes: readonly DurableNode[]): string[] {
   return nodes.flatMap(({ id, name, inSyncReplicas }) => {
     if (inSyncReplicas === null) return [];
@@ -76,7 +79,10 @@ export function syncProblems(nodes: readonly DurableNode[]): string[] {
   });
 }
 
-/** What keeps the mode from being in force with all replicas in sync. Null also if a node has it off, since waiting would not help. */
+/**
+ * The reason why durable-replication is not yet in force with all replicas in sync, or null. Also null if a
+ * node has it off, since waiting would not help.
+ */
 export function awaitedDurability(nodes: readonly DurableNode[]): string | null {
   return nodes.every(hasModeOn) ? (modeProblems(nodes)[0] ?? syncProblems(nodes)[0] ?? null) : null;
 }

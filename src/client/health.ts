@@ -1,13 +1,19 @@
-/** Whether a cluster can spare a node: every node is up and agrees with the others, and every replica is in sync. */
+/**
+ * Checks whether a cluster can lose a node safely: every node is up and agrees with the others, and every
+ * replica is in sync.
+ */
 import { findings } from './check.js';
 import { awaitedDurability, readDurableNodes } from './durable.js';
 import { readInfo, servesClients } from './info.js';
 import { isReachable } from './nodes-text.js';
 import type { ClusterView, Member } from './view.js';
 
-/** One wait for health. Poll problem() with fresh views. */
+/** The state of one wait for a healthy cluster. Call problem() repeatedly with fresh views. */
 export class HealthCheck {
-  /** By replication ID, the offset that replicas must reach. It is fixed at first sight, because writes go on. */
+  /**
+   * By replication ID, the offset that replicas must reach. It is fixed at the first poll, because writes
+   * keep advancing the primary's offset.
+   */
   readonly #offsets = new Map<string, number>();
 
   /** The first problem, or null. @throws NodeError */

@@ -110,7 +110,10 @@ function narrowGap(bins: readonly Bin[], costs: ArrayLike<number>, tolerance: nu
   return false;
 }
 
-/** The first slots that fit into `amount`, with the unused slots that join them into ranges. */
+/**
+ * The first slots whose total cost fits into `amount`, plus the slots without cost that join them into
+ * ranges.
+ */
 function fill(slots: readonly number[], costs: ArrayLike<number>, amount: number): number[] {
   const taken: number[] = [];
   let unused: number[] = [];

@@ -8,7 +8,10 @@ import type { Address } from './address.js';
 import { type Access, type Argument, Connection, nameOf, type Requester, type Value } from './connection.js';
 import { ConnectionLostError, NodeError } from './errors.js';
 
-/** After this much silence, a PING precedes a request that cannot be repeated. The shortest `timeout` is 1 s. */
+/**
+ * After this long without traffic, a PING precedes a request that cannot be repeated. The shortest `timeout`
+ * is 1 s.
+ */
 const PROBE_AFTER_MS = 500;
 
 /** Matches the first two words of the requests that are safe to repeat. */

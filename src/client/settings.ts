@@ -23,7 +23,7 @@ export async function compareSettings(members: readonly Member[]): Promise<Setti
   const timeouts = await Promise.all(
     members.map(({ connection }) => readSetting(connection, 'cluster-node-timeout')),
   );
-  // Every version has that parameter, so these nodes forbid CONFIG.
+  // Every version has cluster-node-timeout, so a node that does not report it forbids CONFIG.
   const unreadable = members.filter((_, i) => timeouts[i] === undefined);
   const readable = members.filter((member) => !unreadable.includes(member));
   const differences = async (names: readonly string[]) =>

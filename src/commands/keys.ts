@@ -29,8 +29,8 @@ export function hasKeys(command: Command): boolean {
 }
 
 /**
- * The keys of a call, in the order Valkey reports them. Empty if there are none or the arguments make no sense. The
- * number of arguments must have been checked against the command's arity.
+ * The keys of a call, in the order Valkey reports them. Empty if there are none or the arguments are invalid.
+ * The number of arguments must have been checked against the command's arity.
  */
 export function getKeys(command: Command, args: readonly string[]): KeyReference[] {
   const variable = command.keySpecFlags.some((flags) => flags & KEY_FLAG.variable_flags);

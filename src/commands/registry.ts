@@ -99,7 +99,7 @@ export interface Command {
   readonly parent: Command | undefined;
   /** By name; empty unless this is a container. */
   readonly subcommands: ReadonlyMap<string, Command>;
-  /** COMMAND_FLAG bits, with `movablekeys` worked out. */
+  /** COMMAND_FLAG bits, including the derived `movablekeys`. */
   readonly flags: number;
   /** ACL_CATEGORY bits, with the implied ones. */
   readonly categories: number;

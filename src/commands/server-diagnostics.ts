@@ -1,4 +1,4 @@
-/** Looking inside a running server: COMMANDLOG, SLOWLOG, LATENCY, MEMORY. */
+/** Diagnostics: COMMANDLOG, SLOWLOG, LATENCY, MEMORY. */
 
 import {
   command,

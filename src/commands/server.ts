@@ -1,4 +1,4 @@
-/** The server: databases, persistence, replication and the rest that has no file of its own. */
+/** Server commands: databases, persistence, replication, and those that belong in no other file. */
 
 import {
   block,

@@ -54,7 +54,7 @@ export interface ConfigOptions {
   log?: Log;
 }
 
-/** What decides whether a client may change a parameter now. */
+/** The facts that decide whether a client may change a parameter now. */
 export interface SetContext {
   /** A data set is being loaded. */
   loading: boolean;

@@ -68,7 +68,10 @@ export class PrivateDirectory implements WorkingDirectory {
     return this.#scratch;
   }
 
-  /** A path whose folder exists only in the initial directory starts there: `{ dir: 'data', logfile: 'data/log' }`. */
+  /**
+   * A relative path starts at `dir`, or at the initial directory if its folder exists only there, as with `{
+   * dir: 'data', logfile: 'data/log' }`.
+   */
   resolve(path: string): string {
     if (path === '') return '';
     const inDir = joinPath(this.#path, path);

@@ -16,7 +16,7 @@ import { quote, splitWords } from './quoting.js';
 
 const VERSION = '9.1.2';
 
-/** Deeper than any sane layout; a file that includes itself must not end as a stack overflow. */
+/** Far above any realistic nesting. It keeps a file that includes itself from overflowing the stack. */
 const MAX_INCLUDE_DEPTH = 64;
 
 /** Former parameters. They are accepted with one value and ignored, so that old files still start a server. */
@@ -38,8 +38,9 @@ export interface ConfigErrorPlace {
 }
 
 /**
- * Cuts a faulty line where a secret may begin. An unknown directive may be a misspelt `requirepass`, and an option
- * without a value takes in the next option. The line is not split into words, because its quotes may be the fault.
+ * Cuts a faulty line where a secret may begin. An unknown directive may be a misspelt `requirepass`, and an
+ * option without a value consumes the next option as its value. The line is not split into words, because its
+ * quotes may be the fault.
  */
 function redactLine(line: string): string {
   let first = true;

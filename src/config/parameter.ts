@@ -31,7 +31,7 @@ export const UINT64_MAX = (1n << 64n) - 1n;
 /** Null if the value is valid; otherwise the error message for the client. */
 export type Verdict = string | null;
 
-/** What a validator may look at besides the value. */
+/** The information that a validator may use besides the value. */
 export interface ValidationContext {
   titleVariables(title: string): Readonly<Record<string, string>>;
 }

@@ -33,7 +33,7 @@ export function splitWords(line: string): string[] | null {
         if (quote !== '') return null;
         break;
       }
-      // V8 spends 32 bytes on every piece that is appended.
+      // Append a run of plain characters at once, because V8 allocates 32 bytes for every appended piece.
       PLAIN_RUN.lastIndex = at;
       if (PLAIN_RUN.test(line)) {
         word += line.slice(at, PLAIN_RUN.lastIndex);

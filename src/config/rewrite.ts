@@ -36,7 +36,7 @@ const directives: ReadonlySet<string> = new Set([
 ]);
 
 export interface RewriteOptions {
-  /** What follows `user` on the line of every user: the name and its rules, separated by single spaces. */
+  /** For each user, the text after `user` on its line: the name and its rules, separated by single spaces. */
   users(): Iterable<string>;
   /** The same for `role`. */
   roles?(): Iterable<string>;
@@ -46,7 +46,7 @@ export interface RewriteOptions {
 
 class Lines {
   readonly #lines: string[] = [];
-  /** Option to the indexes of its lines that are not reused yet. */
+  /** For each option, the indexes of its old lines that have not been reused yet. */
   readonly #unused = new Map<string, number[]>();
   readonly #rewritten = new Set<string>();
   #signed: boolean;

@@ -193,7 +193,7 @@ export const keyspaceEvents: Codec<number> = {
       return { error: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'." };
     let bits = letters.includes('A') ? ALL_KEYSPACE_EVENTS : 0;
     for (const [letter, bit] of Object.entries(keyspaceEventBits)) if (letters.includes(letter)) bits |= bit;
-    // A list of all the classes of Valkey 9.1 still stands for `A`.
+    // A list of all classes of Valkey 9.1, which lacks `p`, still means `A`.
     if (((bits | keyspaceEventBits.p) & ALL_KEYSPACE_EVENTS) === ALL_KEYSPACE_EVENTS)
       bits |= keyspaceEventBits.p;
     return { value: bits };

@@ -145,7 +145,7 @@ async function startNode(server: EmbeddedServer, index: number, shards: number):
     await server.call('CLUSTER', 'ADDSLOTSRANGE', firstSlot(index), firstSlot(index + 1) - 1);
 }
 
-/** Replicas that cannot log in would retry until the timeout. */
+/** Fails early if replicas cannot log in, because they would retry until the timeout. */
 async function checkReplicaCredentials(server: EmbeddedServer): Promise<void> {
   const [, password] = (await server.call('CONFIG', 'GET', 'primaryauth')) as string[];
   const [, flags] = (await server.call('ACL', 'GETUSER', 'default')) as [string, string[]];

@@ -18,7 +18,10 @@ export interface InstanceSpec {
   readonly listen: ListenOptions;
   /** The base directory for relative paths. */
   readonly cwd: string;
-  /** The directory for files that clients make a server without file options write. The caller removes it. */
+  /**
+   * The directory for the files that commands write on a server that has no file options. The caller removes
+   * it.
+   */
   readonly scratch: string;
 }
 

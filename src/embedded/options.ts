@@ -120,7 +120,7 @@ export function configureEmbedded(
   return { ...setup, given, usesFiles };
 }
 
-/** A warning about those of `names` that switch on something an embedded server cannot do, or null. */
+/** A warning about the parameters in `names` that enable something an embedded server cannot do, or null. */
 export function describeInapplicable(config: Config, names: ReadonlySet<string>): string | null {
   const found = PROCESS_OPTIONS.filter(
     (name) => names.has(name) && !['', 'no', '0'].includes(config.text(name)),

@@ -197,7 +197,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
 
   /** Avoids needless awaits, because programs call close() in an 'exit' listener or just before process.exit(). */
   async #stop({ client, instance, started, listened, ended }: Run, save: boolean): Promise<void> {
-    // Only a start that may have data to load is worth cutting short.
+    // Wait for a pending start, unless it may be loading data: only such a start is slow enough to interrupt.
     if (!listened && !this.#usesFiles) await Promise.allSettled([started]);
     if (client !== undefined && this.#operations > 0) await client.drain();
     await instance.stop(save);

@@ -44,7 +44,8 @@ function describeRequester({ server, client }: CommandCall): string {
 }
 
 const migrateSlots: TsHandler = (call, args) => {
-  // Before any check: a refused command is logged too. AUTH2 is a likely mistake, since MIGRATE has it.
+  // Redact the credentials before any check, because a refused command is logged too. AUTH2 is a likely
+  // mistake, since MIGRATE has it.
   for (const [i, word] of args.entries()) {
     if (!/^auth2?$/i.test(word)) continue;
     call.server.native.commands.redact(i + 1);
@@ -147,7 +148,8 @@ const setSlot = handler((cluster, call, args) => {
   const { primarySide } = call.server.replication;
   const capable = primarySide.copies.filter(({ version }) => version > SETSLOT_BY_PRIMARY);
   if (cluster.bus.myself.isReplica || (capable.length === 0 && primarySide.copies.length > 0)) return run();
-  // Also for replicas that are syncing or disconnected: one that missed IMPORTING would delete the slot's keys when promoted.
+  // Replicate it even to replicas that are syncing or disconnected: one that missed IMPORTING would delete
+  // the slot's keys when promoted.
   call.server.native.cluster.replicateCommand();
   // Online replicas apply the change first, so that a promoted replica knows of it if this primary dies afterwards.
   const replicas = capable.filter(({ stage }) => stage === 'online');

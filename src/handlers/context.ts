@@ -1,4 +1,6 @@
-/** What a command handler written in TypeScript is given: the server it runs in and the client that sent the command. */
+/**
+ * The context of a command handler written in TypeScript: its server, and the client that sent the command.
+ */
 
 import type { Acl } from '../acl/acl.js';
 import type { Log } from '../base/log.js';
@@ -12,12 +14,12 @@ import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { Programs } from '../scripting/programs.js';
 
-/** What introspection needs. */
+/** The part of the server that the COMMAND handlers need. */
 export interface CommandTableContext {
   readonly commands: CommandTable;
 }
 
-/** How a server is asked to end. */
+/** The interface for requesting and aborting a shutdown. */
 export interface ShutdownControl {
   /** `client`: describes the requesting client for the log; null for a signal. */
   request(flags: ShutdownFlags, client: string | null): ShutdownOutcome;

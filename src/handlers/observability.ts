@@ -147,7 +147,9 @@ export function latencyReset({ server }: CommandCall, args: string[]): Reply {
   return resets;
 }
 
-/** LATENCY HISTOGRAM [command ...]: a container stands for its subcommands as well; unknown names are left out. */
+/**
+ * LATENCY HISTOGRAM [command ...]: a container command includes its subcommands; unknown names are left out.
+ */
 export function latencyHistogram({ server, client }: CommandCall, args: string[]): Reply {
   const entries = new Map<string, string>();
   for (const [name, calls, powers] of server.native.stats.histograms()) {

@@ -9,7 +9,7 @@ export function readMemoryStats({ native, replication, cluster }: ObservedServer
 
 const MB = 1024 * 1024;
 
-/** Resident memory that Node.js may need outside the allocator before it is worth a mention. */
+/** The resident memory that Node.js may use outside the allocator before MEMORY DOCTOR reports it. */
 const RUNTIME_ALLOWANCE = 128 * MB;
 
 /** MEMORY DOCTOR: names each overhead that exceeds both 10 MB and a fifth of the memory in use. */

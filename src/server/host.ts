@@ -1,7 +1,10 @@
 import type { ServerContext } from '../handlers/context.js';
 import type { SignalLine } from '../native/rdb.js';
 
-/** What an entry point adds to a Server. Everything optional belongs to a process and is absent when embedded. */
+/**
+ * The hooks and settings that an entry point gives a Server. The optional ones concern the process, and are
+ * absent in an embedded server.
+ */
 export interface ServerHost {
   /** No application shares the thread, so the server blocks in its own poll and keeps the event loop alive. */
   readonly ownsThread: boolean;

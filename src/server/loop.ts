@@ -177,7 +177,7 @@ export class Loop {
     if (!this.#isRoutineQuery[commandId]) this.markActive();
     const handler = this.#handlers[commandId];
     if (handler === undefined) {
-      // Arity keeps containers from being called without a subcommand.
+      // The arity check keeps container commands from being called without a subcommand.
       return encodeReply(new ErrorReply(`ERR command ${commandId} has no handler`), client.resp);
     }
     const reply = handler({ server: this.#options.context(), client }, args);

@@ -97,7 +97,7 @@ function pushHotKeys(native: NativeServer, config: Config): void {
   );
 }
 
-/** A server that keeps no files never spills. */
+/** Sets the directory in which the core spills data to disk. A server that keeps no files never spills. */
 function pushSpillDirectory(native: NativeServer, { directory }: Config): void {
   native.settings.setSpillDirectory(directory.scratch === null ? directory.path : '');
 }

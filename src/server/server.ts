@@ -162,7 +162,7 @@ export class Server implements ServerContext {
    * @throws ServerError, after releasing everything.
    */
   async start(options: StartOptions = {}): Promise<boolean> {
-    // A load that is cut short never reports its end, hence the race.
+    // A load that is interrupted never reports its end, so also wait for the server to stop.
     const started = this.#listenAndLoad(options).catch((error: Error) => this.#end(error));
     await Promise.race([started, this.stopped]);
     if (!this.ended) return true;
@@ -173,9 +173,9 @@ export class Server implements ServerContext {
 
   /** Shuts down as SHUTDOWN does and waits for the outcome. False: it was refused or aborted, and the server keeps serving. */
   async stop(flags: ShutdownFlags): Promise<boolean> {
-    // SHUTDOWN refuses in this state and leaves the retry to the operator.
+    // SHUTDOWN is refused until the first AOF rewrite has ended. An operator would retry; here we wait.
     while (!this.ended && !flags.has('force') && this.aof.awaitingFirstBase) await sleep(STOP_POLL_MS);
-    // The host may reuse the address without waiting for the release.
+    // Close the listeners at once: the host may reuse the address before the rest of the server is released.
     if (!this.ended && this.shutdown.request(flags, null) === 'exited') closeListeners(this);
     while (!this.ended && this.shutdown.draining) {
       await sleep(STOP_POLL_MS);
@@ -196,7 +196,8 @@ export class Server implements ServerContext {
     this.#loop.start();
     const kinds = openListeners(this, ephemeralPort);
     if (this.cluster !== null) {
-      // Resolving a host name in `bind` takes turns of the loop, in which no client may see or save the empty keyspace.
+      // Resolving a host name in `bind` takes several event loop iterations, during which no client may see
+      // or save the empty keyspace.
       this.native.aof.setLoading(true, 0);
       await openClusterBus(this, this.cluster, ephemeralPort);
       if (!this.ended) this.native.aof.setLoading(false, 0);
@@ -324,7 +325,7 @@ export class Server implements ServerContext {
       case 'dataset-read':
         return () => this.replication.primarySide.dropReplicas();
       default:
-        // The others replace the data set or move slots, which must not stay half done.
+        // The other events replace the data set or move slots, which must not be left half done.
         return 'stop';
     }
   }
@@ -336,7 +337,8 @@ export class Server implements ServerContext {
     boundary.run('the RDB cron', 'continue', () => this.rdb.tick(changes));
     const replicating =
       boundary.run('the replication cron', 'continue', () => this.replication.tick()) ?? true;
-    // Migrations begin, and replication ends, outside the turns of the bus.
+    // The bus may have new work that it did not cause itself: a migration has begun, or replication has
+    // ended.
     this.cluster?.ticker.wakeIfBusy();
     boundary.run('the end of import-mode', 'continue', () =>
       endAbandonedImportMode(this.config, this.native, this.log),

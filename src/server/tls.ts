@@ -95,7 +95,7 @@ export class Tls {
     return config.int('tls-port') !== 0 || config.bool('tls-replication') || this.#usedByNode;
   }
 
-  /** node:tls needs the files too. */
+  /** Whether node:tls needs the certificate files too, for the cluster bus or HTTP. */
   get #usedByNode(): boolean {
     return this.#config.bool('tls-cluster') || this.#config.bool('http-tls');
   }
@@ -119,7 +119,7 @@ export class Tls {
     return 'Unable to update TLS configuration. Check server logs.';
   }
 
-  /** Returns '' or an error. The core goes last, because it cannot undo its change. */
+  /** The core is configured last, because that cannot be undone. Returns '' or an error message. */
   #load(): string {
     try {
       const seen = this.#marks();
@@ -133,7 +133,7 @@ export class Tls {
       this.#seen = seen;
       return '';
     } catch (error) {
-      // The core's errors name the file.
+      // Prefer the core's error, which names the file.
       return (
         this.#native.tls.check(this.#options()) || `Failed to read the TLS files: ${(error as Error).message}`
       );
