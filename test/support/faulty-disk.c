@@ -191,7 +191,7 @@ static int sync_directory(int fd, const File* directory) {
   return error == 0 ? 0 : -1;
 }
 
-// Covers the bytes that were written before the call began.
+// A sync makes only the bytes durable that were written before the call began.
 static int sync_file(long number, const char* event, int fd) {
   File file;
   if (!find_by_fd(&file, fd)) return syscall(number, fd);
@@ -205,8 +205,8 @@ static int sync_file(long number, const char* event, int fd) {
 int fsync(int fd) { return sync_file(SYS_fsync, "fsync", fd); }
 int fdatasync(int fd) { return sync_file(SYS_fdatasync, "fdatasync", fd); }
 
-// Only a call that waits is told of an error. Success makes nothing durable, since the file's size is not
-// written.
+// Only a call that waits for the write-back reports errors. Success makes nothing durable, since the file's
+// size is not written.
 int sync_file_range(int fd, off64_t from, off64_t size, unsigned flags) {
   File file;
   if (!find_by_fd(&file, fd)) return syscall(SYS_sync_file_range, fd, from, size, flags);

@@ -188,7 +188,7 @@ export class RespClient {
     return this.readRaw();
   }
 
-  /** Puts bytes on the wire as they are; a string is taken as latin1. */
+  /** Writes raw bytes. A string is encoded as latin1. */
   write(bytes: string | Buffer): void {
     this.socket.write(typeof bytes === 'string' ? Buffer.from(bytes, 'latin1') : bytes);
   }
@@ -236,7 +236,10 @@ export class RespClient {
     this.socket.destroy();
   }
 
-  /** A reply that comes after its time limit would be taken for the next one's, so the connection does not survive. */
+  /**
+   * Waits for the next frame. A timeout closes the connection, because a late reply would be mistaken for the
+   * next one.
+   */
   private take(queue: FrameQueue, what: string): Promise<Buffer> {
     return queue.shift(this.timeoutMs, () => {
       const error = new Error(`no ${what} in ${this.timeoutMs} ms`);

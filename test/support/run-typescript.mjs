@@ -1,4 +1,7 @@
-/** Compiles a TypeScript program of test/ (Node 20 runs none) into a temporary folder and runs it. */
+/**
+ * Compiles a TypeScript program in test/ into a temporary folder and runs it. Node 20 cannot run TypeScript
+ * directly.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,5 @@
 /**
- * True under `npm run test:checked`. The addon then allocates with the sanitizer's malloc, which holds freed memory back,
- * and the process has terabytes of address space mapped.
+ * True under `npm run test:checked`. The addon then allocates with the sanitizer's malloc, which delays the
+ * reuse of freed memory, and the process has terabytes of address space mapped.
  */
 export const SANITIZED = process.env.KVASIR_SANITIZED === '1';

@@ -1,4 +1,4 @@
-/** Ends a run with one line on the tests that this machine could not run. */
+/** Prints one line at the end of a run, about the tests that this machine could not run. */
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 
 export default class SkipReporter implements Reporter {

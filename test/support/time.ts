@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { WAIT_MS } from './timeouts.js';
 
-/** Waits until a deadline that was set `ms` ahead before this call has passed. */
+/** Waits until more than `ms` have passed, so that a TTL of `ms` that was set before the call has expired. */
 export async function passMilliseconds(ms: number): Promise<void> {
   await expect.poll(Date.now).toBeGreaterThan(Date.now() + ms + 1);
 }
@@ -13,7 +13,7 @@ export function expectTimeSince(beforeMs: number, seconds: unknown): void {
   expect(seconds).toBeLessThanOrEqual(Date.now() / 1000 + 1);
 }
 
-/** `ttl` is the remainder of `seconds` that were set a few requests ago. */
+/** Asserts that `ttl` fits a TTL of `seconds` that was set a few requests ago. */
 export function expectTtl(ttl: unknown, seconds: number): void {
   expect(ttl).toBeGreaterThan(Math.max(0, seconds - WAIT_MS / 1000));
   expect(ttl).toBeLessThanOrEqual(seconds);

@@ -1,4 +1,7 @@
-/** Clusters that `kvasir cluster create` has made, for tests of the other cluster commands. They end with the test. */
+/**
+ * Clusters made by `kvasir cluster create`, for tests of the other cluster commands. They are stopped when
+ * the test ends.
+ */
 import { expect, onTestFinished } from 'vitest';
 import { type Member, startMember } from './cluster.js';
 import { runCli } from './cluster-cli.js';

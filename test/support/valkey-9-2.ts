@@ -1,4 +1,7 @@
-/** What Valkey 9.2 has added, from its release announcement, documentation and tests. Comparisons with Valkey 9.1 leave it out. */
+/**
+ * The additions of Valkey 9.2, from its release announcement, documentation and tests. Comparisons with
+ * Valkey 9.1 exclude them.
+ */
 
 export const NEW_COMMANDS: readonly string[] = [
   'acl|delrole',

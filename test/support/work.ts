@@ -3,7 +3,10 @@
 import { expect } from 'vitest';
 import type { RespClient } from './resp-client.js';
 
-/** Writes and reads keys of its own, short and long, in pipelines and without; throws at a wrong answer. */
+/**
+ * Writes and reads short and long values under keys specific to `who`, with and without pipelining. Throws on
+ * a wrong reply.
+ */
 export async function work(client: RespClient, who: number, rounds: number): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     const size = who % 10 === 0 ? 1 << 20 : who * 37 + round;
