@@ -2,7 +2,7 @@
  * A model of durable-replication (docs/internals/durable-replication.md). `npm run test:model` checks it.
  *
  * Nodes 0 to 2 are one shard, and node 0 leads it at first. B and C are the keepers of the two other shards. NEW_B may
- * replace B. The model follows one write, which stands for any. The property is in check().
+ * replace B. The model follows one write, which represents any write. check() asserts the property.
  *
  * Abstractions:
  * - Any node may become a primary at any time, as if every vote were granted. The rule on votes is checked in step 2.
@@ -13,7 +13,7 @@
  * - Replicas get the write at once or never, and a joining replica gets it as it joins. It is committed as early as possible.
  * - A full sync and a start with incomplete files are the same event: the data is lost, and the copy ID changes.
  *
- * Left out: TAKEOVER and records without members, which give up the promise; slot migration; changes to the set of shards.
+ * Left out: TAKEOVER and records without members, which give up the guarantee; slot migration; changes to the set of shards.
  */
 
 /* Bounds on a run. */
@@ -30,7 +30,7 @@
 #define REPLACE_KEEPER 0
 #endif
 
-/* Each of these takes out one rule. */
+/* Each of these disables one rule of the protocol. */
 #ifndef NO_VOTE_RULE
 #define NO_VOTE_RULE 0 /* a node that is not a member may lead */
 #endif
@@ -210,7 +210,7 @@ inline begin(n, ballot, isElection) {
   }
 }
 
-/* While B and C are interchangeable, asking B stands for both. */
+/* While B and C are interchangeable, only B is asked, by symmetry. */
 #define ALIKE_FOR(n) (IN(answered[n], B) == IN(answered[n], C))
 #define ARE_ALIKE \
   (!REPLACE_KEEPER && promise[B] == promise[C] && record[B] == record[C] && ALIKE_FOR(0) && ALIKE_FOR(1) && ALIKE_FOR(2))
@@ -306,7 +306,7 @@ inline recorded(n) {
   }
 }
 
-/* What the leader with the last ballot does has no successor to affect. */
+/* The leader with the last ballot is excluded: it has no successor that its actions could affect. */
 #define MAY_BE_REPLACED(n) (phase[n] == leading && promise[n] < BALLOTS)
 #define MAY_CHANGE(n) (MAY_BE_REPLACED(n) && changes < CHANGES)
 #define CHANGED(n, copy) RECORD(promise[n], VERSION(record[n]) + 1, MEMBERS(record[n]) ^ (copy))
