@@ -1,4 +1,4 @@
-// `npm run bench`: compiles bench/lib into .cache/bench/js (it is no part of the package) and runs it.
+// `npm run bench`: compiles bench/lib, which is not part of the package, into .cache/bench/js and runs it.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const bench = dirname(fileURLToPath(import.meta.url));
 const root = dirname(bench);
-// --quick starts from a fresh clone. Other runs measure the build as it is.
+// --quick must work in a fresh clone, so it builds first. Other runs measure the existing build.
 if (process.argv.includes('--quick') || !existsSync(join(root, 'node_modules'))) {
   const built = spawnSync(process.execPath, [join(root, 'scripts', 'build.mjs'), '--install'], {
     stdio: 'inherit',

@@ -1,8 +1,9 @@
 /**
- * `npm run bench:instructions -- [SERVER...]`: the instructions per pipelined request of one or more builds, counted by callgrind.
- * Unlike a rate, the count does not depend on what else the machine does. It covers all threads, without the kernel and without
- * Node's own binary, whose timers would make it depend on the duration. A SERVER may have parameters after its path, in the same
- * argument: 'bin/kvasir-server --hotkeys-top-k 16'.
+ * `npm run bench:instructions -- [SERVER...]`: the instructions per pipelined request of one or more builds,
+ * counted by callgrind. Unlike a rate, the count does not depend on other load on the machine. It covers all
+ * threads, without the kernel and without Node's own binary, whose timers would make it depend on the
+ * duration. A SERVER may have parameters after its path, in the same argument: 'bin/kvasir-server
+ * --hotkeys-top-k 16'.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -121,7 +121,7 @@ async function runScenarios(
   write('latest.json', `${JSON.stringify(results, null, 2)}\n`);
   const chart = svgChart(results);
   if (chart !== null) write('latest.svg', chart);
-  // The chart's few rows must not replace the whole headline tables.
+  // --quick measures only the chart's rows, so it must not overwrite the full tables in latest.md.
   if (flags.quick) return;
   const page = join(folder, 'latest.md');
   const previous = existsSync(page) ? readFileSync(page, 'utf8') : '';

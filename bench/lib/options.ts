@@ -79,7 +79,7 @@ export interface ModeSettings extends Settings {
   programs: ServerProgram[];
   own: OwnLoad;
   cores: [server: number, load: number];
-  /** Names of rows; none for all. */
+  /** The names of the rows to measure; empty for all. */
   only: readonly string[];
   folder: string;
   /** The path of docs/benchmarks.md, or null if --results sends the output elsewhere. */

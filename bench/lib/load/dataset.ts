@@ -33,7 +33,10 @@ export function counters(keys: number): Dataset {
   return { name: `${keys} counters`, keys, steps: [{ send, requests: keys, keyspace: keys, valueSize: 0 }] };
 }
 
-/** `keys` collections that one command each creates; `send` has `__rand_int__` in its key. */
+/**
+ * A step that creates `keys` collections with one command each. The key in `send` must contain
+ * `__rand_int__`.
+ */
 export function oneCommandEach(keys: number, send: readonly string[], valueSize = 0): FillStep {
   return { send, requests: keys, keyspace: keys, valueSize };
 }

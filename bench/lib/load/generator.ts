@@ -14,7 +14,7 @@ export interface LoadRequest {
   /** Runs an open loop at this many requests per second. */
   rate?: number;
   seed: number;
-  /** The load shares its core with the server's background thread or forked child. */
+  /** Whether the load generator shares its core with the server's background thread or forked child. */
   sharedCore?: boolean;
   /** Seconds to wait for late replies; overrides kvasir-load's default. */
   drain?: number;
@@ -57,7 +57,7 @@ export function capture(command: string, args: readonly string[]): Promise<strin
   });
 }
 
-/** The figures kvasir-load prints (native/bench/main.cc). */
+/** The statistics that kvasir-load prints (native/bench/main.cc). */
 export interface OwnReport {
   seconds: number;
   requests: number;
@@ -81,7 +81,10 @@ export interface OwnReport {
   loadWaitedUs: number;
   /** With subscribers: the number of messages they received. */
   messages?: number;
-  /** With a probe: when it was sent and answered, in microseconds since 1970, and the sum of the answers. */
+  /**
+   * For each probe request: when it was sent and answered, in microseconds since 1970, and the sum of its
+   * replies.
+   */
   probes?: [sentUs: number, answeredUs: number, sum: number][];
   serverCpuUs?: number;
   serverCpuUsPerRequest?: number;
@@ -148,7 +151,7 @@ export class OwnLoad implements LoadGenerator {
     return { ...sampleOf(report), residentMb: server.residentBytes() / 2 ** 20 };
   }
 
-  /** Runs every step once, the key numbers in order. */
+  /** Runs every step once, with sequential key numbers. */
   async fill(server: BenchServer, steps: readonly FillStep[]): Promise<void> {
     for (const step of steps) {
       const words = typeof step.send === 'string' ? 1 : step.send.length;

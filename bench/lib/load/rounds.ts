@@ -1,4 +1,7 @@
-/** The order in which compared servers run. A shared host drifts, so none may always run first. */
+/**
+ * The order in which the compared servers (the "sides") run. The speed of a shared host drifts, so no server
+ * may always run first.
+ */
 
 /** The sides in the order of a round: reversed in every other round. */
 export function inRoundOrder<T>(sides: readonly T[], round: number): T[] {

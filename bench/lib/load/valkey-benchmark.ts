@@ -16,7 +16,7 @@ export function benchmarkCommand(mix: Work['send']): string[] | null {
   return mset ? ['MSET', ...Array.from({ length: Number(mset[1]) }, () => [key, '__data__']).flat()] : null;
 }
 
-/** Reads what valkey-benchmark prints at the end of a run: requests, throughput and latencies. */
+/** Parses valkey-benchmark's final summary: requests, throughput and latencies. */
 export function parseBenchmarkOutput(text: string): {
   requests: number;
   throughput: number;
@@ -59,7 +59,10 @@ export class ValkeyBenchmark implements LoadGenerator {
     private readonly own: OwnLoad,
   ) {}
 
-  /** The work must be a mix that benchmarkCommand knows, or one command with no placeholder of kvasir-load's own. */
+  /**
+   * The work must be a mix that benchmarkCommand() supports, or one command without placeholders that only
+   * kvasir-load knows.
+   */
   async run(server: BenchServer, r: LoadRequest): Promise<Sample> {
     const { clients, pipeline, work, seed, warmup, seconds } = r;
     const command = typeof work.send === 'string' ? benchmarkCommand(work.send) : work.send;

@@ -1,4 +1,7 @@
-/** TLS, new connections, ACL rules and functions, beside Valkey with the same settings. Kvasir's function is in JavaScript, Valkey's in Lua. */
+/**
+ * Compares Kvasir with Valkey on TLS, new connections, ACL rules and functions, with the same settings.
+ * Kvasir's function is in JavaScript, Valkey's in Lua.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -53,7 +56,7 @@ interface Workload {
   readonly login?: readonly string[];
 }
 
-/** They share a server. The function comes last, because it gives the keys an expiry time. */
+/** The workloads share a server. The function comes last, because it gives the keys an expiry time. */
 const WORKLOADS: readonly Workload[] = [
   ...[1, 32].flatMap((depth) =>
     [GET, SET].map((words) => ({
@@ -97,7 +100,7 @@ async function connected(server: BenchServer, load: Promise<unknown>): Promise<v
   load.then(end, end);
   const all = async () => {
     const clients = infoField(await server.client.command('INFO', 'clients'), 'connected_clients');
-    // Ours is one of them.
+    // connected_clients includes our own control connection.
     return Number(clients) > CLIENTS;
   };
   await until('the clients are connected', async () => ended || (await all()), 60, 2);
@@ -139,7 +142,7 @@ async function withoutHandshakes(server: BenchServer, load: Promise<Sample>): Pr
   };
 }
 
-/** Counts only the CPU time that other clients would wait for. */
+/** Counts only the main thread's CPU time, which is the time that other clients would wait for. */
 async function mainThreadOnly(server: BenchServer, load: () => Promise<Sample>): Promise<Sample> {
   const read = async () => {
     const info = await server.client.command('INFO', 'stats');

@@ -1,4 +1,7 @@
-/** Kvasir beside Valkey in cluster mode. The standalone rows show what the mode costs each of them. */
+/**
+ * Compares Kvasir with Valkey in cluster mode. The standalone rows show the cost of cluster mode for each
+ * server.
+ */
 
 import { named } from '../filter.js';
 import { sampleRounds } from '../load/rounds.js';
@@ -21,7 +24,7 @@ interface Layout {
   readonly slots: readonly SlotRange[];
   /** With {tag}, valkey-benchmark runs in its cluster mode, where each client names keys of its own node. */
   readonly key: string;
-  /** Only the first node is measured. The others idle on the load's core. */
+  /** Measure only the first node. The others stay idle on the load generator's core. */
   readonly apart?: boolean;
 }
 

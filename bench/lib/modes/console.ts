@@ -1,4 +1,7 @@
-/** The throughput that an open console and one scrape a second cost. The console's requests are replayed, because a browser would need a third core. */
+/**
+ * Measures the throughput cost of an open console plus one metrics scrape per second. The console's requests
+ * are replayed, because a browser would need a third core.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { strings } from '../load/dataset.js';
 import type { ModeSettings } from '../options.js';

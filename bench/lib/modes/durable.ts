@@ -1,4 +1,7 @@
-/** What `durable-replication` costs, beside asynchronous replication and Valkey's WAIT, on one shard with one replica. */
+/**
+ * Compares the cost of `durable-replication` with asynchronous replication and with Valkey's WAIT, on one
+ * shard with one replica.
+ */
 
 import { named } from '../filter.js';
 import { sampleRounds } from '../load/rounds.js';
@@ -25,9 +28,9 @@ interface Shard {
 export interface DurableSample {
   /** SETs per second. */
   readonly throughput: number;
-  /** Of a whole batch. */
+  /** The p99 latency of a whole batch. */
   readonly p99Us: number;
-  /** Per SET, of the primary and the replica. */
+  /** CPU time per SET, for the primary and the replica. */
   readonly cpuUs: readonly number[];
   readonly residentMb: readonly number[];
 }
@@ -39,7 +42,7 @@ async function countSets(server: BenchServer): Promise<number> {
   return commandStats(await server.client.command('INFO', 'commandstats'), 'set').calls;
 }
 
-/** Waits until the replica has every write, and is waited for in durable mode. */
+/** Waits until the replica has every write and, in durable mode, until the primary counts it as in sync. */
 async function caughtUp({ title, guarantee, servers: [primary, replica] }: Shard): Promise<void> {
   await until(`the replica of ${title}`, async () => {
     const info = await primary.client.command('INFO', 'replication');

@@ -1,4 +1,4 @@
-/** The benchmarks that run in place of the scenarios, each with a page of its own. */
+/** The benchmark modes, which run instead of the scenarios. Each has its own results page. */
 
 import { wholeSeconds } from '../load/valkey-benchmark.js';
 import type { Flags, ModeName, ModeSettings, Settings } from '../options.js';
@@ -21,7 +21,7 @@ import { threadsBench } from './threads.js';
 
 interface Mode {
   run(settings: ModeSettings, flags: Flags): Promise<void>;
-  /** A rough duration of all rows beside one peer: the set-up, and the runs of each round. */
+  /** The estimated time to measure all rows against one peer, including the set-up. */
   seconds(settings: Settings): number;
 }
 

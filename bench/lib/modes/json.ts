@@ -1,4 +1,4 @@
-/** JSON documents, beside Valkey with valkey-json. */
+/** Compares Kvasir's JSON commands with those of Valkey with valkey-json. */
 import { resolve } from 'node:path';
 import { named } from '../filter.js';
 import { oneCommandEach } from '../load/dataset.js';

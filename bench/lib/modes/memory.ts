@@ -1,4 +1,4 @@
-/** Memory per key of common kinds of data, beside Valkey and Redis. */
+/** Compares the memory per key of common kinds of data with Valkey and Redis. */
 import type { ModeSettings } from '../options.js';
 import { markdownTable, provenance, publish, significant, versions } from '../report/format.js';
 import { infoField } from '../servers/resp.js';

@@ -1,4 +1,4 @@
-/** The time to load a file that Redis 8.8 wrote, beside Redis itself. */
+/** Compares Kvasir with Redis on the time to load a file that Redis 8.8 wrote. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ModeSettings } from '../options.js';
@@ -29,7 +29,7 @@ export async function redisLoadBench(
   try {
     for (let round = 0; round < rounds; round++) {
       for (const { program, seconds } of round % 2 === 0 ? sides : sides.toReversed()) {
-        // Both servers drop the file from the page cache after loading it.
+        // Warm the page cache, because both servers evict the file from it after loading.
         readFileSync(join(data, 'dump.rdb'));
         const server = await BenchServer.start(program, core, SMALL_LIMITS, data);
         const keys = Number(await server.client.command('DBSIZE'));

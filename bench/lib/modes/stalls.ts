@@ -96,7 +96,9 @@ async function measure(server: BenchServer, commands: readonly string[][]): Prom
   return { longestPingMs, commandMs };
 }
 
-/** Waits out the set-up's background work, such as freeing and the forming of huge pages. */
+/**
+ * Waits until the set-up's background work, such as lazy freeing and the forming of huge pages, has ended.
+ */
 async function waitUntilIdle(server: BenchServer): Promise<void> {
   while (await isBusy(server)) await sleep(POLL_MS);
   for (let before = Number.NEGATIVE_INFINITY; server.usage().cpuUs - before > IDLE.cpuUs; ) {

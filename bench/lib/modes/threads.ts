@@ -1,9 +1,11 @@
 /**
- * The main thread's busy time per request, which bounds what I/O threads can reach on more cores.
+ * Measures the main thread's busy time per request, which limits the throughput that I/O threads can reach on
+ * more cores.
  *
- * Valkey's main thread spins while its I/O threads work, so its CPU time overstates its work. Both servers report
- * used_active_time_main_thread, the elapsed time of event loop iterations that had work. Elapsed time includes
- * preemption, so the main thread gets a core to itself. The kernel's CPU time stands beside it as an upper bound.
+ * Valkey's main thread spins while its I/O threads work, so its CPU time overstates its work. Both servers
+ * report used_active_time_main_thread, the elapsed time of event loop iterations that had work. Elapsed time
+ * includes preemption, so the main thread gets a core to itself. The CPU time that the kernel reports is
+ * shown too, as an upper bound.
  */
 
 import { named } from '../filter.js';
@@ -25,13 +27,13 @@ const THREADED = ['--io-threads', '2', '--io-threads-always-active', 'yes'];
 
 interface Reading {
   info: string;
-  /** Of the main thread. */
+  /** The main thread's CPU time. */
   cpuUs: number;
   waitedUs: number;
 }
 
 interface MainThread {
-  /** Per request. */
+  /** The main thread's busy time per request. */
   activeUs: number;
   mainCpuUs: number;
   /** The share of socket reads that I/O threads made. */

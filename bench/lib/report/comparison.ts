@@ -1,4 +1,7 @@
-/** The table that compares Kvasir with its peers: ratios first, then the figures, then a list of the lost rows. */
+/**
+ * The table that compares Kvasir with its peers: ratios first, then the measured values, then a list of the
+ * rows in which a peer wins.
+ */
 import { joinFigures, markdownTable, significant } from './format.js';
 import type { Metric, Sample, ScenarioResult } from './results.js';
 

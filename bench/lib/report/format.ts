@@ -56,7 +56,7 @@ export function versions(programs: readonly ServerProgram[]): string {
     .join(', ');
 }
 
-/** The sentence that opens a results page of one of the separate benchmarks. */
+/** The opening sentence of a benchmark mode's results page. */
 export function provenance(options: string): string {
   const date = new Date().toISOString().slice(0, 10);
   return `\`npm run bench -- ${options}\`, ${date}, ${cpus()[0]?.model.trim()}, ${cpus().length} cores`;

@@ -15,9 +15,9 @@ export interface Sample {
   /** Growth of resident memory per key, and per element of collections. */
   bytesPerKey: number | null;
   bytesPerElement: number | null;
-  /** Of the whole process. */
+  /** Resident memory of the whole process. */
   residentMb: number | null;
-  /** Resident memory above the idle process, over used_memory. */
+  /** The growth of resident memory over that of the idle process, divided by used_memory. */
   residentRatio: number | null;
   /** Mean length of a reply in bytes, where kvasir-load counted it. */
   replyBytes: number | null;
@@ -53,7 +53,7 @@ export const EMPTY_SAMPLE: Sample = {
   loadCpuUs: null,
 };
 
-/** The number a scenario is judged by: the smaller, the better, except for throughput. */
+/** The measurement by which a scenario is compared. Smaller is better, except for throughput. */
 export type Metric =
   | 'throughput'
   | 'commandUs'
@@ -88,7 +88,7 @@ export interface ScenarioResult {
   /** The slower builds, if several were measured. */
   others: Record<string, SideResult>;
   redis: SideResult | null;
-  /** Kvasir / Valkey of the medians, and the extremes of the rounds' own ratios. */
+  /** The ratio of Kvasir's median to Valkey's, and the lowest and highest ratio of a single round. */
   ratio: number;
   ratioMin: number;
   ratioMax: number;

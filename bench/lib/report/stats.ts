@@ -2,7 +2,7 @@ import { EMPTY_SAMPLE, type Metric, type Sample, type ScenarioResult, type SideR
 
 /** Samples further apart than this share of their median make a scenario count as noisy. */
 export const NOISY_SPREAD = 0.15;
-/** So does a server that had to wait for its core for more than this share of the time. */
+/** A scenario also counts as noisy if a server waited for its core for more than this share of the time. */
 export const NOISY_WAIT = 0.05;
 
 /** The middle value, or the mean of the two middle ones. The list must not be empty. */
@@ -74,7 +74,7 @@ export function compare(
   };
 }
 
-/** Judges a row of a separate benchmark by its throughput. `samples` is in the order of `programs`. */
+/** Compares one row of a benchmark mode by throughput. `samples` is in the order of `programs`. */
 export function compareRates(
   title: string,
   programs: readonly { id: string }[],

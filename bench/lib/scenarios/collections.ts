@@ -5,7 +5,7 @@ const DEPTHS = [1, 32] as const;
 const CLIENTS = 50;
 const MILLION = 1_000_000;
 
-/** One command against one dataset, measured at every depth. */
+/** One command against one dataset, measured at every pipeline depth. */
 interface Row {
   /** The scenario name, without the depth suffix. */
   name: string;
@@ -45,7 +45,7 @@ function rows(section: string, dataset: Dataset, list: readonly Row[]): LoadScen
   );
 }
 
-/** A collection of a million elements, a hundred to a command. */
+/** A step that builds a collection of a million elements, a hundred per command. */
 function million(head: readonly string[], element: readonly string[], valueSize = 0): FillStep {
   const send = [...head, ...Array.from({ length: 100 }, () => element).flat()];
   return { send, requests: MILLION / 100, keyspace: MILLION, valueSize };

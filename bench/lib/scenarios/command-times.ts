@@ -33,8 +33,9 @@ export function simdDataset(): Dataset {
 }
 
 /**
- * Commands dominated by a loop over bytes, measured with Kvasir's fastest kernels and with AVX2, which Valkey uses. PFCOUNT of
- * one key answers from its cache, so SETBIT first marks that stale (the top bit of the header's last byte).
+ * Commands dominated by a loop over bytes, measured with Kvasir's fastest SIMD kernels and with AVX2, which
+ * Valkey uses. PFCOUNT of one key answers from its cache, so SETBIT first marks that stale (the top bit of
+ * the header's last byte).
  */
 export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
   const data = simdDataset();

@@ -1,4 +1,4 @@
-/** Workloads that fragment the heap, judged by resident memory a fixed time after their end. */
+/** Workloads that fragment the heap. Resident memory is measured a fixed time after they end. */
 import { strings } from '../load/dataset.js';
 import type { OwnLoad } from '../load/generator.js';
 import { EMPTY_SAMPLE, type Sample } from '../report/results.js';
@@ -41,7 +41,7 @@ async function driftValueSizes(server: BenchServer, load: OwnLoad, sizes: readon
     const connections = ['--clients', 4, '--pipeline', valueSize < 4000 ? 64 : 4];
     const work = ['--requests', requests, '--keyspace', 10 * requests, '--value-size', valueSize];
     await load.invoke(server, [...connections, ...work, '--', 'SET', key, '__data__'].map(String));
-    // The first twentieth of the names, which were written in random order.
+    // Touch the lowest twentieth of the key numbers. They were written in random order.
     const hot = Math.ceil(requests / 2);
     await load.fill(server, [{ send: ['TOUCH', key], requests: hot, keyspace: hot, valueSize: 0 }]);
   }

@@ -1,4 +1,7 @@
-/** The workloads that a new user tries first, under both load generators and beside Redis as well as Valkey. */
+/**
+ * The headline scenarios: the workloads that a new user tries first. They run under both load generators, and
+ * against Redis as well as Valkey.
+ */
 import { type Dataset, numbered, oneCommandEach, strings } from '../load/dataset.js';
 import { GENERATORS } from '../load/generator.js';
 import type { LoadScenario } from './types.js';

@@ -42,7 +42,7 @@ export interface MeasureSettings extends TimeSettings {
   own: OwnLoad;
   /** valkey-benchmark, unless it is missing or not wanted. */
   benchmark: LoadGenerator | null;
-  /** The second peer of the headlines. */
+  /** The second peer, used only for the headline scenarios. */
   redis: ServerProgram | null;
   progress(text: string): void;
 }
@@ -249,7 +249,8 @@ class Measurement {
     for (const program of inRoundOrder(programs, round)) {
       const server = await BenchServer.start(program, serverCore, []);
       try {
-        // A load of misses first, so that connections, buffers and warmed-up code are not charged to the keys.
+        // Warm up with GETs of missing keys, so that connections, buffers and compiled code do not count as
+        // key memory.
         const misses = ['--mix', 'get', '--requests', '200000', '--clients', '8', '--pipeline', '32'];
         await own.invoke(server, misses);
         const before = await server.settledResidentBytes();
@@ -307,7 +308,8 @@ class Measurement {
     for (const program of inRoundOrder([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${task}, ${first.dataset.name}`);
       const aof = task === 'load-aof' ? ['--appendonly', 'yes'] : [];
-      // The forked child or save thread runs on the load's core. On the server's core a child would take half the CPU.
+      // Run the forked child or save thread on the load generator's core. On the server's core a child would
+      // take half the CPU.
       const saveCpuArguments = ['--bgsave-cpulist', String(loadCore)];
       let server = await BenchServer.start(program, serverCore, [...aof, ...saveCpuArguments]);
       try {
@@ -386,7 +388,7 @@ class Measurement {
     return this.generator(scenario).run(server, request);
   }
 
-  /** Measures the time inside a command from INFO commandstats, after a warm-up of a tenth of the calls. */
+  /** Measures a command's execution time from INFO commandstats, after a warm-up of a tenth of the calls. */
   private async inside(scenario: CommandTimeScenario, server: BenchServer): Promise<Sample> {
     const { own, seconds } = this.settings;
     const calls = Math.ceil(scenario.calls * seconds);

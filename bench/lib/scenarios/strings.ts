@@ -12,10 +12,12 @@ const SIZES: { label: string; text: string; bytes: number }[] = [
   { label: '64k', text: '64 KB', bytes: 65536 },
   { label: '1m', text: '1 MB', bytes: 1048576 },
 ];
-/** Large values: about this much data in all, so that it does not fit the CPU's caches. */
+/** The approximate size of a data set of large values. It exceeds the CPU's caches. */
 const LARGE_DATASET_BYTES = 160 << 20;
 
-/** The standard part of the grid, which leaves out what the headlines measure. */
+/**
+ * Whether this combination is measured by default. Those that the headline scenarios measure are excluded.
+ */
 function isStandard(command: CommandName, clients: number, pipeline: number): boolean {
   if (command === 'incr') return clients === 50 && pipeline >= 32;
   return (command === 'get' || command === 'set') && pipeline === (clients === 50 ? 64 : 1);

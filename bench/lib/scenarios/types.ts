@@ -16,7 +16,9 @@ interface Common {
 /** A closed loop at full speed, judged by requests a second and p99. */
 export interface LoadScenario extends Common {
   kind: 'load';
-  /** A headline has a fixed load generator, and Redis as a second peer. */
+  /**
+   * Set for a headline scenario (headlines.ts), which has a fixed load generator, and Redis as a second peer.
+   */
   headline?: GeneratorName;
   work: Work;
   clients: number;
@@ -34,13 +36,13 @@ export interface LatencyScenario extends Common {
   serverArgs: string[];
 }
 
-/** Many calls of one command, judged by the time inside it that `INFO commandstats` reports. */
+/** Many calls of one command, judged by the execution time that `INFO commandstats` reports. */
 export interface CommandTimeScenario extends Common {
   kind: 'command';
   /** The command's name in INFO commandstats. */
   command: string;
   work: Work;
-  /** Calls per second of the --seconds setting. */
+  /** The number of calls to make for each second of the --seconds setting. */
   calls: number;
   /** Kvasir's kernel set (`DEBUG SIMD`); Valkey uses its default. */
   kernels: string;
@@ -66,7 +68,7 @@ export interface ExpiryScenario extends Common {
   hashes: number;
   fields: number;
   clients: number;
-  /** The load of those clients. */
+  /** The requests of the GET clients. */
   work: Work;
   dataset: Dataset;
 }

@@ -32,7 +32,7 @@ export function findOrInstallValkey(): string {
   return requireValkeyServer();
 }
 
-/** Redis is optional: without it, says how to get it. */
+/** Redis is optional. If it is not available, prints how to get it. */
 function findOrInstallRedis(): string | undefined {
   const folder = redisPeer();
   const install = micromambaArguments(folder, 'redis-server=8.8');

@@ -17,7 +17,7 @@ const LOAD_TIMEOUT_MS = 300_000;
 const running = new Set<BenchServer>();
 const starting = new Set<ChildProcess>();
 
-/** Ends every server that is still up; for signals and the end of the program. */
+/** Kills every server that is still running. Called on signals and at exit. */
 export function killAllServers(): void {
   for (const child of starting) child.kill('SIGKILL');
   for (const server of running) server.kill();

@@ -8,7 +8,7 @@ import { cpuPerOperation, discardingClient, fromColdStart, repeating, type Workl
 
 const SLOTS = 16_384;
 const DEPTH = 16;
-/** This process holds that many sockets for each server. */
+/** The number of blocked clients per server. This process holds a socket for each. */
 const BLOCKED_CLIENTS = 5000;
 const VALUE = 'x'.repeat(64);
 
@@ -34,7 +34,7 @@ const info: Workload[] = [
       repeating([await BenchServer.start(program, core, [])], DEPTH, () => ['INFO']),
   },
   {
-    // As monitoring calls it: before V8 has optimized it, and with cold CPU caches.
+    // INFO as a monitoring system calls it: too seldom for V8 to optimize it, and with cold CPU caches.
     name: 'info-seldom',
     rows: [{ title: 'INFO, 10 calls a second: time inside the command', target: 2 }],
     async start(program, core) {
@@ -138,7 +138,7 @@ const idle: Workload = {
     const servers = await evenCluster(program, core, 3);
     const writes = Array.from({ length: 60_000 }, (_, i) => ['SET', `${i}`, '1']);
     for (const server of servers) {
-      // Each node redirects the keys of the others.
+      // Send all writes to every node. Each node stores its own keys and redirects the rest.
       await discardingClient(server)([...writes, ['CONFIG', 'RESETSTAT']]);
     }
     const second = () => sleep(1000, 1);

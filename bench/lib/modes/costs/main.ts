@@ -1,4 +1,4 @@
-/** The server's CPU time for work outside the usual data path, beside Valkey's. */
+/** Compares Kvasir's CPU time with Valkey's for work outside the usual data path. */
 
 import { named } from '../../filter.js';
 import { publish } from '../../report/format.js';

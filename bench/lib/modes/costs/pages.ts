@@ -21,7 +21,7 @@ export interface CostRow extends Cost {
 
 interface SweepRow {
   readonly title: string;
-  /** One for each of SWEEP_SIZES. */
+  /** One cost for each of SWEEP_SIZES. */
   readonly costs: readonly Cost[];
 }
 

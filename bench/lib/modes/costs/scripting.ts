@@ -6,7 +6,10 @@ import { checkNoErrors, cpuPerOperation, fromColdStart, repeating, type Workload
 
 const DEPTH = 32;
 const JOBS_PER_STEP = 500;
-/** V8 optimizes the scripts during these, on the server's one core. They are measured once. */
+/**
+ * The number of initial jobs, during which V8 optimizes the scripts on the server's one core. They are
+ * measured once.
+ */
 const FIRST_JOBS = 40_000;
 const RECORDS =
   "local records = {} for i = 1, 20 do records[i] = {id = 1000 * i, name = 'customer ' .. i, price = i + 0.25, " +

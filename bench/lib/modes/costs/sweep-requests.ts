@@ -44,8 +44,8 @@ export function sweepClusterData(size: number): Command[] {
 }
 
 /**
- * Names as in COMMAND LIST, and the arguments that each of them is called with. A key that begins with `~` is restored from
- * the key without it before every call.
+ * Command names as in COMMAND LIST, and the arguments to call each with. Before every call, a key `~name` is
+ * restored from the key `name`.
  */
 const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['get strlen bitcount exists type touch ttl pttl expiretime pexpiretime', 'string'],
@@ -211,7 +211,10 @@ const CALLS: readonly (readonly [names: string, args: string])[] = [
   ['clusterscan', '0'],
 ];
 
-/** Commands that need others around them. Each of the names is timed within the sequence. */
+/**
+ * Commands that only work within a sequence, such as MULTI and EXEC. Each named command is timed within its
+ * sequence.
+ */
 const SEQUENCES: readonly (readonly [names: string, commands: string])[] = [
   ['multi exec', 'multi; get string; exec'],
   ['discard', 'multi; discard'],
@@ -231,7 +234,7 @@ const SEQUENCES: readonly (readonly [names: string, commands: string])[] = [
   ['function|flush', 'function flush SYNC; function load <library>'],
 ];
 
-/** The rest of the command table, as glob patterns. */
+/** The commands that are not measured, as glob patterns, with the reason. */
 export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[] = [
   ['Valkey lacks them', 'blmovem delex digest increx lmovem sdiffcard sunioncard xackdel xdelex'],
   ['Valkey 9.1 lacks them', 'acl|*role acl|roles acl|digest config|info hotkeys|*'],
@@ -264,7 +267,7 @@ export const NOT_SWEPT: readonly (readonly [reason: string, patterns: string])[]
 export interface SweepRequest {
   readonly name: string;
   readonly title: string;
-  /** Sent for each measurement of `name`. */
+  /** The commands to send for each measurement of `name`. */
   readonly commands: readonly Command[];
 }
 

@@ -1,4 +1,7 @@
-/** The time inside each command beside Valkey's, at a usual size and at ten times that. */
+/**
+ * Compares each command's execution time (INFO commandstats) with Valkey's, at a typical data size and at ten
+ * times that size.
+ */
 
 import { named } from '../../filter.js';
 import { publish } from '../../report/format.js';
@@ -31,7 +34,7 @@ function timer(server: BenchServer, calls: number, id = ''): Timer {
     const stats = commandStats(info, name);
     if (stats.calls < calls)
       throw new Error(`${name} ran ${stats.calls} of ${calls} times on ${server.program.id}`);
-    // A total of 0 is below the statistic's resolution.
+    // commandstats counts whole microseconds, so round a total of 0 up to 1.
     return Math.max(1, stats.usec) / stats.calls;
   };
 }

@@ -32,7 +32,10 @@ export function checkNoErrors(what: string, info: string): void {
 const COLD_DEPTH = 16;
 const END = 'end of the batch';
 
-/** Sends commands and discards the replies unparsed, so that large replies do not make the client the limit. */
+/**
+ * Sends commands and discards the replies unparsed, so that large replies do not make the client the
+ * bottleneck.
+ */
 export function discardingClient(server: BenchServer): (commands: readonly Command[]) => Promise<void> {
   const socket = connect({ host: '127.0.0.1', port: server.port, noDelay: true });
   const marker = `${END}\r\n`;

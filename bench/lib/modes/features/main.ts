@@ -61,7 +61,7 @@ export async function featuresBench(settings: ModeSettings): Promise<void> {
   ].join('\n\n');
   if (manualPage === null) return publish(folder, 'features.md', ['# Features on and off', text]);
   process.stdout.write(`\n${text}\n`);
-  // Part of the table must not replace the whole.
+  // A run with --only must not overwrite the manual's full table.
   if (only.length === 0)
     writeFileSync(manualPage, replaceFeatureTable(readFileSync(manualPage, 'utf8'), text));
 }

@@ -27,10 +27,10 @@ const ZERO_COPY: Switch = {
   on: '16384',
   off: '0',
 };
-/** Kvasir switches all of its kernels, Valkey only those of HyperLogLog. */
+/** The switch turns off all of Kvasir's SIMD kernels, but only the HyperLogLog ones in Valkey. */
 const SIMD: Switch = { command: ['PFDEBUG', 'SIMD'], on: 'ON', off: 'OFF' };
 
-/** Large values: more data than the CPU's caches hold. */
+/** The size of the data set for large values. It exceeds the CPU's caches. */
 const LARGE_DATASET_KB = 160 << 10;
 
 async function measureSwitch(

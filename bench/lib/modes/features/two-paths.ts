@@ -55,7 +55,10 @@ export class TwoPaths {
     }
   }
 
-  /** Sets the loss in each direction of the first path, and zeroes the counters. Handshakes are spared, whose retry takes a second. */
+  /**
+   * Sets the packet loss in each direction of the first path, and zeroes the counters. Handshake packets are
+   * never dropped, because their retry takes a second.
+   */
   reset(lossPercent: number): void {
     const rules = [
       'flush ruleset',

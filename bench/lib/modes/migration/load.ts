@@ -1,6 +1,7 @@
 /**
- * A child process that writes to migrating slots. It follows MOVED, records the last acknowledged value of every key, and
- * verifies them afterwards. It reads one JSON order per line from stdin and writes one JSON answer per line to stdout.
+ * A child process that writes to migrating slots. It follows MOVED, records the last acknowledged value of
+ * every key, and verifies them afterwards. It reads one JSON request per line from stdin and writes one JSON
+ * answer per line to stdout.
  */
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -289,7 +290,7 @@ async function verify(): Promise<number> {
         reject(new Error(line));
         return;
       }
-      // The length of a bulk string, then the string.
+      // Lines alternate between a bulk string's length and its value.
       length = !length;
       if (!length) return;
       if (Number(line) !== acknowledged[at]) wrong++;

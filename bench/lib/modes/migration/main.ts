@@ -1,6 +1,6 @@
 /**
- * Slot migration under load, Kvasir beside Valkey: its duration, the latency of writes to those slots, whether it completes, and
- * whether every acknowledged write survives.
+ * Compares Kvasir with Valkey on slot migration under load: its duration, the latency of writes to the
+ * migrating slots, whether it completes, and whether every acknowledged write survives.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -70,7 +70,10 @@ async function runAttempt(pair: Pair, load: LoadProcess, from: 0 | 1, rate: numb
   return { ...figures, ms, wrong };
 }
 
-/** Yields each try once the servers are idle again. They are not paused, which would trip failure detection. */
+/**
+ * Yields each attempt once the servers are idle again. They are never paused, which would trigger failure
+ * detection.
+ */
 async function* measure(
   program: ServerProgram,
   scenario: Scenario,
@@ -133,7 +136,7 @@ function row(scenario: Scenario, id: string, tries: readonly Attempt[]): string 
   return `| ${cells.join(' | ')} |`;
 }
 
-/** Kvasir's medians over those of a peer. */
+/** The ratios of Kvasir's medians to a peer's. */
 function ratios(title: string, ours: readonly Attempt[], theirs: readonly Attempt[]): Record<string, string> {
   const ratio = (of: (one: Attempt) => number | null): number | null => {
     const [a, b] = [ours.flatMap((one) => of(one) ?? []), theirs.flatMap((one) => of(one) ?? [])];

@@ -4,7 +4,10 @@ import { median } from '../../report/stats.js';
 /** The result of one round, by row title. Less is better. */
 export type Figures = Readonly<Record<string, number>>;
 
-/** Medians with their ranges. `rounds` is in the order of `programs`: Kvasir, then its peers, of which the best counts. */
+/**
+ * A table of medians and their ranges. `rounds` is in the order of `programs`: Kvasir, then its peers. Kvasir
+ * is compared with the best peer.
+ */
 export function figuresTable(programs: readonly { id: string }[], rounds: readonly Figures[][]): string {
   const rows = Object.keys(rounds[0]![0]!).map((title) => {
     const sides = rounds.map((side) => side.map((figures) => figures[title]!));

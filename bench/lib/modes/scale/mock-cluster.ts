@@ -1,4 +1,7 @@
-/** The other nodes of a large cluster, as one real node sees them: each has a port, a link in each direction, and answers pings. */
+/**
+ * Mocks the other nodes of a large cluster for one real node. Each mock has a port and a link in each
+ * direction, and answers pings.
+ */
 import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
@@ -34,7 +37,7 @@ interface Peer {
   primary: Peer | null;
   configEpoch: number;
   port: number;
-  /** It answers nothing, as after a power loss. */
+  /** A failed mock answers nothing, as after a power loss. */
   failed: boolean;
   /** The link that it opened to the real node. */
   link?: Socket;
@@ -92,12 +95,12 @@ export class MockCluster {
       await Promise.all(this.#mocks.slice(i, i + JOIN_AT_ONCE).map(join));
   }
 
-  /** Resolves on the answer. */
+  /** Pings the real node from a random mock replica, and resolves on the answer. */
   ping(): Promise<void> {
     return this.#ping(this.#replicas[randomInt(this.#replicas.length)]!);
   }
 
-  /** The primaries of shards 1 to `count` fall silent, and the real node is told that they have failed. */
+  /** The primaries of shards 1 to `count` stop answering, and the real node is told that they have failed. */
   async fail(count: number): Promise<void> {
     const reporter = this.#replicas[0]!;
     for (const peer of this.#primaries.slice(1, count + 1)) {
@@ -167,7 +170,7 @@ export class MockCluster {
     return this.#receive(peer, MessageType.pong);
   }
 
-  /** About a tenth of the nodes, as by default. */
+  /** Builds a message with gossip about a tenth of the nodes, which is the default share. */
   #withGossip(from: Peer, type: number): Buffer {
     const count = Math.floor((this.#mocks.length + 1) / 10);
     const at = randomInt(this.#mocks.length - count + 1) * GOSSIP_ENTRY;

@@ -15,10 +15,10 @@ import { MockCluster } from './mock-cluster.js';
 const SHARDS = 1000;
 const PINGS = 1000;
 const VOTES = 100;
-/** The CPU time of work that a server defers to its next tick is counted too. */
+/** Extra measuring time, so that work that a server defers to its next tick is counted too. */
 const DEFERRED_MS = 150;
 const ROUND_TIMEOUT_MS = 120_000;
-/** So long that no routine pings fall into a measurement. */
+/** Long enough that no routine pings occur during a measurement. */
 const NODE_TIMEOUT_MS = 4 * ROUND_TIMEOUT_MS;
 
 /** The server's CPU time and the elapsed time, in ms for each of `times` runs. */
