@@ -44,7 +44,7 @@ async function buildInfo() {
   const ask = async (...args) => (git === null ? { code: 1, output: '' } : run([git, '-C', root, ...args]));
   const commit = await ask('rev-parse', '--short=8', 'HEAD');
   const changes = await ask('status', '--porcelain', '--untracked-files=no');
-  // The build of the image has no repository.
+  // The container image is built without a git repository, so it gets the commit from KVASIR_COMMIT.
   const given = /^[0-9a-f]{8}/.exec(process.env.KVASIR_COMMIT ?? '')?.[0];
   const sha = commit.code === 0 ? commit.output.trim() : (given ?? '00000000');
   const dirty = changes.code === 0 && changes.output !== '';
@@ -161,7 +161,8 @@ export async function buildTypeScript(force = false) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   await main(async () => {
     const args = new Set(process.argv.slice(2));
-    // npm's `prepare` hook, the only one that an install from git runs. `npm ci --omit=dev` runs it without the tools.
+    // npm's `prepare` hook, the only one that an install from git runs. `npm ci --omit=dev` runs it too,
+    // without TypeScript installed.
     if (args.has('--prepare')) return findTool('typescript/package.json') && buildTypeScript();
     if (args.has('--bindings')) return syncBindings(true);
     const force = args.delete('--force');

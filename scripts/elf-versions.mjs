@@ -36,7 +36,10 @@ export function parseVersion(name) {
   ];
 }
 
-/** Whether version `name` is above the floor of its family. False if the family has no floor. */
+/**
+ * Whether version `name` is above the highest version that `floors` allows for its family. False if the
+ * family has no entry.
+ */
 export function isAbove(name, floors) {
   const [family, numbers] = parseVersion(name);
   const floor = floors[family];
@@ -111,7 +114,7 @@ export function neededVersions(file) {
  * Lowers the versions of LOWERABLE symbols in place.
  * @param {Buffer} file
  * @param {Record<string, string>} floors highest allowed version by family
- * @returns {{symbol: string, version: string}[]} the symbols that are still above their floor
+ * @returns {{symbol: string, version: string}[]} the symbols that are still above the allowed version
  */
 export function lowerVersions(file, floors) {
   const { symbols, needs } = readElf(file);

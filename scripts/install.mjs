@@ -1,6 +1,7 @@
 /**
- * npm's install hook. Nothing to do where a prebuilt (or an earlier compiled) addon loads; otherwise compiles
- * one. A checkout is left alone: there `npm run build` (or `npm start`, `npm test`) builds, with progress.
+ * npm's install hook. It compiles the addon, unless a prebuilt or previously compiled one loads. It does
+ * nothing in a checkout, where `npm run build` (or `npm start`, `npm test`) builds the addon and shows
+ * progress.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +12,7 @@ const checkout = existsSync(join(root, 'src'));
 
 const loadError = forced ? 'npm_config_build_from_source asks for it' : tryAddon();
 if (loadError === '') {
-  // The usual case: silent.
+  // The usual case: nothing to do or print.
 } else if (process.platform !== 'linux') {
   // A project that depends on Kvasir must still install on a developer's laptop.
   console.log('kvasir: the server needs Linux, so the native addon is not compiled on this system.');

@@ -3,11 +3,13 @@
  *
  *   node scripts/prebuild.mjs [x64] [arm64] [x64-musl] [--if-stale] [--available]        (no target: all)
  *
- * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they are errors.
+ * --available leaves out, and names, the targets that this machine's toolchains cannot build. Without it they
+ * are errors.
  *
- * The glibc ones run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8). No static
- * libstdc++: it would ask for a newer glibc than the shared one does. x64 is built on an x64 machine;
- * arm64 natively or with a cross-compiler. The musl one, for Alpine, is built by zig and contains its C++ library.
+ * The glibc ones run wherever Node 20 runs: glibc 2.28 and the libstdc++ of GCC 8 (Debian 10, RHEL 8).
+ * libstdc++ is not linked statically, because that would require a newer glibc. x64 is built on an x64
+ * machine; arm64 natively or with a cross-compiler. The musl one, for Alpine, is built by zig and contains
+ * its C++ library.
  */
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -18,7 +20,7 @@ import { main } from './setup.mjs';
 
 const FLOORS = { GLIBC: '2.28', GLIBCXX: '3.4.25', CXXABI: '1.3.11' };
 
-/** This machine cannot build a target, through no fault of the sources. */
+/** This machine's toolchain cannot build a target. It does not indicate an error in the sources. */
 class ToolchainError extends Error {}
 
 const OLD_LIBSTDCXX = `-DCMAKE_CXX_FLAGS=-include ${join(root, 'cmake/old-libstdcxx.h')}`;
@@ -49,7 +51,7 @@ async function runOrThrow(command) {
   if (code !== 0) throw new Error(`${output}\n${command.join(' ')} failed with exit code ${code}`);
 }
 
-/** The highest version asked for in each family: "GLIBC 2.14, GLIBCXX 3.4.22". */
+/** The highest required symbol version of each family: "GLIBC 2.14, GLIBCXX 3.4.22". */
 function summary(file) {
   const highest = {};
   for (const { version } of neededVersions(file)) {
@@ -106,7 +108,7 @@ async function prebuild(target) {
       String(availableParallelism()),
     ]);
     const built = join(build, 'Release/kvasir.node');
-    // Crash reports take function names from the symbol table.
+    // Strip only debug information, because crash reports take function names from the symbol table.
     await runOrThrow([strip, '--strip-debug', built]);
     const file = readFileSync(built);
     const before = summary(file);

@@ -8,7 +8,7 @@ function packagesOf(file) {
 }
 
 /**
- * Whether node_modules is what the lock file asks for.
+ * Whether node_modules matches the lock file.
  * @param {string} dir the package's root
  */
 export function dependenciesAreFresh(dir = root) {

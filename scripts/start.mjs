@@ -13,7 +13,7 @@ export function serverArguments(args, env) {
   return env.PORT && !args.includes('--port') ? [...args, '--port', env.PORT] : [...args];
 }
 
-/** How to reach the server that these arguments start. */
+/** A hint on how to connect to the server that these arguments start. */
 export function connectHint(args) {
   const port = args[args.indexOf('--port') + 1];
   const number = args.includes('--port') ? port : '6379';

@@ -10,7 +10,10 @@ import {
   unsupported,
 } from './declarations.js';
 
-/** An argument goes to C++. A result or an event goes to JavaScript; an event borrows its strings. */
+/**
+ * How a type crosses the boundary. An argument goes to C++. A result or an event goes to JavaScript; an
+ * event's C++ struct does not own its strings.
+ */
 export type Usage = 'argument' | 'result' | 'event';
 
 const TYPED_ARRAYS: Readonly<Record<string, string>> = {
@@ -38,7 +41,7 @@ const toJs = (type: string, lines: readonly string[]): string =>
   block(`template <>\nNapi::Value to_js(Napi::Env env, const ${type}& value)`, lines);
 
 export class CppTypes {
-  /** Both are in dependency order. */
+  /** The generated type definitions and conversion functions, both in dependency order. */
   readonly definitions = new Set<string>();
   readonly conversions = new Set<string>();
 

@@ -6,7 +6,7 @@ import type * as ast from '@babel/types';
 
 export interface Declaration {
   readonly name: string;
-  /** An interface is given as an object type. */
+  /** For an interface, its body as an object type. */
   readonly type: ast.TSType;
   readonly bases: readonly string[];
   /** The `@tag value` pairs of its comment. */

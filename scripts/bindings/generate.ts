@@ -1,6 +1,6 @@
 /**
- * Generates the C++ side of the boundary from src/native (see docs/contributing.md). The output is committed, so compiling
- * the addon does not need this script.
+ * Generates the C++ side of the native bindings from src/native (see docs/contributing.md). The output is
+ * committed, so compiling the addon does not need this script.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ import {
 
 interface Method {
   readonly name: string;
-  /** Its line in the C++ class. */
+  /** The method's declaration in the C++ class. */
   readonly declaration: string;
 }
 

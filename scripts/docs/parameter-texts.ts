@@ -1,4 +1,7 @@
-/** What each parameter means, in the order of docs/configuration.md. Types, ranges and defaults come from the parameter table. */
+/**
+ * The description of each parameter, in the order of docs/configuration.md. Types, ranges and defaults come
+ * from the parameter table.
+ */
 
 import type { ParameterName } from '../../src/config/parameters.js';
 

@@ -57,7 +57,7 @@ async function verify({ bounds, fault }: Check, directory: string): Promise<stri
   );
   await copyFile(MODEL, join(directory, 'model.pml'));
   await run(directory, 'spin', ...macros, '-a', 'model.pml');
-  // A search that stops at a fault is shorter than an optimizing compilation.
+  // A search that stops at a fault is too short to be worth an optimizing compilation.
   const options = [fault ? '-O0' : '-O1', '-w', '-DSAFETY', '-DNOREDUCE', `-DMEMLIM=${MEMORY_LIMIT_MB}`];
   await run(directory, 'gcc', ...options, '-o', 'pan', 'pan.c');
   // -E: a run may end anywhere. -n: no list of unreached lines. -w: the size of the hash table.

@@ -47,7 +47,8 @@ function installPrograms(apt: PrivateApt, dependencies: readonly string[]): void
   for (const entry of readdirSync(programs, { withFileTypes: true })) {
     if (!entry.name.startsWith('valkey-')) continue;
     const program = join(programs, entry.name);
-    // A wrapper script around the loader would change the process title, which tests read.
+    // Patch the loader's path into each program. A wrapper script would change the process title, which tests
+    // read.
     if (entry.isFile()) {
       execute(loader, [
         ...['--library-path', libraries, join(programs, 'patchelf')],
@@ -61,7 +62,10 @@ function installPrograms(apt: PrivateApt, dependencies: readonly string[]): void
   renameSync(staged, join(VALKEY_PEER, 'bin'));
 }
 
-/** Installs the missing parts. Each appears by a rename, so an interrupted installation can be repeated. */
+/**
+ * Installs the missing parts. Each is moved into place by a rename, so an interrupted installation can be
+ * repeated.
+ */
 export function installPeer(): void {
   if (hasPrograms() && hasSource()) return;
   console.log(`Installing Valkey ${VERSION} in ${VALKEY_PEER} ...`);

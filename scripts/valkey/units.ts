@@ -25,7 +25,7 @@ const TLS_UNITS = [
   'unit/cluster/slot-migration-response',
 ];
 
-/** The fixed part for .ci/run: the units with the most cases for their running time. */
+/** The subset that .ci/run uses: the units with the most cases relative to their running time. */
 const QUICK_UNITS = [
   'integration/aof',
   'integration/aof-multi-part',
