@@ -53,7 +53,7 @@ function keyUpdateWriter(first: Buffer) {
         secret = expand('traffic upd', 32);
         return record;
       }),
-    /** Only as the first record under a key. */
+    /** A PING record. Valid only as the first record under the current key. */
     ping: (): Buffer => seal(Buffer.from('PING\n\x17')),
   };
 }
@@ -96,7 +96,8 @@ test('a client that keeps asking to renegotiate and reads no refusal is closed',
   const server = await startKvasir([...certificates.serverOptions(port), '--loglevel', 'verbose']);
   onTestFinished(() => server.kill());
 
-  // Node gives up after the first refusal, so it only does the handshake.
+  // Node's TLS client gives up after the first refusal, so use it only for the handshake and write later
+  // records by hand.
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   onTestFinished(() => void socket.destroy());
   const relay = new Duplex({ read() {}, write: (chunk, _, done) => void socket.write(chunk, done) });

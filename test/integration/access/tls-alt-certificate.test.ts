@@ -10,7 +10,7 @@ import { infoField, linked } from '../../support/replication.js';
 test('the handshake selects a certificate, and outgoing connections present the first', async () => {
   const certificates = new Certificates();
   onTestFinished(() => certificates.remove());
-  // Self-signed, so a server that is shown it refuses the connection.
+  // The certificate is self-signed, so a server refuses any connection that presents it.
   const create = 'req -x509 -newkey ed25519 -passout pass:secret -keyout alt.key -subj /CN=alt -out alt.crt';
   execFileSync('openssl', create.split(' '), { cwd: certificates.directory, stdio: 'pipe' });
   const port = await freePort();

@@ -1,4 +1,7 @@
-/** TLS handshakes run on other threads: what happens to one in flight, and which key exchange it uses. */
+/**
+ * TLS handshakes run on worker threads. Tests events during a handshake in progress, and the choice of key
+ * exchange.
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -47,7 +50,10 @@ function ask(socket: Duplex, request = 'PING'): Promise<string> {
 const dial = (port: number, options: ConnectionOptions = {}) =>
   connectTls({ host: '127.0.0.1', port, ...certificates.client(), ...options });
 
-/** Resolves when the server has answered the ClientHello. The client sees the answer only at `finish`. */
+/**
+ * Resolves when the server has answered the ClientHello. The answer reaches the client only when `finish` is
+ * called.
+ */
 async function halfHandshake(port: number, options: ConnectionOptions, request?: string) {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   onTestFinished(() => void socket.destroy());
@@ -88,8 +94,8 @@ describe.each(['TLSv1.2', 'TLSv1.3'] as const)('between the flights of %s', (max
 });
 
 /**
- * A server whose first handshake stays inside OpenSSL until `release`: the file of its authority is a FIFO.
- * One CPU gives it one thread for handshakes, so all later ones wait.
+ * Starts a server whose first handshake blocks inside OpenSSL until `release`, because its CA file is a FIFO.
+ * With one CPU the server has one handshake thread, so all later handshakes wait.
  */
 async function startStuck(...options: string[]) {
   const folder = mkdtempSync(certificates.path('authorities-'));
@@ -107,7 +113,7 @@ async function startStuck(...options: string[]) {
   const socket = dial(port);
   const stuck = ask(socket);
   let fifo = -1;
-  // Fails until the server has opened it for reading.
+  // Opening the FIFO fails until the server has opened it for reading.
   await expect.poll(() => (fifo = openSync(file, constants.O_WRONLY | constants.O_NONBLOCK))).toBeDefined();
   rmSync(file);
   writeFileSync(file, readFileSync(certificates.ca));
@@ -156,7 +162,7 @@ describe('while a thread is inside a handshake', () => {
     await expect.poll(clients).toBe('3');
     expect([await kill(socket), await kill(second)]).toEqual(['OK', 'OK']);
     expect([await stuck, await queued]).toEqual(['closed', 'closed']);
-    // The running step must not read from or write to these.
+    // The blocked handshake must not read from or write to these new connections.
     const next = [await server.connect(), await server.connect()];
     release();
     expect(await ask(dial(port), 'QUIT')).toBe('+OK');

@@ -46,7 +46,7 @@ test('a reload that fails changes no listener', async () => {
     return ['--tls-ca-cert-dir', files.path('trusted'), '--http-port', `${httpPort}`, '--http-tls', 'yes'];
   });
   const before = await serial(port);
-  // Reading it gives EIO. OpenSSL opens it only when it looks for that hash.
+  // Reading this file gives EIO. OpenSSL opens it only when it looks up a certificate with that hash.
   const unreadable = certificates.path('trusted/00000000.0');
   symlinkSync('/proc/self/mem', unreadable);
   certificates.issue('server');

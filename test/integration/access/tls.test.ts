@@ -96,7 +96,7 @@ describe('clients', () => {
     await plain.send('SET', 'late', Buffer.alloc(MEGABYTE, 'z'));
     client.socket.pause();
     client.write('*2\r\n$3\r\nGET\r\n$4\r\nlate\r\n'.repeat(40));
-    // More than sockets hold: the server keeps the rest.
+    // The output exceeds the socket buffers, so the server has to buffer the rest.
     await until(
       'output',
       async () => (await plain.send('CLIENT', 'LIST')) as string,

@@ -93,7 +93,7 @@ async function fill(some: readonly CliNode[], count = 600): Promise<number> {
   return count;
 }
 
-/** Every key that fill() has written is where the cluster says, with its value. */
+/** Checks that every key that fill() has written is on its slot's owner, with the right value. */
 async function filled(some: readonly CliNode[], count: number): Promise<void> {
   const owners = new Map(some.map(({ port, client }) => [port, client]));
   for (let i = 0; i < count; i++) {
@@ -533,7 +533,8 @@ describe('atomic migration', () => {
     const [a, b] = started as [CliNode, CliNode];
     let asked = 0;
     const proxyWithoutJobs = await startProxyFor(a, async () => {
-      // Two queries come before the migration: the check for support, and the list of earlier jobs.
+      // The tool sends two queries before the migration: one to check for support, and one to list earlier
+      // jobs.
       if (++asked > 2)
         await until(
           'slots',

@@ -1,4 +1,4 @@
-/** `kvasir cluster import` deletes from its source, and says so first. */
+/** `kvasir cluster import` deletes keys from its source, and warns about that first. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';

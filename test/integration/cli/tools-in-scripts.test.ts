@@ -1,4 +1,7 @@
-/** What scripts rely on in every `kvasir` command: `-h HOST` is never a request for help, and a closed pipe is quiet. */
+/**
+ * Behaviour of every `kvasir` command that shell scripts rely on: `-h HOST` never asks for help, and a closed
+ * pipe prints no error.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';

@@ -82,7 +82,7 @@ async function reshardUnderLoad(reshard: (from: Member, to: Member) => Promise<u
   const workloads = await Promise.all(TAGS.map(startWorkload));
   for (const { client } of members) {
     await client.pipeline([['CONFIG', 'SET', 'rdb-key-save-delay', 100_000], ['BGSAVE']]);
-    // The save keeps its delay, and a slot export starts without one.
+    // The running save keeps the old delay. Slot exports that start later get none.
     await client.send('CONFIG', 'SET', 'rdb-key-save-delay', 0);
   }
   await Promise.all(workloads.map((workload) => workload.progress()));

@@ -18,7 +18,7 @@ function ioredis(protocol: 2 | 3, options: RedisOptions): Client {
   return quiet(new IoRedis(all));
 }
 
-/** Its types are those of an older ioredis; what is used here is the same in both. */
+/** iovalkey has the types of an older ioredis. The parts used here are the same in both. */
 function iovalkey(options: RedisOptions): Client {
   return quiet(new IoValkey({ host: '127.0.0.1', ...options } as object) as unknown as Client);
 }

@@ -78,7 +78,7 @@ describe('a lock', () => {
       Array.from({ length: 30 }, (_, n) =>
         locks[n % 3]!.using(['seats', 'tickets'], WAIT_MS, async () => {
           most = Math.max(most, ++inside);
-          // Not atomic: an update would be lost if two were here at once.
+          // Not atomic: without the lock, concurrent clients would lose an update.
           const sold = Number(await clients[n % 3]!.get('sold'));
           await clients[(n + 1) % 3]!.set('sold', sold + 1);
           inside--;

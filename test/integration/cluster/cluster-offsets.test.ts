@@ -1,4 +1,7 @@
-/** Offsets decide whose data a shard keeps. A higher or equal offset must never stand for older or unrelated data. */
+/**
+ * Replication offsets decide which node's data a shard keeps. Older or unrelated data must never have a
+ * higher or equal offset.
+ */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -78,7 +81,10 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
     ).toEqual(['OK', 1]);
   }
 
-  /** Loading this file deletes keys, which advances the offset beyond that of write(). */
+  /**
+   * Saves a file of expired keys. Loading it deletes them, which advances the offset beyond the one that
+   * write() reaches.
+   */
   async function saveExpiredKeys({ client }: Member): Promise<void> {
     const sets = Array.from({ length: 100 }, (_, i) => ['SET', `{b}${i}`, 1, 'PX', 1]);
     await client.pipeline([['DEBUG', 'SET-ACTIVE-EXPIRE', 0], ...sets, ['SAVE']]);
@@ -117,7 +123,7 @@ describe.concurrent('a shard', { timeout: 240_000 }, () => {
     ]);
     await logged(primary, /backlog freed/);
     await primary.client.pipeline([['SET', 'b', 'new'], ['SAVE']]);
-    // A manual failover starts when these are equal.
+    // A manual failover starts when the two offsets are equal.
     const offset = async ({ client }: Member) => Number(await infoField(client, 'master_repl_offset'));
     expect(await offset(primary)).toBeGreaterThan(await offset(replica));
     await restart(primary, true);

@@ -74,7 +74,7 @@ test('an interrupted reshard or rebalance continues, and moves only what was ask
     ),
   ).toEqual(range(500).map(String));
 
-  // The slots of a failed plan go elsewhere.
+  // The slots of a failed plan are then moved to a different node.
   const order = ['reshard', addressOf(a), '--from', a.id, '--slots', 5, '--yes', '--to'];
   await a.client.send('ACL', 'SETUSER', 'default', '-cluster|migrateslots');
   await tool(1, ...order, b.id);
@@ -185,7 +185,7 @@ test('check, fix and CLUSTER INFO show the slots of an interrupted handover', as
   const [source, target, bystander] = nodes as Three;
   await source.client.send('SET', 'b', 1);
   await target.client.send('DEBUG', 'SLOTMIGRATION', 'PREVENT-FAILOVER', 1);
-  // The doubt lasts until every primary has answered.
+  // The slots stay in doubt until every primary has answered, so kill one.
   process.kill(bystander.server.pid, 'SIGKILL');
   await source.client.send('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', 3000, 3999, 'NODE', target.id);
   await expect.poll(() => jobs(source)).toContain('failover-granted');

@@ -119,7 +119,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
 
   test('does not bring back the file of an old full sync when a shard without persistence restarts', async () => {
     const [primary, replica] = await shard(1, '--cluster-node-timeout', '60000');
-    // A full sync leaves the same file.
+    // SAVE stands in for a full sync, which leaves the same file.
     await replica.client.send('SAVE');
     await primary.client.send('DEL', '{b}0');
     process.kill(replica.server.pid, 'SIGKILL');

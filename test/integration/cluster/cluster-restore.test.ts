@@ -73,7 +73,7 @@ test('a backup is restored into other shapes, and nothing is overwritten unasked
   expect(await restore(0, '--replace')).toContain('100% (104 of 104 keys)');
   await expectContents([...two, withoutSlots]);
 
-  // As after an interruption: equal keys are no conflict.
+  // Restoring again, as after an interruption: existing keys with equal values are not a conflict.
   await route(two, [['DEL', 'k5']]);
   await restore(0);
 
@@ -131,7 +131,8 @@ test('a restore that would drop data is refused', async () => {
   await restore(0, copyOfBackup(reassign({ [slot]: 'source' })).directory);
   await expectContents([node!]);
 
-  // Compressed strings are known to be too large beforehand, and sorted sets only while they are written.
+  // The restore detects beforehand that compressed strings do not fit. For sorted sets it finds out only
+  // while writing them.
   const limit = Number(await infoField(client, 'used_memory')) + 3_000_000;
   await client.send('CONFIG', 'SET', 'maxmemory', limit, 'maxmemory-policy', 'allkeys-lru');
   const members = Array.from({ length: 500 }, (_, i) => [i, i]).flat();

@@ -51,7 +51,8 @@ test.each(['no', 'yes'])(
       );
     for (const member of [old, target]) await sees(member, `^${successor.id} \\S+ slave ${old.id}`);
 
-    // It hears nothing until its successor and the target have one claim each to its slots.
+    // The old primary receives no bus packets until its successor and the target each claim some of its
+    // slots.
     await old.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -2);
     await successor.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER');
     await sees(target, `^${successor.id} .* 0-8000$`);

@@ -1,4 +1,7 @@
-/** What the simulator cannot show: files at a restart, the write lease in the core, and real name lookups. */
+/**
+ * Cases that the simulator cannot cover: files at a restart, the write lease in the core, and real name
+ * lookups.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -6,7 +9,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster, up } from '../../support/cluster.js';
 import { infoField, linked, until } from '../../support/replication.js';
 
-/** In the first shard. */
+/** A key in the first shard. */
 const KEY = 'b';
 const SLOT = 3300;
 
@@ -93,7 +96,7 @@ describe('a cluster', { timeout: 120_000 }, () => {
     await expect(
       writer.pipeline([['MULTI'], ['INCR', KEY], ['DEBUG', 'SLEEP', 3.2], ['EXEC']]),
     ).rejects.toThrow();
-    // Two shards elect nobody without the primary's vote, so the next write only has to wait.
+    // With two shards, no election succeeds without this primary's vote, so the write succeeds after a wait.
     await expect.poll(() => primary!.client.send('SET', KEY, 'later')).toBe('OK');
   });
 

@@ -6,7 +6,7 @@ import type { RespError } from '../../support/resp-client.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
 const DURABLE = ['--durable-replication', 'yes'];
-/** In the first shard. */
+/** A key in the first shard. */
 const KEY = '{b}list';
 
 describe('a cluster with durable-replication', () => {
@@ -23,7 +23,7 @@ describe('a cluster with durable-replication', () => {
     poll(() => client.send('LRANGE', KEY, 0, -1)).toEqual(items);
 
   async function append({ client }: Member, item: string): Promise<void> {
-    // CLUSTERDOWN means that it has not run.
+    // Retry, because CLUSTERDOWN means that the command has not run.
     await poll(() => client.send('RPUSH', KEY, item)).toBeTypeOf('number');
   }
 

@@ -1,4 +1,4 @@
-/** Bitmaps and HyperLogLogs give the same replies and bytes with every set of kernels. */
+/** Bitmaps and HyperLogLogs give the same replies and bytes with every set of SIMD kernels. */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
@@ -16,7 +16,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** Runs the same workload for every set of kernels. */
+/** The workload, which is the same for every set of SIMD kernels. */
 async function run(): Promise<unknown[]> {
   await client.send('FLUSHALL');
   const elements = (from: number) => Array.from({ length: 3000 }, (_, i) => `e${from + i}`);

@@ -96,7 +96,8 @@ test('HRANDFIELD is fair', async () => {
         for (const field of (await client.send('HRANDFIELD', 'h', command)) as string[])
           counts.set(field, counts.get(field)! + 1);
       }
-      // 100 each are expected; chi squared of 39 degrees is above 90 once in 200,000 times.
+      // About 100 hits per field are expected. With 39 degrees of freedom, chi squared exceeds 90 once in
+      // 200,000 runs.
       const mean = [...counts.values()].reduce((sum, n) => sum + n) / 40;
       const chi = [...counts.values()].reduce((sum, n) => sum + (n - mean) ** 2 / mean, 0);
       expect(chi).toBeLessThan(90);
@@ -226,8 +227,9 @@ test('a hundred thousand fields expire while other clients are served', async ()
   }
   await client.send('HSET', 'big', 'stays', '1');
   await passMilliseconds(5);
-  // All fields are due, so a length in between shows a request served between two slices of the expiry.
-  // Expiry is on only within a pipeline of several reads, so it cannot finish unobserved.
+  // All these fields have expired, so an intermediate length proves that a request ran between two slices of
+  // the expiry cycle. Active expiry is on only during a pipeline that spans several socket reads, so it
+  // cannot finish unobserved.
   const requests = [
     ['DEBUG', 'SET-ACTIVE-EXPIRE', '1'],
     ...Array(3000).fill(['HLEN', 'big']),

@@ -23,8 +23,8 @@ const untilBusy = (client: RespClient) => expect.poll(() => client.send('PING'))
 
 test('CONFIG SET hz leaves the arguments of pipelined requests intact', async () => {
   const { client } = await start();
-  // The end of a big argument brings the next requests into a buffer that the cron would shrink. One of the
-  // SETRANGEs would reuse its memory.
+  // The read that ends a big argument also puts the next requests into a buffer that the cron would shrink.
+  // If it did, one of the SETRANGEs would reuse the freed memory.
   for (let size = 33_000; size < 66_000; size += 4000) {
     client.write(`*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$100000\r\n${'x'.repeat(99_999)}`);
     await sleep(200);
@@ -109,7 +109,8 @@ test("a busy script's own invalidations survive the commands of other clients", 
   const { server, client, other } = await start('--busy-reply-threshold', '10');
   await (await server.connect()).send('MONITOR');
   await run(client, 'HELLO 3', 'CLIENT TRACKING ON', 'GET k');
-  // Runs until `other` watches a key. The long line for the monitor makes that command finish its pushes.
+  // The script runs until `other` watches a key. That WATCH produces a long MONITOR line, which makes the
+  // server call Dispatcher::finish_pushes() while the script is busy.
   const script = `redis.call('SET', 'k', 1)
     repeat for i = 1, 1e6 do end until redis.call('INFO', 'clients'):find('watching_clients:1')`;
   const reply = client.send('EVAL', script, 0);

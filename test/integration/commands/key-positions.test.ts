@@ -1,6 +1,7 @@
 /**
- * Property test: every key that a command touches is known to the ACL check, to cluster routing and to COMMAND GETKEYS,
- * also when keys and values are spelt like the command's options. A touch shows in the key's LFU counter.
+ * Property test: every key that a command touches is known to the ACL check, to cluster routing and to
+ * COMMAND GETKEYS, also when keys and values are spelt like the command's options. Accesses are detected
+ * through the key's LFU counter.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -29,7 +30,8 @@ const SAMPLES: Record<string, string> = {
   string: 'SET sample 1',
 };
 
-// A script's own calls are checked one by one, and WATCH and EXEC cannot run in the transaction that keeps commands from blocking.
+// Skip scripts, whose calls are checked individually. Skip WATCH and EXEC, which cannot run inside the MULTI
+// that this test uses to keep commands from blocking.
 const commands = new CommandTable().all.filter(
   (command) => hasKeys(command) && !/^(eval|fcall|watch|exec)/.test(command.fullName),
 );

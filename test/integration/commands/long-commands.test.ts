@@ -9,7 +9,10 @@ import { encodeCommand, type RespArgument, type RespClient, RespError } from '..
 type Command = RespArgument[];
 type Server = Awaited<ReturnType<typeof startKvasir>>;
 
-/** With a threshold of 1, a slice is a few elements, so a command takes many turns on any machine. */
+/**
+ * With a threshold of 1, a slice is a few elements, so a command takes many event loop iterations on any
+ * machine.
+ */
 async function start(...options: string[]) {
   const server = await startKvasir([
     '--enable-debug-command',
@@ -63,7 +66,10 @@ const LONG: [type: string, command: string][] = [
   ]),
 ];
 
-/** Blocks each client on a gate and then opens it, so that their commands run in this order in one turn. */
+/**
+ * Blocks each client in BLPOP and then releases them all, so that their commands run in this order in one
+ * event loop iteration.
+ */
 async function sendTogether(admin: RespClient, ...requests: [RespClient, ...Command[]][]) {
   const listed = async () => Number(await infoField(admin, 'blocked_clients'));
   await admin.send('DEL', 'gate');
@@ -235,7 +241,7 @@ test('blocked clients keep their order when the first one needs a held key', asy
   expect(await reader.readReply()).toHaveLength(SIZE);
 });
 
-/** Keeps a key held from now on: whenever one read ends, the next is in the queue. */
+/** Keeps a key in use by a long read from now on: whenever one read ends, the next is already queued. */
 async function readWithoutPause(server: Server, command: Command) {
   const requests = [['CLIENT', 'REPLY', 'OFF'], ...range(20_000).map(() => command)];
   for (const _ of range(3)) (await server.connect()).write(Buffer.concat(requests.map(encodeCommand)));
@@ -280,7 +286,7 @@ test('a replica applies the postponed writes of a primary that has crashed', asy
     ['RPUSH', 'list', 'last'],
     ['SET', 'other', 1],
   ]);
-  // The writes were sent to the replica in an earlier turn than this reply.
+  // Once PING is answered, the writes have been sent to the replica in an earlier event loop iteration.
   await onPrimary.send('PING');
   await primary.kill();
   process.kill(pid, 'SIGCONT');

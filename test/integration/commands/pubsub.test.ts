@@ -149,7 +149,7 @@ test('keyspace notifications report key and event, for the enabled classes', asy
   expect(await subscriber.readReply()).toEqual(['pmessage', '__key*@0__:*', '__keyevent@0__:set', 'k']);
   expect(await subscriber.readReply()).toEqual(['pmessage', '__key*@0__:*', '__keyspace@0__:k', 'expire']);
   expect(await subscriber.readReply()).toEqual(['pmessage', '__key*@0__:*', '__keyevent@0__:expire', 'k']);
-  // By the cron, outside of any command.
+  // The cron expires the key, outside of any command.
   expect(await subscriber.readReply()).toEqual(['pmessage', '__key*@0__:*', '__keyspace@0__:k', 'expired']);
   expect(await subscriber.readReply()).toEqual(['pmessage', '__key*@0__:*', '__keyevent@0__:expired', 'k']);
   await publisher.send('CONFIG', 'SET', 'notify-keyspace-events', 'Kg');

@@ -235,7 +235,7 @@ test('payloads of old encodings are read, and wrong ones refused', async () => {
   expect(await members()).toEqual(['a', '3']);
   const bad = new RespError('ERR Bad data format');
   for (const hex of [
-    '03010161fd', // no number
+    '03010161fd', // a NaN score
     '05020161000000000000f03f0161000000000000f03f', // duplicate member
     '05010161000000000000f87f', // not a number
     '0500', // empty

@@ -22,7 +22,7 @@ beforeEach(async () => {
 const text = (length: number) => 'x'.repeat(length);
 
 describe('OBJECT ENCODING', () => {
-  // Commands that end with a string at k, and its encoding as Valkey 9.1 names it.
+  // Commands that leave a string at key k, and its encoding as Valkey 9.1 names it.
   const cases: [string, RespArgument[][], string][] = [
     ['SET of a number', [['SET', 'k', '12']], 'int'],
     ['SET of the longest number', [['SET', 'k', '-9223372036854775808']], 'int'],
@@ -147,7 +147,7 @@ describe('OBJECT ENCODING', () => {
   });
 });
 
-/** What a slow reader must get and what the key becomes, for every way of changing a long value. */
+/** Every way of changing a long value while a slow reader receives it, and the key's value afterwards. */
 const changes: [string, (old: string) => { commands: RespArgument[][]; after: string | null }][] = [
   ['SET of one as long', (old) => ({ commands: [['SET', 'k', shifted(old)]], after: shifted(old) })],
   ['SET of a short one', () => ({ commands: [['SET', 'k', 'short']], after: 'short' })],
@@ -178,14 +178,14 @@ const changes: [string, (old: string) => { commands: RespArgument[][]; after: st
   ['FLUSHALL ASYNC', () => ({ commands: [['FLUSHALL', 'ASYNC']], after: null })],
 ];
 
-/** Bytes that differ from place to place, so that a shifted or overwritten piece shows. */
+/** A non-repeating pattern, so that shifted or overwritten bytes are detected. */
 function pattern(length: number): string {
   const words = Array.from({ length: Math.ceil(length / 8) }, (_, i) => String(i * 7919).padStart(8, '.'));
   return words.join('').slice(0, length);
 }
 const shifted = (s: string) => s.slice(1) + s[0];
 
-// More than the socket buffers of both sides hold, so that most of it waits in the server.
+// More than the socket buffers of both sides hold, so that most of the reply stays queued in the server.
 const IN_FLIGHT = 24 << 20;
 
 describe.each([0, 1024, 16384])('a reply in flight, referenced from %i bytes on', (threshold) => {

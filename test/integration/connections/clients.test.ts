@@ -105,7 +105,7 @@ describe('CLIENT KILL', () => {
     const [a, b] = [await client(), await client()];
     const id = await b.send('CLIENT', 'ID');
     const mine = await a.send('CLIENT', 'ID');
-    // In one pipeline: the victim is gone for the command that follows.
+    // In one pipeline, to check that the killed client is already gone for the next command.
     const [killed, again] = await a.pipeline([
       ['CLIENT', 'KILL', 'ID', `${id}`],
       ['CLIENT', 'KILL', 'ID', `${id}`],
@@ -149,7 +149,8 @@ describe('CLIENT PAUSE', () => {
     expect(await list(a, 'FLAGS', 'b')).toEqual([]);
   });
 
-  // After a FIN, which may be a half-close, the write runs: connection-endings.test.ts.
+  // This test uses a reset. After a FIN, which may be a half-close, the write still runs
+  // (connection-endings.test.ts).
   test('a paused client that resets its connection is noticed', async () => {
     const a = await client();
     const b = connect(server.port, '127.0.0.1');

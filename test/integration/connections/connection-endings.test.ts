@@ -1,6 +1,7 @@
 /**
- * Every way to end a connection, in every state in which a client waits, with little and much input pending.
- * The client takes no data, and after a half-close its other writes run and are answered.
+ * Tests every way to end a connection, in every state in which a client waits, with little and with much
+ * input pending. The waiting command must consume no data, and after a half-close the client's other writes
+ * must run and be answered.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -19,9 +20,12 @@ interface Wait {
 
 interface State {
   name: string;
-  /** The wait ends as soon as the client's input does. */
+  /** Whether the server abandons the wait as soon as the client's input ends. */
   abandoned: boolean;
-  /** More input than one read takes; where the server reads without limit, more than a socket holds. */
+  /**
+   * More input than one read returns. In states where the server reads without limit, more than a socket
+   * buffer holds.
+   */
   largeInputBytes: number;
   begin(): Promise<Wait>;
 }
@@ -54,7 +58,7 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
 
   const describeClient = async (id: unknown) => String(await admin.send('CLIENT', 'LIST', 'ID', Number(id)));
 
-  /** A MIGRATE of the key `moving`, to a target that stays silent until the release makes it fail. */
+  /** A MIGRATE of the key `moving` to a target that never answers. `release` makes it fail. */
   async function stalledMigration(): Promise<Wait & { connected: Promise<unknown> }> {
     const target = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void target.close());
@@ -156,7 +160,8 @@ describe.each(['1', '3'])('with io-threads %s', (threads) => {
     });
 
     test('of a blocked client, in the loop iteration that pushes its job', async () => {
-      // On a slow machine the end may come after the push, which proves nothing: sleep longer.
+      // On a slow machine the connection may end after the push, which proves nothing. In that case retry
+      // with a longer sleep.
       for (let sleepMs = 100; ; sleepMs *= 2) {
         const { client, end, destroy } = await ending.connect(endpoints);
         onTestFinished(destroy);

@@ -61,7 +61,7 @@ test('a killed client leaves the list at once, and its queued requests do not ru
   await worker.send('AUTH', 'worker', 'any');
   worker.write('BLPOP jobs 0\r\nSET after 1\r\n');
   await untilInfo('blocked_clients', 1);
-  // The push queues the worker's SET. Its user and connection go before that runs.
+  // The push unblocks the worker and queues its SET. Its user and connection are deleted before the SET runs.
   const replies = await admin.pipeline([
     ['RPUSH', 'jobs', 'job'],
     ['ACL', 'DELUSER', 'worker'],

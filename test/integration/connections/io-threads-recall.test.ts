@@ -1,4 +1,4 @@
-/** Everything that makes the main thread recall a connection from its I/O thread. */
+/** Every event that makes the main thread take a connection back ("recall") from its I/O thread. */
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { createServer } from '../../../src/index.js';
@@ -12,7 +12,7 @@ afterEach(() => server?.kill());
 const start = (options = []) =>
   startKvasir(['--io-threads', '3', '--io-threads-always-active', 'yes', ...options]);
 
-/** A client that has sent enough requests to be lent to an I/O thread. */
+/** A client that has sent enough requests to be handed ("lent") to an I/O thread. */
 async function steady(port: number): Promise<RespClient> {
   const client = await RespClient.connect({ port });
   for (let i = 0; i < 40; i++) expect(await client.send('ECHO', String(i))).toBe(String(i));

@@ -160,7 +160,7 @@ describe.skipIf(reason !== '')('Multipath TCP', () => {
   });
 });
 
-/** What a plain TCP client inside the namespace gets for PING. */
+/** The reply to PING for a plain TCP client inside the namespace. */
 function ping(namespace: string, port: number): string {
   const program =
     `const s = require('net').connect(${port}, '127.0.0.1', () => s.write('PING\\r\\n'));` +

@@ -108,7 +108,7 @@ describe('tcp-keepalive', () => {
     server = await startKvasir(['--tcp-keepalive', `${seconds}`]);
     const client = await server.connect();
     await client.send('PING');
-    // Until the reply is acknowledged the retransmission timer is the one that shows.
+    // Poll, because the retransmission timer is shown until the reply is acknowledged.
     await expect.poll(() => timerOf(server!.port, client.socket.localPort!)[0], { interval: 10 }).toBe(kind);
     const [, hundredths] = timerOf(server.port, client.socket.localPort!);
     expect(hundredths).toBeLessThanOrEqual(seconds * 100);

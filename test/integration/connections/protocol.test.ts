@@ -115,7 +115,7 @@ describe('requests', () => {
     socket.destroy();
   });
 
-  // Big arguments are read into their own buffers, after a probe read if one is expected.
+  // Big arguments are read into their own buffers. If the server expects one, it first does a short read.
   test.each([1, 2, 3])('big arguments in random orders and splits, seed %i', async (seed) => {
     let state = seed;
     const random = (n: number) => {
@@ -154,7 +154,7 @@ describe('requests', () => {
       pieces.push(stream.slice(at, at + 1 + random(cut)));
       at += (pieces.at(-1) as string).length;
     }
-    // Compared by hand: a difference would be printed in full.
+    // Compare with ===, because expect would print a huge diff.
     expect((await exchange(pieces)) === `${expected}+OK\r\n`).toBe(true);
   });
 

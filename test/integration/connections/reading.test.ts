@@ -1,6 +1,6 @@
 /**
- * Socket events are edge-triggered (native/core/net/request_reader.cc): whatever a read leaves behind, more bytes or EOF, must be
- * read without another event.
+ * Socket events are edge-triggered (native/core/net/request_reader.cc), so bytes or an EOF that remain after
+ * a read must be read without another event.
  */
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';

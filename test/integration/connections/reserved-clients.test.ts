@@ -22,7 +22,10 @@ afterAll(() => server.kill());
 const configure = (subnets: string, reserved: number) =>
   admin.send('CONFIG', 'SET', 'priority-subnets', subnets, 'maxclients-reserved', reserved);
 
-/** Connects from each loopback address in turn, or over the Unix socket, and says who was admitted. */
+/**
+ * Connects from each loopback address in turn, or over the Unix socket, and returns which connections were
+ * admitted.
+ */
 async function admitted(...sources: string[]): Promise<boolean[]> {
   const results = [];
   for (const source of sources) {

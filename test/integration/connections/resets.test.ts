@@ -8,7 +8,8 @@ let server: RunningKvasir;
 
 beforeAll(async () => {
   server = await startKvasir([], { unix: true });
-  // Makes the server open whatever the first request opens. The client stays connected, so all tests count it.
+  // Send one request first, so that any descriptors that it opens are part of the baseline. The client stays
+  // connected, so all tests count it.
   const client = await server.connect();
   await client.send('PING');
 });

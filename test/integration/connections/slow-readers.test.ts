@@ -1,4 +1,4 @@
-// Clients whose sockets do not take all of their output.
+// Clients that read too slowly for their output to fit into the socket.
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
@@ -38,7 +38,7 @@ test('a reset closes a TLS client that has half-closed and whose last record is 
   const client = await RespClient.connect({ port, tls: certificates.client() });
   const id = Number(await client.send('CLIENT', 'ID'));
   const description = async () => String(await admin.send('CLIENT', 'LIST', 'ID', id));
-  // TLS takes a reply of this size whole, and keeps what does not fit into the socket.
+  // The TLS layer accepts a reply of this size whole, and buffers the part that does not fit into the socket.
   await admin.send('SET', 'k', 'x'.repeat(60_000));
   client.socket.pause();
   for (let commands = 2; !(await description()).includes('events=rw'); commands++) {

@@ -58,7 +58,8 @@ test("an entry that Node left in OpenSSL's error queue does not cost a client it
       received += chunk;
     });
     socket.once('data', () =>
-      // Comparing keys of different types leaves an error in the queue of this thread, which the server shares.
+      // Comparing keys of different types leaves an error in this thread's OpenSSL error queue, which the
+      // embedded server shares.
       setImmediate(() => socket.end('PING\r\n', () => keys[0].publicKey.equals(keys[1].publicKey))),
     );
   });

@@ -25,7 +25,8 @@ test('a change of tcp-keepalive applies to each connection that is accepted afte
     const admin = await server.connect();
     await admin.pipeline([['CONFIG', 'SET', 'tcp-keepalive', seconds], ['QUIT']]);
     await admin.closed();
-    // The first was in the backlog before the listener had the new value, and the second inherits it.
+    // The first connection was in the backlog before the listener had the new value. The second inherits the
+    // value.
     for (let i = 0; i < 2; i++) {
       const client = await server.connect();
       expect(await client.send('PING')).toBe('PONG');

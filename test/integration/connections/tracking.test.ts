@@ -95,7 +95,7 @@ test('BCAST sends one message per prefix and loop iteration', async () => {
   expect((await reader.raw('CLIENT', 'INFO')).toString()).toMatch(/flags=tB .* redir=0 /);
   await writer.send('SET', 'a:9', '1', 'PX', '1');
   expect(await reader.readPush()).toEqual(['invalidate', ['a:9']]);
-  // Its expiry, noticed by the cron.
+  // The invalidation for the key's expiry, which the cron notices.
   expect(await reader.readPush()).toEqual(['invalidate', ['a:9']]);
 });
 

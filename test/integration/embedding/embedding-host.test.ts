@@ -1,4 +1,4 @@
-/** What an embedded server does to the process around it. Each test runs a small application. */
+/** The effects of an embedded server on its host process. Each test runs a small application. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -105,7 +105,7 @@ test('polling, samples and scrapes leave nothing in the command log of any node'
     for (const name of ['session', 'databases', 'slot-load']) await api(name);
     await get('/metrics');
   };
-  // The first RESET of a connection comes before its name.
+  // Poll once beforehand, because a new connection sends its first RESET before it has a name.
   await poll();
   for (const server of cluster.servers) {
     await server.call('CONFIG', 'SET', 'slowlog-log-slower-than', 0);

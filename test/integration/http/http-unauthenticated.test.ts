@@ -1,4 +1,4 @@
-/** What a peer without a password can do to `http-port`. */
+/** Limits on what an unauthenticated peer can make `http-port` do. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -23,7 +23,8 @@ test.each([
   expect(await status('/healthz')).toBe(200);
   const closed = sockets.map((socket) => new Promise((resolve) => socket.resume().on('close', resolve)));
   process.kill(server.pid, 'SIGSTOP');
-  // A connection that Node holds back below the limit is served to its end.
+  // Node may pause a connection so that it stays below the limit. It is then served completely, and `last`
+  // closes it.
   const last = PROBE.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
   for (const socket of sockets) socket.write(request.repeat(2000) + last);
   process.kill(server.pid, 'SIGCONT');

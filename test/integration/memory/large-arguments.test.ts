@@ -9,7 +9,7 @@ import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { encodeCommand, type RespClient } from '../../support/resp-client.js';
 
 const MB = 1 << 20;
-/** For the sweeps over DEBUG and the parameters. */
+/** The argument size for the tests that go through all DEBUG subcommands and all parameters. */
 const SWEEP_BYTES = Number(process.env.KVASIR_SWEEP_MB ?? 0.25) * MB;
 let server: RunningKvasir;
 let client: RespClient;
@@ -101,7 +101,7 @@ describe('TypeScript handlers', () => {
       Buffer.alloc(count * argument.length, argument),
     );
 
-  /** Beginnings that take a handler past its first check. */
+  /** Command prefixes that get a request past its handler's first check. */
   const PREFIXES = [
     'ACL SETUSER user',
     'ACL DRYRUN default DEL',
@@ -115,7 +115,7 @@ describe('TypeScript handlers', () => {
     'EVAL return(ARGV) 0',
   ].map((line) => line.split(' '));
 
-  // The heap admits about 32 MB of the first and 8 MB of the second, and refuses the last.
+  // The heap limit allows about 32 MB of the first unit and 8 MB of the second. The third is refused.
   test.each([
     ['x', Math.max(8, (8 * SWEEP_BYTES) / MB)],
     ['1 ', 8],

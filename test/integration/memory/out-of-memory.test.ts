@@ -37,7 +37,7 @@ async function startWithLogFile(options: string[] = [], settings: KvasirSettings
   return {
     server,
     client,
-    /** Lets the process map only so many more writable bytes. */
+    /** Lets the process map only `bytes` more writable memory. */
     leave(bytes: number): void {
       execFileSync('prlimit', [`--pid=${server.pid}`, `--data=${statusBytes(server.pid, 'VmData') + bytes}`]);
     },

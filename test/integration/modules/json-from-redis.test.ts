@@ -47,7 +47,8 @@ test("an import's verification compares documents by value", async () => {
     const dump = (await run(client, ['JSON.SET', 'k', '$', text], ...writes, 'DUMP k')).at(-1);
     return { data: Buffer.from(`${dump}`, 'latin1'), deadline: NO_DEADLINE };
   };
-  // Redis's text, and the writes that lead to it.
+  // Each row: a document as Redis prints it, then an initial document and the writes that must give an equal
+  // one.
   for (const [source, text, ...writes] of [
     ['[0.1]', '[0]', 'JSON.NUMINCRBY k $[0] 0.1'],
     ['[2.0]', '[1.5]', 'JSON.NUMINCRBY k $[0] 0.5'],

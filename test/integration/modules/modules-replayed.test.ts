@@ -30,7 +30,8 @@ test("a replica accepts what Valkey's modules propagate", async () => {
   expect.soft(await failuresAfter('BF.MADD full added refused')).toBe('0');
   await failuresAfter('JSON.SET k $ [1]\0rest');
   expect(await run(replica.client, 'BF.CARD full', 'JSON.GET k')).toEqual([1, '[1]']);
-  // No primary propagates a command that has added nothing, so this copy differs.
+  // A primary never propagates a command that has added nothing, so this failure means that the replica has
+  // diverged.
   expect(await failuresAfter('BF.MADD full refused')).toBe('1');
 });
 

@@ -82,7 +82,7 @@ class Writer {
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** What is under way when the server is killed. */
+/** The activity in progress when the server is killed. */
 const PHASES = ['load', 'rewrite', 'save', 'switch'] as const;
 
 async function reachPhase(
@@ -99,7 +99,7 @@ async function reachPhase(
       await sleep(random.unit() * LONGEST_ROUND_MS);
       return;
     }
-    // The directory changes several times while the new increment and then the new base are installed.
+    // The directory changes several times while the new incremental file and then the new base are installed.
     let changes = random.int(1, 8);
     const watcher = watch(join(directory, 'appendonlydir'));
     const reached = new Promise<void>((resolve) => {

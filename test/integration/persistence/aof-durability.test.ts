@@ -1,4 +1,4 @@
-/** What the AOF confirms and keeps when the disk fails or the power goes. */
+/** The writes that the AOF acknowledges and keeps when the disk fails or the power is lost. */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

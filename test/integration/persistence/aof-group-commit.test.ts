@@ -1,4 +1,7 @@
-/** With `appendfsync always`, a write that arrives while an iteration executes shares that iteration's fsync. */
+/**
+ * With `appendfsync always`, a write that arrives during an event loop iteration shares that iteration's
+ * fsync.
+ */
 import { expect, test } from 'vitest';
 import { DiskServer } from '../../support/disk-servers.js';
 
@@ -14,7 +17,7 @@ async function startWithLateWrite() {
   const held = (calls: number) => expect.poll(() => count('held')).toBe(calls);
   for (const client of [early, late]) await client.send('PING');
 
-  // Puts both clients into one fsync.
+  // Hold one fsync, so that both clients' writes share the next one.
   const sync = disk.hold('sync', INCREMENT);
   const replies = [other.send('SET', 'other', 0)];
   await held(1);

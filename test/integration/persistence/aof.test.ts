@@ -47,7 +47,7 @@ async function refuses(
 const command = (...words: string[]) =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 
-/** The contents of the increment with the highest number. */
+/** The contents of the incremental file with the highest number. */
 function increment(directory: string): string {
   const inside = join(directory, 'appendonlydir');
   const names = readdirSync(inside).filter((name) => name.endsWith('.incr.aof'));
@@ -55,7 +55,7 @@ function increment(directory: string): string {
   return readFileSync(join(inside, names.at(-1)!), 'latin1');
 }
 
-/** A directory with increments of these contents. */
+/** Creates a directory whose incremental AOF files have these contents. */
 function written(...increments: string[]): string {
   const directory = newDirectory();
   const inside = join(directory, 'appendonlydir');
@@ -97,7 +97,7 @@ test('file sequence numbers across rewrites', async () => {
   await manifest(['base', 1, 'b'], ['incr', 1, 'i']);
   await rewrite();
   await manifest(['base', 2, 'b'], ['incr', 2, 'i']);
-  // With appendonly off, a rewrite creates no increment.
+  // With appendonly off, a rewrite creates no incremental file.
   await client.send('CONFIG', 'SET', 'appendonly', 'no');
   await rewrite();
   await manifest(['base', 3, 'b']);

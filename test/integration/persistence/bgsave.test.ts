@@ -28,7 +28,7 @@ async function until(client: RespClient, field: string, value: string): Promise<
   await expect.poll(async () => (await info(client)).get(field), { message: field }).toBe(value);
 }
 
-/** Why a write is refused. */
+/** The error with which the server refuses a write. */
 async function refusal(client: RespClient): Promise<string> {
   const reply = await client.send('SET', 'k', 'w');
   return reply instanceof RespError ? reply.message : 'it is not';
@@ -123,7 +123,7 @@ describe('BGSAVE', () => {
     await fill(client, 20);
     await client.send('BGSAVE');
     expect((await info(client)).get('current_save_keys_total')).toBe('400');
-    // Counts the keys that the walk has passed to the writer thread, which may lag far behind.
+    // This counts the keys that the keyspace walk has passed to the writer thread, which may lag far behind.
     await expect.poll(async () => (await info(client)).get('current_save_keys_processed')).toBe('400');
     expect((await info(client)).get('current_fork_perc')).toBe('100.00');
     expect(await client.send('BGSAVE', 'CANCEL')).toBe('Background saving cancelled');

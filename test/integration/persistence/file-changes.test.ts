@@ -59,7 +59,7 @@ test("a rewrite ends where it began, and leaves another server's AOF in the new 
   expect(filesOf(other)).toEqual(before);
   expect(temporaryFiles(server)).toEqual([]);
   expect(await server.info('aof_last_bgrewrite_status')).toBe('ok');
-  // A restart in that directory would load the other server's data.
+  // SHUTDOWN must fail, because a restart in that directory would load the other server's data.
   expect(await server.client.send('SHUTDOWN')).toMatchObject({
     message: expect.stringMatching(/Errors trying/),
   });

@@ -54,7 +54,7 @@ function check(file: Buffer) {
   return openAddon().checkRdb(path, false)!;
 }
 
-/** Feeds the file to the reader of `kvasir import`. `rest` is what the reader has given back. */
+/** Feeds the file to the reader of `kvasir import`. `rest` is the input that the reader did not consume. */
 async function readInPieces(file: Buffer, piece: number) {
   let at = 0;
   const read = async () => {

@@ -196,7 +196,7 @@ describe('DEBUG RELOAD', () => {
       .toMatch(
         /RDB signature and version check passed\. Flushing old data[\s\S]*Done loading RDB[\s\S]*DB reloaded by DEBUG RELOAD/,
       );
-    // A pipeline waits for it.
+    // Later commands of a pipeline wait for the reload.
     const replies = await client.pipeline([
       ['DEBUG', 'RELOAD'],
       ['GET', 'string'],
@@ -204,7 +204,7 @@ describe('DEBUG RELOAD', () => {
       ['DBSIZE'],
     ]);
     expect(replies).toEqual(['OK', 'value', 'OK', 8]);
-    // A transaction cannot wait.
+    // A transaction cannot be suspended during the reload, but must still see the reloaded data.
     await client.pipeline([['MULTI'], ['DEBUG', 'RELOAD'], ['GET', 'string']]);
     expect(await client.send('EXEC')).toEqual(['OK', 'value']);
   });

@@ -1,4 +1,4 @@
-/** What a restart finds after the files, the settings or the primary have changed. */
+/** The data that a restart loads after the files, the settings or the primary have changed. */
 import { mkdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';

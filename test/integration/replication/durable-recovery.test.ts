@@ -11,7 +11,7 @@ import {
 import { infoField } from '../../support/replication.js';
 import { WAIT_MS } from '../../support/timeouts.js';
 
-/** In the first shard. */
+/** A key in the first shard. */
 const KEY = '{b}key';
 const MODULE_MESSAGE = 9;
 
@@ -43,7 +43,7 @@ describe('a shard with durable-replication', () => {
 
   test('commits none of the writes of a new primary that a member lacks', async () => {
     const [first, second] = await start(3, '--cluster-node-timeout', '60000');
-    // It wins the election, but does not hear that its ballot is accepted.
+    // `second` wins the election, but never receives the message that its ballot is accepted.
     await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
     await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
     expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');
@@ -83,7 +83,8 @@ describe('a shard with durable-replication', () => {
   test('leads without a majority of keepers after a takeover', async () => {
     const [first, second] = await start(1, '--cluster-node-timeout', '60000');
     await set(first, 'value');
-    // It wins the election, but never hears from the only keeper again.
+    // `second` wins the election, but gets no further durable-replication message from the only keeper
+    // (docs/internals/durable-replication.md).
     await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
     await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
     expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');

@@ -66,7 +66,8 @@ test('a promotion in the turn in which a small RDB is loaded keeps it', async ()
   const [a, b] = await Promise.all([start(), start()]);
   await a.client.send('SET', 'k', 'new');
   const other = await b.server.connect();
-  // Each sleep takes one turn, so the promotion moves through the steps of the sync.
+  // Each DEBUG SLEEP takes one event loop iteration, so each round promotes the replica at a later step of
+  // the sync.
   for (let turns = 2; turns < 8; turns++) {
     await b.client.send('SET', 'k', 'old');
     const sent = [beginFollowing(b, a), b.client.send('DEBUG', 'SLEEP', '0.04')];

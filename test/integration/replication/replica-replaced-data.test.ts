@@ -1,4 +1,6 @@
-/** What a full sync replaces is not confirmed later, and a sync that is refused replaces nothing. */
+/**
+ * Writes that a full sync has replaced are never confirmed afterwards, and a refused sync replaces no data.
+ */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';

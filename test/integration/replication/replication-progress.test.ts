@@ -101,7 +101,7 @@ test('a replica with slow iterations reads more of the log in each', async () =>
     }
   };
   await Promise.all(clients.map(busy));
-  // One read of 32 KB per iteration would need 250.
+  // With one 32 KB read per iteration, this would take 250 iterations.
   expect((await count(replica, 'eventloop_cycles')) - before).toBeLessThan(100);
 });
 

@@ -1,4 +1,4 @@
-/** repl-throttling-enabled */
+/** Tests `repl-throttling-enabled`. */
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
@@ -12,7 +12,7 @@ const WRITES = (40 * MB) / VALUE.length;
 
 let primary: RunningKvasir;
 let admin: RespClient;
-/** A replica that takes its bytes only while the test lets it. */
+/** A fake replica that reads only while the test lets it. */
 let replica: Socket;
 
 beforeEach(async () => {

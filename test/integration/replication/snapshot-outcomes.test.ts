@@ -1,4 +1,6 @@
-/** Every way to end a background snapshot early, and what becomes of the replicas and files that depend on it. */
+/**
+ * Every way to end a background snapshot early, and the effect on the replicas and files that depend on it.
+ */
 import { mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -37,7 +39,10 @@ async function beginSync(primary: Node, replica: Node): Promise<void> {
   await expect.poll(() => saving(primary)).toBe('1');
 }
 
-/** Writes that show if they are applied twice, and a save that a stale replica would be sent. */
+/**
+ * Checks that replication recovers. The writes would reveal being applied twice, and the BGSAVE makes a
+ * snapshot that a stale replica would be sent.
+ */
 async function expectRecovery(primary: Node, replica: Node): Promise<void> {
   await primary.client.pipeline([['INCR', 'counter'], ['RPUSH', 'list', 'a'], ['BGSAVE']]);
   await linked(replica.client);

@@ -1,4 +1,4 @@
-/** What the server keeps of a script between runs: its code, within the limits, and none of its values. */
+/** Between runs the server keeps a script's code, within the cache limits, but none of its values. */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { parses } from '../../../src/scripting/lua/engine.js';

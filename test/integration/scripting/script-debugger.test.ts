@@ -1,4 +1,4 @@
-/** SCRIPT DEBUG as `valkey-cli --ldb` uses it: a conversation in the middle of an EVAL. */
+/** SCRIPT DEBUG as `valkey-cli --ldb` uses it: an interactive session in the middle of an EVAL. */
 
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';

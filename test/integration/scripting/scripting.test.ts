@@ -1,4 +1,4 @@
-/** EVAL, SCRIPT, FUNCTION and FCALL: what scripts can do to the server, and what it does with them. */
+/** EVAL, SCRIPT, FUNCTION and FCALL: the effects of scripts, and how the server manages them. */
 
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
@@ -279,7 +279,7 @@ test('commands get the right arguments from JavaScript, however they are passed 
     'one',
     'ERR Unknown command called from script',
   ]);
-  // Without keys, an argument takes the position that a key had before.
+  // With no keys, the first argument is at the position where the earlier calls had a key.
   await a.send(
     'FUNCTION',
     'LOAD',

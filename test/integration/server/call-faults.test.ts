@@ -196,7 +196,7 @@ test.each(['file', 'socket'] as const)('a replica survives a full sync: %s calls
       await follow();
       await until(async () => faults.fired || (await synced()));
     });
-    // Saves the wait for the next attempt.
+    // Request the sync again instead of waiting for the replica's next attempt.
     await until(async () => (await info(replica)).includes('\nloading:0'));
     await follow();
     await until(synced);

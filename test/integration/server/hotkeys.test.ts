@@ -21,7 +21,7 @@ const END_WINDOW = [
   ['HOTKEYS', 'GET'],
 ];
 
-/** One transaction, so that no window ends unless the commands say so. */
+/** Runs the commands in one transaction, so that a sampling window ends only where the commands end it. */
 async function transaction(commands: string[][]): Promise<unknown[]> {
   return (await client.pipeline([['MULTI'], ...commands, ['EXEC']])).at(-1) as unknown[];
 }
@@ -61,7 +61,7 @@ test('counts the keys that commands access, by database', async () => {
     ['SELECT', '0'],
     ...END_WINDOW,
     ['INFO', 'hotkeys'],
-    // A change keeps the complete window, and a flush removes its database's keys.
+    // A configuration change keeps the last complete window, and a flush removes its database's keys.
     configure(2, 50),
     ['HOTKEYS', 'GET'],
     ['FLUSHDB'],

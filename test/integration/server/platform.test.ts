@@ -1,4 +1,4 @@
-/** The server asks the CPU and the kernel before it relies on them. */
+/** The server checks that the CPU and the kernel support a feature before it uses it. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

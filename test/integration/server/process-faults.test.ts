@@ -245,7 +245,7 @@ describe('TLS', () => {
 
   test('INFO reports only trusted authorities', async () => {
     const folder = join(dir, 'ca');
-    // It expires before the authority in tls-ca-cert-file.
+    // This certificate expires before the authority in tls-ca-cert-file.
     const early = certificates.path('client.crt');
     const serialOf = (path: string) => new X509Certificate(readFileSync(path)).serialNumber;
     cpSync(early, join(folder, 'early.pem'));
@@ -273,7 +273,7 @@ describe('TLS', () => {
     const { client } = await start([...certificates.serverOptions(await freePort()), ...options], { env });
     await client.send('SET', 'k', 'v');
 
-    /** Whether the server sends data to the stranger. */
+    /** Whether the server sends data to a peer with the untrusted certificate. */
     const outbound = (order: (port: number) => Promise<unknown>) =>
       new Promise((resolve, reject) => {
         const peer = createTlsServer(certificates.client('stranger'), (socket) => {
@@ -284,7 +284,10 @@ describe('TLS', () => {
         peer.listen(0, '127.0.0.1', () => order((peer.address() as AddressInfo).port).catch(reject));
         onTestFinished(() => void peer.close());
       });
-    /** Whether the server reads the stranger's data. A client gets a reply, and the bus logs a bad message. */
+    /**
+     * Whether the server reads data from a peer with the untrusted certificate. If so, a client gets a reply,
+     * and the bus logs a bad message.
+     */
     const inbound = async (to: number) => {
       const from = node.server.log.length;
       const socket = connectTls({ ...certificates.client('stranger'), host: '127.0.0.1', port: to });

@@ -1,4 +1,4 @@
-/** The server at the edges of what Linux and OpenSSL promise: descriptors, ACLs, terminals, pipes, keys and clocks. */
+/** Edge cases of Linux and OpenSSL: descriptors, ACLs, terminals, pipes, keys and clocks. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -47,7 +47,7 @@ test('CLIENT PAUSE never ends early', async () => {
   for (let round = 0; round < 30; round++) {
     const began = performance.now();
     await client.send('CLIENT', 'PAUSE', 3);
-    // Arrives just before the end, when no timer can add a delay.
+    // Busy-wait, so that the PING arrives just before the pause ends, when no timer can add a delay.
     while (performance.now() < began + 2.5);
     await client.send('PING');
     expect(performance.now() - began).toBeGreaterThanOrEqual(3);
@@ -57,7 +57,8 @@ test('CLIENT PAUSE never ends early', async () => {
 test('a replica that stalls at the end of a diskless sync does not make the server spin', async () => {
   const { server, client } = await start(['--repl-diskless-sync-delay', '0', '--rdbcompression', 'no']);
   const sleeps = () => readFileSync(`/proc/${server.pid}/stat`, 'latin1').includes(') S ');
-  // At some size the last bytes are in the pipe and not in the socket's buffers.
+  // Try growing sizes. At one of them, the sync's last bytes are still in the pipe when the socket's buffers
+  // are full.
   for (let key = 0; key < 12; key++) {
     await client.send('SET', key, randomBytes(700_000));
     const replica = connect(server.port, '127.0.0.1');

@@ -1,4 +1,4 @@
-/** Subjects of cases in test/valkey-suite.skip that belong to no other test file. */
+/** Covers the behaviour of those cases in test/valkey-suite.skip that fit no other test file. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

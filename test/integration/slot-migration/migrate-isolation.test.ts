@@ -1,4 +1,4 @@
-/** MIGRATE is atomic: what other clients can do while a key is in flight. */
+/** MIGRATE is atomic: tests the commands of other clients while a key is in flight. */
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { FakeTarget } from '../../support/fake-target.js';

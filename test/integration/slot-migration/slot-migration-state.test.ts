@@ -42,7 +42,7 @@ const reaches = ({ client }: Member, name: string, value: string) =>
 async function moveLargeSlot(source: Member, target: Member): Promise<void> {
   await source.client.send('EVAL', "for i = 0, 19999 do redis.call('SET', '{b}:' .. i, 'x') end", 1, 'b');
   await startMigration(source, target);
-  // Without a delay between the attempts, which the deletion might not outlast.
+  // Poll without a delay, because the deletion might finish during one.
   for (;;) {
     const reply = await source.client.send('GET', '{b}:0');
     if (typeof reply !== 'string') return;

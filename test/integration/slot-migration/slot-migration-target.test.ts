@@ -181,7 +181,7 @@ test('a manual failover of the target succeeds while an import receives writes',
   process.kill(target.server.pid, 'SIGSTOP');
   expect(await replica.client.send('CLUSTER', 'FAILOVER')).toBe('OK');
   await expect.poll(() => replica.client.send('CLUSTER', 'INFO')).toContain('mfstart_sent:1');
-  // The request leaves at the end of a turn of the event loop.
+  // The request is only written at the end of an event loop iteration.
   await expect.poll(() => unsentBusBytes(replica)).toBe(0);
   process.kill(replica.server.pid, 'SIGSTOP');
   process.kill(target.server.pid, 'SIGCONT');

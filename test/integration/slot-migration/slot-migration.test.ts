@@ -29,7 +29,7 @@ function commandsOf(seed: number): () => string[] {
     () => ['SUNIONSTORE', some('u'), some('u'), some('u')],
     () => ['SDIFFSTORE', some('u'), some('u'), some('u')],
     () => ['SMOVE', some('u'), some('u'), ...many('m', 1)],
-    // Their weights are some of the strings.
+    // The elements are numbers, so that SORT BY finds their weights in the string keys.
     () => ['RPUSH', some('l'), ...Array.from({ length: 30 }, () => `${below(60)}`)],
     () => ['LMOVE', some('l'), some('l'), 'LEFT', 'RIGHT'],
     () => ['SORT', some('l'), 'BY', key('s*'), 'ALPHA', 'STORE', some('l')],
