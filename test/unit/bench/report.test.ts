@@ -330,7 +330,8 @@ describe('scenarios', () => {
       if (s.kind === 'fragmentation') continue;
       const words = s.dataset.steps.flatMap((step) => (typeof step.send === 'string' ? [] : step.send));
       expect(words.every((w) => w !== '')).toBe(true);
-      // A key number below the step's keyspace and every key of a fixed name.
+      // Counts the keys that the steps create: one per key number below a step's keyspace, plus each key with
+      // a fixed name.
       const keys = s.dataset.steps.reduce((sum, step) => {
         if (typeof step.send === 'string') return sum + step.keyspace;
         const commands = step.send.join(' ').split(' ; ');
@@ -390,8 +391,8 @@ describe('lateness of expiry', () => {
     const late = lateness(40, due, [
       [999_000, 999_100, 40],
       [1_000_900, 1_001_000, 30], // ten are 1 ms late
-      [1_004_900, 1_005_000, 20], // ten 5 ms
-      [1_011_900, 1_012_000, 0], // twenty 2 ms
+      [1_004_900, 1_005_000, 20], // ten are 5 ms late
+      [1_011_900, 1_012_000, 0], // twenty are 2 ms late
     ]);
     expect(late).toEqual({ p50Us: 2000, p99Us: 5000, p999Us: 5000, maxUs: 5000 });
   });

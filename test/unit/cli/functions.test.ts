@@ -33,7 +33,7 @@ afterEach(async () => {
   process.exitCode = undefined;
 });
 
-/** The tool sends a request after the answer to the last one. */
+/** Serves one connection. The tool does not pipeline its requests. */
 function serve(socket: Socket): void {
   let text = '';
   socket.setEncoding('latin1').on('data', (chunk) => {

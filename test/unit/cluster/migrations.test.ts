@@ -61,7 +61,7 @@ class Node {
   primary = true;
   loading = false;
   password: string | null = null;
-  /** Client 1 on either side is the connection. */
+  /** The node at the other end of the migration connection, which is client 1 on both sides. */
   peer: Node | null = null;
   rest = 0;
   replicas: { id: string; failed: boolean }[] = [];

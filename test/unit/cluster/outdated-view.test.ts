@@ -1,4 +1,7 @@
-/** A node that returns from a stall, a partition or a restart must not act on what is no longer true. */
+/**
+ * A node that returns from a stall, a partition or a restart must not act on its outdated view of the
+ * cluster.
+ */
 import { describe, expect, test } from 'vitest';
 import { Flag, MessageFlag, MessageType } from '../../../src/cluster/bus/wire.js';
 import { Harness, id, type Member, saved, slotRange, TIMEOUT } from './harness.js';

@@ -1,4 +1,4 @@
-/** What a node sends and remembers around lost links and restarts. */
+/** The messages that a node sends, and the state that it keeps, after lost links and restarts. */
 import { expect, test } from 'vitest';
 import { lightHeader, publishBody, writeCounts } from '../../../src/cluster/bus/codec.js';
 import { NOTHING_ANNOUNCED } from '../../../src/cluster/bus/extensions.js';

@@ -10,7 +10,10 @@ const CLUSTER = [
   { name: 'r', of: 'a' },
   { name: 's', of: 'a' },
 ] as const;
-/** The replica still has the epoch that it got when the cluster was created. */
+/**
+ * The message fields of a replica that has left its shard. It still has the epoch that it got when the
+ * cluster was created.
+ */
 const LEFT = { replicaOf: null, configEpoch: 5, currentEpoch: 5, slots: new SlotSet() };
 
 describe('a replica that leaves its shard', () => {

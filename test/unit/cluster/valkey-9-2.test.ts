@@ -1,4 +1,4 @@
-/** What Valkey 9.2 has added to the bus and to elections. */
+/** The additions of Valkey 9.2 to the bus and to elections. */
 import { describe, expect, test } from 'vitest';
 import { decodeExtensions } from '../../../src/cluster/bus/extensions.js';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';

@@ -230,7 +230,7 @@ describe('CONFIG REWRITE', () => {
     // Like Valkey, it keeps the empty line behind the last line break as a line of the file.
     expect(readFileSync(join(root, 'a.conf'), 'latin1')).toBe(`${first}\n`);
     expect(readdirSync(root)).toEqual(['a.conf']);
-    // It holds a password.
+    // The file holds a password, so others must not be able to read it.
     expect(statSync(join(root, 'a.conf')).mode & 0o777).toBe(0o660 & ~process.umask());
   });
 

@@ -1,4 +1,7 @@
-/** V8 keeps a function's optimized code only while a closure of it is alive. */
+/**
+ * Runs of a script reuse its closures where possible, because V8 keeps a function's optimized code only while
+ * a closure of it is alive.
+ */
 import { expect, test } from 'vitest';
 import { LuaState } from '../../../../src/scripting/lua/state.js';
 

@@ -155,7 +155,7 @@ describe('a Lua script', () => {
       return process.memoryUsage().heapUsed;
     };
     const before = used();
-    // Each would take 2 KB or more.
+    // A leak would cost 2 KB or more per script.
     expect(used() - before).toBeLessThan(3e6);
   });
 
