@@ -17,7 +17,7 @@ const examples = (pages: string[], language: string) =>
     codeBlocks(readPage(page), language).map((text, i) => [page, i + 1, text] as const),
   );
 
-/** An empty project that resolves `kvasir`, and one level up our development dependencies. */
+/** An empty project that resolves `kvasir`. Our development dependencies are in its parent folder. */
 function createProject() {
   const parent = mkdtempSync(join(tmpdir(), 'kvasir-example-'));
   onTestFinished(() => rmSync(parent, { recursive: true }));

@@ -35,7 +35,7 @@ test.each(PAGES)('%s has no broken link', (page) => {
 });
 
 test('no page of the package links to a file that the package lacks', () => {
-  // A copy without scripts, because npm runs `prepare` even with --ignore-scripts.
+  // Pack a copy whose package.json has no scripts, because npm runs `prepare` even with --ignore-scripts.
   const copy = temporaryDirectory();
   const linked = PAGES.flatMap((page) => [page, ...linksOf(page).map(({ file }) => file)]);
   for (const file of new Set(linked)) cpSync(join(packageRoot, file), join(copy, file), { recursive: true });
