@@ -46,7 +46,7 @@ export class Capacity {
     const budgets = new Map<Shard, Budget>();
     for (const shard of target.shards) {
       const info = await shard.info('memory');
-      const field = (name: string): number => Number(info.get(name) ?? 0);
+      const field = (name: string): number => Number(info[name] ?? 0);
       if (field('maxmemory') === 0) continue;
       const databases = (await shard.databases()).map(([db]) => db);
       const used =

@@ -50,8 +50,6 @@ export function addImportCommand(program: Command): void {
   for (const side of ['source', 'target'] as const)
     addAccessOptions(command.optionsGroup(`Connection to the ${side}:`), side, [passwordVariable(side)]);
   command.action(async (source: string, target: string | undefined, options: ImportOptions) => {
-    // A closed terminal or pipe must not end the process while the target is in import-mode.
-    process.stdout.on('error', () => {});
     try {
       await runImport(source, target, await withAskedPassword(options), new Report(processScreen));
     } catch (error) {

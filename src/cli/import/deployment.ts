@@ -1,4 +1,5 @@
 /** A standalone server or the primaries of a cluster, as the source or the target of an import. */
+import { type Fields, infoRows, parseInfo } from '../../base/info-text.js';
 import { BUFFER_REPLIES, type CommandReply, ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import { type Access, type Argument, Connection } from '../../client/connection.js';
@@ -29,11 +30,9 @@ export const text = (reply: Reply | undefined): string =>
 export const explain = ({ code, message }: ReplyError): string =>
   code === 'MOVED' || code === 'ASK' ? `${message} (slots must not move during an import)` : message;
 
-export function parseInfo(reply: Reply | undefined): Map<string, string> {
-  return new Map(
-    Array.from(text(reply).matchAll(/^([^#:\r\n]+):(.*)$/gm), ([, name, value]) => [name!, value!]),
-  );
-}
+/** An error reply has no fields. */
+export const infoFields = (reply: Reply | undefined): Fields =>
+  parseInfo(reply instanceof ReplyError ? '' : text(reply));
 
 /** A pipelined connection to one primary. Requests go out in call order, those of one tick in one write. */
 export class Shard {
@@ -90,8 +89,8 @@ export class Shard {
     return Array.isArray(reply) ? reply : [];
   }
 
-  async info(section: string): Promise<Map<string, string>> {
-    return parseInfo(await this.ask(['INFO', section]));
+  async info(section: string): Promise<Fields> {
+    return infoFields(await this.ask(['INFO', section]));
   }
 
   /** Undefined if the server lacks the parameter or forbids CONFIG GET. */
@@ -113,8 +112,8 @@ export class Shard {
 
   /** The number of keys, and of those with a deadline, in each database that has any. */
   async databases(): Promise<[db: number, keys: number, expiring: number][]> {
-    const lines = text(await this.ask(['INFO', 'keyspace'])).matchAll(/^db(\d+):keys=(\d+),expires=(\d+)/gm);
-    return Array.from(lines, ([, db, keys, expiring]) => [Number(db), Number(keys), Number(expiring)]);
+    const rows = infoRows(await this.info('keyspace'), 'db');
+    return rows.map(([db, { keys, expires }]) => [Number(db), Number(keys), Number(expires)]);
   }
 
   /** A key can come more than once. Batches shrink when the caller reads large values, which bounds its memory. */
@@ -138,7 +137,7 @@ export class Shard {
 export class Deployment {
   readonly shards: Shard[] = [];
   /** INFO of the server that the user named. */
-  info = new Map<string, string>();
+  info: Fields = {};
   /** The longest that readKey() has taken, which bounds the error of a deadline computed from a TTL. */
   longestReadMs = 0;
   /** By slot; null for a standalone server. */
@@ -152,8 +151,8 @@ export class Deployment {
     const deployment = new Deployment(endpoint);
     const seed = await Shard.open(endpoint.address, endpoint.access);
     try {
-      deployment.info = parseInfo(await seed.ask(['INFO']));
-      if (deployment.info.get('cluster_enabled') === '1') await deployment.#discover(seed);
+      deployment.info = infoFields(await seed.ask(['INFO']));
+      if (deployment.info.cluster_enabled === '1') await deployment.#discover(seed);
       else deployment.shards.push(seed);
       return await work(deployment);
     } finally {
@@ -187,7 +186,7 @@ export class Deployment {
 
   /** The version of Redis that the server is or stands for, such as 7.2. */
   get version(): number {
-    return Number.parseFloat(this.info.get('redis_version') ?? 'Infinity');
+    return Number.parseFloat(this.info.redis_version ?? 'Infinity');
   }
 
   get readsTouchKeys(): boolean {

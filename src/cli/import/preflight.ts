@@ -1,4 +1,5 @@
 /** Finds what would not carry over, without writing anything. */
+import type { Fields } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { builtInModule } from '../../commands/modules.js';
@@ -6,7 +7,7 @@ import { CommandTable } from '../../commands/registry.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
-import { type Deployment, parseInfo, type Reply, text } from './deployment.js';
+import { type Deployment, infoFields, type Reply, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
 import { libraryName } from './library.js';
@@ -102,13 +103,13 @@ async function needsPayloads(source: Source, target: Deployment | null, forSizes
 }
 
 /** @param sources INFO replication of each source shard. */
-async function checkTarget(sources: readonly Map<string, string>[], target: Deployment): Promise<void> {
+async function checkTarget(sources: readonly Fields[], target: Deployment): Promise<void> {
   if (target.version < OLDEST_TARGET)
     throw new ToolError(`The target must be Kvasir, Valkey, or Redis ${OLDEST_TARGET} or later.`);
   await target.each(async (shard) => {
     const info = await shard.info('replication');
-    if (info.get('role') !== 'master') throw new NodeError(shard.name, 'the target is a replica');
-    if (sources.some((other) => other.get('master_replid') === info.get('master_replid')))
+    if (info.role !== 'master') throw new NodeError(shard.name, 'the target is a replica');
+    if (sources.some((other) => other.master_replid === info.master_replid))
       throw new NodeError(shard.name, 'the target is the source, or its primary');
   });
 }
@@ -146,9 +147,9 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
   const from = source.shards[0]!;
   const to = target?.shards[0];
   const commands = new CommandTable();
-  const stats = await source.each(async (shard) => [
-    ...parseInfo(await shard.request(['INFO', 'commandstats'])).keys(),
-  ]);
+  const stats = await source.each(async (shard) =>
+    Object.keys(infoFields(await shard.request(['INFO', 'commandstats']))),
+  );
   const used = [...new Set(stats.flat())].flatMap((field) => /^cmdstat_(.+)/.exec(field)?.[1] ?? []);
   const missing = used.filter((name) => commands.lookup(name) === undefined);
   if (missing.length > 0)
@@ -161,7 +162,7 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
     yield 'The source refuses CLIENT NO-TOUCH. A copy by SCAN makes its keys recently used; a copy by replication does not, but takes a second snapshot to verify.';
 
   for (const shard of source.shards) {
-    const failed = Number(parseInfo(await shard.request(['INFO', 'stats'])).get('unexpected_error_replies'));
+    const failed = Number(infoFields(await shard.request(['INFO', 'stats'])).unexpected_error_replies);
     if (failed > 0)
       yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing, such as the IDs of XADD IDMP.`;
   }

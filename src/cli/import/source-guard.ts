@@ -5,6 +5,7 @@
  * out of WAIT and FAILOVER. This class polls such a server for the remaining cases, in which being connected is enough.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Fields } from '../../base/info-text.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { Shard } from './deployment.js';
 import { PsyncLink, type SyncRequest } from './psync-link.js';
@@ -14,8 +15,6 @@ const DEFAULT_MAX_LAG = 10;
 /** Sentinel remembers every replica that INFO has ever listed, unless its port is invalid. */
 const PORT_HIDDEN_FROM_SENTINEL = -1;
 const NEEDED_FOR_WRITES = 'would accept writes only because it counts the importer for min-replicas-to-write';
-
-type Info = Map<string, string>;
 
 export class SourceGuard {
   /** The fewest replicas that the source may need, if it forbids CONFIG GET. */
@@ -84,17 +83,17 @@ export class SourceGuard {
   async #poll(shard: Shard): Promise<void> {
     const [server, info] = await Promise.all([shard.info('server'), shard.info('replication')]);
     // A shutdown pauses writes until every replica has acknowledged them, or has gone.
-    if (server.has('shutdown_in_milliseconds')) throw new ToolError(`${shard.name} is shutting down.`);
-    if (info.get('role') !== 'master') return;
+    if ('shutdown_in_milliseconds' in server) throw new ToolError(`${shard.name} is shutting down.`);
+    if (info.role !== 'master') return;
     // At offset 0, a replica that has acknowledged nothing looks caught up. WAIT adds a GETACK to the log.
-    if (info.get('master_repl_offset') === '0' && info.get('connected_slaves') !== '0')
+    if (info.master_repl_offset === '0' && info.connected_slaves !== '0')
       await shard.request(['WAIT', 1_000_000, 1]);
     const replicas = replicaLags(info).length;
     const missing = await this.#missingReplicas(shard, info);
-    const links = Number(info.get('connected_slaves')) - replicas;
+    const links = Number(info.connected_slaves) - replicas;
     if (missing > 0 && missing <= links)
       throw new ToolError(`${shard.name} ${NEEDED_FOR_WRITES}, so the importer has disconnected.`);
-    const stuck = info.get('master_failover_state') === 'waiting-for-sync' && replicas === 0;
+    const stuck = info.master_failover_state === 'waiting-for-sync' && replicas === 0;
     if (stuck && !this.#warnedOfFailover)
       this.warn(
         `${shard.name} has paused writes for a FAILOVER, but has no replica to promote. Run FAILOVER ABORT there.`,
@@ -103,8 +102,8 @@ export class SourceGuard {
   }
 
   /** How many more real replicas the source needs to accept writes. */
-  async #missingReplicas(shard: Shard, info: Info): Promise<number> {
-    if (info.get('role') !== 'master' || !info.has('min_slaves_good_slaves')) return 0;
+  async #missingReplicas(shard: Shard, info: Fields): Promise<number> {
+    if (info.role !== 'master' || !('min_slaves_good_slaves' in info)) return 0;
     const maxLag = Number((await shard.setting('min-replicas-max-lag')) ?? DEFAULT_MAX_LAG);
     const good = replicaLags(info).filter((lag) => lag <= maxLag).length;
     this.#assumedMinReplicas ??= Math.max(1, good);
@@ -113,8 +112,8 @@ export class SourceGuard {
 }
 
 /** The lag in seconds of each replica that has a listening port; infinite until it is online. */
-function replicaLags(info: Info): number[] {
-  return [...info]
+function replicaLags(info: Fields): number[] {
+  return Object.entries(info)
     .filter(([name, value]) => /^slave\d+$/.test(name) && /,port=[1-9]/.test(value))
     .map(([, value]) => (value.includes(',state=online') ? Number(/,lag=(\d+)/.exec(value)?.[1]) : Infinity));
 }

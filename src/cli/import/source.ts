@@ -1,5 +1,6 @@
 /** The records of a source: from an RDB file, or from a server by SCAN and DUMP. */
 import { errorCode, strerror } from '../../base/errno.js';
+import type { Fields } from '../../base/info-text.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
@@ -21,9 +22,9 @@ export function readRecords(source: Source, payloads: boolean): AsyncGenerator<D
 }
 
 /** INFO replication of a source shard. @throws NodeError for a replica whose data may be incomplete */
-export async function sourceReplication(shard: Shard): Promise<Map<string, string>> {
+export async function sourceReplication(shard: Shard): Promise<Fields> {
   const info = await shard.info('replication');
-  if (info.get('master_link_status') === 'down' || Number(info.get('replica_failed_commands')) > 0)
+  if (info.master_link_status === 'down' || Number(info.replica_failed_commands) > 0)
     throw new NodeError(
       shard.name,
       'the source is a replica that is not in sync with its primary. Import from the primary, or run REPLICAOF NO ONE to accept its data.',
@@ -32,7 +33,7 @@ export async function sourceReplication(shard: Shard): Promise<Map<string, strin
 }
 
 export const sourceOffset = async (shard: Shard): Promise<number> =>
-  Number((await sourceReplication(shard)).get('master_repl_offset'));
+  Number((await sourceReplication(shard)).master_repl_offset);
 
 async function* fileRecords(path: string, payloads: boolean): AsyncGenerator<DataRecord[]> {
   try {

@@ -2,7 +2,7 @@
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
-import { type Deployment, type KeyName, parseInfo, type Reply } from './deployment.js';
+import { type Deployment, infoFields, type KeyName, type Reply } from './deployment.js';
 import type { Findings } from './findings.js';
 import type { Follower } from './follower.js';
 import {
@@ -220,7 +220,7 @@ export class Verifier {
       const [dump, time, info] = replies.at(-1) as [Reply, Reply, Reply];
       if (dump instanceof ReplyError) throw new NodeError(shard.name, dump.message);
       const expected = toKeyState(source, dump, time);
-      const offset = Number(parseInfo(info).get('master_repl_offset'));
+      const offset = Number(infoFields(info).master_repl_offset);
       follower.stopAt(offset);
       await follower.reach(offset);
       return await this.#compare(name, expected);

@@ -35,7 +35,7 @@ export class Writer {
     private readonly following: boolean,
     readonly skipped: Findings,
   ) {
-    this.#targetIsValkey9 = Number.parseInt(target.info.get('valkey_version') ?? '', 10) >= 9;
+    this.#targetIsValkey9 = Number.parseInt(target.info.valkey_version ?? '', 10) >= 9;
   }
 
   /** Returns the number of keys among the records. */

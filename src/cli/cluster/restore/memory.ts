@@ -32,7 +32,7 @@ const maxKeyBytes = (record: DataRecord): number =>
 /** Bytes left below maxmemory; infinite without a limit. */
 export async function freeMemory(shard: Shard): Promise<number> {
   const info = await shard.info('memory');
-  const field = (name: string): number => Number(info.get(name) ?? 0);
+  const field = (name: string): number => Number(info[name] ?? 0);
   if (field('maxmemory') === 0) return Number.POSITIVE_INFINITY;
   return field('maxmemory') - field('used_memory') + field('mem_not_counted_for_evict');
 }
@@ -47,8 +47,7 @@ export class EvictionGuard {
   /** Null for a shard that does not evict. */
   static async of(shard: Shard): Promise<EvictionGuard | null> {
     const memory = await shard.info('memory');
-    if (Number(memory.get('maxmemory') ?? 0) === 0 || memory.get('maxmemory_policy') === 'noeviction')
-      return null;
+    if (Number(memory.maxmemory ?? 0) === 0 || memory.maxmemory_policy === 'noeviction') return null;
     return new EvictionGuard(shard, await evictions(shard));
   }
 
@@ -64,5 +63,4 @@ export class EvictionGuard {
   }
 }
 
-const evictions = async (shard: Shard): Promise<number> =>
-  Number((await shard.info('stats')).get('evicted_keys'));
+const evictions = async (shard: Shard): Promise<number> => Number((await shard.info('stats')).evicted_keys);
