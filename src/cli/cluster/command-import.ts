@@ -20,6 +20,7 @@ import {
 import { requireHealthy } from './command-check.js';
 import { meetAddress } from './command-nodes.js';
 import type { Context } from './context.js';
+import { Headroom } from './import-headroom.js';
 import { credentials } from './key-mover.js';
 
 export interface ImportOptions extends AccessOptions {
@@ -115,7 +116,13 @@ async function* migrateDatabase(
   { copy, replace, migrateTimeout }: ImportOptions,
 ): AsyncGenerator<[string, Value]> {
   const node = view.members[0]!.connection;
-  const owners = view.primaries.map((primary) => ({ slots: primary.slots, ...meetAddress(view, primary) }));
+  const owners = await Promise.all(
+    view.primaries.map(async (primary) => ({
+      slots: primary.slots,
+      headroom: copy ? null : await Headroom.of(primary.connection),
+      ...meetAddress(view, primary),
+    })),
+  );
   const flags = [...(copy ? ['COPY'] : []), ...(replace ? ['REPLACE'] : []), ...credentials(node.access)];
   await source.ask(['SELECT', db]);
   let cursor = '0';
@@ -124,12 +131,14 @@ async function* migrateDatabase(
     const keySlots = await node.askAll(keys.map((key) => ['CLUSTER', 'KEYSLOT', key]));
     // One at a time: MIGRATE blocks the source, for the whole timeout if the target is unreachable.
     for (const [i, key] of keys.entries()) {
-      const { host, port } = owners.find(({ slots }) => slots.has(Number(keySlots[i])))!;
+      const { host, port, headroom } = owners.find(({ slots }) => slots.has(Number(keySlots[i])))!;
+      await headroom?.reserve(source, key);
       yield [
         key,
         await source.request(['MIGRATE', host, port, '', db, migrateTimeout, ...flags, 'KEYS', key], 0),
       ];
     }
+    await Promise.all(owners.map(({ headroom }) => headroom?.measure()));
     cursor = next;
   } while (cursor !== '0');
 }

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
 import { addressOf, run, startServer } from '../../support/moving.js';
+import { infoField } from '../../support/replication.js';
 import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
 const DAY = 86_400;
@@ -12,7 +13,12 @@ async function start() {
   onTestFinished(() => member!.server.kill());
   await run(source.client, 'SET k 1');
   const sizes = async () => [await source.client.send('DBSIZE'), await member!.client.send('DBSIZE')];
-  return { source, sizes, args: ['import', addressOf(member!.server), '--from', source.address] };
+  return {
+    source,
+    member: member!,
+    sizes,
+    args: ['import', addressOf(member!.server), '--from', source.address],
+  };
 }
 
 test('the help says that keys are deleted', async () => {
@@ -51,4 +57,16 @@ test('in a script it warns, and --copy leaves the source as it is', async () => 
     `This deletes 1 key from ${source.address}`,
   );
   expect(await sizes()).toEqual([0, 1]);
+});
+
+test('it stops before the cluster would evict a key that the source no longer has', async () => {
+  const { source, member, sizes, args } = await start();
+  await run(source.client, ...Array.from({ length: 400 }, (_, i) => `SETRANGE big${i} 20000 x`));
+  const limit = Number(await infoField(member.client, 'used_memory')) + 4 * 2 ** 20;
+  await run(member.client, `CONFIG SET maxmemory ${limit} maxmemory-policy allkeys-lru`);
+  const { code, stdout, stderr } = await runCli(args, {});
+  const [left, moved] = (await sizes()) as [number, number];
+  expect(left + moved).toBe(401);
+  expect(moved).toBeGreaterThan(0);
+  expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('Raise its maxmemory')]);
 });

@@ -1,0 +1,45 @@
+/** Stops `kvasir cluster import` before a primary evicts keys: it would accept every MIGRATE, and the source would delete them too. */
+
+import type { Requester } from '../../client/connection.js';
+import { NodeError } from '../../client/errors.js';
+import { readInfo } from '../../client/info.js';
+
+/** A key may be encoded less compactly than on the source, and its payload takes memory while it arrives. */
+const SIZE_FACTOR = 3;
+const REMEDY = 'The remaining keys are still on the source. Raise its maxmemory, or add --copy.';
+
+export class Headroom {
+  /** A low estimate of the bytes left below maxmemory. */
+  #free = 0;
+
+  private constructor(
+    private readonly primary: Requester,
+    private readonly evictedBefore: string | undefined,
+  ) {}
+
+  /** Null for a primary that does not evict. */
+  static async of(primary: Requester): Promise<Headroom | null> {
+    const info = await readInfo(primary);
+    const evicts = Number(info.maxmemory) > 0 && info.maxmemory_policy !== 'noeviction';
+    return evicts ? new Headroom(primary, info.evicted_keys) : null;
+  }
+
+  /** @throws NodeError if the primary may have to evict keys for this one */
+  async reserve(source: Requester, key: string): Promise<void> {
+    const usage = await source.request(['MEMORY', 'USAGE', key]);
+    const bytes = typeof usage === 'number' ? usage * SIZE_FACTOR : 0;
+    if (bytes >= this.#free) await this.measure();
+    if (bytes >= this.#free)
+      throw new NodeError(this.primary.name, `it may have to evict keys to take more. ${REMEDY}`);
+    this.#free -= bytes;
+  }
+
+  /** @throws NodeError if the primary has evicted keys all the same */
+  async measure(): Promise<void> {
+    const info = await readInfo(this.primary);
+    if (info.evicted_keys !== this.evictedBefore)
+      throw new NodeError(this.primary.name, `it has evicted keys, which may include moved ones. ${REMEDY}`);
+    const used = Number(info.used_memory) - Number(info.mem_not_counted_for_evict ?? 0);
+    this.#free = Number(info.maxmemory) === 0 ? Infinity : Number(info.maxmemory) - used;
+  }
+}
