@@ -103,7 +103,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'hash-seed': 'Fixed seed, for the same SCAN order on several servers.',
     'import-mode': 'Suspend expiry and eviction while a tool copies data in.',
     'import-mode-client':
-      'Kvasir only. The ID of a client whose disconnection ends `import-mode`; 0 for none. `kvasir import` sets it.',
+      'Kvasir only. The ID of a client whose disconnection ends `import-mode`; 0 for none. `kvasir import` sets it. Unless it is 0, `CONFIG REWRITE` stores neither parameter.',
     'locale-collate': 'Locale of SORT ALPHA.',
     'set-proc-title': 'Change the title that `ps` shows.',
     'proc-title-template': 'That title.',

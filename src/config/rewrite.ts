@@ -117,6 +117,8 @@ class Lines {
 function linesOf(config: Config, parameter: Parameter): readonly RewrittenLine[] | null {
   // The primary of a cluster node is decided by the cluster and kept in nodes.conf.
   if (parameter.name === 'replicaof' && config.bool('cluster-enabled')) return [];
+  // A mode that is tied to a connection must not outlast it, and client IDs start again after a restart.
+  if (parameter.name.startsWith('import-mode') && config.int('import-mode-client') !== 0) return [];
   return rewriteValue(parameter, config.raw(parameter));
 }
 
