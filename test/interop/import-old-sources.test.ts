@@ -55,6 +55,7 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
           commands: new CommandTable(),
           targetWasEmpty: true,
           protectLibraries: false,
+          targetHasOtherLibraries: false,
         };
         const replayer = new Replayer(context, source.shards[0]!);
         const apply = (...words: string[]) => replayer.apply(words.map((word) => Buffer.from(word)));

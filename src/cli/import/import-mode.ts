@@ -5,12 +5,13 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { parseFields } from '../../base/info-text.js';
 import { packageRoot } from '../../base/package-root.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import type { Endpoint } from '../access.js';
-import type { Shard } from './deployment.js';
+import { type Shard, text } from './deployment.js';
 
 const WATCHDOG = join(packageRoot, 'dist/bundle/cli/import/watchdog-main.js');
 
@@ -41,6 +42,14 @@ export class ImportMode {
     }
     this.#shards.push(shard);
     await shard.ask(['CLIENT', 'IMPORT-SOURCE', 'ON']);
+  }
+
+  /** @throws NodeError if another client has ended the mode */
+  async requireOn(): Promise<void> {
+    for (const shard of this.#shards) {
+      if ((await shard.setting('import-mode')) === 'no')
+        throw new NodeError(shard.name, 'import-mode was turned off, so keys may have expired too early');
+    }
   }
 
   /** Closes the shards' connections. */
@@ -78,6 +87,18 @@ export class ImportMode {
     });
     if (!watched) this.warn(`If the importer is killed, run CONFIG SET import-mode no on ${name}.`);
   }
+}
+
+/** The first of two imports to finish would end the mode for both, and either could flush the other's keys. @throws NodeError */
+export async function requireNoOtherImport(shard: Shard): Promise<void> {
+  if ((await shard.setting('import-mode')) !== 'yes') return;
+  const clients = text(await shard.request(['CLIENT', 'LIST'])).split('\n');
+  const other = clients.map((line) => parseFields(line, ' ')).find(({ flags }) => flags?.includes('I'));
+  if (other !== undefined)
+    throw new NodeError(
+      shard.name,
+      `another import is running, from ${other.addr}. Let it finish; if it has died, run CLIENT KILL ID ${other.id} there.`,
+    );
 }
 
 /** Uses a new connection, because the import may have failed by losing the old one. Returns why it failed, or null. */

@@ -5,6 +5,7 @@ import { openAddon } from '../../native/addon.js';
 import { type Deployment, type KeyName, type Reply, text } from './deployment.js';
 
 export const NO_DEADLINE = '-1';
+export const ONLY_ON_TARGET = 'exists only on the target';
 
 export interface KeyState {
   /** A DUMP payload; null if the key does not exist. */
@@ -69,9 +70,7 @@ export function compareStates(
     data === null || hasExpired(deadline, now) ? '' : openAddon().payloadDigest(data, now),
   );
   if (expected === '')
-    return actual === '' || hasExpired(target.deadline, now + tolerance.lateMs)
-      ? null
-      : 'exists only on the target';
+    return actual === '' || hasExpired(target.deadline, now + tolerance.lateMs) ? null : ONLY_ON_TARGET;
   if (actual === '')
     return hasExpired(source.deadline, now + tolerance.earlyMs) ? null : 'is missing on the target';
   if (expected === undefined || expected !== actual) return 'has another value on the target';

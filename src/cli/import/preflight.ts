@@ -7,7 +7,7 @@ import { CommandTable } from '../../commands/registry.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
-import { type Deployment, infoFields, type Reply, text } from './deployment.js';
+import { Deployment, infoFields, type Reply, type Shard, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
 import { libraryName } from './library.js';
@@ -33,6 +33,7 @@ export async function preflight(
   report: Report,
 ): Promise<number> {
   report.step('Checking the source');
+  for (const side of [source, target]) if (side instanceof Deployment) await side.each(requireDataServer);
   const replication = typeof source === 'string' ? [] : await source.each(sourceReplication);
   if (target !== null) await checkTarget(replication, target);
   if (typeof source !== 'string') {
@@ -100,6 +101,18 @@ async function needsPayloads(source: Source, target: Deployment | null, forSizes
   if (target === null) return false;
   if (typeof source === 'string') return true;
   return !source.readsTouchKeys && (forSizes || (await target.lacksCommand('HSETEX')));
+}
+
+/** A Sentinel, and a server that has just begun to load, report no keys and would pass for empty. */
+async function requireDataServer(shard: Shard): Promise<void> {
+  const info = await shard.info('default');
+  if ((info.server_mode ?? info.redis_mode) === 'sentinel')
+    throw new NodeError(
+      shard.name,
+      'this is a Sentinel. Name the server that SENTINEL GET-MASTER-ADDR-BY-NAME returns.',
+    );
+  if (info.loading === '1')
+    throw new NodeError(shard.name, 'it is still loading its data. Try again afterwards.');
 }
 
 /** @param sources INFO replication of each source shard. */

@@ -30,8 +30,16 @@ export class PsyncLink {
     this.input = new Spool(socket);
   }
 
-  /** `port` is announced as the listening port. @throws NodeError */
-  static async open({ address, access }: Endpoint, port: number, request: SyncRequest): Promise<PsyncLink> {
+  /**
+   * `port` is announced as the listening port. The source may take long to start a snapshot; a rejection of `cancel` ends that wait.
+   * @throws NodeError
+   */
+  static async open(
+    { address, access }: Endpoint,
+    port: number,
+    request: SyncRequest,
+    cancel?: Promise<never>,
+  ): Promise<PsyncLink> {
     const socket = await dial(address, access);
     const link = new PsyncLink(formatAddress(address), socket);
     // A primary sends newlines or pings while it has nothing else to send.
@@ -47,7 +55,8 @@ export class PsyncLink {
       link.#isObserver = await link.#configure('observer', 1);
       if (request === 'snapshot') await link.#configure('rdb-only', 1);
       const position = typeof request === 'string' ? ['?', -1] : [request.id, request.offset];
-      const reply = await link.#request(['PSYNC', ...position]);
+      const answered = link.#request(['PSYNC', ...position]);
+      const reply = await (cancel === undefined ? answered : Promise.race([cancel, answered]));
       if (!/^\+(FULLRESYNC \w+ \d+|CONTINUE)/.test(reply)) throw new NodeError(link.name, reply.slice(1));
       link.reply = reply.slice(1).split(' ');
       return link;

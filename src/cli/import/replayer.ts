@@ -11,7 +11,7 @@ import { openAddon } from '../../native/addon.js';
 import type { Deployment, KeyName, Shard } from './deployment.js';
 import { describeKey } from './key-state.js';
 import { copyLibrary } from './library.js';
-import { splitByKey, streamOptions, toClientSyntax } from './rewrite.js';
+import { destinationOf, splitByKey, streamOptions, toClientSyntax } from './rewrite.js';
 import type { Writer } from './writer.js';
 
 export interface ReplayContext {
@@ -22,6 +22,8 @@ export interface ReplayContext {
   readonly targetWasEmpty: boolean;
   /** The target has function libraries of its own, and --replace is not set. */
   readonly protectLibraries: boolean;
+  /** The target has function libraries whose names the source lacks, which --replace does not allow to be flushed. */
+  readonly targetHasOtherLibraries: boolean;
 }
 
 export const SLOTS_MOVED = 'The source cluster has moved slots or failed over during the import.';
@@ -100,8 +102,8 @@ export class Replayer {
     return source;
   }
 
-  #send(key: string, args: readonly Argument[]): void {
-    const reply = this.context.writer.send({ db: this.db, key }, args);
+  #send(key: string, args: readonly Argument[], db: number = this.db): void {
+    const reply = this.context.writer.send({ db, key }, args);
     reply.catch(() => {}); // drain() reports it
     this.#pending.push(reply);
   }
@@ -126,9 +128,38 @@ export class Replayer {
       args[3] = payload;
     }
     if (writer.skipped.count > 0 && this.#dependsOnSkipped(name, words, keys)) return;
+    if (writer.ownKeys.size > 0) {
+      if (name === 'del' || name === 'unlink') {
+        // The log also names the keys that the source did not have.
+        for (const key of words.slice(1))
+          if (!writer.ownKeys.has({ db: this.db, key })) this.#send(key, [name, key]);
+        return;
+      }
+      this.#replaceOwnKeys(name, words, keys);
+    }
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
     if (parts === null) this.#send(first, toClientSyntax(name, words, args));
     else for (const part of parts) this.#send((part[1] as Buffer).toString('latin1'), part);
+  }
+
+  /** A key that only the target has was absent when the source ran the command, so it must be absent on the target too. */
+  #replaceOwnKeys(name: string, words: string[], keys: KeyReference[]): void {
+    const { ownKeys } = this.context.writer;
+    const destination = destinationOf(name, words, this.db);
+    const used = destination
+      ? [{ ...destination, flags: KEY_FLAG.OW }]
+      : keys.map(({ position, flags }) => ({ db: this.db, key: words[position]!, flags }));
+    const own = used.filter((one) => ownKeys.has(one));
+    const written = new Set(own.filter(({ flags }) => !(flags & KEY_FLAG.RO)).map(({ key }) => key));
+    const read = own.find(({ key }) => !written.has(key));
+    if (read !== undefined)
+      throw new ToolError(
+        `Cannot follow ${name.toUpperCase()}: it reads the key ${describeKey(read)}, which only the target has.`,
+      );
+    for (const one of own) {
+      ownKeys.delete(one);
+      this.#send(one.key, ['UNLINK', one.key], one.db);
+    }
   }
 
   /** A skipped key that is deleted or overwritten is copied again. A key that is derived from one is skipped too. */
@@ -187,7 +218,9 @@ export class Replayer {
   /** Every shard of a source sends the same change, so a repetition must succeed. */
   async #applyToLibraries(words: string[]): Promise<void> {
     const name = words.slice(0, 2).join(' ').toUpperCase();
-    if (this.context.protectLibraries)
+    const flushes =
+      name === 'FUNCTION FLUSH' || (name === 'FUNCTION RESTORE' && words[3]?.toUpperCase() === 'FLUSH');
+    if (this.context.protectLibraries || (flushes && this.context.targetHasOtherLibraries))
       throw new ToolError(`The source ran ${name}, which could affect the target's own libraries.`);
     if (name === 'FUNCTION LOAD') {
       const source = Buffer.from(words.at(-1)!, 'latin1');
@@ -195,8 +228,7 @@ export class Replayer {
       return;
     }
     let args = words;
-    if (name === 'FUNCTION RESTORE' && words[3]?.toUpperCase() !== 'FLUSH')
-      args = [...words.slice(0, 3), 'REPLACE'];
+    if (name === 'FUNCTION RESTORE' && !flushes) args = [...words.slice(0, 3), 'REPLACE'];
     await this.context.writer.target.each(async (shard) => {
       const reply = await shard.request(args);
       if (reply instanceof ReplyError && reply.message !== 'ERR Library not found')

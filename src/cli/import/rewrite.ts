@@ -1,6 +1,7 @@
 /** Turns commands of a replication log into commands that the target accepts from a client. `words` is `args` as text. */
 import type { Argument } from '../../client/connection.js';
 import type { KeyReference } from '../../commands/keys.js';
+import type { KeyName } from './deployment.js';
 
 /** The positions of the options of XADD or XTRIM, by lower-case name. They end at the entry ID or at IDMP. */
 export function streamOptions(words: readonly string[]): Map<string, number> {
@@ -12,6 +13,14 @@ export function streamOptions(words: readonly string[]): Map<string, number> {
     if (/^(maxlen|minid|limit)$/.test(option)) i += /^[=~]$/.test(words[i + 1] ?? '') ? 2 : 1;
   }
   return options;
+}
+
+/** The key that MOVE or COPY writes, which can be in another database than `db`. Null for other commands. */
+export function destinationOf(name: string, words: readonly string[], db: number): KeyName | null {
+  if (name === 'move') return { db: Number(words[2]), key: words[1]! };
+  if (name !== 'copy') return null;
+  const option = words.findLastIndex((word, i) => i > 2 && /^db$/i.test(word));
+  return { db: option < 0 ? db : Number(words[option + 1]), key: words[2]! };
 }
 
 export function toClientSyntax(name: string, words: readonly string[], args: Buffer[]): Buffer[] {

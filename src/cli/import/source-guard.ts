@@ -48,8 +48,8 @@ export class SourceGuard {
     return missing === 1 ? `${this.shard.name} ${NEEDED_FOR_WRITES}.` : null;
   }
 
-  openLink(request: SyncRequest): Promise<PsyncLink> {
-    return PsyncLink.open(this.shard.connection, this.announcedPort, request);
+  openLink(request: SyncRequest, cancel?: Promise<never>): Promise<PsyncLink> {
+    return PsyncLink.open(this.shard.connection, this.announcedPort, request, cancel);
   }
 
   /** Rejects when the importer has to disconnect, and stays pending otherwise. */

@@ -8,7 +8,8 @@ import type { Progress, Report } from '../cluster/screen.js';
 import { Deployment } from './deployment.js';
 import { Findings } from './findings.js';
 import { Follower } from './follower.js';
-import { ImportMode } from './import-mode.js';
+import { ImportMode, requireNoOtherImport } from './import-mode.js';
+import { libraryName } from './library.js';
 import type { PreflightOptions } from './preflight.js';
 import { SLOTS_MOVED } from './replayer.js';
 import { readRecords, type Source, sourceOffset } from './source.js';
@@ -50,7 +51,9 @@ export class Transfer {
     const stopped = once(stop, 'abort');
     try {
       this.#targetWasEmpty = options.flush === true || (await target.keyCounts()).keys === 0;
-      const writer = typeof source === 'string' ? null : await this.#attach(source);
+      const writer = typeof source === 'string' ? null : await this.#attach(source, stopped);
+      await target.each(requireNoOtherImport);
+      if (stop.aborted) interrupted();
       this.#written = true;
       if (options.flush) await target.each((shard) => shard.ask(['FLUSHALL']));
       this.#evictionGuards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
@@ -75,7 +78,7 @@ export class Transfer {
   }
 
   /** Creates a follower for every shard and returns their writer, or says why that is impossible and returns null. */
-  async #attach(source: Deployment): Promise<Writer | null> {
+  async #attach(source: Deployment, stopped: Promise<unknown>): Promise<Writer | null> {
     const { target, options, report } = this;
     if (options.scan) return this.#fallBackToScan(source, '--scan is set.');
     if (!this.#targetWasEmpty && !options.replace)
@@ -96,18 +99,21 @@ export class Transfer {
     report.step('Requesting a snapshot');
     const writer = new Writer(target, options, true, this.#skipped);
     const libraries = await source.libraries();
-    const protectLibraries =
-      !options.replace && [...(await target.libraries())].some((library) => !libraries.has(library));
+    const names = new Set([...libraries].map(libraryName));
+    const ownLibraries = [...(await target.libraries())].filter((library) => !libraries.has(library));
     const context = {
       source,
       writer,
-      protectLibraries,
+      protectLibraries: !options.replace && ownLibraries.length > 0,
+      targetHasOtherLibraries: ownLibraries.some((library) => !names.has(libraryName(library))),
       commands: new CommandTable(),
       targetWasEmpty: this.#targetWasEmpty,
     };
+    const cancel = Promise.race([this.#sourceAtRisk, stopped.then(interrupted)]);
+    cancel.catch(() => {}); // openLink() reports it
     const attempts = await Promise.allSettled(
       guards.map(async (guard) => {
-        this.#followers.push(new Follower(context, guard, await guard.openLink('full')));
+        this.#followers.push(new Follower(context, guard, await guard.openLink('full', cancel)));
       }),
     );
     const refusal = attempts.find((attempt) => attempt.status === 'rejected');
@@ -159,6 +165,10 @@ export class Transfer {
 
   async #replicate(source: Deployment, writer: Writer, stopped: Promise<unknown>): Promise<void> {
     for (const shard of this.target.shards) await this.#importMode.begin(shard);
+    if (!this.#targetWasEmpty) {
+      this.report.step("Listing the target's keys");
+      await Promise.race([this.#sourceAtRisk, stopped.then(interrupted), writer.listOwnKeys()]);
+    }
     const advance = this.#startProgress('Copying');
     let changesVerified = 0;
     const failed = Promise.race([
@@ -186,6 +196,12 @@ export class Transfer {
       await Promise.race([failed, this.#catchUp(source)]);
     }
     await this.#requireNoEvictions();
+    await this.#importMode.requireOn();
+    // While the source is idle, no write is refused by a target that has been demoted.
+    await this.target.each(async (shard) => {
+      if ((await shard.info('replication')).role !== 'master')
+        throw new NodeError(shard.name, 'the target has become a replica');
+    });
     if (this.#changes > changesVerified)
       this.report.line(
         `Changes since the verification began, applied but not compared: ${this.#changes - changesVerified}.`,

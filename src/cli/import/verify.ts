@@ -14,6 +14,7 @@ import {
   hasRelativeTtls,
   type KeyState,
   NO_DEADLINE,
+  ONLY_ON_TARGET,
   readKey,
   toKeyState,
 } from './key-state.js';
@@ -38,6 +39,7 @@ const CLOCK_TOLERANCE_MS = 1000;
 export class Verifier {
   /** The largest difference between two deadlines of a key that was accepted. */
   #deadlineErrorMs = 0;
+  #targetWasEmpty = true;
 
   /** @param followers One for each shard of the source, or none. */
   constructor(
@@ -51,10 +53,9 @@ export class Verifier {
   /** Adds each difference to `differences`. */
   async run(targetWasEmpty: boolean): Promise<Coverage> {
     const { source, writer } = this;
+    this.#targetWasEmpty = targetWasEmpty;
     const libraries =
-      typeof source === 'string'
-        ? await this.#compareFile(source, targetWasEmpty)
-        : await this.#compareServer(source, targetWasEmpty);
+      typeof source === 'string' ? await this.#compareFile(source) : await this.#compareServer(source);
     const within = this.#deadlineErrorMs > 0 ? ` (to within ${this.#deadlineErrorMs} ms)` : '';
     const compared = ['values', `deadlines${within}`, 'field deadlines', 'stream groups'];
     const notCompared: string[] = [];
@@ -67,7 +68,7 @@ export class Verifier {
   }
 
   /** Returns the file's libraries. A file cannot be asked for one key, so surplus keys are found by counting. */
-  async #compareFile(path: string, targetWasEmpty: boolean): Promise<Set<string>> {
+  async #compareFile(path: string): Promise<Set<string>> {
     const { target, copied } = this.writer;
     const libraries = new Set<string>();
     let permanent = 0;
@@ -78,7 +79,7 @@ export class Verifier {
       }
       await this.#compareRecords(records);
     }
-    if (!targetWasEmpty) return libraries;
+    if (!this.#targetWasEmpty) return libraries;
     // Expiry lowers the total, so the keys without a deadline are also counted alone.
     const found = await target.keyCounts();
     const surplus = Math.max(found.keys - copied, found.keys - found.expiring - permanent);
@@ -88,7 +89,7 @@ export class Verifier {
   }
 
   /** Returns the source's libraries, or null if it does not list them. */
-  async #compareServer(source: Deployment, targetWasEmpty: boolean): Promise<Set<string> | null> {
+  async #compareServer(source: Deployment): Promise<Set<string> | null> {
     if (source.readsTouchKeys && this.followers.length > 0) {
       await Promise.all(
         this.followers.map(async (follower) => {
@@ -98,7 +99,7 @@ export class Verifier {
     } else {
       await this.#compareByScan(source);
     }
-    if (targetWasEmpty) await this.#findSurplus(source);
+    if (this.#targetWasEmpty) await this.#findSurplus(source);
     if (source.version >= 7 && !(await source.listsLibraries())) return null;
     const libraries = await source.libraries();
     for (const follower of this.followers) await follower.reach(await sourceOffset(follower.shard));
@@ -134,7 +135,7 @@ export class Verifier {
     for (const shard of this.writer.target.shards) {
       for await (const names of shard.scan()) {
         if (names.length > 0 && !(await source.hasDatabase(names[0]!.db))) {
-          for (const name of names) this.#report(name, 'exists only on the target');
+          for (const name of names) this.#report(name, ONLY_ON_TARGET);
           continue;
         }
         const found = await Promise.all(names.map((name) => source.exists(name)));
@@ -230,6 +231,8 @@ export class Verifier {
   }
 
   #report(name: KeyName, difference: string | null): void {
+    // A key that has expired on the source is not copied, so the target's own key of that name stays.
+    if (difference === ONLY_ON_TARGET && !this.#targetWasEmpty) return;
     if (difference !== null && !this.writer.isSkipped(name))
       this.differences.add(`Key ${describeKey(name)} ${difference}.`);
   }

@@ -6,6 +6,7 @@ import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { type Deployment, explain, type KeyName } from './deployment.js';
 import type { Findings } from './findings.js';
+import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary } from './library.js';
 
@@ -24,6 +25,8 @@ export const missingDatabase = (target: Deployment, db: number): string =>
 export class Writer {
   copied = 0;
   expired = 0;
+  /** The keys that the target had and the source has not overwritten. Empty until listOwnKeys(). */
+  ownKeys = new KeySet(0);
   /** The names of the keys that were left out, by database. */
   readonly #skippedKeys = new Map<number, Set<string>>();
   readonly #targetIsValkey9: boolean;
@@ -36,6 +39,17 @@ export class Writer {
     readonly skipped: Findings,
   ) {
     this.#targetIsValkey9 = Number.parseInt(target.info.valkey_version ?? '', 10) >= 9;
+  }
+
+  /** Precondition: nothing has been written yet. */
+  async listOwnKeys(): Promise<void> {
+    this.ownKeys = new KeySet((await this.target.keyCounts()).keys);
+    await this.target.each(async (shard) => {
+      for await (const names of shard.scan()) {
+        if (!names.every((name) => this.ownKeys.add(name)))
+          throw new NodeError(shard.name, 'another client is writing to the target');
+      }
+    });
   }
 
   /** Returns the number of keys among the records. */
@@ -96,6 +110,7 @@ export class Writer {
       this.expired++;
       return;
     }
+    this.ownKeys.delete(record);
     const restorable = data.length <= MAX_RESTORE_BYTES && (this.#targetIsValkey9 || !needsValkey9(data));
     if (await (restorable ? this.#restore(record) : this.#build(record))) this.copied++;
     // SCAN can repeat a key. Without changes to apply, verification decides whether the existing one is right.
