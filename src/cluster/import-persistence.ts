@@ -20,8 +20,8 @@ export function persistImport(
 ): () => DiskState {
   const { config, native } = deps;
   if (config.bool('appendonly')) return () => syncAof(deps);
-  // Save points never promise that the latest writes are on disk, so only the snapshot phase saves. Paused
-  // writers do not wait for a second save.
+  // Save points do not guarantee that the latest writes are on disk, so the RDB is saved only in the
+  // 'snapshot' phase. Saving again in the 'paused' phase would prolong the source's write pause.
   const saves = phase === 'snapshot' && config.value('save').length > 0;
   return saves && slots.some((slot) => native.cluster.countKeys(slot) > 0) ? saveRdb(deps.rdb) : () => 'done';
 }

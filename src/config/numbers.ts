@@ -1,5 +1,6 @@
-// Number syntax of valkey.conf. Every function mirrors what the C routines accept, because the border cases are
-// visible to clients: an empty memory value is 0, "+5" is no integer, " 5" is one where strtoll reads it.
+// Number syntax of valkey.conf. Each parser accepts the same input as Valkey's, because clients can see
+// the edge cases: parseMemory("") is 0, parseInteger rejects "+5", and parseLoose accepts " 5", as strtoll
+// does.
 
 const INT64_MIN = -(1n << 63n);
 const INT64_MAX = (1n << 63n) - 1n;

@@ -61,7 +61,10 @@ export function parseEscapes(text: string): Bytes {
   });
 }
 
-/** A command as a shell would take it. */
+/**
+ * Formats a command as one line: escapes unprintable bytes, and quotes arguments that are empty or contain a
+ * space or a double quote.
+ */
 export function formatCommand(args: readonly Bytes[]): string {
   const quote = (arg: Bytes): string =>
     /^$|[ "]/.test(arg) ? `"${printable(arg).replaceAll('"', '\\"')}"` : printable(arg);

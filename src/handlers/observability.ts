@@ -160,7 +160,8 @@ export function latencyHistogram({ server, client }: CommandCall, args: string[]
     entries.set(name, encodeReply(name, client.resp) + encodeReply(histogram, client.resp));
   }
   if (args.length === 2) return new EncodedMap(entries.size, [...entries.values()]);
-  // A repeated name shares its text, so the reply takes little memory until its size has been checked.
+  // A command that is named repeatedly reuses one encoded histogram string, so a huge reply is not
+  // allocated before it is checked against the output buffer limit.
   const groups = new Map<Command, { size: number; text: string }>();
   const parts: string[] = [];
   let size = 0;

@@ -8,7 +8,7 @@
 namespace kvasir {
 
 namespace {
-// Visiting a slot misses the cache, so the search is slower while no resize waits to be finished.
+// Each slot visited costs a cache miss, so a run visits fewer slots when no dict is rehashing.
 constexpr int kSlotsPerRun = 4096, kSlotsPerIdleRun = 256;
 }  // namespace
 

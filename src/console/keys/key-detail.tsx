@@ -17,7 +17,7 @@ interface KeyDetailProps {
   db: number;
   name: Bytes;
   onClose: () => void;
-  /** Reports the key's state, so that a list can follow it. */
+  /** Called after each load, so that the key browser can update the key's type and TTL. */
   onLoad?: (page: ValuePage) => void;
 }
 

@@ -33,7 +33,7 @@ export interface ScriptCalls {
 export interface DebugFunctions {
   /** Stops after the running line; false: there is no debugger. */
   readonly breakpoint: () => boolean;
-  /** Shows values. */
+  /** Implements server.debug(): appends its arguments to the debugger's log. */
   readonly debug: LuaFunction;
 }
 

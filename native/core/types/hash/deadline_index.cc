@@ -122,7 +122,7 @@ struct DeadlineTree::Node {
         std::upper_bound(begin, begin + size, key, [](const Key& k, const Child& c) { return k < c.from; });
     return after == begin ? 0 : static_cast<size_t>(after - begin) - 1;
   }
-  // Both may reallocate, and return the node's new address.
+  // insert(), truncate() and erase() may reallocate the node, and return its new address.
   Node* insert(size_t at, const Child* more, size_t n) {
     Node* node = this;
     if (bytes_for(size + n) > mem_usable(this)) {

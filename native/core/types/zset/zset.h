@@ -139,7 +139,8 @@ RankInterval zset_interval(CollectionView c, const LexRange& range);
 // (base/time_slice.h).
 void zset_erase(Collection* c, RankInterval ranks);
 
-// Big encoding only: one step of a scan, which calls emit(Slice member, double score).
+// Skiplist encoding only. Runs one step of a scan and calls emit(Slice member, double score) for each
+// member.
 template <class F>
 uint64_t zset_scan(CollectionView c, uint64_t cursor, F&& emit) {
   return static_cast<const BigZset*>(c.data)->dict.scan(
