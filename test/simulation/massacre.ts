@@ -60,7 +60,7 @@ export function massacre(settings: MassacreSettings): Massacre | null {
     verbosity: 'warning',
     startWithin: 0,
     warm: true,
-    messageRing: nodes > 1000 ? 2 ** 31 : nodes > 100 ? 2 ** 28 : 0,
+    messageRing: nodes > 500 ? 2 ** 32 - 1 : nodes > 100 ? 2 ** 30 : 0,
     longestOverlap: 3 * nodeTimeout,
     checkEvery: 1000,
     keys: null,
@@ -68,6 +68,8 @@ export function massacre(settings: MassacreSettings): Massacre | null {
   say(
     `${nodes} nodes, ${shards} shards, made after ${wall()}, ${Math.round(process.memoryUsage().rss / 2 ** 20)} MB`,
   );
+  // At the start every primary pings every node. If nodes took time to read those pings, they would not fit in memory.
+  simulation.chargesCosts = false;
   const formed = simulation.until(() => simulation.covered(simulation.live.slice(0, 5)), 60_000);
   if (formed === null) {
     say('it does not form');
@@ -78,6 +80,7 @@ export function massacre(settings: MassacreSettings): Massacre | null {
     simulation.run(Math.min(left, 5000));
     say(`${Math.round(simulation.elapsed / 1000)} s of simulated time after ${wall()}`);
   }
+  simulation.chargesCosts = true;
   const { network } = simulation;
   const before = { bytes: network.bytes, messages: network.messages };
   simulation.run(steady);

@@ -184,7 +184,7 @@ export class SimNode {
   }
 
   charge(ms: number): void {
-    this.#busyUntil = this.freeAt + ms;
+    if (this.simulation.chargesCosts) this.#busyUntil = this.freeAt + ms;
   }
 
   /** Handles a network event in a turn, or queues it while the process is busy. */

@@ -66,6 +66,8 @@ export class Simulation {
   readonly random: Random;
   readonly network: Network;
   readonly ring: Ring | null;
+  /** Whether work keeps a node busy (costs.ts). */
+  chargesCosts = true;
   readonly nodes: SimNode[] = [];
   /** By "ip:bus port". */
   readonly hosts = new Map<string, SimNode>();
