@@ -33,7 +33,7 @@ export class DurableNode {
     this.#deps = deps;
     const { durable, replication } = deps.native;
     this.world = {
-      progress: () => durable.figures(),
+      progress: () => durable.stats(),
       replicas: () =>
         replication.replicas().map(({ id, nodeId, copyId, stage, ackOffset }) => ({
           client: id,

@@ -9,7 +9,7 @@ export interface DebuggerBinding {
   /** Whether the client's next script is debugged, which rules out EVALSHA. */
   setEnabled(client: ClientId, enabled: boolean): void;
   closeAfterReply(client: ClientId): void;
-  /** Stops propagation and records changes for undoRehearsal(). False if that is not possible now. */
-  beginRehearsal(): boolean;
-  undoRehearsal(): void;
+  /** Stops propagation and records changes for rollBackDryRun(). False if that is not possible now. */
+  beginDryRun(): boolean;
+  rollBackDryRun(): void;
 }

@@ -16,7 +16,7 @@ export interface CommitStats {
 }
 
 export interface DurableBinding {
-  figures(): CommitStats;
+  stats(): CommitStats;
   setEnabled(enabled: boolean): void;
   /** Commits nothing until require(), and then only after the required replicas have acknowledged the log. */
   suspend(): void;

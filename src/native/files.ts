@@ -28,7 +28,7 @@ export interface RdbFindings {
   /** The report, as latin1 lines. */
   readonly text: string;
   readonly offset: number;
-  readonly strangeVersion: boolean;
+  readonly unknownVersion: boolean;
   readonly keys: number;
   readonly expires: number;
   readonly expired: number;

@@ -4,7 +4,7 @@ import type { Double, Uint64 } from './types.js';
 export interface InfoBinding {
   /** `migrationPauseMs`: the time left of a slot migration's write pause, if there is one. */
   clients(clusterLinks: Uint64, migrationPauseMs?: Double): string;
-  /** `scriptAndLimitLines` run from total_system_memory to maxmemory_policy. The others are as in MemoryBinding.figures. */
+  /** `scriptAndLimitLines` run from total_system_memory to maxmemory_policy. The others are as in MemoryBinding.stats. */
   memory(pendingStream: Uint64, clusterLinks: Uint64, scriptAndLimitLines: string): string;
   stats(
     fullSyncs: Uint64,

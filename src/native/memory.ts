@@ -58,7 +58,7 @@ export interface DatabaseOverhead {
 
 export interface MemoryBinding {
   /** Computed as in Valkey. The arguments are sizes that TypeScript tracks. Visits no idle client. */
-  figures(pendingStream: Uint64, clusterLinks: Uint64): MemoryStats;
+  stats(pendingStream: Uint64, clusterLinks: Uint64): MemoryStats;
   /** Lists database 0 and the others that have tables. */
   databases(): DatabaseOverhead[];
   /** Returns unused memory to the system, and reports the bytes. With activedefrag, also starts a pass. */

@@ -25,7 +25,7 @@ export interface ProcessBinding {
    * Lets JavaScript use most of this thread's stack instead of 984 KB, so that Lua recurses as deeply as in
    * Valkey.
    */
-  deepenStack(): void;
+  raiseStackLimit(): void;
   /** Sets a thread's CPU affinity. Returns '' or the text of errno. */
   setThreadCpus(thread: ThreadKind, cpus: readonly Int[]): string;
   /** Keeps V8's worker threads from preempting scripts (native/addon/v8_workers.h). False without the privilege. */

@@ -9,7 +9,7 @@ export type ReplicaStage =
   | 'sending'
   | 'online'
   | 'transmitted'
-  | 'loads-apart';
+  | 'bg-transfer';
 
 /** @cpp PauseReason */
 export type PauseReason = 'failover' | 'shutdown' | 'client';

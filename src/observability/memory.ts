@@ -4,7 +4,7 @@ import { bulletList, humanBytes } from './format.js';
 import type { ObservedServer } from './source.js';
 
 export function readMemoryStats({ native, replication, cluster }: ObservedServer): MemoryStats {
-  return native.memory.figures(replication.replicaSide.buffered, cluster?.linkMemory ?? 0);
+  return native.memory.stats(replication.replicaSide.buffered, cluster?.linkMemory ?? 0);
 }
 
 const MB = 1024 * 1024;

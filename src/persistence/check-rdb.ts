@@ -126,7 +126,7 @@ export function reportRdb(
   if (verdict === 'broken') return { verdict, end: offset };
   out(`[offset ${offset}] Check RDB returned error code ${verdict === 'sound' ? 0 : 1} (0 means success)\n`);
   if (verdict === 'sound') {
-    const successLine = found.strangeVersion
+    const successLine = found.unknownVersion
       ? "\\o/ RDB looks OK, but loading requires config 'rdb-version-check relaxed'"
       : '\\o/ RDB looks OK! \\o/';
     out(`[offset ${offset}] ${successLine}\n`);

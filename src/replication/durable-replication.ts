@@ -118,7 +118,7 @@ export class DurableReplication {
     const links = replicas.map(({ id, ackOffset }) => ({ key: this.#keys.get(id)!, client: id, ackOffset }));
     // A replica that disconnects may have been promoted, so it gets the whole timeout.
     const policy = { timeout, reconnectTimeout: timeout, isGone: () => false, mayJoin: () => true };
-    inSync.update(now, native.durable.figures(), links, policy);
+    inSync.update(now, native.durable.stats(), links, policy);
     for (const key of inSync.confirm([])) log.warning(`Replica ${key} is no longer in sync.`);
     for (const key of inSync.members) if (!before.includes(key)) log.notice(`Replica ${key} is in sync.`);
     native.durable.require(inSync.required, inSync.copies);
@@ -131,7 +131,7 @@ export class DurableReplication {
    */
   #checkAnnouncements(): void {
     const { native } = this.#deps;
-    const { committed, lastWrite } = native.durable.figures();
+    const { committed, lastWrite } = native.durable.stats();
     const now = monotonicMs();
     if (committed >= lastWrite || native.links.primary() === undefined) {
       this.#stuck = null;
@@ -162,7 +162,7 @@ export class DurableReplication {
 
   infoFields(status: DurableStatus | null): InfoField[] {
     if (status === null) return [['durable_replication', 'off']];
-    const stats = this.#deps.native.durable.figures();
+    const stats = this.#deps.native.durable.stats();
     const fields: InfoField[] = [['durable_replication', status.mode]];
     if (status.reason !== null) fields.push(['durable_reason', status.reason]);
     if (!this.#following()) fields.push(['durable_in_sync_replicas', status.inSyncReplicas]);

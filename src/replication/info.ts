@@ -17,7 +17,7 @@ export const STAGE_NAMES: Partial<Record<ReplicaInfo['stage'], string>> = {
   sending: 'send_bulk',
   online: 'online',
   transmitted: 'rdb_transmitted',
-  'loads-apart': 'bg_transfer',
+  'bg-transfer': 'bg_transfer',
 };
 
 interface Parts {
@@ -74,7 +74,7 @@ export function lagOf({ stage, ackAge }: ReplicaInfo): number {
 function describeReplica(r: ReplicaInfo, durable: DurableStatus | null): string[] {
   const state = STAGE_NAMES[r.stage];
   if (state === undefined) return [];
-  const type = r.rdbChannel ? 'rdb-channel' : r.stage === 'loads-apart' ? 'main-channel' : 'replica';
+  const type = r.rdbChannel ? 'rdb-channel' : r.stage === 'bg-transfer' ? 'main-channel' : 'replica';
   const inSync = durable === null ? '' : `,in_sync=${durable.isInSync(r) ? 1 : 0}`;
   return [
     `ip=${escapeListValue(r.address)},port=${r.port},state=${state},offset=${r.ackOffset},lag=${lagOf(r)},type=${type}${inSync}`,

@@ -167,7 +167,7 @@ export class PrimarySide {
     if (follows === null) return false;
     native.replication.attach(client, false);
     native.replication.send(client, link.psync2 ? `+CONTINUE ${history.id}\r\n` : '+CONTINUE\r\n');
-    native.replication.setStage(client, link.rdbClientId > 0 ? 'loads-apart' : 'online', false);
+    native.replication.setStage(client, link.rdbClientId > 0 ? 'bg-transfer' : 'online', false);
     if (link.rdbClientId > 0) this.waitingForPsync.onPsync(link.rdbClientId, name);
     log.notice(
       `Partial resynchronization request from ${name} accepted. Sending ${follows} bytes of backlog starting from ` +
@@ -183,7 +183,7 @@ export class PrimarySide {
     const { native } = this.#deps;
     const link = native.replication.describe(client);
     if (link === undefined) return;
-    if (link.stage === 'loads-apart') {
+    if (link.stage === 'bg-transfer') {
       native.replication.setStage(client, 'online', false);
       this.#deps.log.notice(`Synchronization with replica ${replicaName(link)} succeeded`);
     } else {

@@ -72,7 +72,7 @@ export class Debugging {
     const { native, log } = this.deps;
     const isDryRun = this.#modes.get(clientId) === 'yes';
     this.#modes.delete(clientId);
-    if (isDryRun && !native.debugger.beginRehearsal()) {
+    if (isDryRun && !native.debugger.beginDryRun()) {
       const why =
         'Changes cannot be rolled back during a save or a slot migration. Try again later, or use SCRIPT DEBUG SYNC.';
       return { encoded: `-ERR ${why}\r\n` };
@@ -82,7 +82,7 @@ export class Debugging {
     try {
       return this.#debug(connection, isDryRun, source, keys, args, resp);
     } finally {
-      if (isDryRun) native.debugger.undoRehearsal();
+      if (isDryRun) native.debugger.rollBackDryRun();
       connection.close();
       log.write('notice', 'Valkey debugging eval session ended');
     }

@@ -126,7 +126,7 @@ function trimCommandlogs(native: NativeServer, config: Config, changed: readonly
 }
 
 function warnOfEviction(native: NativeServer, limit: number, log: Log): void {
-  const { used } = native.memory.figures(0, 0);
+  const { used } = native.memory.stats(0, 0);
   if (limit === 0 || limit >= used) return;
   log.warning(
     `WARNING: the new maxmemory value set via CONFIG SET (${limit}) is smaller than the current memory usage ` +

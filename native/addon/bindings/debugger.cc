@@ -65,13 +65,13 @@ void DebuggerBinding::close_after_reply(uint64_t client) {
   if (Connection* c = open_connection(reactor, client)) c->flags.close_after_reply = true;
 }
 
-bool DebuggerBinding::begin_rehearsal() {
+bool DebuggerBinding::begin_dry_run() {
   kept.dry_run = Rehearsal::begin(&core.keyspace);
   if (kept.dry_run == nullptr) return false;
   engine.scripts.replicate_to(kToNobody);
   return true;
 }
 
-void DebuggerBinding::undo_rehearsal() { kept.dry_run.reset(); }
+void DebuggerBinding::roll_back_dry_run() { kept.dry_run.reset(); }
 
 }  // namespace kvasir::js

@@ -3,7 +3,7 @@
 
 namespace kvasir::js {
 
-CommitStats DurableBinding::figures() {
+CommitStats DurableBinding::stats() {
   const HeldReplies::Stats& stats = engine.held.stats;
   return {.last_write = core.commits.last_write(core.replication.offset()),
           .committed = core.commits.committed(),

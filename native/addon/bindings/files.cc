@@ -71,7 +71,7 @@ std::optional<RdbFindings> FilesBinding::check_rdb(const std::string& path, bool
   return RdbFindings{.verdict = verdict,
                      .text = check.text(),
                      .offset = check.offset(),
-                     .strange_version = check.unknown_version(),
+                     .unknown_version = check.unknown_version(),
                      .keys = counts.keys,
                      .expires = counts.expires,
                      .expired = counts.expired,

@@ -987,7 +987,7 @@ Napi::Value to_js(Napi::Env env, const ReplicaStage& value) {
     case ReplicaStage::kSending: return latin1(env, "sending");
     case ReplicaStage::kOnline: return latin1(env, "online");
     case ReplicaStage::kTransmitted: return latin1(env, "transmitted");
-    case ReplicaStage::kLoadsApart: return latin1(env, "loads-apart");
+    case ReplicaStage::kBgTransfer: return latin1(env, "bg-transfer");
   }
   throw Napi::TypeError::New(env, "invalid ReplicaStage");
 }
@@ -1090,7 +1090,7 @@ ReplicaStage from_js(const Napi::Value& value) {
   if (name == "sending") return ReplicaStage::kSending;
   if (name == "online") return ReplicaStage::kOnline;
   if (name == "transmitted") return ReplicaStage::kTransmitted;
-  if (name == "loads-apart") return ReplicaStage::kLoadsApart;
+  if (name == "bg-transfer") return ReplicaStage::kBgTransfer;
   throw Napi::TypeError::New(value.Env(), "invalid ReplicaStage: " + name);
 }
 
@@ -1275,7 +1275,7 @@ Napi::Value to_js(Napi::Env env, const RdbFindings& value) {
     "_verdict,"
     "_text,"
     "_offset,"
-    "_strange_version,"
+    "_unknown_version,"
     "_keys,"
     "_expires,"
     "_expired,"
@@ -1286,7 +1286,7 @@ Napi::Value to_js(Napi::Env env, const RdbFindings& value) {
     "'verdict': _verdict,"
     "'text': _text,"
     "'offset': _offset,"
-    "'strangeVersion': _strange_version,"
+    "'unknownVersion': _unknown_version,"
     "'keys': _keys,"
     "'expires': _expires,"
     "'expired': _expired,"
@@ -1297,7 +1297,7 @@ Napi::Value to_js(Napi::Env env, const RdbFindings& value) {
     field_to_js(env, value.verdict),
     field_to_js(env, value.text),
     field_to_js(env, value.offset),
-    field_to_js(env, value.strange_version),
+    field_to_js(env, value.unknown_version),
     field_to_js(env, value.keys),
     field_to_js(env, value.expires),
     field_to_js(env, value.expired),
@@ -1454,12 +1454,12 @@ constexpr Method<BindingContext> kDebuggerBinding[] = {
   {"write", invoke_method<&DebuggerBinding::write>},
   {"setEnabled", invoke_method<&DebuggerBinding::set_enabled>},
   {"closeAfterReply", invoke_method<&DebuggerBinding::close_after_reply>},
-  {"beginRehearsal", invoke_method<&DebuggerBinding::begin_rehearsal>},
-  {"undoRehearsal", invoke_method<&DebuggerBinding::undo_rehearsal>},
+  {"beginDryRun", invoke_method<&DebuggerBinding::begin_dry_run>},
+  {"rollBackDryRun", invoke_method<&DebuggerBinding::roll_back_dry_run>},
 };
 
 constexpr Method<BindingContext> kDurableBinding[] = {
-  {"figures", invoke_method<&DurableBinding::figures>},
+  {"stats", invoke_method<&DurableBinding::stats>},
   {"setEnabled", invoke_method<&DurableBinding::set_enabled>},
   {"suspend", invoke_method<&DurableBinding::suspend>},
   {"require", invoke_method<&DurableBinding::require>},
@@ -1508,7 +1508,7 @@ constexpr Method<BindingContext> kLinksBinding[] = {
 };
 
 constexpr Method<BindingContext> kMemoryBinding[] = {
-  {"figures", invoke_method<&MemoryBinding::figures>},
+  {"stats", invoke_method<&MemoryBinding::stats>},
   {"databases", invoke_method<&MemoryBinding::databases>},
   {"purge", invoke_method<&MemoryBinding::purge>},
 };
@@ -1773,7 +1773,7 @@ constexpr Method<ModuleContext> kProcessBinding[] = {
   {"keepLargeObjectsInHeap", invoke_method<&ProcessBinding::keep_large_objects_in_heap>},
   {"shrinkJsHeap", invoke_method<&ProcessBinding::shrink_js_heap>},
   {"trimMalloc", invoke_method<&ProcessBinding::trim_malloc>},
-  {"deepenStack", invoke_method<&ProcessBinding::deepen_stack>},
+  {"raiseStackLimit", invoke_method<&ProcessBinding::raise_stack_limit>},
   {"setThreadCpus", invoke_method<&ProcessBinding::set_thread_cpus>},
   {"manageWorkerPriority", invoke_method<&ProcessBinding::manage_worker_priority>},
   {"claimHashSeed", invoke_method<&ProcessBinding::claim_hash_seed>},

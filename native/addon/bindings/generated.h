@@ -176,8 +176,8 @@ struct DebuggerBinding : BindingContext {
   void write(uint64_t client, const std::string& data);
   void set_enabled(uint64_t client, bool enabled);
   void close_after_reply(uint64_t client);
-  bool begin_rehearsal();
-  void undo_rehearsal();
+  bool begin_dry_run();
+  void roll_back_dry_run();
 };
 
 struct CommitStats {
@@ -192,7 +192,7 @@ struct CommitStats {
 };
 
 struct DurableBinding : BindingContext {
-  CommitStats figures();
+  CommitStats stats();
   void set_enabled(bool enabled);
   void suspend();
   void require(const std::vector<uint64_t>& replicas, int64_t copies);
@@ -312,7 +312,7 @@ struct DatabaseOverhead {
 };
 
 struct MemoryBinding : BindingContext {
-  MemoryStats figures(uint64_t pending_stream, uint64_t cluster_links);
+  MemoryStats stats(uint64_t pending_stream, uint64_t cluster_links);
   std::vector<DatabaseOverhead> databases();
   Number purge();
 };
@@ -731,7 +731,7 @@ struct RdbFindings {
   RdbCheck::Verdict verdict;
   std::string text;
   Number offset;
-  bool strange_version;
+  bool unknown_version;
   Number keys;
   Number expires;
   Number expired;
@@ -787,7 +787,7 @@ struct ProcessBinding : ModuleContext {
   void keep_large_objects_in_heap();
   void shrink_js_heap();
   void trim_malloc();
-  void deepen_stack();
+  void raise_stack_limit();
   std::string set_thread_cpus(const ThreadKind& thread, const std::vector<int>& cpus);
   bool manage_worker_priority(const std::vector<int>& thread_ids);
   bool claim_hash_seed(const std::string& wanted);

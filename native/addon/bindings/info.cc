@@ -66,7 +66,7 @@ std::string InfoBinding::clients(uint64_t cluster_links, const std::optional<dou
 
 std::string InfoBinding::memory(uint64_t pending_stream, uint64_t cluster_links,
                                 const std::string& script_and_limit_lines) {
-  const MemoryStats m = MemoryBinding{*this}.figures(pending_stream, cluster_links);
+  const MemoryStats m = MemoryBinding{*this}.stats(pending_stream, cluster_links);
   const Eviction& eviction = engine.eviction;
   const SnapshotMemory& snapshots = core.keyspace.snapshot_memory();
   const LazyfreeStats lazy = lazyfree_stats();

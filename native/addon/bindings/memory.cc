@@ -40,7 +40,7 @@ MemoryExcess excess_of(size_t outer, size_t inner) {
 
 }  // namespace
 
-MemoryStats MemoryBinding::figures(uint64_t pending_stream, uint64_t cluster_links) {
+MemoryStats MemoryBinding::stats(uint64_t pending_stream, uint64_t cluster_links) {
   const size_t used = engine.load.note_used();
   const size_t startup = kept.startup_memory;
   const LoadSamples::Memory& sample = engine.load.memory();

@@ -121,7 +121,7 @@ void ProcessBinding::shrink_js_heap() { V8Isolate().shrink_heap(); }
 
 void ProcessBinding::trim_malloc() { run_in_background(mem_return_large); }
 
-void ProcessBinding::deepen_stack() {
+void ProcessBinding::raise_stack_limit() {
   constexpr size_t kMost = 8 << 20, kReserve = 2 << 20, kDefault = 1 << 20;
   rlimit size{};
   if (getrlimit(RLIMIT_STACK, &size) != 0) return;

@@ -17,7 +17,7 @@ enum class ReplicaStage : uint8_t {
   kSending,      // send_bulk: the RDB file is being sent
   kOnline,       // online: receives the log, or will after its first ACK
   kTransmitted,  // rdb_transmitted: asked only for the RDB, which has been sent
-  kLoadsApart,   // bg_transfer: receives the log while it loads the RDB from its RDB channel
+  kBgTransfer,   // bg_transfer: receives the log while it loads the RDB from its RDB channel
 };
 
 struct ReplicaLink {
@@ -59,7 +59,7 @@ struct ReplicaLink {
   // Whether the log may be sent now.
   [[nodiscard]] bool streams() const {
     return reader != nullptr && !held &&
-           (stage == ReplicaStage::kOnline || stage == ReplicaStage::kLoadsApart);
+           (stage == ReplicaStage::kOnline || stage == ReplicaStage::kBgTransfer);
   }
   // Bytes of the log that have not been sent.
   [[nodiscard]] uint64_t behind() const { return reader == nullptr ? 0 : reader->pending(); }

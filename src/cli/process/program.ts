@@ -33,7 +33,7 @@ import { findV8Workers } from './v8-workers.js';
 export async function serve(start: ServerStart): Promise<void> {
   const addon = openAddon();
   addon.keepLargeObjectsInHeap();
-  addon.deepenStack();
+  addon.raiseStackLimit();
   closeLostTerminalsAtExit();
   const setup = readConfiguration(start);
   const { config, log } = setup;
@@ -120,7 +120,7 @@ function hostServer(
   config.onApply('watchdog-period', () => void armWatchdog(config));
 
   const trimmer: HeapTrimmer = new HeapTrimmer(config, openAddon(), () => {
-    const { used, rss, resident } = server.native.memory.figures(0, 0);
+    const { used, rss, resident } = server.native.memory.stats(0, 0);
     return { used, overhead: rss - resident - server.programs.retained.total };
   });
   let restartDelayMs: number | null = null;

@@ -90,8 +90,8 @@ describe('version 81', () => {
     await load(rdbFile('VALKEY081', `\0${string('k')}${string('v')}`));
     expect(await run(client, 'GET k', 'SAVE')).toEqual(['v', 'OK']);
     expect(readFileSync(join(server.directory, 'dump.rdb'), 'latin1')).toMatch(/^VALKEY080/);
-    expect(check(rdbFile('VALKEY081', '')).strangeVersion).toBe(false);
-    expect(check(rdbFile('VALKEY082', '')).strangeVersion).toBe(true);
+    expect(check(rdbFile('VALKEY081', '')).unknownVersion).toBe(false);
+    expect(check(rdbFile('VALKEY082', '')).unknownVersion).toBe(true);
   });
 
   test('in RESTORE and FUNCTION RESTORE is propagated in a version that Valkey 9.1 reads', async () => {

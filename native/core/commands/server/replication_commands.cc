@@ -108,7 +108,7 @@ void note_ack(const Call& call, int at) {
   const bool has_fack = call.argc() > at + 3 && equals_nocase(call.arg(at + 2), "fack");
   if (has_fack && !parse_i64(call.arg(at + 3), &synced)) return;
   call.core.replication.acknowledged(c, offset, synced, call.core.mono_s);
-  if (c.replica->held || c.replica->stage == ReplicaStage::kLoadsApart) {
+  if (c.replica->held || c.replica->stage == ReplicaStage::kBgTransfer) {
     call.core.hooks->emit(ReplicaSyncAckEvent{c.id});
   }
   note_durable_fields(call, at + (has_fack ? 4 : 2));
