@@ -397,6 +397,10 @@ export function checkAof(program: string, args: readonly string[], io: CheckAofI
       io.out(`${version}\n`);
       return 0;
     }
+    if (args[0] === '-h' || args[0] === '--help') {
+      io.out(CHECK_AOF_USAGE(program));
+      return 0;
+    }
     path = args[0]!;
   } else if (args.length === 2 && args[0] === '--fix') {
     options = { fix: true, truncateTo: null };

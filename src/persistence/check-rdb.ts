@@ -162,9 +162,14 @@ export function checkRdb(program: string, args: readonly string[], io: CheckRdbI
     io.out(`${version}\n`);
     return 0;
   }
+  const usage = `Usage: ${program} <rdb-file-name> [--format table|info|csv] [--stats] [--output <file>]\n`;
+  if (args.length === 1 && (path === '-h' || path === '--help')) {
+    io.out(usage);
+    return 0;
+  }
   const options = parseOptions(rest);
   if (path === undefined || options === null) {
-    io.err(`Usage: ${program} <rdb-file-name> [--format table|info|csv] [--stats] [--output <file>]\n`);
+    io.err(usage);
     return 1;
   }
   try {
