@@ -20,6 +20,9 @@ export interface TlsSettings extends ConnectionOptions {
   readonly seedHost?: string | undefined;
 }
 
+/** Applies without a timeout too: a plain port waits for the end of a line, and may never answer a handshake. */
+const HANDSHAKE_TIMEOUT_MS = 5000;
+
 export type Argument = string | number | Buffer;
 
 export type Value = string | number | null | ReplyError | Value[];
@@ -179,8 +182,15 @@ export function dial(address: Address, { timeoutMs, tls = null }: Access): Promi
       reject(new NodeError(formatAddress(address), detail));
     };
     const onError = (error: NodeJS.ErrnoException) => fail(`could not connect (${error.code})`);
-    const onTimeout = () => fail(`could not connect within ${timeoutMs} ms`);
+    const handshakeMs = timeoutMs || HANDSHAKE_TIMEOUT_MS;
+    const onTimeout = () =>
+      fail(
+        socket.connecting
+          ? `could not connect within ${timeoutMs} ms`
+          : `could not connect: no TLS handshake within ${handshakeMs} ms. Is this a TLS port?`,
+      );
     socket.setTimeout(timeoutMs).once('timeout', onTimeout).once('error', onError);
+    if (tls !== null) socket.once('connect', () => socket.setTimeout(handshakeMs));
     socket.once(tls === null ? 'connect' : 'secureConnect', () =>
       resolve(socket.setTimeout(0).off('timeout', onTimeout).off('error', onError)),
     );

@@ -35,7 +35,12 @@ export function addShellCommand(program: Command): void {
     .option('-c, --follow-redirects', 'follow MOVED and ASK in a cluster')
     .addOption(new Option('-4, --ipv4', "try a host's IPv4 addresses first").conflicts('ipv6'))
     .option('-6, --ipv6', "try a host's IPv6 addresses first")
-    .option('-t, --timeout <seconds>', 'timeout for connecting; 0 for none', seconds, 0)
+    .option(
+      '-t, --timeout <seconds>',
+      'timeout for connecting; 0 for none, but 5 for a TLS handshake',
+      seconds,
+      0,
+    )
     .addOption(new Option('-2, --resp2', 'use RESP2 (default, except for JSON)').conflicts('resp3'))
     .option('-3, --resp3', 'use RESP3');
   addAccessOptions(cli)

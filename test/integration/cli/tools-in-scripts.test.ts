@@ -2,10 +2,12 @@
  * Behaviour of every `kvasir` command that shell scripts rely on: `-h HOST` never asks for help, and a closed
  * pipe prints no error.
  */
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createProgram } from '../../../src/cli/main.js';
 import { KVASIR_SERVER } from '../../support/kvasir.js';
 import { addressOf, createCluster, slotCount } from '../../support/tool-cluster.js';
@@ -30,10 +32,13 @@ test('no command declares -h for anything but a host', () => {
   }
 });
 
-test.each(['', 'cli', 'cluster check', 'server'])('kvasir %s -h prints help', async (command) => {
-  const tool = kvasir(...command.split(' ').filter(Boolean), '-h');
-  expect(await tool.finish()).toMatchObject({ code: 0, stdout: expect.stringContaining('Usage:') });
-});
+test.each(['', 'cli', 'cluster check', 'server', 'check-rdb', 'check-aof'])(
+  'kvasir %s -h prints help',
+  async (command) => {
+    const tool = kvasir(...command.split(' ').filter(Boolean), '-h');
+    expect(await tool.finish()).toMatchObject({ code: 0, stdout: expect.stringContaining('Usage:') });
+  },
+);
 
 test.each([
   '-h 127.0.0.1 cli ping',
@@ -43,6 +48,17 @@ test.each([
   'functions deploy one.js -h',
 ])('kvasir %s fails', async (line) => {
   expect(await kvasir(...line.split(' ')).finish()).toMatchObject({ code: 1 });
+});
+
+test('--tls fails on a port that never answers the handshake, also without -t', async () => {
+  const silent = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  const { port } = silent.address() as AddressInfo;
+  expect(await kvasir('cli', '--tls', '-p', port, 'ping').finish()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('no TLS handshake within 5000 ms. Is this a TLS port?'),
+  });
 });
 
 test('commands finish their work when the pipe is closed, and keep their exit code', async () => {
