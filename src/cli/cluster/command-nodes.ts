@@ -2,6 +2,7 @@
 
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
+import type { Value } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
 import { ClusterView, type Member } from '../../client/view.js';
@@ -79,11 +80,22 @@ async function copyFunctions({ report }: Context, from: Member, to: Member): Pro
     if (has) report.warning(`Could not copy the functions from ${from.name}: ${dump.message}`);
     return;
   }
-  const present = await to.connection.ask(['FUNCTION', 'LIST']);
-  if (Array.isArray(present) && present.length > 0) {
+  const present = await listLibraries(to);
+  if (present !== '') {
+    // An interrupted run has copied them.
+    if (present === (await listLibraries(from))) return;
     throw new NodeError(to.name, 'the node already has functions; remove them with FUNCTION FLUSH');
   }
   await to.connection.ask(['FUNCTION', 'RESTORE', String(dump)]);
+}
+
+/** The code of all libraries, in an order that is the same on every node. */
+async function listLibraries({ connection }: Member): Promise<string> {
+  const libraries = (await connection.ask(['FUNCTION', 'LIST', 'WITHCODE'])) as Value[][];
+  return libraries
+    .map((fields) => JSON.stringify(fields[fields.lastIndexOf('library_code') + 1]))
+    .sort()
+    .join();
 }
 
 function fewestReplicas(view: ClusterView): Member {

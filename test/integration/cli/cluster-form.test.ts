@@ -34,6 +34,18 @@ describe('form', () => {
     expect(await form(0, nodes, '--replicas', 1)).not.toContain('>>>');
   });
 
+  test('adds a node to which an interrupted run has copied the functions, but none with others', async () => {
+    const [[old], [fresh]] = [await createCluster(1), await startNodes(1)];
+    const library = (result: number) =>
+      `#!lua name=lib\nserver.register_function('f', function() return ${result} end)`;
+    await old.client.send('FUNCTION', 'LOAD', library(1));
+    await fresh.client.send('FUNCTION', 'LOAD', library(2));
+    expect(await form(1, [old, fresh])).toContain('already has functions');
+    await fresh.client.send('FUNCTION', 'LOAD', 'REPLACE', library(1));
+    await form(0, [old, fresh]);
+    expect(await nodesOf(old)).toContain(fresh.id);
+  });
+
   test('does not merge two clusters', async () => {
     const [[a], [b]] = [await createCluster(1), await createCluster(1)];
     expect(await form(1, [a, b])).toContain('are in different clusters. Nothing was changed.');
@@ -73,6 +85,16 @@ describe('hand-over', () => {
     expect(await primaryOf(replica)).toBe(primary.id);
     await tool(0, 'hand-over', addressOf(primary));
     expect(await primaryOf(primary)).toBe(replica.id);
+  });
+
+  test("does not take the migration of a primary's first slot for a failover", async () => {
+    const [source, target] = await createCluster(2, 1);
+    // The source has not heard yet that the target claims slot 0.
+    await source.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -2);
+    await target.client.send('CLUSTER', 'SETSLOT', 0, 'IMPORTING', source.id);
+    await target.client.send('CLUSTER', 'SETSLOT', 0, 'NODE', target.id);
+    expect([await slotCount(source), await slotCount(target)]).toEqual([8192, 8193]);
+    expect(await tool(0, 'hand-over', addressOf(source), '--dry-run')).toContain('Handing over the slots');
   });
 
   test('fails without a replica', async () => {

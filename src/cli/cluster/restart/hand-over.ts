@@ -56,11 +56,13 @@ export async function runHandOver(context: Context, address: Address): Promise<b
  * has not learned that yet.
  */
 function ownsSlots(view: ClusterView, id: string): boolean {
-  const { slots, epoch } = view.member(id);
+  const { slots, epoch, lines } = view.member(id);
   const [first] = slots;
-  return (
-    first !== undefined && !view.primaries.some((other) => other.slots.has(first) && other.epoch > epoch)
+  // A claim by any other primary is the end of a migration, and says nothing about the remaining slots.
+  const promoted = view.primaries.filter((other) =>
+    lines.some((line) => line.id === other.id && line.primaryId === id),
   );
+  return first !== undefined && !promoted.some((other) => other.slots.has(first) && other.epoch > epoch);
 }
 
 function unawareNode({ members }: ClusterView, id: string): string | null {
