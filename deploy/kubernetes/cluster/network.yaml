@@ -18,6 +18,8 @@ kind: Service
 metadata:
   name: kvasir
 spec:
+  # The console's requests must stay on one node.
+  sessionAffinity: ClientIP
   selector:
     app.kubernetes.io/name: kvasir
   ports:

@@ -18,11 +18,10 @@ export function NodePicker({
   if (data === undefined) return null;
   const options = data
     .toSorted(byName)
-    .map(({ id, name, myself, primaryId }) => [
-      myself ? '' : id,
-      `${name} (${primaryId === null ? 'primary' : 'replica'})`,
-    ]);
+    .map(({ id, name, primaryId }) => [id, `${name} (${primaryId === null ? 'primary' : 'replica'})`]);
+  // A choice is always an ID. Behind a load balancer, '' may be another node for each request.
+  const shown = node || (data.find(({ myself }) => myself)?.id ?? '');
   return (
-    <Select<NodeId> label="Node" options={Object.fromEntries(options)} value={node} onChange={onChange} />
+    <Select<NodeId> label="Node" options={Object.fromEntries(options)} value={shown} onChange={onChange} />
   );
 }

@@ -79,12 +79,12 @@ export function CommandScreen({ node, picker, transcript, onChange }: CommandScr
     setLine((current) => (current === entry.line ? '' : current));
     recalled.current = 0;
   };
-  const send = async (text: string, confirmed: boolean): Promise<void> => {
+  const send = async (text: string, confirmed: boolean, confirmedNode: string | null): Promise<void> => {
     const args = parseLine(text);
     if (args.length === 0) return;
     setQuestion(undefined);
     try {
-      const result = await call('command', { node, db, args, confirmed });
+      const result = await call('command', { node, db, args, confirmed, confirmedNode });
       if ('warning' in result) setQuestion({ line: text, ...result });
       else record({ line: text, where: `${result.node} · db ${db}`, outcome: result });
     } catch (failure) {
@@ -129,7 +129,7 @@ export function CommandScreen({ node, picker, transcript, onChange }: CommandScr
           </ul>
         )}
         <ErrorNotice error={error} />
-        <Form class="row" onSubmit={() => run(() => send(line, false))}>
+        <Form class="row" onSubmit={() => run(() => send(line, false, null))}>
           <input
             class="grow code"
             aria-label="Command"
@@ -154,7 +154,7 @@ export function CommandScreen({ node, picker, transcript, onChange }: CommandScr
           <Facts inline facts={{ Node: question.node ?? 'The owner of its keys', Database: db }} />
           <div class="row end">
             <Button onClick={() => setQuestion(undefined)}>Cancel</Button>
-            <Button danger primary onClick={() => run(() => send(question.line, true))}>
+            <Button danger primary onClick={() => run(() => send(question.line, true, question.node))}>
               Run command
             </Button>
           </div>

@@ -60,6 +60,13 @@ export const runCommand: Endpoint<'command'> = async (session, input) => {
   let node = await openDatabase(session, input.bytes('node'), db);
   if (warning !== null && !input.flag('confirmed'))
     return { warning, node: session.clustered && command && hasKeys(command) ? null : node.name };
+  // A load balancer may send the confirmation to another server than the question.
+  if (input.has('confirmedNode') && input.bytes('confirmedNode') !== node.name) {
+    throw new HttpError(
+      409,
+      `The command was not sent, because the request reached ${node.name} and not the confirmed node. Open the console at the address of one node.`,
+    );
+  }
 
   let reply = await sendWrite(node, args);
   for (let redirects = 0; session.clustered && redirects < MAX_REDIRECTS; redirects++) {

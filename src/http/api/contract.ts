@@ -24,7 +24,14 @@ export interface Api {
   replace(input: ElementName & { digest: string; value: string }): null;
   delete(input: { db: number; key: Bytes }): null;
   expire(input: { db: number; key: Bytes; seconds?: number; persist?: boolean }): null;
-  command(input: { node: NodeId; db: number; args: readonly Bytes[]; confirmed: boolean }): CommandResult;
+  /** `confirmedNode` is the `node` of the warning. Another node refuses the command. */
+  command(input: {
+    node: NodeId;
+    db: number;
+    args: readonly Bytes[];
+    confirmed: boolean;
+    confirmedNode: string | null;
+  }): CommandResult;
   'sample-sources'(input: { db: number }): SampleSource[];
   /** With `random`, keys are drawn with RANDOMKEY instead of SCAN, and may repeat. */
   sample(input: { node: NodeId; db: number; lfu: boolean; random: boolean; cursor: string }): SamplePage;

@@ -27,7 +27,8 @@ function required(element: Bytes | null): Bytes {
 
 async function hasFieldTtl({ node, key, element }: ElementAddress): Promise<boolean> {
   const reply = await node.request(['HPTTL', key, 'FIELDS', 1, required(element)]);
-  if (!(reply instanceof ReplyError)) return countOf(listOf(reply)[0]) !== null;
+  // -2 means that the field has just expired. It counts as a TTL, so that FXX refuses the write.
+  if (!(reply instanceof ReplyError)) return listOf(reply)[0] !== -1;
   // A server without the command has no field TTLs. After any other error, the field may have one.
   if (reply.message.startsWith('ERR unknown command')) return false;
   throw new HttpError(403, `The edit could drop the field's TTL, because HPTTL failed: ${reply.message}`);

@@ -5,6 +5,7 @@ import { createCluster } from 'kvasir';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { httpClient, startHttpServer } from '../../support/http.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
+import { Network } from '../../support/relays.js';
 import { infoField } from '../../support/replication.js';
 import { findValkeyServer, startValkey } from '../../support/valkey.js';
 
@@ -30,6 +31,16 @@ function actions(api, options = {}) {
 async function start(options = {}) {
   const started = await startHttpServer({ 'http-console-writes': 'yes', ...options });
   return { ...started, ...actions(started.api), call: started.server.call.bind(started.server) };
+}
+
+/** Starts `kvasir console` for a server. */
+async function serve(serverPort: number, ...flags: string[]) {
+  const { port, api } = httpClient(await freePort());
+  const args = ['bin/kvasir', 'console', `127.0.0.1:${serverPort}`, '--http-port', `${port}`, ...flags];
+  const child = spawn(process.execPath, args);
+  onTestFinished(() => void child.kill());
+  await once(child.stdout, 'data');
+  return api;
 }
 
 const WRITES = {
@@ -316,6 +327,15 @@ describe('typed commands', () => {
     expect((await run('NOSUCH')).error).toMatch(/^ERR unknown command/);
   });
 
+  test('do not run on another server than the confirmation named, as behind a load balancer', async () => {
+    const [first, second] = [await start(), await start()];
+    for (const { call } of [first, second]) await call('SET', 'key', 'value');
+    const { node: confirmedNode } = await first.submit('FLUSHALL');
+    await expect(second.run('FLUSHALL', { confirmedNode })).rejects.toThrow(/^409 .*was not sent/);
+    await first.run('FLUSHALL', { confirmedNode });
+    expect([await first.call('DBSIZE'), await second.call('DBSIZE')]).toEqual([0, 1]);
+  });
+
   test('that block, subscribe, change the connection or are protected are refused, also when renamed', async () => {
     const { call, run } = await start({
       'rename-command': ['subscribe listen'],
@@ -349,15 +369,7 @@ test.skipIf(!valkey)(
     const server = await startValkey(valkey!);
     onTestFinished(() => server.stop());
     const client = await server.connect();
-    const serve = async (...flags: string[]) => {
-      const { port, api } = httpClient(await freePort());
-      const args = ['bin/kvasir', 'console', `127.0.0.1:${server.port}`, '--http-port', `${port}`, ...flags];
-      const child = spawn(process.execPath, args);
-      onTestFinished(() => void child.kill());
-      await once(child.stdout, 'data');
-      return api;
-    };
-    const [readOnly, api] = await Promise.all([serve(), serve('--allow-writes')]);
+    const [readOnly, api] = await Promise.all([serve(server.port), serve(server.port, '--allow-writes')]);
     await expect(readOnly('delete', WRITES.delete)).rejects.toThrow(/^403 .*--allow-writes/);
     await checkEdits(client.send.bind(client), api);
 
@@ -369,3 +381,22 @@ test.skipIf(!valkey)(
     expect(hidden).toBeGreaterThan(2);
   },
 );
+
+test('a field that expires during an edit does not return without its TTL', async () => {
+  const port = await freePort();
+  const { call } = await start({ port, 'enable-debug-command': true });
+  const network = new Network();
+  onTestFinished(() => network.close());
+  network.name('127.0.0.1', 'console');
+  const api = await serve(await network.relay('server', port), '--allow-writes');
+  await call('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+  await call('HSET', 'hash', 'field', 'old', 'other', 'value');
+  const save = await actions(api).open('hash', 'hash', 'field');
+  network.hold({ from: 'console', to: 'server', by: 'from', word: 'HPTTL' });
+  await call('HPEXPIRE', 'hash', 1000, 'FIELDS', 1, 'field');
+  const outcome = save('new').catch((error) => error.message);
+  await expect.poll(() => call('HEXISTS', 'hash', 'field')).toBe(0);
+  network.release();
+  expect(await outcome).toMatch(/^409/);
+  expect(await call('HEXISTS', 'hash', 'field')).toBe(0);
+});
