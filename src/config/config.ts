@@ -142,6 +142,8 @@ export class Config implements ValidationContext {
 
   readonly #values = new Map<string, Value>();
   readonly #loadedNames = new Set<string>();
+  /** The parameters for which the entry point has its own default. CONFIG REWRITE writes them whatever their value. */
+  readonly presets = new Set<string>();
   readonly #setNames = new Set<string>();
   readonly #hooks = new Map<string, ApplyHook[]>();
   readonly #listeners = new Set<ChangeListener>();

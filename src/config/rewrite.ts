@@ -140,10 +140,8 @@ function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void
     // Even a default needs a line to override an included file. `dir` stays, because includes may be relative to it.
     const overrides = lines.hasIncludes && config.wasSet(parameter) && parameter.name !== 'dir';
     if (overrides) lines.dropBeforeIncludes(parameter.name);
-    lines.rewrite(
-      parameter.name,
-      overrides ? rewritten.map(({ text }) => ({ text, force: true })) : rewritten,
-    );
+    const force = overrides || config.presets.has(parameter.name);
+    lines.rewrite(parameter.name, force ? rewritten.map(({ text }) => ({ text, force: true })) : rewritten);
   }
   const inAclFile = config.str('aclfile') !== '';
   rewriteAcl(lines, 'role', inAclFile ? [] : (options.roles?.() ?? []));

@@ -84,7 +84,9 @@ function readConfiguration({ configFile, stdin, options, defaults, check }: Serv
   };
   try {
     const setup = configure(new ProcessDirectory(), (config, directives) => {
-      if (defaults !== undefined) loadDirectives(config, defaults, directives);
+      if (defaults !== undefined) {
+        for (const name of loadDirectives(config, defaults, directives)) config.presets.add(name);
+      }
       loadConfig(config, sources, directives);
     });
     check?.(setup);

@@ -1,6 +1,6 @@
 /** The entry point and the health check of the Dockerfile, run on plain processes. */
 import { createHash } from 'node:crypto';
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
@@ -131,4 +131,78 @@ test('a volume with only an RDB file is refused, and the remedy loads it', async
   renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
   await start();
   expect(await cli('get', 'a')).toBe('1');
+});
+
+test('a nopass default user can neither cancel the password nor lock every client out', async () => {
+  // CONFIG REWRITE writes this line on a server without a password.
+  const line = 'user default on nopass ~* &* +@all\n';
+  for (const [env, mode, error] of [
+    [{ KVASIR_PASSWORD: PASSWORD }, 'no', 'the password would have no effect'],
+    [{}, 'yes', 'every client outside the container would be refused'],
+  ] as const) {
+    const { volume, run } = await createContainer(env);
+    writeFileSync(join(volume, 'users'), line);
+    for (const args of [['users'], ['--aclfile', 'users']]) {
+      const server = run(
+        ...args,
+        '--protected-mode',
+        mode,
+        '--bind',
+        '127.0.0.1',
+        '--http-bind',
+        '127.0.0.1',
+      );
+      await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);
+      expect(server.stdout).not.toContain('Ready to accept');
+      expect(await server.exited).toMatchObject({ code: 1, stderr: expect.stringContaining(error) });
+    }
+  }
+  const { volume, start, cli } = await createContainer();
+  writeFileSync(join(volume, 'users'), 'user other on nopass\n');
+  await start('--aclfile', 'users');
+  expect([await cli('ping'), await cli('-a', '', 'ping')]).toEqual([
+    'PONG',
+    expect.not.stringContaining('PONG'),
+  ]);
+});
+
+test('CONFIG REWRITE keeps "appendonly no", so a restart does not load the old AOF', async () => {
+  const { volume, start, cli } = await createContainer();
+  writeFileSync(join(volume, 'my.conf'), '');
+  const first = await start('my.conf');
+  for (const line of ['set a old', 'config set appendonly no', 'config rewrite', 'set a new'])
+    expect(await cli(...line.split(' '))).toBe('OK');
+  await first.kill(STOPSIGNAL);
+  await start('my.conf');
+  expect(await cli('get', 'a')).toBe('new');
+});
+
+test('a file that is copied in after a start without writes is refused, and the remedy loads it', async () => {
+  const { volume, run, start, cli } = await createContainer();
+  // The second start finds an empty RDB file beside the empty AOF.
+  for (let starts = 0; starts < 2; starts++) await (await start()).kill(STOPSIGNAL);
+  const writer = await start('--appendonly', 'no');
+  await cli('set', 'a', '1');
+  await writer.kill(STOPSIGNAL);
+  const expectRefusal = async (remedy: string) => {
+    const server = run();
+    await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);
+    expect(server.stdout).not.toContain('Ready to accept');
+    expect(await server.exited).toMatchObject({ code: 1, stderr: expect.stringContaining(remedy) });
+  };
+  await expectRefusal('Remove appendonlydir and rename dump.rdb to appendonly.aof');
+  renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
+  await expectRefusal('Remove appendonlydir.');
+  rmSync(join(volume, 'appendonlydir'), { recursive: true });
+  const loaded = await start();
+  expect(await cli('get', 'a')).toBe('1');
+
+  // An AOF that has become empty is newer than the RDB file.
+  await cli('save');
+  await cli('del', 'a');
+  await cli('bgrewriteaof');
+  await loaded.printed('Background AOF rewrite finished successfully');
+  await loaded.kill('SIGKILL');
+  await start();
+  expect(await cli('dbsize')).toBe('0');
 });
