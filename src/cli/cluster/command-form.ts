@@ -77,7 +77,7 @@ async function completeCluster(context: Context, nodes: readonly Member[], repli
   if (stranger !== undefined)
     throw new ToolError(`${stranger.name} and ${seed.name} are in different clusters. Nothing was changed.`);
   const added = nodes.filter(isAlone);
-  if (added.length > 0) await forgetReplaced(context, seed.address, added);
+  if (added.length > 0) await forgetReplaced(context, seed.address, nodes);
   for (const { address, name } of added) {
     if (context.dryRun) context.report.step(`${name} joins the cluster`);
     else await runAddNode(context, address, seed.address, { replica: false, replicaOf: null });
@@ -87,18 +87,18 @@ async function completeCluster(context: Context, nodes: readonly Member[], repli
 }
 
 /** A node that has lost its files returns with a new ID. Its old ID is removed once a replica has taken its slots. */
-async function forgetReplaced(context: Context, seed: Address, added: readonly Member[]): Promise<void> {
+async function forgetReplaced(context: Context, seed: Address, nodes: readonly Member[]): Promise<void> {
   const watcher = new ClusterWatcher(context, await ClusterView.load(seed, context.access));
   try {
     const problem = await watcher.until(async (view) => {
-      const owner = replacedNodes(view, added).find(({ slots }) => slots.count > 0);
+      const owner = replacedNodes(view, nodes).find(({ slots }) => slots.count > 0);
       return owner ? `no replica has taken over the slots of ${owner.name}, which has lost its files` : null;
     }, context.waitMs);
     if (problem !== null)
       throw new ToolError(
         `Timed out: ${problem}. Restore its files, or give up its keys with "kvasir cluster fix --with-unreachable-primaries".`,
       );
-    for (const { id } of replacedNodes(watcher.view, added)) await runDelNode(context, seed, id);
+    for (const { id } of replacedNodes(watcher.view, nodes)) await runDelNode(context, seed, id);
   } finally {
     watcher.view.close();
   }

@@ -37,8 +37,9 @@ export function remainingCreation<N extends QueriedNode>(
   return followsPlan && !finished ? { ...plan, primaries, replicas } : null;
 }
 
-/** The unreachable nodes whose address or announced hostname now belongs to one of `added`. */
-export function replacedNodes({ members, absent }: ClusterView, added: readonly Member[]): AbsentNode[] {
+/** The unreachable nodes whose address or announced hostname now belongs to an empty node of `listed`. */
+export function replacedNodes({ members, absent }: ClusterView, listed: readonly Member[]): AbsentNode[] {
+  const added = listed.filter(isAlone);
   const hostnameOf = ({ id, lines }: Member) => lines.find((line) => line.id === id)?.hostname;
   // A name that a member also announces, such as a load balancer's, identifies no node.
   const shared = new Set([undefined, '', ...members.map(hostnameOf)]);
@@ -49,7 +50,9 @@ export function replacedNodes({ members, absent }: ClusterView, added: readonly 
         (!shared.has(hostname) && hostname === hostnameOf(node)),
     );
   const lines = members.flatMap((member) => member.lines);
-  return absent.filter(({ id }) => lines.some((line) => line.id === id && isReplaced(line)));
+  // A listed node has only moved, and the others have not heard of that yet.
+  const gone = absent.filter(({ id }) => !listed.some((node) => node.id === id));
+  return gone.filter(({ id }) => lines.some((line) => line.id === id && isReplaced(line)));
 }
 
 /**

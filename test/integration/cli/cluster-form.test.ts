@@ -1,7 +1,7 @@
 /** `kvasir cluster form` and `hand-over`, in the cases that the tests of the Kubernetes manifests do not reach. */
-import { describe, expect, test } from 'vitest';
-import { type Member, nodesOf } from '../../support/cluster.js';
-import { freePort } from '../../support/kvasir.js';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type Member, memberOptions, nodesOf } from '../../support/cluster.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
 import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';
 
 const startNodes = (count: number, ...options: string[]) =>
@@ -63,6 +63,21 @@ describe('form', () => {
     expect(await form(1, [kept, fresh], '--wait', 1)).toContain('no replica has taken over the slots of');
     expect([await slotCount(kept), await slotCount(fresh)]).toEqual([8192, 0]);
     expect(await nodesOf(kept)).toContain(lost.id);
+  });
+
+  test('does not remove a listed node whose former address an empty node has now', async () => {
+    const [primary, replica] = await createCluster(1, 1);
+    await primary.client.send('SET', 'a', 1);
+    // The primary does not hear of the replica's new address.
+    await primary.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -2);
+    const port = await freePort();
+    await replica.client.send('CONFIG', 'SET', 'port', port);
+    const fresh = await startKvasir(memberOptions(await freePort()), { port: replica.server.port });
+    onTestFinished(() => fresh.kill());
+    const addresses = [addressOf(primary), `127.0.0.1:${port}`, addressOf(replica)];
+    const output = await tool(1, 'form', ...addresses, '--replicas', 2, '--wait', 1);
+    expect(output).not.toContain('leaves the cluster');
+    expect(await nodesOf(primary)).toContain(replica.id);
   });
 
   test('waits for a node, but not for a password', async () => {
