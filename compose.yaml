@@ -12,6 +12,8 @@ services:
       - 127.0.0.1:9121:9121
     volumes:
       - data:/data
+    # Passes on a stop that arrives before Node has started.
+    init: true
     restart: unless-stopped
     # The final save takes as long as the data requires. The default kills the server after 10 s.
     stop_grace_period: 10m

@@ -58,6 +58,7 @@ const ENTRIES = [
   'index.js',
   'embedded/worker.js',
   'cli/heap.js',
+  'cli/init-signals.js',
   'cli/main.js',
   'cli/cluster/local/node-main.js',
   'cli/import/watchdog-main.js',

@@ -51,6 +51,7 @@ export class Acl {
   /** For each user with roles, the channel rules of the selectors that may subscribe. */
   readonly #subscribable = new Map<string, string>();
   #requirepass: string;
+  #requirepassWins = false;
 
   constructor(options: AclOptions) {
     this.#options = options;
@@ -78,11 +79,17 @@ export class Acl {
     return user;
   }
 
-  #warnIfRequirepassIsOverridden(): void {
+  /** Settles a conflict between `requirepass` and a `user default` line that has just been loaded. */
+  #reconcileRequirepass(): void {
     const { config, log } = this.#options;
     const password = config.str('requirepass');
     const user = this.#users.get(DEFAULT_USER)!;
     if (password === '' || user.hasPassword(password)) return;
+    if (this.#requirepassWins) {
+      log.notice("The container's password replaces those of the 'user default' line.");
+      this.#put(this.#withRequirepass(user.clone()));
+      return;
+    }
     const open = user.enabled && user.flags.includes('nopass');
     log.warning(
       `WARNING: requirepass has no effect, because a 'user default' line overrides it.${open ? ' Clients need no password.' : ''}`,
@@ -98,6 +105,7 @@ export class Acl {
     const file = config.str('aclfile') !== '';
     const [conflict] = findConflicts(declared, file);
     if (conflict !== undefined) throw new AclFatal(conflict);
+    this.#requirepassWins = declared.requirepassWins ?? false;
     this.#roles = this.#build('role', declared.roles, (name) => new Role(name, this.#context));
     const users = this.#build('user', declared.users, (name) => new User(name, this.#context));
     for (const user of users.values()) {
@@ -109,7 +117,7 @@ export class Acl {
       }
       this.#put(user);
     }
-    if (declared.users.length > 0) this.#warnIfRequirepassIsOverridden();
+    if (declared.users.length > 0) this.#reconcileRequirepass();
     const errors = file ? this.load() : null;
     if (errors !== null) throw new AclFatal(`Aborting Valkey startup because of ACL errors: ${errors}`);
   }
@@ -239,7 +247,7 @@ export class Acl {
       if (!users.has(name)) this.remove(name);
     }
     for (const user of users.values()) this.#put(user);
-    this.#warnIfRequirepassIsOverridden();
+    this.#reconcileRequirepass();
     return null;
   }
 

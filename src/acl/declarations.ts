@@ -17,6 +17,8 @@ export interface Declaration {
 export interface Declared {
   readonly users: readonly Declaration[];
   readonly roles: readonly Declaration[];
+  /** Whether `requirepass` replaces the passwords of a `user default` line that lacks it, here and in the ACL file. */
+  requirepassWins?: boolean;
 }
 
 /** Redacts a rule for an error message. The word after a password may be part of it, if the quotes were forgotten. */

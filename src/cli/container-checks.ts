@@ -19,6 +19,7 @@ const MAX_EMPTY_RDB_BYTES = 4096;
 export function requireAccess(setup: ServerSetup): void {
   const { config } = setup;
   const hasPassword = config.str('requirepass') !== '';
+  if (hasPassword && setup.acl.requirepassWins) return;
   const declared = declaredDefaultUser(setup);
   const nopass = declared?.flags.includes('nopass') ?? !hasPassword;
   if (!nopass) return;
@@ -26,15 +27,14 @@ export function requireAccess(setup: ServerSetup): void {
   if (hasPassword && declared?.enabled) {
     throw new ConfigError(
       "A 'user default' line has nopass, so the password would have no effect. Remove that line, " +
-        'or unset KVASIR_PASSWORD and requirepass.',
+        'or give the password in KVASIR_PASSWORD.',
     );
   }
   // Every client of a container is remote, so protected mode would refuse them all while the probes pass.
   if (!config.bool('protected-mode')) return;
   throw new ConfigError(
     'The default user has no password, so every client outside the container would be refused. ' +
-      `${declared ? "Give it one in the 'user default' line" : 'Set KVASIR_PASSWORD'}, ` +
-      'or pass --protected-mode no to admit everyone without one.',
+      'Set KVASIR_PASSWORD, or pass --protected-mode no to admit everyone without one.',
   );
 }
 
@@ -70,9 +70,10 @@ export function requireNoIgnoredData({ config }: ServerSetup): void {
   const aofDirectory = config.str('appenddirname');
   const exists = (name: string): boolean => sizeOf(joinPath(volume, name)) !== undefined;
   if (!exists(joinPath(aofDirectory, `${aof}.manifest`))) {
-    if (!exists(rdb) || exists(aof) || exists(joinPath(aofDirectory, aof))) return;
+    const hasOldAof = [aof, joinPath(aofDirectory, aof)].some((name) => sizeOf(joinPath(volume, name)));
+    if (!exists(rdb) || hasOldAof) return;
     throw new ConfigError(
-      `${volume} has ${rdb} but no append-only file, so its data would not be loaded. ` +
+      `${volume} has ${rdb} but no append-only file or an empty one, so its data would not be loaded. ` +
         `Rename ${rdb} to ${aof}, or pass --appendonly no.`,
     );
   }

@@ -1,28 +1,57 @@
 /** `kvasir container`, the entry point of the image: `kvasir server` with a container's defaults and checks. */
+import { isIP } from 'node:net';
 import { fromUtf8 } from '../base/bytes.js';
-import { quote } from '../config/quoting.js';
+import { parseBindAddress } from '../config/bind-address.js';
+import type { Config } from '../config/config.js';
+import type { ServerSetup } from '../server/configure.js';
+import { lastValue } from './cluster/local/node-config.js';
 import { requireAccess, requireNoIgnoredData } from './container-checks.js';
 import type { ServerStart } from './server.js';
 
 const DEFAULTS = [
   ['appendonly', 'yes'],
   ['http-port', '9121'],
-  ['http-bind', '*', '-::*'],
 ];
 
-/** `KVASIR_PASSWORD` overrides the file's `requirepass`. It is only a default for `primaryauth`, which may be another user's. */
 export function inContainer(start: ServerStart): ServerStart {
-  const password = fromUtf8(process.env.KVASIR_PASSWORD ?? '');
-  const requirepass = password === '' ? '' : `requirepass ${quote(password)}\n`;
   return {
     ...start,
     bare: false,
-    defaults: password === '' ? DEFAULTS : [...DEFAULTS, ['primaryauth', password]],
+    defaults: DEFAULTS,
     // A container ends with its first process, even if a mounted file asks for a daemon.
-    options: `daemonize no\n${requirepass}${start.options}`,
-    check: (setup) => {
+    options: `daemonize no\n${start.options}`,
+    complete: (setup) => {
+      applyPassword(setup, fromUtf8(process.env.KVASIR_PASSWORD ?? ''), start.options.split('\n'));
+      deriveHttpBind(setup.config);
       requireAccess(setup);
       requireNoIgnoredData(setup);
     },
   };
+}
+
+/** The password of the arguments, or else `password`, wins over the files, in which CONFIG REWRITE and ACL SAVE keep an old one. */
+function applyPassword({ config, acl }: ServerSetup, password: string, options: readonly string[]): void {
+  const isArgument = lastValue(options, 'requirepass') !== undefined;
+  acl.requirepassWins = isArgument || password !== '';
+  if (password === '') return;
+  // Any other primaryauth is the password of another user, or of a primary outside this deployment.
+  const repeatsRequirepass =
+    lastValue(options, 'primaryauth', 'masterauth') === undefined &&
+    ['', 'default'].includes(config.str('primaryuser')) &&
+    config.str('primaryauth') === config.str('requirepass');
+  if (!config.wasLoaded('primaryauth') || repeatsRequirepass) config.derive('primaryauth', password);
+  if (!isArgument) config.assign('requirepass', password);
+}
+
+/** HTTP gives access to the data, so by default it is no easier to reach than the client port. The health check needs loopback. */
+function deriveHttpBind(config: Config): void {
+  if (config.wasLoaded('http-bind')) return;
+  const hasEqualPort = config.int('port') !== 0 || (config.int('tls-port') !== 0 && config.bool('http-tls'));
+  if (!hasEqualPort) return;
+  // A name is left out, because it may resolve to the loopback address that is added here.
+  const addresses = config.value('bind').filter((address) => isIP(parseBindAddress(address).host) !== 0);
+  const hasLoopback = addresses.some((address) =>
+    ['0.0.0.0', '127.0.0.1'].includes(parseBindAddress(address).host),
+  );
+  config.derive('http-bind', ...(hasLoopback ? addresses : ['127.0.0.1', ...addresses]));
 }

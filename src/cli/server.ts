@@ -27,8 +27,8 @@ export interface ServerStart {
   options: string;
   /** Directives that apply before the file, each split into words. */
   defaults?: readonly (readonly string[])[];
-  /** Sees the complete configuration. @throws ConfigError to refuse the start */
-  check?: (setup: ServerSetup) => void;
+  /** Adjusts and checks the configuration once all of it is read. @throws ConfigError to refuse the start */
+  complete?: (setup: ServerSetup) => void;
   /** No argument was given. */
   bare: boolean;
   /** The program's path as it was called, for the process title and messages. */

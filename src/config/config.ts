@@ -144,6 +144,8 @@ export class Config implements ValidationContext {
   readonly #loadedNames = new Set<string>();
   /** The parameters for which the entry point has its own default. CONFIG REWRITE writes them whatever their value. */
   readonly presets = new Set<string>();
+  /** The texts of the values from derive(). */
+  readonly #derived = new Map<string, string>();
   readonly #setNames = new Set<string>();
   readonly #hooks = new Map<string, ApplyHook[]>();
   readonly #listeners = new Set<ChangeListener>();
@@ -266,6 +268,21 @@ export class Config implements ValidationContext {
       this.logNotApplicable(names);
       return null;
     });
+  }
+
+  /** Whether the start-up configuration has given the parameter a value. */
+  wasLoaded(name: ParameterName): boolean {
+    return this.#loadedNames.has(name);
+  }
+
+  /** As assign(), for a value that the entry point computes at every start. CONFIG REWRITE omits it until it is changed. */
+  derive(name: ParameterName, ...words: string[]): void {
+    this.assign(name, ...words);
+    this.#derived.set(name, this.text(name));
+  }
+
+  isDerived(parameter: Parameter): boolean {
+    return this.#derived.get(parameter.name) === formatValue(parameter, this.raw(parameter));
   }
 
   /** Whether CONFIG SET has given the parameter a value. */

@@ -119,6 +119,7 @@ function linesOf(config: Config, parameter: Parameter): readonly RewrittenLine[]
   if (parameter.name === 'replicaof' && config.bool('cluster-enabled')) return [];
   // A mode that is tied to a connection must not outlast it, and client IDs start again after a restart.
   if (parameter.name.startsWith('import-mode') && config.int('import-mode-client') !== 0) return [];
+  if (config.isDerived(parameter)) return [];
   return rewriteValue(parameter, config.raw(parameter));
 }
 

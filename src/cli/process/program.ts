@@ -77,7 +77,7 @@ export async function serve(start: ServerStart): Promise<void> {
   daemon?.ready();
 }
 
-function readConfiguration({ configFile, stdin, options, defaults, check }: ServerStart): ServerSetup {
+function readConfiguration({ configFile, stdin, options, defaults, complete }: ServerStart): ServerSetup {
   const sources = {
     arguments: { file: configFile === null ? null : fromUtf8(configFile), stdin: stdin !== null, options },
     readStdin: () => stdin ?? '',
@@ -89,7 +89,7 @@ function readConfiguration({ configFile, stdin, options, defaults, check }: Serv
       }
       loadConfig(config, sources, directives);
     });
-    check?.(setup);
+    complete?.(setup);
     return setup;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

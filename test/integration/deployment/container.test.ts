@@ -1,4 +1,5 @@
 /** The entry point and the health check of the Dockerfile, run on plain processes. */
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +14,9 @@ import { temporaryDirectory } from '../../support/tool-process.js';
 
 const PASSWORD = 'pä ss"$word';
 
+const AS_PID_1 = ['--map-root-user', '--pid', '--fork', '--kill-child'];
+const canUnshare = spawnSync('unshare', [...AS_PID_1, 'true']).status === 0;
+
 /** A volume and free ports. `run` starts the entry point on them, and `exec` another program beside it. */
 async function createContainer(env: NodeJS.ProcessEnv = { KVASIR_PASSWORD: PASSWORD }) {
   const [image, volume, port, httpPort] = [
@@ -23,8 +27,15 @@ async function createContainer(env: NodeJS.ProcessEnv = { KVASIR_PASSWORD: PASSW
   ];
   const exec = (...command: (string | number)[]) => image.run(command, volume, env);
   const run = (...args: (string | number)[]) =>
-    exec(...ENTRYPOINT, ...args, '--port', port, '--http-port', httpPort);
+    exec(
+      ...ENTRYPOINT,
+      ...args,
+      ...(args.includes('--port') ? [] : ['--port', port]),
+      '--http-port',
+      httpPort,
+    );
   return {
+    env,
     volume,
     port,
     httpPort,
@@ -83,6 +94,92 @@ test('a line for the default user admits an old and a new password', async () =>
   expect([await cli('incr', 'a'), await cli('-a', 'new', 'incr', 'a')]).toEqual(['1', '2']);
 });
 
+test.each([
+  ['CONFIG REWRITE', [], ['config', 'rewrite']],
+  ['ACL SAVE', ['--aclfile', 'users'], ['acl', 'save']],
+])('a new KVASIR_PASSWORD replaces the one that %s has stored', async (_name, args, store) => {
+  const { env, volume, start, cli } = await createContainer({ KVASIR_PASSWORD: 'old' });
+  for (const name of ['my.conf', 'users']) writeFileSync(join(volume, name), '');
+  const first = await start('my.conf', ...args);
+  expect([await cli('acl', 'setuser', 'default', '-flushall'), await cli(...store)]).toEqual(['OK', 'OK']);
+  await first.kill(STOPSIGNAL);
+  env.KVASIR_PASSWORD = PASSWORD;
+  await start('my.conf', ...args);
+  if (args.length > 0) expect(await cli('acl', 'load')).toBe('OK');
+  expect(await cli('-a', 'old', 'ping')).not.toContain('PONG');
+  const hash = createHash('sha256').update(PASSWORD).digest('hex');
+  expect(await cli('acl', 'list')).toMatch(new RegExp(`^user default on #${hash} [^#]*-flushall$`));
+  expect(Buffer.from(await cli('config', 'get', 'primaryauth'), 'latin1').toString()).toContain(PASSWORD);
+});
+
+test('primaryauth follows KVASIR_PASSWORD after a live change of the password', async () => {
+  const { env, volume, start, cli } = await createContainer({ KVASIR_PASSWORD: 'first' });
+  writeFileSync(join(volume, 'my.conf'), '');
+  let server = await start('my.conf');
+  for (const [live, next, more] of [
+    ['second', 'second', []],
+    ['third', 'fourth', ['primaryauth', 'third']],
+  ] as const) {
+    expect(await cli('config', 'set', 'requirepass', live, ...more)).toBe('OK');
+    expect(await cli('-a', live, 'config', 'rewrite')).toBe('OK');
+    await server.kill(STOPSIGNAL);
+    env.KVASIR_PASSWORD = next;
+    server = await start('my.conf');
+    expect(await cli('config', 'get', 'primaryauth')).toBe(`primaryauth\n${next}`);
+  }
+});
+
+test('KVASIR_PASSWORD does not enable a default user that is off', async () => {
+  const { start, cli } = await createContainer();
+  await start('--user', 'default', 'off', '+@all', '--user', 'app', 'on', '>pw', '+@all');
+  expect(await cli('ping')).not.toContain('PONG');
+  expect(await cli('--user', 'app', '-a', 'pw', 'ping')).toBe('PONG');
+});
+
+test('HTTP admits no client that bind or a TLS-only port keeps out', async () => {
+  const certificates = new Certificates();
+  onTestFinished(() => certificates.remove());
+  const { volume, start, cli, health, httpPort } = await createContainer();
+  const statusAt = (host: string) =>
+    httpClient(httpPort, { host })
+      .status('/metrics', { auth: `default:${PASSWORD}` })
+      .catch(({ code }) => code);
+  writeFileSync(join(volume, 'my.conf'), '');
+  const open = await start('my.conf');
+  expect([await statusAt('127.0.0.2'), await cli('config', 'rewrite')]).toEqual([200, 'OK']);
+  await open.kill(STOPSIGNAL);
+  for (const [args, statuses] of [
+    [
+      ['--bind', '127.0.0.3'],
+      ['ECONNREFUSED', 200],
+    ],
+    [
+      [...certificates.serverOptions(await freePort()), '--port', 0],
+      ['ECONNREFUSED', 'ECONNREFUSED'],
+    ],
+    [
+      ['--bind', '127.0.0.3', '--http-bind', '*'],
+      [200, 200],
+    ],
+  ]) {
+    const server = await start('my.conf', ...args!);
+    expect.soft([await statusAt('127.0.0.2'), await statusAt('127.0.0.3')]).toEqual(statuses);
+    expect((await health()).code).toBe(0);
+    await server.kill(STOPSIGNAL);
+  }
+});
+
+test.skipIf(!canUnshare)('as PID 1 it obeys a stop that arrives while it starts', async () => {
+  const { exec, port, httpPort } = await createContainer();
+  const server = exec('unshare', ...AS_PID_1, ...ENTRYPOINT, '--port', port, '--http-port', httpPort, '-');
+  onTestFinished(async () => void (await server.kill('SIGKILL')));
+  // This exceeds the pipe's buffer, so the write ends only when the server is reading its configuration.
+  await new Promise((resolve) => server.child.stdin.write(`${'#'.repeat(1 << 20)}\n`, resolve));
+  const { pid } = server.child;
+  process.kill(Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')), STOPSIGNAL);
+  expect([0, 143]).toContain((await server.finish()).code);
+});
+
 test('a replica logs in with the password, and is healthy only when it is in sync', async () => {
   const [primary, replica] = [await createContainer(), await createContainer()];
   await replica.start('--replicaof', '127.0.0.1', primary.port);
@@ -128,6 +225,11 @@ test('a volume with only an RDB file is refused, and the remedy loads it', async
     code: 1,
     stderr: expect.stringContaining('Rename dump.rdb to appendonly.aof, or pass --appendonly no.'),
   });
+  // Redis 6 leaves an empty AOF when it is started with appendonly on such a volume.
+  writeFileSync(join(volume, 'appendonly.aof'), '');
+  const server = run();
+  await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);
+  expect(server.stderr).toContain('Rename dump.rdb to appendonly.aof');
   renameSync(join(volume, 'dump.rdb'), join(volume, 'appendonly.aof'));
   await start();
   expect(await cli('get', 'a')).toBe('1');
@@ -136,13 +238,17 @@ test('a volume with only an RDB file is refused, and the remedy loads it', async
 test('a nopass default user can neither cancel the password nor lock every client out', async () => {
   // CONFIG REWRITE writes this line on a server without a password.
   const line = 'user default on nopass ~* &* +@all\n';
-  for (const [env, mode, error] of [
-    [{ KVASIR_PASSWORD: PASSWORD }, 'no', 'the password would have no effect'],
-    [{}, 'yes', 'every client outside the container would be refused'],
+  for (const [password, mode, error] of [
+    ['requirepass pw\n', 'no', 'the password would have no effect'],
+    ['', 'yes', 'every client outside the container would be refused'],
   ] as const) {
-    const { volume, run } = await createContainer(env);
+    const { volume, run } = await createContainer({});
     writeFileSync(join(volume, 'users'), line);
-    for (const args of [['users'], ['--aclfile', 'users']]) {
+    writeFileSync(join(volume, 'my.conf'), password);
+    for (const args of [
+      ['my.conf', '--include', 'users'],
+      ['my.conf', '--aclfile', 'users'],
+    ]) {
       const server = run(
         ...args,
         '--protected-mode',
@@ -158,12 +264,15 @@ test('a nopass default user can neither cancel the password nor lock every clien
     }
   }
   const { volume, start, cli } = await createContainer();
-  writeFileSync(join(volume, 'users'), 'user other on nopass\n');
-  await start('--aclfile', 'users');
-  expect([await cli('ping'), await cli('-a', '', 'ping')]).toEqual([
-    'PONG',
-    expect.not.stringContaining('PONG'),
-  ]);
+  for (const users of ['user other on nopass\n', line]) {
+    writeFileSync(join(volume, 'users'), users);
+    const server = await start('--aclfile', 'users');
+    expect([await cli('ping'), await cli('-a', '', 'ping')]).toEqual([
+      'PONG',
+      expect.not.stringContaining('PONG'),
+    ]);
+    await server.kill(STOPSIGNAL);
+  }
 });
 
 test('CONFIG REWRITE keeps "appendonly no", so a restart does not load the old AOF', async () => {
