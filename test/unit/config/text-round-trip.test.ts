@@ -101,8 +101,9 @@ test('parameters survive the configuration file', () => {
     '18446744073709551615',
   ];
   const words = [...numbers, 'yes', 'no', 'An', 'Km', '99.99999999', '1e-9', 'pubsub', 'nosave'];
-  // These name files that loading would open.
-  const varied = parameters.filter(({ name }) => !['dir', 'logfile', 'cluster-enabled'].includes(name));
+  // The first three name files that loading would open. A client ID is never written to the file.
+  const fixed = ['dir', 'logfile', 'cluster-enabled', 'import-mode-client'];
+  const varied = parameters.filter(({ name }) => !fixed.includes(name));
   for (let round = 0; round < 150; round++) {
     const config = loaded('');
     for (const parameter of varied) {
