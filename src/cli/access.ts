@@ -38,7 +38,10 @@ export interface Endpoint {
   readonly access: Access;
 }
 
-/** One of the servers of a command that has two. Its options have this prefix, as in --source-cacert. */
+/**
+ * The role of a server in a command that connects to two. It is also the prefix of that server's options, as
+ * in --source-cacert.
+ */
 export type Side = 'source' | 'target' | 'from';
 
 const CREDENTIALS = ['user', 'password', 'askpass'] as const;
@@ -104,7 +107,7 @@ export function accessArguments(options: AccessOptions): string[] {
   });
 }
 
-/** The options with a side's prefix, under their plain names. */
+/** Returns the options that have the prefix `side`, with the prefix removed from their names. */
 export function optionsOfSide(options: object, side: Side): Partial<AccessOptions> {
   const given = options as Record<string, unknown>;
   return Object.fromEntries(
@@ -182,8 +185,8 @@ export function endpointOf(options: ServerOptions, side?: Side, variables?: read
 }
 
 /**
- * Every command gets its Access here, so none connects in plain text when TLS was meant.
- * @param variables of the environment; the first that is set is the default password
+ * Builds the Access for every command, so that no command connects in plain text when TLS options were given.
+ * @param variables names of environment variables; the first that is set holds the default password
  * @throws ToolError
  */
 export function accessOf(

@@ -14,7 +14,7 @@ export function runCheckAof(program: string, args: readonly string[]): number {
   );
 }
 
-/** The first byte decides the answer. */
+/** Reads the answer to a prompt: one byte of standard input, or '' if there is none. */
 function readAnswer(): string {
   const byte = Buffer.alloc(1);
   try {

@@ -10,7 +10,10 @@ import { type AccessOptions, addTlsOptions, endpointOf, parseServer } from './ac
 import { runTool } from './exit-code.js';
 import type { Terminal } from './server.js';
 
-/** The server sees this process as its client, so another address would defeat its protected mode. */
+/**
+ * Listen on loopback only. The server sees this process as its client, so listening on another address would
+ * bypass the server's protected mode.
+ */
 const HOST = '127.0.0.1';
 const CONNECT_TIMEOUT_MS = 5000;
 const READ_ONLY =
@@ -40,7 +43,7 @@ async function serveConsole(target: string, options: ConsoleOptions, terminal: T
   if (!/^\d+$/.test(options.httpPort) || port > 65_535)
     throw new ToolError('--http-port must be a number from 0 to 65535');
   const { address, access } = endpointOf({ ...server, ...options, timeout: CONNECT_TIMEOUT_MS });
-  // Reports a wrong address here and not in the browser.
+  // Connect once, so that a wrong address is reported on the command line and not in the browser.
   (await dial(address, access)).destroy();
 
   const { HttpService } = await import('../http/service.js');

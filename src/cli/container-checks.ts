@@ -23,7 +23,7 @@ export function requireAccess(setup: ServerSetup): void {
   const declared = declaredDefaultUser(setup);
   const nopass = declared?.flags.includes('nopass') ?? !hasPassword;
   if (!nopass) return;
-  // CONFIG REWRITE and ACL SAVE write such a line on a server without a password.
+  // CONFIG REWRITE and ACL SAVE write `user default on nopass` on a server without a password.
   if (hasPassword && declared?.enabled) {
     throw new ConfigError(
       "A 'user default' line has nopass, so the password would have no effect. Remove that line, " +
@@ -62,7 +62,10 @@ function readAclFile(config: Config, file: string): string {
   }
 }
 
-/** The volume of a Redis or Valkey container has only an RDB file. The server would start empty and then overwrite it. */
+/**
+ * Refuses to start if the server would ignore the RDB file, start empty and later overwrite the file. The
+ * volume of a Redis or Valkey container has only an RDB file.
+ */
 export function requireNoIgnoredData({ config }: ServerSetup): void {
   if (!config.bool('appendonly')) return;
   const volume = config.directory.path;
@@ -94,7 +97,7 @@ function isUnusedAof(directory: string, name: string): boolean {
   try {
     manifest = Manifest.parse(readFileSync(toPath(joinPath(directory, `${name}.manifest`)), 'latin1'));
   } catch {
-    // The server reports this when it loads.
+    // The server reports an unreadable AOF when it loads its data.
     return false;
   }
   const { base, increments } = manifest;

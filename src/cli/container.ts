@@ -29,12 +29,16 @@ export function inContainer(start: ServerStart): ServerStart {
   };
 }
 
-/** The password of the arguments, or else `password`, wins over the files, in which CONFIG REWRITE and ACL SAVE keep an old one. */
+/**
+ * Makes a `requirepass` argument, or else `password`, override the configuration and ACL files, in which
+ * CONFIG REWRITE and ACL SAVE may have left an old password.
+ */
 function applyPassword({ config, acl }: ServerSetup, password: string, options: readonly string[]): void {
   const isArgument = lastValue(options, 'requirepass') !== undefined;
   acl.requirepassWins = isArgument || password !== '';
   if (password === '') return;
-  // Any other primaryauth is the password of another user, or of a primary outside this deployment.
+  // Update primaryauth only if it equals requirepass. A different value is the password of another user, or
+  // of a primary outside this deployment.
   const repeatsRequirepass =
     lastValue(options, 'primaryauth', 'masterauth') === undefined &&
     ['', 'default'].includes(config.str('primaryuser')) &&
@@ -48,7 +52,7 @@ function deriveHttpBind(config: Config): void {
   if (config.wasLoaded('http-bind')) return;
   const hasEqualPort = config.int('port') !== 0 || (config.int('tls-port') !== 0 && config.bool('http-tls'));
   if (!hasEqualPort) return;
-  // A name is left out, because it may resolve to the loopback address that is added here.
+  // Host names are left out, because one may resolve to the loopback address that is added here.
   const addresses = config.value('bind').filter((address) => isIP(parseBindAddress(address).host) !== 0);
   const hasLoopback = addresses.some((address) =>
     ['0.0.0.0', '127.0.0.1'].includes(parseBindAddress(address).host),

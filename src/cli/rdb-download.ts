@@ -20,7 +20,8 @@ export async function* downloadRdb(
   try {
     await connection.ask(['REPLCONF', 'capa', 'eof', 'rdb-only', 1]);
     if (content !== 'all') await connection.ask(['REPLCONF', 'rdb-filter-only', content]);
-    // A server writes the RDB version that the announced release can read, so announce its own.
+    // The server picks the RDB version from the version that the replica announces, so announce the server's
+    // own.
     const version = parseInfo(String(await connection.request(['INFO', 'server']))).valkey_version;
     if (version !== undefined) await connection.request(['REPLCONF', 'version', version]);
     socket.removeAllListeners('data').pause();

@@ -34,8 +34,9 @@ const TEST_MEMORY_USAGE =
   '--test-memory needs a size in megabytes, for example: kvasir-server --test-memory 1024';
 
 /**
- * @param args what follows the program's name.
- * @param program the name it was called by; one that contains `valkey-sentinel` asks for Sentinel.
+ * @param args the arguments after the program's name.
+ * @param program the name that the program was called by. A name that contains `valkey-sentinel` selects
+ * Sentinel.
  */
 export function parseServerArgs(args: readonly string[], program = 'kvasir-server'): ServerArgs {
   if (/(valkey|redis)-sentinel/.test(program) || args.includes('--sentinel')) {

@@ -62,9 +62,10 @@ const MEMORY_TEST_PASSES = 50;
 
 /**
  * @param program the program's path.
- * @param args what follows it.
- * @param prefix arguments between the two that a restart has to repeat (`server` of `kvasir server`).
- * @returns the exit code, or null when a server runs now.
+ * @param args the server's arguments.
+ * @param prefix arguments between `program` and `args` that a restart must repeat (`server` in `kvasir
+ * server`).
+ * @returns the exit code, or null if a server is now running.
  */
 export async function runServer(
   program: string,

@@ -32,8 +32,9 @@ export function tlsSettings(options: TlsOptions, host: string | undefined): TlsS
     servername: sni,
     seedHost: host,
     rejectUnauthorized: !insecure,
-    // The operator's own CA signs only for nodes, so the name is not checked. A public CA, as in a system's
-    // directory, signs for anyone, so there the name must match.
+    // A CA given with --cacert is assumed to sign only for the operator's nodes, so the host name is not
+    // checked. A directory of CAs may hold public ones, which sign for anyone, so with --cacertdir the name
+    // must match.
     ...(cacert !== undefined && cacertdir === undefined && { checkServerIdentity: () => undefined }),
   };
 }
@@ -62,7 +63,7 @@ function readAuthorities(directory: string): Buffer[] {
   return files.map((file) => readFileSync(file));
 }
 
-/** Node takes one list for all TLS versions. The names of TLS 1.3 start with TLS_. */
+/** Node takes one cipher list for all TLS versions. TLS 1.3 cipher names start with TLS_. */
 function cipherList({ tlsCiphers, tlsCiphersuites }: TlsOptions): string | undefined {
   if (tlsCiphers === undefined && tlsCiphersuites === undefined) return undefined;
   // Node would take any other name for a cipher of TLS 1.2, and turn TLS 1.3 off.

@@ -10,7 +10,10 @@ import { type FileContent, writeFiles } from '../write-files.js';
 import { showFindings } from './command-check.js';
 import type { Context } from './context.js';
 
-/** A cluster with errors is still saved, since the backup may precede a repair, but the result is false. */
+/**
+ * Returns false if the cluster has errors. It is saved anyway, because the operator may want a backup before
+ * a repair.
+ */
 export function runBackup(context: Context, seed: Address, directory: string): Promise<boolean> {
   const { report, access } = context;
   return ClusterView.use(seed, access, async (view) => {
@@ -27,7 +30,7 @@ export function runBackup(context: Context, seed: Address, directory: string): P
       2,
     );
     await writeFiles([...snapshots, [join(directory, 'nodes.json'), `${nodes}\n`]], async () => {
-      // The snapshots are not simultaneous, so a slot that has moved may be in none of them.
+      // The primaries are saved at different times, so a slot that moved meanwhile may be in no snapshot.
       if (slotLayout(view) !== (await ClusterView.use(seed, access, async (now) => slotLayout(now)))) {
         throw new ToolError('Backup discarded: slots moved while it was taken. Try again.');
       }

@@ -59,7 +59,9 @@ export async function showNodes({ report }: Context, view: ClusterView): Promise
   );
 }
 
-/** One line per version. If there are several, as during an upgrade, each lists its nodes. */
+/**
+ * Prints one line per server version. If there are several, as during an upgrade, each line lists its nodes.
+ */
 async function showVersions({ report }: Context, { members }: ClusterView): Promise<void> {
   const versions = await Promise.all(
     members.map(async ({ connection }) => productOf(await readInfo(connection))),

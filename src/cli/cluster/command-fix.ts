@@ -28,7 +28,7 @@ export async function runFix(
 ): Promise<boolean> {
   const outcome = addresses.length > 1 ? await fixAddresses(context, addresses) : 'unchanged';
   if (outcome === 'declined') return false;
-  // Until the nodes reach each other, their slots would only look unassigned.
+  // Stop the dry run here: while the nodes cannot reach each other, their slots wrongly look unassigned.
   if (outcome === 'planned') return true;
   return ClusterView.use(addresses[0]!, context.access, async (view) => {
     if (outcome === 'unchanged') return fix(context, view, options);
@@ -57,7 +57,10 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
   return true;
 }
 
-/** Only the nodes can find the owner of a slot in doubt. Assigning it could discard writes that the target accepted. */
+/**
+ * Waits for the nodes to decide who owns each slot in doubt. If this tool assigned such a slot, it could
+ * discard writes that the migration's target has accepted.
+ */
 async function waitForSlotsInDoubt(context: Context, view: ClusterView): Promise<boolean> {
   const { report } = context;
   if (!context.dryRun) {

@@ -50,7 +50,10 @@ export async function runForm(
   }
 }
 
-/** Waits until the node has an address, listens and has loaded its data. A refused login is not repeated. */
+/**
+ * Waits until the node's name resolves, and the node listens and has loaded its data. A refused login fails
+ * at once.
+ */
 async function waitForNode({ access, report }: Context, address: Address, deadline: number): Promise<Member> {
   for (let printed = ''; ; await sleep(RETRY_MS)) {
     let member: Member | undefined;
@@ -69,7 +72,7 @@ async function waitForNode({ access, report }: Context, address: Address, deadli
   }
 }
 
-/** Adds the new nodes to the cluster that the others are in, and gives them their roles. */
+/** Adds the empty nodes to the cluster of the other listed nodes, and gives them their roles. */
 async function completeCluster(context: Context, nodes: readonly Member[], replicas: number): Promise<void> {
   const seed = nodes.find((node) => !isAlone(node));
   if (seed === undefined) throw new ToolError('A node has keys but no cluster. Nothing was changed.');
@@ -111,12 +114,12 @@ function assignReplicas(
   replicas: number,
 ): Promise<void> {
   return ClusterView.use(seed, context.access, async (view) => {
-    // A dry run has not added the new nodes, so it uses them as they are. All others must be reachable
-    // members, because a node that is down would look like a missing replica.
+    // In a dry run the new nodes have not joined, so they are not looked up in the view. All other nodes must
+    // be reachable members, because a node that is down would look like a missing replica.
     const listed = nodes.map((node) => (context.dryRun && isAlone(node) ? node : view.member(node.id)));
     const all = [...new Set([...listed, ...view.members])];
     const assignments = replicaAssignments(all, listed, replicas);
-    // A primary without slots may be receiving its first ones.
+    // A primary without slots may be the target of a migration, and must then not become a replica.
     if (assignments.length > 0 && (await runningMigrations(view.primaries)).length > 0)
       throw new ToolError('Slots are being migrated. Run this command again afterwards.');
     for (const { node, primary } of assignments) {

@@ -72,7 +72,7 @@ async function importKeys(
     const ask = process.stdin.isTTY && !context.yes && !context.dryRun;
     if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
   }
-  // Without this, MIGRATE COPY makes every key recently used. Older servers refuse it.
+  // Without this, MIGRATE COPY marks every key as recently used. Older servers refuse NO-TOUCH.
   await source.request(['CLIENT', 'NO-TOUCH', 'ON']);
   let imported = 0;
   let skipped = 0;

@@ -82,7 +82,7 @@ async function copyFunctions({ report }: Context, from: Member, to: Member): Pro
   }
   const present = await listLibraries(to);
   if (present !== '') {
-    // An interrupted run has copied them.
+    // Equal libraries were copied by an earlier, interrupted run.
     if (present === (await listLibraries(from))) return;
     throw new NodeError(to.name, 'the node already has functions; remove them with FUNCTION FLUSH');
   }
@@ -132,7 +132,7 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
   });
 }
 
-/** Reassigns each replica of the departing node to the primary that then has the fewest. */
+/** Reassigns each replica of the departing node to the primary that then has the fewest replicas. */
 async function adopt(context: Context, view: ClusterView, others: ClusterView, id: string): Promise<void> {
   const more = new Map<string, number>();
   const load = (primary: Member) => view.replicasOf(primary.id).length + (more.get(primary.id) ?? 0);
@@ -153,7 +153,7 @@ async function adopt(context: Context, view: ClusterView, others: ClusterView, i
   }
 }
 
-/** "Unknown node" is not an error: the node may have heard of the removal over the bus. */
+/** An "Unknown node" reply is ignored: the node may have learned of the removal over the cluster bus. */
 async function forget({ connection }: Member, id: string): Promise<void> {
   const reply = await connection.request(['CLUSTER', 'FORGET', id]);
   if (!(reply instanceof ReplyError) || /unknown node/i.test(reply.message)) return;

@@ -363,7 +363,7 @@ function moving(command: Command): Command {
   );
 }
 
-/** @param planning the options that a saved plan has already decided */
+/** @param planning the options that conflict with --resume, because the saved plan replaces them */
 function resumeOption(...planning: string[]): Option {
   return new Option(
     '--resume',

@@ -14,7 +14,9 @@ import type { Context } from './context.js';
 
 const POLL_MS = 250;
 
-/** `unchanged`: no node had lost another. `planned`: with --dry-run. */
+/**
+ * `unchanged`: every node had working addresses for its peers. `planned`: --dry-run found changes to make.
+ */
 export type AddressOutcome = 'unchanged' | 'fixed' | 'planned' | 'declined';
 
 /** @throws ToolError */
@@ -68,8 +70,8 @@ interface LostPeer {
 }
 
 /**
- * A node has lost a peer if the peer does not answer at the address that the node has for it. Link states and failure flags
- * do not tell: they lag by the node timeout.
+ * A node has lost a peer if the peer does not answer at the address that the node has for it. Link states and
+ * failure flags are not used, because they lag by the node timeout.
  */
 function lostPeerFinder(access: Access): (members: readonly Member[]) => Promise<LostPeer[]> {
   const ids = new Map<string, Promise<string | null>>();

@@ -44,8 +44,8 @@ export async function runStep(view: ClusterView, mover: KeyMover, step: FixStep)
     case 'move-keys':
       return mover.moveKeys(step.slot, view.member(step.from.id), view.member(step.to.id));
     case 'move-slot':
-      // moveSlot() opens the slot again. That fails if the source has restarted or been demoted, in which
-      // case it may lack keys.
+      // moveSlot() sets the importing and migrating states again. That fails if the source has restarted or
+      // been demoted, in which case the source may lack keys.
       return mover.moveSlot(step.slot, view.member(step.from.id), view.member(step.to.id));
   }
 }

@@ -1,10 +1,16 @@
-/** Stops `kvasir cluster import` before a primary evicts keys: it would accept every MIGRATE, and the source would delete them too. */
+/**
+ * Stops `kvasir cluster import` before a primary evicts keys. A full primary would evict to accept each
+ * MIGRATE, and the source deletes migrated keys, so the evicted keys would be lost.
+ */
 
 import type { Requester } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 
-/** A key may be encoded less compactly than on the source, and its payload takes memory while it arrives. */
+/**
+ * The target's memory for a key, as a multiple of its size on the source. The target may encode the key less
+ * compactly, and also holds the payload while it arrives.
+ */
 const SIZE_FACTOR = 3;
 const REMEDY = 'The remaining keys are still on the source. Raise its maxmemory, or add --copy.';
 
@@ -34,7 +40,7 @@ export class Headroom {
     this.#free -= bytes;
   }
 
-  /** @throws NodeError if the primary has evicted keys all the same */
+  /** @throws NodeError if the primary has evicted keys despite the reservations */
   async measure(): Promise<void> {
     const info = await readInfo(this.primary);
     if (info.evicted_keys !== this.evictedBefore)

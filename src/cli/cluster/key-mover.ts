@@ -74,7 +74,7 @@ export class KeyMover {
     const args: Argument[] = ['MIGRATE', address.host, address.port, '', db, migrateTimeoutMs];
     if (replace) args.push('REPLACE');
     args.push(...credentials(from.connection.access), 'KEYS', ...keys);
-    // No client timeout: MIGRATE's own applies to each of its steps, so the total may be longer.
+    // No client timeout: MIGRATE's timeout applies to each I/O step, so the whole command may take longer.
     return from.connection.request(args, 0);
   }
 }

@@ -11,9 +11,9 @@ export type FixStep =
   | { readonly do: 'claim'; readonly node: NodeState; readonly slots: readonly number[] }
   /** Makes the node forget that it is the owner. */
   | { readonly do: 'drop'; readonly node: NodeState; readonly slot: number }
-  /** Tells the node who the owner is. */
+  /** Tells the node which node owns the slot. */
   | { readonly do: 'assign'; readonly node: NodeState; readonly slot: number; readonly owner: NodeState }
-  /** Keys can be moved only out of a slot that is open. */
+  /** Marks the slot as open, because keys can be moved only out of an open slot. */
   | { readonly do: 'open'; readonly node: NodeState; readonly slot: number; readonly owner: NodeState }
   | { readonly do: 'close'; readonly node: NodeState; readonly slot: number }
   | { readonly do: 'move-keys'; readonly from: NodeState; readonly to: NodeState; readonly slot: number }
@@ -38,7 +38,8 @@ export function slotPlan(slot: number, holders: readonly Holder[]): FixStep[] {
   if (claimants.length === 1) {
     const owner = claimants[0]!.node;
     const others = holders.filter(({ node }) => node !== owner);
-    // An owner that is migrating the slot would redirect the keys that come back.
+    // Close the slot on the owner first: while migrating, it would redirect the keys that are moved back to
+    // it.
     return [...closed(slot, owner), ...cleaned(slot, others, owner)];
   }
   const keyed = holders.filter(({ keys }) => keys > 0);
@@ -47,7 +48,8 @@ export function slotPlan(slot: number, holders: readonly Holder[]): FixStep[] {
   const owner = byKeys(candidates).node;
   const others = holders.filter(({ node }) => node !== owner);
   return [
-    // Before the claim: a node that still owns the slot when it learns of a new owner deletes its keys.
+    // These steps precede the claim, because a node that still owns the slot when it learns of a new owner
+    // deletes its keys.
     ...others.flatMap((holder) => disowned(slot, holder, owner)),
     ...closed(slot, owner),
     { do: 'claim', node: owner, slots: [slot] },

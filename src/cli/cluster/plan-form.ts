@@ -1,4 +1,4 @@
-/** The decisions of `kvasir cluster form`, from what the nodes report. */
+/** Plans the steps of `kvasir cluster form` from the state that the nodes report. */
 import { joined, type QueriedNode } from '../../client/check.js';
 import { formatSlots, type NodeState } from '../../client/node-state.js';
 import type { NodeLine } from '../../client/nodes-text.js';
@@ -50,14 +50,15 @@ export function replacedNodes({ members, absent }: ClusterView, listed: readonly
         (!shared.has(hostname) && hostname === hostnameOf(node)),
     );
   const lines = members.flatMap((member) => member.lines);
-  // A listed node has only moved, and the others have not heard of that yet.
+  // An absent node whose ID is in `listed` was not replaced. It has a new address that its peers do not know
+  // yet.
   const gone = absent.filter(({ id }) => !listed.some((node) => node.id === id));
   return gone.filter(({ id }) => lines.some((line) => line.id === id && isReplaced(line)));
 }
 
 /**
- * Makes each listed primary that has neither slots nor replicas a replica of the shard with the fewest. If every shard has
- * `replicas`, it begins a new shard instead.
+ * Makes each listed primary that has neither slots nor replicas a replica of the shard with the fewest
+ * replicas. If every shard already has `replicas` of them, the node starts a new shard instead.
  */
 export function replicaAssignments<N extends NodeState>(
   all: readonly N[],

@@ -46,7 +46,7 @@ export class SavedPlan {
       legacy,
       moves: moves.map(({ from, to, slots }) => ({ from: from.id, to: to.id, slots: slots.ranges() })),
     };
-    // Named after a node, because a cluster has no ID.
+    // The default file is named after a node, because a cluster has no ID.
     const path = file ?? join(planDirectory(), `${moves[0]!.to.id}.json`);
     mkdirSync(dirname(path), { recursive: true });
     await writeFiles([[path, `${JSON.stringify(content)}\n`]]);
@@ -76,7 +76,9 @@ export class SavedPlan {
     rmSync(this.file, { force: true });
   }
 
-  /** Nodes are compared by shard, so a failover since then makes no difference. */
+  /**
+   * Whether this plan was made for `request`. Nodes are compared by shard, so a failover makes no difference.
+   */
   answers(request: readonly string[], view: ClusterView): boolean {
     const canonical = (words: readonly string[]): string =>
       words

@@ -28,7 +28,7 @@ const YELLOW = '33';
 const RED = '31';
 const BOLD = '1';
 const WIDEST_BAR = 30;
-/** The room beside the bar, for the counts and a note. */
+/** The columns reserved beside the bar for the counts and a note. */
 const TEXT_COLUMNS = 50;
 
 export class Report {

@@ -9,7 +9,7 @@ import {
 import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
 
-/** Returns the reasons why the mode is not in force although a node has it on. */
+/** Returns the reasons why durable replication is not in force although a node has it enabled. */
 export async function showDurable({ report }: Context, view: ClusterView): Promise<string[]> {
   const nodes = await readDurableNodes(view.members);
   if (!nodes.some(hasModeOn)) {

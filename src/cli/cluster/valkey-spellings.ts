@@ -8,7 +8,7 @@ const PREFIXED =
     ' ',
   );
 
-/** Its other names, without the prefix, including those of redis-cli. */
+/** Other valkey-cli and redis-cli names for our options, without the --cluster- prefix. */
 const RENAMED: Readonly<Record<string, readonly string[]>> = {
   'with-unreachable-primaries': ['fix-with-unreachable-primaries', 'fix-with-unreachable-masters'],
   'migrate-timeout': ['timeout'],

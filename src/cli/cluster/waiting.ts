@@ -27,27 +27,27 @@ async function until(
   }
 }
 
-/** All nodes know each other and agree on slot ownership. */
+/** Waits until all nodes know each other and agree on slot ownership. */
 export function waitForJoin(context: Context, view: ClusterView): Promise<boolean> {
   return until(context, view, ({ members }) => joined(members));
 }
 
-/** All nodes agree on slot ownership. */
+/** Waits until all nodes agree on slot ownership. */
 export function waitForAgreement(context: Context, view: ClusterView): Promise<boolean> {
   return until(context, view, ({ members }) => agreed(members));
 }
 
-/** No node has slots in doubt. */
+/** Waits until no node has slots in doubt. */
 export function waitForNoDoubt(context: Context, view: ClusterView): Promise<boolean> {
   return until(context, view, ({ members }) => members.every(({ slotsInDoubt }) => !slotsInDoubt));
 }
 
-/** No atomic migration is running. */
+/** Waits until no atomic migration is running. */
 export function waitForMigrations(context: Context, view: ClusterView): Promise<boolean> {
   return until(context, view, async ({ primaries }) => (await runningMigrations(primaries)).length === 0);
 }
 
-/** Every node sees each replica under its primary. */
+/** Waits until every node lists each replica under its primary. */
 export function waitForReplicas(
   context: Context,
   view: ClusterView,
@@ -60,12 +60,12 @@ export function waitForReplicas(
   );
 }
 
-/** Every node reports cluster_state:ok. */
+/** Waits until every node reports cluster_state:ok. */
 export function waitForService(context: Context, view: ClusterView): Promise<boolean> {
   return untilAll(context, view, servesClients);
 }
 
-/** Every replica has finished its initial sync. */
+/** Waits until every replica has finished its initial sync. */
 export function waitForSync(context: Context, view: ClusterView): Promise<boolean> {
   return untilAll(context, view, async (connection) => {
     const { role, master_link_status } = await readInfo(connection, 'replication');
@@ -73,7 +73,7 @@ export function waitForSync(context: Context, view: ClusterView): Promise<boolea
   });
 }
 
-/** If every node has `durable-replication` on, it is in force and every replica is in sync. */
+/** If every node has `durable-replication` on, waits until it is in force and every replica is in sync. */
 export function waitForDurability(context: Context, view: ClusterView): Promise<boolean> {
   return until(
     context,

@@ -10,7 +10,7 @@ import type { Source } from './source.js';
 const KEY_OVERHEAD_BYTES = 16;
 /** A deadline and its place in the expiry index. */
 const DEADLINE_BYTES = 28;
-/** The range of the real need, as factors of the estimate. */
+/** The range of the actual memory use, as multiples of the estimate. */
 const MEASURED = { low: 0.9, high: 1.25 };
 const ROUGH = { low: 0.5, high: 3 };
 const ENCODING_SETTINGS = [
@@ -30,7 +30,7 @@ interface Budget {
 }
 
 export class Capacity {
-  /** Some sizes are those on the source. */
+  /** Some sizes were measured on the source, so the estimate is less accurate. */
   #rough = false;
   /** The source refused to tell the size of some key. */
   #unknown = false;
@@ -63,7 +63,7 @@ export class Capacity {
     return budgets.size === 0 ? null : new Capacity(source, target, budgets);
   }
 
-  /** Counts the record of a key. */
+  /** Adds a key's size to the estimate. */
   async add(record: DataRecord): Promise<void> {
     const { source, target } = this;
     const shard = target.shardOf(record.key);
@@ -99,7 +99,9 @@ export class Capacity {
 
 const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MB`;
 
-/** 0 for a missing key; undefined if the server refuses the command. It does not count as an access. */
+/**
+ * MEMORY USAGE, which does not count as an access. 0 for a missing key; undefined if the server refuses it.
+ */
 async function memoryUsage(shard: Shard, { db, key }: KeyName): Promise<number | undefined> {
   const reply = (await shard.request(['MEMORY', 'USAGE', key], db)) ?? 0;
   return typeof reply === 'number' ? reply : undefined;

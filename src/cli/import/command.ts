@@ -25,7 +25,7 @@ Examples:
   kvasir import 10.0.0.1:7000 10.0.1.1:7000
 `;
 
-/** A base file is a valid RDB, but lacks every write since the last rewrite. */
+/** Matches the files of an AOF. A base file is a valid RDB, but lacks every write since the last rewrite. */
 const AOF_PART = /\.\d+\.(base|incr)\.(rdb|aof)$|\.manifest$/;
 const AOF_REMEDY = 'To import an AOF, start a server on its directory and import from that server.';
 

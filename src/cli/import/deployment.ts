@@ -184,7 +184,7 @@ export class Deployment {
     return this.#owners !== null;
   }
 
-  /** The version of Redis that the server is or stands for, such as 7.2. */
+  /** The server's Redis version, or the one that it claims compatibility with, such as 7.2. */
   get version(): number {
     return Number.parseFloat(this.info.redis_version ?? 'Infinity');
   }

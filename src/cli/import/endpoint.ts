@@ -14,7 +14,8 @@ export type Side = 'source' | 'target';
 export const passwordVariable = (side: Side): string => `KVASIR_${side.toUpperCase()}_PASSWORD`;
 
 /**
- * The side's own options win over its URL, and that over the options without a prefix, which are for both sides.
+ * The side's prefixed options override its URL. The URL overrides the options without a prefix, which apply
+ * to both sides.
  * @throws ToolError, which does not repeat `text` because it may hold a password
  */
 export async function parseEndpoint(side: Side, text: string, options: AccessOptions): Promise<Endpoint> {

@@ -40,7 +40,8 @@ export class Follower {
     this.replayer = new Replayer(context, this.shard);
     this.#id = link.reply[1]!;
     this.#sent = Number(link.reply[2]);
-    // These also make the source start its log while the snapshot is still being copied from the spool.
+    // The ACKs also make the source start sending its replication log while the snapshot is still being read
+    // from the spool.
     this.#acks = setInterval(() => this.link.acknowledge(Math.max(0, this.#applied)), ACK_INTERVAL_MS);
   }
 
@@ -60,7 +61,8 @@ export class Follower {
     for (;;) {
       await this.#drain();
       await this.#replay();
-      // A source that has restarted counts from 0 again, so offsets mean nothing until it agrees to continue.
+      // A restarted source counts offsets from 0 again, so the offset is unknown until PSYNC replies
+      // CONTINUE.
       this.#applied = -1;
       await this.#reconnect();
     }

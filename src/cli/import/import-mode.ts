@@ -15,7 +15,10 @@ import { type Shard, text } from './deployment.js';
 
 const WATCHDOG = join(packageRoot, 'dist/bundle/cli/import/watchdog-main.js');
 
-/** A target for the watchdog. A message cannot hold the function in the TLS settings that accepts any host name. */
+/**
+ * The IPC message that tells the watchdog about a target. It cannot carry a function, so `acceptsAnyName`
+ * replaces the TLS callback that skips the host name check.
+ */
 export interface WatchRequest extends Endpoint {
   readonly acceptsAnyName: boolean;
 }
@@ -65,7 +68,10 @@ export class ImportMode {
     this.#watchdog?.kill('SIGKILL');
   }
 
-  /** Resolves once the watchdog knows the shard. It has its own session, so signals for the importer's group miss it. */
+  /**
+   * Resolves once the watchdog has received the shard's address. The watchdog runs in its own session, so
+   * signals to the importer's process group do not reach it.
+   */
   async #watch({ name, connection: { address, access } }: Shard): Promise<void> {
     this.#watchdog ??= fork(WATCHDOG, {
       detached: true,
@@ -89,7 +95,11 @@ export class ImportMode {
   }
 }
 
-/** The first of two imports to finish would end the mode for both, and either could flush the other's keys. @throws NodeError */
+/**
+ * Refuses a second import into the same target. The first to finish would end import-mode for both, and
+ * either could flush the other's keys.
+ * @throws NodeError
+ */
 export async function requireNoOtherImport(shard: Shard): Promise<void> {
   if ((await shard.setting('import-mode')) !== 'yes') return;
   const clients = text(await shard.request(['CLIENT', 'LIST'])).split('\n');

@@ -2,10 +2,10 @@
 import { hash } from 'node:crypto';
 import type { KeyName } from './deployment.js';
 
-/** Of 32 bits each. With 95 bits of a hash, a collision is negligible. */
+/** 32-bit words per entry. An entry holds 95 bits of the hash, so collisions are negligible. */
 const ENTRY_WORDS = 3;
 const ENTRIES_PER_KEY = 1.5;
-/** Values of an entry's first word, which is odd in a hash. */
+/** Markers in an entry's first word. They are even, because that word is always odd in a stored hash. */
 const EMPTY = 0;
 const DELETED = 2;
 
@@ -25,7 +25,7 @@ export class KeySet {
     return this.#size;
   }
 
-  /** Returns false if there is no room. Deleted keys still take theirs. */
+  /** Returns false if the set is full. Deleted keys still occupy their entries. */
   add(name: KeyName): boolean {
     const { at, entry } = this.#find(name);
     if (this.#words[at] !== EMPTY) return true;
@@ -48,7 +48,9 @@ export class KeySet {
     this.#size--;
   }
 
-  /** The key's entry, and its position or the empty one that it would take. */
+  /**
+   * Returns the key's hash words, and their position in the table or the empty position where they belong.
+   */
   #find({ db, key }: KeyName): { at: number; entry: number[] } {
     const digest = hash('sha1', `${db} ${key}`, 'buffer');
     const entry = [(digest.readUInt32LE(0) | 1) >>> 0, digest.readUInt32LE(4), digest.readUInt32LE(8)];

@@ -23,7 +23,7 @@ export interface DeadlineTolerance {
 export const EXACT: DeadlineTolerance = { earlyMs: 0, lateMs: 0 };
 
 const FOOTER_BYTES = 10;
-/** From this type on, equal bytes mean different things in Redis and Valkey. */
+/** RDB type bytes from this value up mean different things in Redis and Valkey. */
 const FIRST_FOREIGN_TYPE = 22;
 
 export const describeKey = ({ db, key }: KeyName): string =>
@@ -40,7 +40,10 @@ export const hasRelativeTtls = ({ version }: Deployment): boolean => version < 7
 export const deadlineCommand = (deployment: Deployment): string =>
   hasRelativeTtls(deployment) ? 'PTTL' : 'PEXPIRETIME';
 
-/** From the replies to DUMP and deadlineCommand(), which have just arrived. */
+/**
+ * Builds a KeyState from the replies to DUMP and deadlineCommand(). They must have just arrived, because a
+ * TTL is added to the current time.
+ */
 export function toKeyState(deployment: Deployment, dump: Reply, time: Reply): KeyState {
   const deadline = text(hasRelativeTtls(deployment) && Number(time) >= 0 ? Date.now() + Number(time) : time);
   return { data: time === -2 ? null : (dump as Buffer | null), deadline };

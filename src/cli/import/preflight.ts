@@ -96,14 +96,18 @@ export async function preflight(
   return keys;
 }
 
-/** Only its value tells a key's size, and whether a hash has field deadlines. */
+/**
+ * Whether the preflight must read values, to learn the sizes of keys or whether hashes have field deadlines.
+ */
 async function needsPayloads(source: Source, target: Deployment | null, forSizes: boolean): Promise<boolean> {
   if (target === null) return false;
   if (typeof source === 'string') return true;
   return !source.readsTouchKeys && (forSizes || (await target.lacksCommand('HSETEX')));
 }
 
-/** A Sentinel, and a server that has just begun to load, report no keys and would pass for empty. */
+/**
+ * Refuses a Sentinel or a server that is loading. Both can report no keys, and would be mistaken for empty.
+ */
 async function requireDataServer(shard: Shard): Promise<void> {
   const info = await shard.info('default');
   if ((info.server_mode ?? info.redis_mode) === 'sentinel')

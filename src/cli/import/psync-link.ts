@@ -12,14 +12,14 @@ import { Spool } from './spool.js';
 /** A snapshot with the log that follows it, a snapshot alone, or the log from `offset` on. */
 export type SyncRequest = 'full' | 'snapshot' | { readonly id: string; readonly offset: number };
 
-/** Valkey makes CLUSTER SETSLOT wait for replicas of any later version. */
+/** Announced so that CLUSTER SETSLOT does not wait for the importer. Valkey waits only for later versions. */
 const VERSION_NOT_AWAITED = '7.2.0';
 
 export class PsyncLink {
   readonly input: Spool;
   /** The words of the reply to PSYNC: FULLRESYNC with an ID and an offset, or CONTINUE. */
   reply: string[] = [];
-  /** The source knows that this connection is no replica. */
+  /** The source has accepted REPLCONF observer, so it does not count this connection as a replica. */
   #isObserver = false;
   #announcedVersion = false;
 
@@ -48,7 +48,8 @@ export class PsyncLink {
     try {
       const { user, password } = access;
       if (password !== null) await link.#request(['AUTH', ...(user === null ? [] : [user]), password]);
-      // Each option may be refused. `eof` spares the source a file, and Valkey picks the RDB version by ours.
+      // The source may refuse any option. With `eof` it needs no RDB file on disk. Valkey picks the RDB
+      // version from the version that we announce.
       await link.#configure('capa', 'eof', 'capa', 'psync2');
       await link.#configure('listening-port', port);
       link.#announcedVersion = await link.#configure('version', REPLICA_VERSION);

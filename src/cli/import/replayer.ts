@@ -28,11 +28,14 @@ export interface ReplayContext {
 
 export const SLOTS_MOVED = 'The source cluster has moved slots or failed over during the import.';
 
-/** A transaction can span shards of the target, so its commands are applied one by one. XCFGSET only affects XADD IDMP. */
+/**
+ * Commands that are not replayed. MULTI and EXEC are dropped because a transaction can span shards of the
+ * target. XCFGSET only affects XADD IDMP.
+ */
 const IGNORED = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish', 'xcfgset']);
-/** Expiry sends these without a client. */
+/** Expiry also propagates these commands, so they do not show that a client is writing to the source. */
 const DELETIONS = new Set(['del', 'unlink', 'hdel']);
-/** A longer argument is a value, and may not fit into a string. */
+/** Longer arguments are not converted to text: they are values, and may exceed the maximum string length. */
 const MAX_WORD_BYTES = 64 << 20;
 
 export class Replayer {
@@ -130,7 +133,8 @@ export class Replayer {
     if (writer.skipped.count > 0 && this.#dependsOnSkipped(name, words, keys)) return;
     if (writer.ownKeys.size > 0) {
       if (name === 'del' || name === 'unlink') {
-        // The log also names the keys that the source did not have.
+        // A replicated DEL also lists keys that the source did not have. Keep the target's own keys of those
+        // names.
         for (const key of words.slice(1))
           if (!writer.ownKeys.has({ db: this.db, key })) this.#send(key, [name, key]);
         return;
@@ -162,7 +166,10 @@ export class Replayer {
     }
   }
 
-  /** A skipped key that is deleted or overwritten is copied again. A key that is derived from one is skipped too. */
+  /**
+   * Whether the command must be skipped because it depends on a skipped key. The keys that it writes are then
+   * skipped too. A skipped key that is deleted or overwritten stops being skipped.
+   */
   #dependsOnSkipped(name: string, words: string[], keys: KeyReference[]): boolean {
     const skipped = this.context.writer.skippedKeys(this.db);
     const affected = keys.filter(({ position }) => skipped.has(words[position]!));

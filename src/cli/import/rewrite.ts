@@ -39,7 +39,8 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
       return [...args.slice(0, start), ...args.slice(end), ...args.slice(start, end)];
     }
     case 'set': {
-      // The conditions have been met, and Redis allows more combinations of them.
+      // Drop the conditions: the source has already checked them, and Redis accepts combinations that the
+      // target may refuse.
       const kept = args.slice(0, 3);
       for (let i = 3; i < args.length; i++) {
         if (/^if/i.test(words[i]!)) i++;

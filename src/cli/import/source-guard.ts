@@ -1,8 +1,10 @@
 /**
- * Keeps a source shard from relying on the importer, which attaches like a replica but has no copy that could be promoted.
+ * Keeps a source shard from relying on the importer, which attaches like a replica but has no copy that could
+ * be promoted.
  *
- * Kvasir is told so with REPLCONF observer. Any other server gets no acknowledgements (see PsyncLink), which keeps the importer
- * out of WAIT and FAILOVER. This class polls such a server for the remaining cases, in which being connected is enough.
+ * Kvasir is told so with REPLCONF observer. Any other server gets no acknowledgements (see PsyncLink), which
+ * keeps the importer out of WAIT and FAILOVER. This class polls such a server for the cases that a mere
+ * connection affects, such as a shutdown or min-replicas-to-write.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fields } from '../../base/info-text.js';
@@ -60,7 +62,7 @@ export class SourceGuard {
         this.#poller ??= await Shard.open(address, access);
         if (!this.#closed) await this.#poll(this.#poller);
       } catch (error) {
-        // The follower decides whether the source is lost.
+        // Ignore connection errors. The Follower decides whether the source is lost.
         if (!(error instanceof NodeError)) throw error;
         this.#disconnect();
       }
@@ -85,7 +87,8 @@ export class SourceGuard {
     // A shutdown pauses writes until every replica has acknowledged them, or has gone.
     if ('shutdown_in_milliseconds' in server) throw new ToolError(`${shard.name} is shutting down.`);
     if (info.role !== 'master') return;
-    // At offset 0, a replica that has acknowledged nothing looks caught up. WAIT adds a GETACK to the log.
+    // At offset 0, the importer looks caught up although it has acknowledged nothing. WAIT advances the
+    // offset by adding a GETACK to the replication log.
     if (info.master_repl_offset === '0' && info.connected_slaves !== '0')
       await shard.request(['WAIT', 1_000_000, 1]);
     const replicas = replicaLags(info).length;

@@ -11,7 +11,7 @@ import { describeKey, NO_DEADLINE, readKey } from './key-state.js';
 /** The path of an RDB file, or a server. */
 export type Source = string | Deployment;
 
-/** Whether a key of another type can be held depends on its value. */
+/** Types whose support on the target can be checked without reading the value. */
 const PLAIN_TYPES = new Set(['string', 'list', 'set', 'zset', 'hash']);
 const OTHER_SUPPORTED_TYPES = new Set(['stream', 'ReJSON-RL', 'MBbloom--', 'bloomfltr', 'pathhash']);
 const NO_DATA = Buffer.alloc(0);

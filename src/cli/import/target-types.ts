@@ -15,7 +15,10 @@ export class TargetTypes {
 
   constructor(private readonly target: Deployment) {}
 
-  /** Every target holds the classic types. For the first key of each other kind, it must have the commands that build it. */
+  /**
+   * Every target supports the classic types. For the first key of each other kind, checks that the target has
+   * the commands that build it.
+   */
   async check(record: DataRecord): Promise<void> {
     const { key, data } = record;
     const isModule = data[0] === RDB_TYPE_MODULE;

@@ -45,7 +45,10 @@ export class Transfer {
     private readonly report: Report,
   ) {}
 
-  /** `stop` finishes an import that is verified, and interrupts any other. @throws ToolError */
+  /**
+   * If `stop` fires after verification, the import finishes normally. Before that, it is interrupted.
+   * @throws ToolError
+   */
   async run(stop: AbortSignal): Promise<void> {
     const { source, target, options, report } = this;
     const stopped = once(stop, 'abort');
@@ -144,7 +147,10 @@ export class Transfer {
     return null;
   }
 
-  /** Outside import-mode, a full target evicts keys instead of refusing writes. They may be its own, which nothing compares. */
+  /**
+   * Outside import-mode, a full target evicts keys instead of refusing writes. It may evict keys that it had
+   * before the import, which verification would not notice.
+   */
   async #requireNoEvictions(): Promise<void> {
     for (const guard of this.#evictionGuards) await guard.check([]);
   }

@@ -28,7 +28,7 @@ export interface Coverage {
   readonly notCompared: string[];
 }
 
-/** What payloadDigest() leaves out. */
+/** The properties that payloadDigest() leaves out. */
 const NEVER_COMPARED = [
   "streams' counters, delivery times and consumers without pending entries",
   'the order of members and the spelling of numbers in JSON',
@@ -80,7 +80,7 @@ export class Verifier {
       await this.#compareRecords(records);
     }
     if (!this.#targetWasEmpty) return libraries;
-    // Expiry lowers the total, so the keys without a deadline are also counted alone.
+    // Expiry lowers the total, so the number of keys without a deadline is compared separately.
     const found = await target.keyCounts();
     const surplus = Math.max(found.keys - copied, found.keys - found.expiring - permanent);
     if (surplus > 0)
@@ -196,7 +196,8 @@ export class Verifier {
     }
     for (const name of names) {
       const follower = this.followers.find(({ shard }) => shard === source.shardOf(name.key))!;
-      // The read can expire the key on the source, and that deletion lies after the offset. So try twice.
+      // The read can expire the key on the source, and that deletion is logged after the offset that was
+      // read. So compare twice.
       if ((await this.#compareAtOffset(source, follower, name)) !== null)
         this.#report(name, await this.#compareAtOffset(source, follower, name));
     }

@@ -31,7 +31,10 @@ export class Writer {
   readonly #skippedKeys = new Map<number, Set<string>>();
   readonly #targetIsValkey9: boolean;
 
-  /** @param following Changes follow the records, and may extend a deadline that has passed. */
+  /**
+   * @param following whether the replication log is applied after the records. It may extend a deadline that
+   * has passed.
+   */
   constructor(
     readonly target: Deployment,
     private readonly policy: WritePolicy,
@@ -113,7 +116,7 @@ export class Writer {
     this.ownKeys.delete(record);
     const restorable = data.length <= MAX_RESTORE_BYTES && (this.#targetIsValkey9 || !needsValkey9(data));
     if (await (restorable ? this.#restore(record) : this.#build(record))) this.copied++;
-    // SCAN can repeat a key. Without changes to apply, verification decides whether the existing one is right.
+    // The key exists. In a one-time copy SCAN may have repeated it, and verification checks its value.
     else if (this.following)
       throw new ToolError(`Key ${describeKey(record)} has appeared on the target during the import.`);
   }

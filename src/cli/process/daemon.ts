@@ -1,10 +1,11 @@
 /**
  * `daemonize yes`. Node cannot fork, so the server goes to the background by starting itself again: same
  * program and arguments, a session of its own, standard streams on /dev/null. The environment variable below
- * tells the second process that it is the daemon, and which descriptor leads back to the first one.
+ * tells the second process that it is the daemon, and which descriptor is the pipe to the first process.
  *
  * The first process waits until the daemon is ready or gone and exits with 0 or with the daemon's exit code,
- * so `kvasir-server --daemonize yes && valkey-cli ping` works, and a port that is taken is seen by the caller.
+ * so `kvasir-server --daemonize yes && valkey-cli ping` works, and a port that is taken is seen by the
+ * caller.
  */
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, writeSync } from 'node:fs';
@@ -36,7 +37,7 @@ export class DaemonSide {
     try {
       writeSync(fd, '+');
     } catch {
-      // The first process was killed meanwhile; the daemon lives on, as it would after fork.
+      // The first process was killed meanwhile. The daemon keeps running, as it would after a fork.
     }
     closeSync(fd);
   }
@@ -64,7 +65,7 @@ export function startDaemon(command: DaemonCommand): Promise<number> {
     stdio: [command.stdin === undefined ? devNull : 'pipe', devNull, devNull, 'pipe'],
   });
   closeSync(devNull);
-  // A daemon that dies before it has read its configuration is seen by its exit code, not by EPIPE.
+  // Ignore EPIPE. If the daemon dies before it has read its configuration, its exit code reports that.
   child.stdin?.on('error', () => {});
   child.stdin?.end(command.stdin, 'latin1');
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * Returns the memory that V8 and malloc keep after a burst of scripts or administrative commands. V8's own timer for this
- * is off (../heap.ts), because it pauses the server even when there is little to gain.
+ * Releases the memory that V8 and malloc keep after a burst of scripts or administrative commands. V8's own
+ * timer for this is off (../heap.ts), because it pauses the server even when there is little to gain.
  */
 import type { Config } from '../../config/config.js';
 import type { ProcessBinding } from '../../native/process.js';

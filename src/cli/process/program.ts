@@ -1,4 +1,6 @@
-/** The standalone server: a Server plus what belongs to its process (daemonizing, limits, pid file, signals, exit code). */
+/**
+ * The standalone server: a Server plus daemonizing, process limits, the pid file, signals and the exit code.
+ */
 import { resolve } from 'node:path';
 import { fromUtf8 } from '../../base/bytes.js';
 import { monotonicMs } from '../../base/clock.js';
@@ -60,7 +62,8 @@ export async function serve(start: ServerStart): Promise<void> {
   try {
     const pidFile = new PidFile(log, config.str('pidfile'), daemon !== null);
     const server = hostServer(start, setup, supervisor, pidFile);
-    // Signals are handled by now: a tool that reads the pid file or the banner may send one at once.
+    // The signal handlers must be installed by now: a tool that reads the pid file or the banner may send a
+    // signal at once.
     log.notice(`monotonic clock: ${addon.clockName()}`);
     pidFile.create();
     applyCpuLists(addon, config.str('server-cpulist'), config.str('bio-cpulist'));

@@ -24,7 +24,7 @@ export function logStarting(log: Log): void {
   );
 }
 
-/** Follows logStarting: where the configuration came from. */
+/** Logs where the configuration came from. Call it after logStarting(). */
 export function logConfigured(log: Log, bare: boolean, program: string): void {
   if (bare) {
     log.warning(
@@ -142,9 +142,9 @@ export function openFilesLimit(limits = readProcessLimits()): [number, number] |
 }
 
 /**
- * Makes room for `maxclients` descriptors and `RESERVED_DESCRIPTORS` more. (Node itself has already raised
- * the soft limit to the hard one; what is left to try is the hard limit, which only root may raise.)
- * @returns the number of clients there is room for, or null when the server cannot start at all.
+ * Raises the open-files limit to `maxclients` plus `RESERVED_DESCRIPTORS`. Node has already raised the soft
+ * limit to the hard one, so this tries to raise the hard limit, which only root may do.
+ * @returns the number of clients that the limit allows, or null if the server cannot start at all.
  */
 export function adjustOpenFilesLimit(
   log: Log,

@@ -29,8 +29,8 @@ function warning(message: string): CheckResult {
 }
 
 /**
- * User and system time in seconds that reading the clock in a busy loop for 50 ms took. (performance.now()
- * and not hrtime.bigint(): the collector's own system calls for the bigints would be counted.)
+ * The user and system time, in seconds, of reading the clock in a busy loop for 50 ms. It avoids
+ * hrtime.bigint(), because the garbage collector's system calls for the bigints would be counted.
  */
 export function measureClock(): { user: number; system: number } {
   const before = process.cpuUsage();

@@ -18,7 +18,7 @@ function isSecret(argument: string): boolean {
   return SECRET_ARGUMENT.test(argument) || isSensitive(/^(?:--)?([\w-]*)/.exec(argument)![1]!);
 }
 
-/** Replaces the whole command line with `title` if any of `args` is or announces a secret. */
+/** Replaces the whole command line with `title` if any of `args` is a secret or an option that takes one. */
 export function hideSecretArguments(title: string, args: readonly string[]): void {
   if (!args.some(isSecret)) return;
   try {

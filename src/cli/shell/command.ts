@@ -82,7 +82,8 @@ export function addShellCommand(program: Command): void {
     .option('--rdb <file>', 'download a snapshot; - for standard output')
     .option('--functions-rdb <file>', 'as --rdb, with only the function libraries')
     .option('--cluster <command>', 'same as kvasir cluster <command>')
-    // valkey-cli uses it only with --cluster, whose commands here always report in full.
+    // Accepted and ignored. valkey-cli uses it only with --cluster, and our cluster commands are always
+    // verbose.
     .addOption(new Option('--verbose').hideHelp())
     .optionsGroup('Diagnostics (with -c, of every primary):')
     .option('--bigkeys', 'find the key of each type with the most elements')

@@ -38,7 +38,10 @@ export function saveToHistory(line: string): void {
   }
 }
 
-/** An unknown command or parameter counts: it may be a mistyped AUTH or requirepass, or a pasted password. */
+/**
+ * Also true for an unknown command or parameter, which may be a mistyped AUTH or requirepass, or a pasted
+ * password.
+ */
 function mayHoldSecret(original: readonly string[]): boolean {
   const words = original.map((word) => word.toLowerCase());
   switch (COMMANDS.resolve(words)?.fullName) {

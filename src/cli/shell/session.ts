@@ -26,7 +26,7 @@ export interface SessionOutput {
    */
   print(frame: Frame, command: string): Promise<unknown> | undefined;
   onRedirect?(slot: string, address: Address): void;
-  /** The connection broke while it waited for messages. */
+  /** Called if the connection breaks after SUBSCRIBE or MONITOR. */
   onStreamLost(error: NodeError): void;
 }
 
@@ -39,7 +39,10 @@ interface Redirect {
 const MAX_REDIRECTS = 16;
 /** After these, requests and replies no longer pair up. */
 const UNSUPPORTED = /^(p?sync|client reply (off|skip))( |$)/;
-/** These may correct the settings, so they run even if the settings cannot be applied. */
+/**
+ * These commands can replace a wrong login, protocol or database, so they run even if the session's settings
+ * cannot be applied.
+ */
 const SETUP_COMMANDS = ['auth', 'hello', 'select'];
 const MONITOR_LINE = /^\d+\.\d+ \[/;
 
@@ -232,7 +235,7 @@ export class Session {
     void drained.then(() => socket?.resume());
   }
 
-  /** Follows the effect of a command on the state of the connection. */
+  /** Updates the tracked state of the connection after a command. */
   #track(args: readonly Argument[], reply: Frame): void {
     const name = leadingWords(args, 1);
     const queued = this.#queued;
@@ -241,7 +244,7 @@ export class Session {
       this.#endTransaction();
       for (const [i, result] of itemsOf(reply).entries()) this.#track(queued[i] ?? [], result);
     } else if (queued !== null && (failed || textOf(reply) === 'QUEUED')) {
-      // A refused command counts too: it aborts the transaction, which a redirect must not undo.
+      // Record a refused command too: it has aborted the transaction, which a redirect must not undo.
       queued.push(args);
     } else if (!failed) {
       this.#applyEffect(name, args);

@@ -15,7 +15,7 @@ export class Subscriptions {
     return Object.values(this.#names).some((names) => names.size > 0);
   }
 
-  /** Call before sending any command that runs at once. */
+  /** Call before sending any command that is not queued by MULTI. */
   expect(command: string, argumentCount: number): void {
     const prefix = CHANGE.exec(command)?.[1];
     this.#command = command;

@@ -8,7 +8,7 @@ export const COMMANDS = new CommandTable();
 export const SHELL_COMMANDS = ['help', 'connect', 'clear', 'exit'];
 const GROUPS = [...new Set(COMMANDS.all.map(({ group }) => `@${group}`))].sort();
 
-/** A line can match a syntax in many ways. Only this many of the most likely are followed. */
+/** A line can match a command's syntax in many ways. Only this many of the likeliest matches are kept. */
 const MAX_READINGS = 16;
 
 /** The arguments that may still follow. */
@@ -23,7 +23,7 @@ export function hintFor(line: string): string {
   return hint === '' || line.endsWith(' ') ? hint : ` ${hint}`;
 }
 
-/** The completions of the last word, in the case it was begun in, and that word. */
+/** Returns the completions of the last word, in the letter case that the user typed, and the word itself. */
 export function complete(line: string): [string[], string] {
   const partial = line.slice(line.lastIndexOf(' ') + 1);
   const words = splitWords(line.slice(0, line.length - partial.length));
@@ -92,7 +92,7 @@ function advance(remainder: Remainder, word: string, asKeyword: boolean): Remain
   });
 }
 
-/** What remains of an argument that begins with `word`. */
+/** The syntax that is still missing from `argument` after `word` has matched its start. */
 function consume(argument: Argument, word: string, asKeyword: boolean): Remainder[] {
   const { token, optional: _, multiple, multipleToken, ...value } = argument;
   const parts = value.arguments ?? [];

@@ -48,7 +48,7 @@ function time(ms: number): Buffer {
 
 function ipBytes(ip: string): Buffer {
   if (isIPv4(ip)) return Buffer.from(ip.split('.').map(Number));
-  // URL rewrites an embedded IPv4 address as hexadecimal groups.
+  // The URL class rewrites an embedded IPv4 address as hexadecimal groups.
   const canonical = new URL(`http://[${ip.replace(/%.*/, '')}]`).hostname.slice(1, -1);
   const [head = '', tail = ''] = canonical.split('::').map((part) =>
     part
@@ -67,7 +67,10 @@ export function createAuthority(name: string): Identity {
   ]);
 }
 
-/** The certificate is valid for servers and clients. @param ip with it, the certificate names that address and localhost */
+/**
+ * Issues a certificate that is valid for both servers and clients.
+ * @param ip if given, the certificate names this address and localhost
+ */
 export function issueCertificate(authority: Identity, name: string, ip?: string): Identity {
   const extensions = [sequence(AUTHORITY_KEY_ID, der(0x04, sequence(der(0x80, keyId(authority.key)))))];
   if (ip !== undefined) {

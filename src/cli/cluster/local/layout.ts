@@ -46,9 +46,11 @@ export interface NodeLayout {
 const DEFAULT_SHAPE: Shape = { shards: 3, replicas: 0, host: '127.0.0.1', port: 7000 };
 const MAX_NODES = 256;
 const BUS_PORT_OFFSET = 10_000;
-/** The value is for the first node, and the others count up from it. */
+/** The first node gets the given port, and each further node gets the next higher one. */
 const PORT_PARAMETERS = ['cluster-port', 'http-port'];
-/** The supervisor sets these, or nodes cannot share one value. */
+/**
+ * Parameters that the user cannot give, because the supervisor sets them or each node needs its own value.
+ */
 const RESERVED_PARAMETERS =
   'port bind dir daemonize supervised logfile pidfile unixsocket tls-port cluster-enabled cluster-config-file'.split(
     ' ',

@@ -1,6 +1,7 @@
 /**
- * Makes the options of `kvasir cluster start` win over a node's own files, which CONFIG REWRITE and ACL SAVE change.
- * Most parameters win because they are read last. This file handles the directives for which that is not enough.
+ * Makes the options of `kvasir cluster start` override a node's own files, which CONFIG REWRITE and ACL SAVE
+ * change. Most parameters override the files by being read last. This file handles the directives for which
+ * that is not enough.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
@@ -54,7 +55,7 @@ export function prepareConfig(configFile: string, overrides: readonly string[]):
   return `${[...login, ...overrides].join('\n')}\n`;
 }
 
-/** Whether a line of the node's file must go, because a later line would not replace it. */
+/** Whether a line must be removed from the node's file, because a later line would not override it. */
 function isReplaced(line: string, overrides: readonly string[]): boolean {
   switch (nameOf(line)) {
     // CONFIG REWRITE adds an absolute path, but a moved or copied cluster must use its own files.
@@ -75,8 +76,8 @@ function isReplaced(line: string, overrides: readonly string[]): boolean {
 }
 
 /**
- * A `user default` line overrides `requirepass`, so this enables the user there with only this password ('' for none).
- * Its permissions stay. Other lines are returned unchanged.
+ * Rewrites a `user default` line, which overrides `requirepass`: enables the user with only this password (''
+ * for none) and keeps its permissions. Other lines are returned unchanged.
  */
 export function withPassword(line: string, password: string): string {
   if (userOf(line) !== 'default') return line;

@@ -49,7 +49,7 @@ export class NodeProcess {
     return this.#child?.pid;
   }
 
-  /** Sends the signal and ends restarting. */
+  /** Sends the signal and disables automatic restarts. */
   stop(signal: 'SIGTERM' | 'SIGKILL'): void {
     this.#stopping = true;
     this.#cancelDelay();

@@ -88,7 +88,7 @@ async function bringUp(
   try {
     await withMembers(context, nodes, (view) => announce(context, directory, manifest, view, nodes));
   } catch (error) {
-    // For example, the password was changed at run time.
+    // A NodeError is only a warning: for example, the password may have been changed at run time.
     if (!(error instanceof NodeError)) throw error;
     report.warning(`Could not check the state of the cluster: ${error.message}`);
   }

@@ -43,7 +43,10 @@ export function certificateParameters(
 const hasOwnCertificate = (parameters: readonly string[]): boolean =>
   Boolean(lastValue(parameters, 'tls-cert-file'));
 
-/** The lines that make a node listen on `port`. They also undo what CONFIG REWRITE saved in the other mode. */
+/**
+ * The configuration lines that make a node listen on `port`, with or without TLS. They also override the
+ * ports that CONFIG REWRITE saved before TLS was turned on or off.
+ */
 export function listenerParameters(
   tls: boolean | undefined,
   port: number,

@@ -25,7 +25,10 @@ export interface RestartOptions {
   readonly allowDowntime?: boolean;
 }
 
-/** Lets a cluster that has just been changed settle, without making the operator wait long for a refusal. */
+/**
+ * How long to wait for a recently changed cluster to become healthy. It is short, so that an unhealthy
+ * cluster is refused soon.
+ */
 const SETTLE_MS = 10_000;
 
 const ownsSlots = ({ slots }: Member): boolean => slots.count > 0;
@@ -91,7 +94,7 @@ async function showPlan(
         `The shard of ${node.name} refuses writes while a node is down: see min-replicas-to-write.`,
       );
   }
-  // Not an error: a rolling restart is how such a setting is corrected.
+  // Differing settings do not stop the command, because a rolling restart is the way to correct them.
   const { errors, warnings } = await compareSettings(view.members);
   for (const text of [...errors, ...warnings]) report.warning(text);
   const mixed = mixedModeProblem(await readDurableNodes(view.members));
@@ -185,7 +188,7 @@ class RollingRestart {
     return (await readDurableNodes(this.watcher.view.members)).every(hasModeOn);
   }
 
-  /** Afterwards the old primary is a replica in sync. */
+  /** Fails over to the replica `id`, and waits until the old primary is a replica in sync. */
   async #promote(id: string): Promise<void> {
     const { watcher } = this;
     for (let attempt = 1; watcher.view.member(id).replica; attempt++) {

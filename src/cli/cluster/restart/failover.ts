@@ -7,7 +7,9 @@ import type { ClusterWatcher } from './watcher.js';
 export const FAILOVER_ATTEMPTS = 3;
 const DEFAULT_FAILOVER_TIMEOUT_MS = 5000;
 
-/** Returns when the replica has taken over, or when its primary has given the attempt up. @throws NodeError */
+/**
+ * Returns when the replica has taken over, or when its primary has abandoned the failover. @throws NodeError
+ */
 export async function attemptFailover(
   { report, waitMs }: Context,
   watcher: ClusterWatcher,

@@ -10,7 +10,10 @@ import type { Context } from '../context.js';
 import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { ClusterWatcher } from './watcher.js';
 
-/** The wait for a replica that is not even connected. When a whole cluster stops, none will come. */
+/**
+ * How long to wait if no replica is connected. It is short, because no replica will connect while the whole
+ * cluster is stopping.
+ */
 const CONNECT_MS = 10_000;
 
 /** @throws ToolError if the node still has slots */
@@ -58,7 +61,8 @@ export async function runHandOver(context: Context, address: Address): Promise<b
 function ownsSlots(view: ClusterView, id: string): boolean {
   const { slots, epoch, lines } = view.member(id);
   const [first] = slots;
-  // A claim by any other primary is the end of a migration, and says nothing about the remaining slots.
+  // Consider only former replicas. Any other primary got the slot by migration, so the node may still own its
+  // other slots.
   const promoted = view.primaries.filter((other) =>
     lines.some((line) => line.id === other.id && line.primaryId === id),
   );
@@ -99,7 +103,7 @@ async function waitForSuccessor(
   return problem === null ? successor : fail(problem);
 }
 
-/** The replica with the greatest offset among those that have a complete copy of this history. */
+/** The in-sync replica with the greatest offset. `history` is the primary's replication ID. */
 async function bestReplica(replicas: readonly Member[], history: string | undefined): Promise<Member | null> {
   const states = await Promise.all(
     replicas.map(async (member) => ({ member, info: await readInfo(member.connection, 'replication') })),

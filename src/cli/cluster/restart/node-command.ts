@@ -5,7 +5,10 @@ import { ToolError } from '../../../client/errors.js';
 
 export type NodeFacts = Readonly<Record<'host' | 'port' | 'id' | 'pid', string>>;
 
-/** Replaces {host}, {port}, {id} and {pid}. The values come from the nodes, so none may mean anything to a shell. */
+/**
+ * Replaces {host}, {port}, {id} and {pid}. The values come from the nodes, so they must not contain shell
+ * metacharacters.
+ */
 export function expandCommand(template: string, facts: NodeFacts): string {
   for (const [name, value] of Object.entries(facts)) {
     if (!/^[\w:][\w.:%-]*$/.test(value))

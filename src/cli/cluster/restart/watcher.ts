@@ -16,7 +16,7 @@ export type Condition = (view: ClusterView) => Promise<string | null>;
 export class ClusterWatcher {
   /** The last view that satisfied a wait. Its connections are open. */
   view: ClusterView;
-  /** The nodes at the start. */
+  /** The cluster's nodes when watching began. */
   readonly #nodes: readonly Member[];
 
   constructor(
@@ -68,7 +68,7 @@ export class ClusterWatcher {
     }
   }
 
-  /** Asks the first node that still answers under its ID. */
+  /** Loads the view from the first node that is reachable and still has its ID. */
   async #load(): Promise<ClusterView> {
     let failure: unknown;
     for (const { id, name, address } of this.view.members) {

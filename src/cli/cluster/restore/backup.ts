@@ -33,9 +33,10 @@ interface ForeignKey extends KeyName {
 const idOf = ({ db, key }: KeyName): string => `${db} ${key}`;
 
 /**
- * A key can be in several files: a migration leaves copies on its target before the handover, and on its source after it.
- * The copy of the slot's owner counts. Another one counts only if the owner has none and the slot was moving key by key to
- * that node, because clients were then redirected to it.
+ * A key can be in several files: a migration leaves copies on its target before the handover, and on its
+ * source after it. The copy in the slot owner's file is restored. Another copy is restored only if the owner
+ * has none and the slot was moving key by key to that copy's node, because clients were then redirected to
+ * that node.
  */
 export class Backup {
   /** Why the backup may lack keys. */
@@ -43,7 +44,7 @@ export class Backup {
   readonly #snapshots: Snapshot[] = [];
   /** By slot. */
   readonly #owners = new Array<Snapshot | undefined>(SLOTS).fill(undefined);
-  /** The keys that count although they are not in their owner's file. */
+  /** The keys that are restored from an importing node's file, because the slot owner's file lacks them. */
   readonly #imported = new Map<string, Snapshot>();
 
   /** @throws ToolError */
@@ -76,8 +77,9 @@ export class Backup {
   }
 
   /**
-   * Validates the files and decides which copy of each key counts. Call it before records().
-   * @returns the number of keys that count, and the stray keys: those that are only on a node that did not serve them
+   * Validates the files and decides which copy of each key to restore. Call it before records().
+   * @returns the number of keys to restore, and the stray keys: those that are only on a node that did not
+   * serve them
    */
   async index(onFile: () => void): Promise<{ keys: number; strays: KeyName[] }> {
     const foreign = new Map<string, ForeignKey>();

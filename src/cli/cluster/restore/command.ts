@@ -127,7 +127,7 @@ async function waitForReplicas(
     const id = String(await shard.ask(['CLUSTER', 'MYID']));
     const replicas = view.replicasOf(id).length;
     if (replicas === 0) return;
-    // Wait in short steps, because the keepalive's PING is queued behind each one.
+    // Use short WAIT timeouts, because a keepalive PING on this connection is queued behind the WAIT.
     const stepMs = Math.ceil(Math.min(1000, access.timeoutMs / 2));
     for (let waitedMs = 0; waitedMs < waitMs; waitedMs += stepMs)
       if (Number(await shard.ask(['WAIT', replicas, stepMs])) >= replicas) return;

@@ -37,7 +37,10 @@ export async function freeMemory(shard: Shard): Promise<number> {
   return field('maxmemory') - field('used_memory') + field('mem_not_counted_for_evict');
 }
 
-/** A shard that evicts accepts every write and drops other keys, so the restore must stop by itself. */
+/**
+ * Stops the restore before a shard evicts keys. Such a shard reports no error: it accepts every write and
+ * drops other keys.
+ */
 export class EvictionGuard {
   private constructor(
     readonly shard: Shard,

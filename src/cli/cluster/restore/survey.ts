@@ -23,12 +23,12 @@ export interface RestoreOptions {
 
 export interface Demand {
   keys: number;
-  /** A low estimate, for the keys that the shard does not have yet. */
+  /** A low estimate of the memory needed for the keys that the shard does not have yet. */
   bytes: number;
 }
 
 export class Survey {
-  /** Including the expired ones. */
+  /** The number of keys in the backup, including expired ones. */
   keys = 0;
   expired = 0;
   /** The source of each function library, by name. */

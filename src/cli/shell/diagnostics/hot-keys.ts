@@ -46,7 +46,7 @@ async function tryInfo(connection: Connection, section: string): Promise<Fields>
 async function countsFrequency(connection: Connection): Promise<boolean> {
   const policy = (await tryInfo(connection, 'memory')).maxmemory_policy;
   if (policy !== undefined) return policy.endsWith('lfu');
-  // Without INFO, use HOTKEYS if it answers.
+  // If INFO is forbidden, use HOTKEYS GET if it works, and the LFU counters otherwise.
   return !Array.isArray(await connection.request(['HOTKEYS', 'GET']));
 }
 
@@ -111,7 +111,7 @@ async function readDetectedKeys(connection: Connection): Promise<(HotKey & { db:
   if (reply instanceof ReplyError && !/^ERR unknown/i.test(reply.message))
     throw new NodeError(node, reply.message);
   const entries = Array.isArray(reply) ? reply.map(toRecord) : null;
-  // Redis has another command of this name.
+  // Redis has a different HOTKEYS command, whose reply has no rates.
   if (entries === null || entries.some(({ qps }) => qps === undefined))
     throw new NodeError(node, `--hotkeys needs an LFU policy on this server: ${LFU_REMEDY}.`);
   if (tracked === undefined && entries.length === 0)

@@ -6,7 +6,7 @@ import { hasFailed, type Outcome, type Servers } from './servers.js';
 
 export interface LatencySettings {
   readonly format: OutputStyle['format'];
-  /** Start new figures after each interval. */
+  /** Reset the statistics after each interval. */
   readonly history: boolean;
   readonly intervalMs: number;
 }

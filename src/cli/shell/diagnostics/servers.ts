@@ -117,7 +117,7 @@ export class Servers {
     return messages.size === 0;
   }
 
-  /** The text that tells in a report which node holds a key. */
+  /** The suffix that names a key's node in a report. Empty outside a cluster. */
   locate(node: string): string {
     return this.clustered ? ` on ${node}` : '';
   }

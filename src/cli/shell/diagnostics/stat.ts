@@ -1,4 +1,7 @@
-/** --stat: one line of INFO figures per interval, in valkey-cli's columns. In a cluster they are sums over the primaries. */
+/**
+ * --stat: one line of INFO statistics per interval, in valkey-cli's columns. In a cluster they are sums over
+ * the primaries.
+ */
 import { type Fields, keyCount } from '../../../base/info-text.js';
 import { sleep } from '../../../base/timers.js';
 import { readInfo } from '../../../client/info.js';
