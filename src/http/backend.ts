@@ -19,7 +19,7 @@ export interface Backend {
   readonly commands: CommandTable;
   /**
    * Why the console may not edit keys or run commands; null if it may.
-   * @param user whom the server has accepted, or null for a request without credentials.
+   * @param user the authenticated user, or null for a request without credentials.
    */
   readOnlyReason(user: string | null): string | null;
   logError(message: string): void;

@@ -49,7 +49,8 @@ export class ConnectionPool {
     const { origins } = this.backend;
     const lease = this.#leases.get(connection);
     if (origins === undefined || lease === undefined) return;
-    // A new in-process connection needs no password yet. A failed login would not report the id.
+    // Ask for the client ID before the login, because a failed login does not report it. A new in-process
+    // connection needs no password for HELLO.
     lease.clientId ??= Number(recordOf(await connection.ask(['HELLO', 2])).id);
     if (!connection.closed) origins.set(lease.clientId, origin);
   }

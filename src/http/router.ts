@@ -64,7 +64,8 @@ export class Router {
       const reason = path === '/readyz' && backend.notReadyReason?.();
       return reason ? { status: 503, body: `${reason}\n` } : { body: 'ok\n' };
     }
-    // A page that rebinds its name to this server has no password, so a scrape that needs one may use any name.
+    // Skip the Host check for a scrape that needs a password: a DNS rebinding attacker does not have the
+    // password.
     if (path !== '/metrics' || !backend.needsPassword?.(readCredentials(request)?.user))
       checkHost(request, backend.allowedHosts());
     checkOrigin(request, path === '/');

@@ -87,7 +87,7 @@ export class HttpService {
         if (tls() === current) return;
         current = tls();
         listener.setSecureContext(current);
-        // setSecureContext() leaves this option as it was.
+        // setSecureContext() does not update requestCert.
         Object.assign(listener, { requestCert: Boolean(current.ca?.length) });
       } catch (error) {
         this.backend.logError(`HTTPS keeps its previous certificate: ${(error as Error).message}`);

@@ -1,6 +1,6 @@
 /**
- * Feeds Node's HTTP parser in small slices. It parses all that it is given, even after destroy(), and keeps each request
- * until the socket has closed. One read of a socket can hold thousands of requests.
+ * Feeds Node's HTTP parser in small slices. The parser consumes its whole input, even after destroy(), and
+ * keeps each request until the socket has closed. One read of a socket can hold thousands of requests.
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';

@@ -1,4 +1,4 @@
-/** Which typed commands the console refuses, and which need a confirmation. */
+/** Decides which commands entered by the user are refused, and which need a confirmation. */
 import type { Command } from '../../commands/registry.js';
 import { COMMAND_FLAG } from '../../commands/spec.js';
 import { findParameter } from '../../config/config.js';

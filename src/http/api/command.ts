@@ -14,7 +14,7 @@ const MAX_REDIRECTS = 5;
 const MAX_SHOWN_ITEMS = 1000;
 const MAX_SHOWN_BYTES = 256 * 1024;
 
-/** Cuts a reply to what is left of the budget. Strings and arrays keep their whole length. */
+/** Truncates a reply to the remaining budget. Truncated strings and arrays still report their full length. */
 function describeReply(reply: Value, budget: { items: number; bytes: number }): CommandReply {
   if (reply instanceof ReplyError) return { error: reply.message };
   if (typeof reply === 'string') {
@@ -31,7 +31,10 @@ function describeReply(reply: Value, budget: { items: number; bytes: number }): 
   return { items, length: reply.length };
 }
 
-/** Takes the target's id from the redirecting node, so that the address in a reply is never dialled. */
+/**
+ * Looks up the target's ID on the redirecting node, so that the console never connects to an address taken
+ * from a reply.
+ */
 async function findRedirect(node: Connection, reply: Value): Promise<{ id: NodeId; ask: boolean } | null> {
   const [, kind, slot] = (reply instanceof ReplyError && /^(MOVED|ASK) (\d+) \S+$/.exec(reply.message)) || [];
   if (kind === undefined) return null;
@@ -60,7 +63,7 @@ export const runCommand: Endpoint<'command'> = async (session, input) => {
   let node = await openDatabase(session, input.bytes('node'), db);
   if (warning !== null && !input.flag('confirmed'))
     return { warning, node: session.clustered && command && hasKeys(command) ? null : node.name };
-  // A load balancer may send the confirmation to another server than the question.
+  // A load balancer may send the confirmed request to a different server than the one that gave the warning.
   if (input.has('confirmedNode') && input.bytes('confirmedNode') !== node.name) {
     throw new HttpError(
       409,

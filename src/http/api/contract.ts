@@ -55,7 +55,10 @@ export interface SessionInfo {
   readonly readOnlyReason: string | null;
 }
 
-/** The name of the client connections behind HTTP. native/core/commands/connection/connection.cc knows it too. */
+/**
+ * The client name of the HTTP service's connections. native/core/commands/connection/connection.cc uses it
+ * too.
+ */
 export const CLIENT_NAME = 'kvasir-http';
 
 /** The commands with which the console and scrapes poll. The charts and the command log leave them out. */
@@ -132,7 +135,7 @@ export interface ValuePage {
   readonly groups?: StreamGroups | null;
 }
 
-/** The first consumer groups of a stream, and the number of all. */
+/** The first consumer groups of a stream, and the total number of groups. */
 export interface StreamGroups {
   readonly shown: StreamGroup[];
   readonly total: number;
@@ -143,7 +146,7 @@ export interface StreamGroup {
   readonly consumers: number;
   /** Entries that were delivered and not acknowledged. */
   readonly pending: number;
-  /** Entries that were not delivered yet. Null if deletions keep the server from knowing. */
+  /** Entries that were not delivered yet. Null if the server cannot count them because of deletions. */
   readonly lag: number | null;
   readonly lastDeliveredId: string;
 }

@@ -43,7 +43,7 @@ const hash: Editor = {
   read: ({ node, key, element }) => node.ask(['HGET', key, required(element)]),
   async replace(address, value) {
     const field = required(address.element);
-    // WATCH may not notice that a field has expired, so FXX keeps it from returning without its TTL.
+    // WATCH may not notice that a field has expired. FXX prevents recreating such a field without its TTL.
     return (await hasFieldTtl(address))
       ? [['HSETEX', address.key, 'FXX', 'KEEPTTL', 'FIELDS', 1, field, value]]
       : [['HSET', address.key, field, value]];

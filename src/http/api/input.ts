@@ -38,7 +38,7 @@ export class Input<T> {
   base64(name: keyof T): Bytes {
     const text = this.requiredBytes(name);
     const decoded = Buffer.from(text, 'base64');
-    // Node skips invalid characters.
+    // Node's decoder skips invalid characters, so validate by encoding again.
     return decoded.toString('base64') === text ? decoded.toString('latin1') : this.invalid(name, 'base64');
   }
 

@@ -9,7 +9,7 @@ const kindOf = async (node: Connection, key: Bytes): Promise<string> =>
 
 const pathOf = (step: string | number | null): string => (step === null ? '$' : `$[${JSON.stringify(step)}]`);
 
-/** The path of the row with this label, or with null of the whole document. */
+/** The JSON path of the row with this label, or of the whole document if `label` is null. */
 export async function jsonPath(node: Connection, key: Bytes, label: Bytes | null): Promise<string> {
   if (label === null) return '$';
   const kind = await kindOf(node, key);

@@ -8,10 +8,13 @@ import type { Endpoint } from './input.js';
 
 const MAX_CLIENTS = 500;
 const MAX_LOG_ENTRIES = 128;
-/** More than are shown, because the console's own entries are left out. */
+/** More entries are read than shown, because the console's own entries are left out. */
 const READ_LOG_ENTRIES = 512;
 
-/** With MONITORING_COMMAND, what native/core/engine/command_stats.cc keeps out of Kvasir's command log. */
+/**
+ * These commands and MONITORING_COMMAND are the ones that native/core/engine/command_stats.cc keeps out of
+ * Kvasir's command log.
+ */
 const SAMPLING_COMMAND =
   /^(select|dbsize|scan|randomkey|memory\|usage|object\|(freq|idletime)|hotkeys\|get)$/;
 

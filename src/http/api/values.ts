@@ -115,7 +115,7 @@ async function readStream({ node, key, cursor, count }: PageRequest): Promise<Ro
 async function readJson({ node, key, cursor, count, length, memory }: PageRequest): Promise<Rows> {
   const start = offsetOf(cursor);
   const end = Math.min(start + count, length);
-  // The length of the text is known only after reading it, so a large document is ruled out by its memory.
+  // The text's length is known only after reading it, so use the memory usage to skip large documents.
   const mayBeShort = start === 0 && memory !== null && memory <= 8 * MAX_WHOLE_BYTES;
   return {
     rows: await jsonRows(node, key, start, end),

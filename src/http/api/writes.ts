@@ -2,7 +2,10 @@ import type { Argument, Connection, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { HttpError } from '../errors.js';
 
-/** Longer than for reads, to outlast the pause of a failover, and shorter than the browser waits. */
+/**
+ * Longer than the timeout for reads, to outlast a failover's write pause, but shorter than the browser's
+ * timeout.
+ */
 const TIMEOUT_MS = 10_000;
 
 /**
