@@ -16,7 +16,7 @@ function Console(): VNode {
   );
 }
 
-/** The key discards everything that the previous user has loaded. */
+/** A new `key` prop remounts the console, which discards the data that the previous user has loaded. */
 function App(): VNode {
   return <Console key={useWindowEvent(USER_CHANGED)} />;
 }

@@ -45,7 +45,8 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
     [node],
     POLL_MS,
   );
-  // The statistics show whether the server answers, unless they are refused or come from another node.
+  // Polling the statistics also checks the connection. A separate heartbeat is needed only if they are
+  // refused or come from another node.
   const needsHeartbeat = node !== '' || history.error?.temporary === false;
   const heartbeat = useQuery(
     async () => needsHeartbeat && call('session', {}),

@@ -50,7 +50,7 @@ export function Migrations({ title, nodes, jobs, onChange }: MigrationsProps): V
       <ErrorNotice error={error} />
       <ul class="moves">
         {jobs.map((job) => {
-          // The server cancels by source, not by job.
+          // CLUSTER CANCELSLOTMIGRATIONS cancels all jobs of a source node, not a single job.
           const siblings = jobs.filter(({ from }) => from === job.from).length;
           const cancel = (): void => run(() => call('cancel-migrations', { node: job.from }).then(onChange));
           return (

@@ -19,7 +19,7 @@ export function NodePicker({
   const options = data
     .toSorted(byName)
     .map(({ id, name, primaryId }) => [id, `${name} (${primaryId === null ? 'primary' : 'replica'})`]);
-  // A choice is always an ID. Behind a load balancer, '' may be another node for each request.
+  // Offer node IDs only, never ''. Behind a load balancer, '' may reach a different node with each request.
   const shown = node || (data.find(({ myself }) => myself)?.id ?? '');
   return (
     <Select<NodeId> label="Node" options={Object.fromEntries(options)} value={shown} onChange={onChange} />

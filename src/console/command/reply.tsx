@@ -1,4 +1,4 @@
-/** A command's reply, numbered as in a shell. */
+/** Shows a command's reply, with array items numbered as in valkey-cli. */
 import type { VNode } from 'preact';
 import type { CommandReply, Excerpt } from '../../http/api/contract.js';
 import { printable } from '../bytes.js';

@@ -22,7 +22,7 @@ export interface Entry {
   readonly outcome: { readonly reply: CommandReply } | { readonly failure: string };
 }
 
-/** Kept outside the screen, so that it outlasts a visit to another one. */
+/** Stored outside the component, so that it is kept while the user visits another screen. */
 export interface Transcript {
   readonly db: number;
   readonly entries: readonly Entry[];

@@ -44,7 +44,7 @@ export function Form({ onSubmit, ...props }: FormProps): VNode {
 
 interface ChoiceProps<T extends string> {
   label: string;
-  /** Texts by value. */
+  /** The label of each option, by value. */
   options: Readonly<Record<T, string>>;
   value: T;
   onChange: (value: NoInfer<T>) => void;

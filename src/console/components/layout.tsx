@@ -85,7 +85,7 @@ export function Dialog({
 }: {
   title: string;
   small?: boolean;
-  /** The children bring their own card and heading. */
+  /** Omits the card and the heading, because the children render their own. */
   bare?: boolean;
   onClose: () => void;
   children: ComponentChildren;

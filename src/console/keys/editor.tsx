@@ -32,7 +32,7 @@ interface EditorProps {
 
 function EditForm({ name, loaded, onClose, onSaved }: EditorProps & { loaded: WholeElement }): VNode {
   const [draft, setDraft] = useState(() => openDraft(loaded.bytes, name.type === 'ReJSON-RL'));
-  /** What another client has stored meanwhile, once the user has asked to see it. */
+  /** The value that another client has stored meanwhile. Set when the user asks to see it. */
   const [newer, setNewer] = useState<WholeElement>();
   const { run, busy, error } = useAction();
   const save = async (): Promise<void> => {

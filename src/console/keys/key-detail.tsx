@@ -63,7 +63,7 @@ export function KeyDetail({ db, name, onClose, onLoad }: KeyDetailProps): VNode 
   useEffect(() => {
     if (data) onLoad?.(data);
   }, [data]);
-  // Also after Cancel, because the dialog may have found that the key has changed.
+  // Reloads after Cancel too, because the dialog may have found that the key has changed.
   const closeDialog = (): void => {
     setDialog(undefined);
     query.refresh();

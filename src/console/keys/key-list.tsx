@@ -15,7 +15,7 @@ const SHOWN_NAME_BYTES = 200;
 
 export type Search = Omit<InputOf<'keys'>, 'cursor'>;
 
-/** What opening or editing a key has shown since the scan. */
+/** The type and TTL of keys that were opened or edited after the scan, by key name. */
 export type KeyStates = ReadonlyMap<Bytes, Omit<KeySummary, 'name'>>;
 
 interface Selectable {

@@ -59,7 +59,7 @@ const COLUMNS: Readonly<Record<string, Column<ValueRow>[]>> = {
   'MBbloom--': BLOOM_COLUMNS,
 };
 
-/** For the types whose rows can be edited, what names the element of a row. */
+/** For each type with editable rows, a function that returns a row's field, index or member. */
 const ELEMENT_NAMES: Readonly<Record<string, (row: ValueRow) => Excerpt>> = {
   list: ({ label }) => label!,
   hash: ({ label }) => label!,
@@ -113,7 +113,7 @@ function StringView({ page, pager }: ViewProps): VNode {
 function editColumn({ page, onEdit }: ViewProps): Column<ValueRow>[] {
   const nameOf = ELEMENT_NAMES[page.type];
   if (onEdit === null || nameOf === undefined) return [];
-  // A name that was cut could be that of another element.
+  // A row with a truncated name cannot be edited, because that name could be another element's.
   const cell = (row: ValueRow): VNode => (
     <button
       type="button"

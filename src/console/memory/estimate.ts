@@ -22,7 +22,7 @@ export interface Totals {
 export interface PrefixGroup extends Totals {
   /** The parts of the prefix; empty for the names that have no separator. */
   readonly path: readonly Bytes[];
-  /** Whether the names go on after the path. */
+  /** Whether the key names have more parts after `path`. */
   readonly continues: boolean;
 }
 

@@ -65,7 +65,7 @@ export async function* takeSample(options: SampleOptions): AsyncGenerator<Sample
     queue.push(pages);
     const elapsedMs = performance.now() - start;
     yield { nodes, running: true };
-    // Resting as long as the request took keeps the sample below half of a busy server's time.
+    // Sleep as long as the request took, so that sampling uses at most half of a busy server's time.
     await new Promise((resolve) => setTimeout(resolve, elapsedMs));
   }
   yield { nodes, running: false };

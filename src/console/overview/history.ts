@@ -93,7 +93,7 @@ function commandRates(before: Fields, after: Fields, seconds: number): CommandRa
     .sort((a, b) => b.perSecond - a.perSecond);
 }
 
-/** The upper bound of the bucket in which this share of the calls between two samples is reached. */
+/** A latency percentile of the calls between two samples, as the upper bound of its histogram bucket. */
 function percentile(before: Stats['latency'], after: Stats['latency'], share: number): number | null {
   let total = 0;
   // Integer keys enumerate in ascending order.
