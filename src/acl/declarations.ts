@@ -17,7 +17,10 @@ export interface Declaration {
 export interface Declared {
   readonly users: readonly Declaration[];
   readonly roles: readonly Declaration[];
-  /** Whether `requirepass` replaces the passwords of a `user default` line that lacks it, here and in the ACL file. */
+  /**
+   * Whether `requirepass` replaces the passwords of a `user default` line that does not list that password.
+   * Applies to the configuration and the ACL file.
+   */
   requirepassWins?: boolean;
 }
 

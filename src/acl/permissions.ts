@@ -5,7 +5,10 @@ import { quote, quoteIfNeeded, splitWords } from '../config/quoting.js';
 import type { RuleError } from './rules.js';
 import { type RuleContext, Selector } from './selector.js';
 
-/** The inside of a selector is split like a configuration line, and a word that ends with `)` closes it. */
+/**
+ * Quotes a rule for use inside a selector's parentheses. That text is split like a configuration line, and an
+ * unquoted word that ends with `)` would close the selector.
+ */
 function quoteInSelector(rule: string): string {
   return rule.endsWith(')') ? quote(rule) : quoteIfNeeded(rule);
 }

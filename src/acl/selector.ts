@@ -195,7 +195,8 @@ export class Selector {
     if (command.parent !== undefined) return 'firstArgOfSubcommand';
     if (part === '') return 'syntax';
     if (command.subcommands.size > 0) return this.#command(name, true);
-    // An ACL file has no quoting, so the rest would be read back as further rules.
+    // Refuse spaces: an ACL file has no quoting, so the text after a space would be read back as further
+    // rules.
     if (hasSpaces(part)) return 'syntax';
     this.#context.warn(
       'Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and may get ' +
@@ -226,7 +227,10 @@ export class Selector {
     this.#rules.push(`${allow ? '+' : '-'}${name}`);
   }
 
-  /** Whether it allows a command that subscribes. Otherwise its channels are at most for publishing. */
+  /**
+   * Whether this selector allows a command that subscribes. If not, its channels can only be used for
+   * publishing.
+   */
   get maySubscribe(): boolean {
     return SUBSCRIBE_COMMANDS.some((name) => {
       const { id } = this.#context.commands.declared(name)!;

@@ -6,7 +6,7 @@ import { monotonicMs } from './clock.js';
 import type { Log } from './log.js';
 
 /**
- * What follows an exception, after it is logged.
+ * The action to take after an exception has been logged.
  * - `continue`: the task runs again later, or nothing depends on it.
  * - `stop`: the server ends, because it might otherwise serve wrong data.
  * - A function discards the affected part, such as one connection. If it throws too, the server ends.
@@ -46,7 +46,7 @@ export class ErrorBoundary {
     return (...args) => this.run(task, outcome, () => callback(...args));
   }
 
-  /** For a promise that nothing awaits. */
+  /** Applies `outcome` if the promise rejects. Use it for a promise that nothing awaits. */
   watch(task: string, outcome: Outcome, promise: Promise<unknown>): void {
     promise.catch((error: unknown) => this.report(task, outcome, error));
   }
@@ -62,7 +62,7 @@ export class ErrorBoundary {
     else if (outcome !== 'continue') this.run(task, 'stop', outcome);
   }
 
-  /** The server is released. Callbacks that are still pending do nothing. */
+  /** Called when the server is released. Callbacks that are still pending then do nothing. */
   close(): void {
     this.#closed = true;
   }

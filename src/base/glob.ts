@@ -1,10 +1,10 @@
 /**
- * Glob patterns as KEYS, PSUBSCRIBE and the filters of administrative commands understand them: `*`, `?`, `[a-z]`,
- * `[^a]`, and a backslash before a character that stands for itself. Works on latin1 byte strings; case is folded for
- * ASCII letters only.
+ * Glob patterns as KEYS, PSUBSCRIBE and the filters of administrative commands understand them: `*`, `?`,
+ * `[a-z]`, `[^a]`, and a backslash before a character that stands for itself. Works on latin1 byte strings;
+ * case is folded for ASCII letters only.
  *
- * Compatible with Valkey in the corners as well: an unclosed class ends with the pattern, an escaped character in a
- * class is compared with its case, and no pattern but the empty one matches the empty string.
+ * Compatible with Valkey in the edge cases as well: an unclosed class ends with the pattern, an escaped
+ * character in a class is compared with its case, and no pattern but the empty one matches the empty string.
  */
 
 /** Patterns with more runs of stars than this match nothing, as in native/core/base/glob.cc. */

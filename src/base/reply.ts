@@ -134,7 +134,9 @@ export class PushReply extends SpecialReply {
   }
 }
 
-/** The null of commands whose reply is otherwise an array: `*-1` in RESP2, the one null in RESP3. */
+/**
+ * The null reply of commands that otherwise reply with an array: `*-1` in RESP2, the ordinary null in RESP3.
+ */
 export class NullArray extends SpecialReply {
   encode(resp: RespVersion): string {
     return resp === 3 ? '_\r\n' : '*-1\r\n';
@@ -189,9 +191,10 @@ export function encodeReply(reply: Reply, resp: RespVersion): string {
 }
 
 /**
- * A double in the notation of Valkey's replies: integers up to 2^62 with all their digits, others with an exponent
- * where Valkey's fpconv uses one (a different place than JavaScript's). The digits are the shortest that read back as
- * the same number; fpconv's Grisu2 misses those for about two numbers in a thousand and ends in one or two digits more.
+ * A double in the notation of Valkey's replies: integers up to 2^62 with all their digits, others with an
+ * exponent where Valkey's fpconv uses one (a different place than JavaScript's). The digits are the shortest
+ * that read back as the same number; fpconv's Grisu2 prints one or two more digits for about two numbers in a
+ * thousand.
  */
 export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return 'nan';

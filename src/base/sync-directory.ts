@@ -1,4 +1,4 @@
-/** Must follow a rename, or a power loss may undo the rename. */
+/** Syncs a directory. Call it after a rename, or a power loss may undo the rename. */
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { errorCode } from './errno.js';
 

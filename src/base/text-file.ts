@@ -25,7 +25,7 @@ export function normalizeText(bytes: string): string {
     text = fromUtf8((bytes[0] === '\xfe' ? units.swap16() : units).toString('utf16le'));
   }
   if (!text.includes('\n')) text = text.replaceAll('\r', '\n');
-  // Concatenated files have marks at the start of later lines too.
+  // Concatenated files have byte-order marks at the start of later lines too.
   return text.replace(/(^|\n)(?:\xef\xbb\xbf)+/g, '$1');
 }
 
@@ -38,9 +38,9 @@ export type ReplaceStep = 'open' | 'write' | 'sync' | 'rename' | 'syncDirectory'
 
 /** The new file gets the owner, group, mode and POSIX ACL of the old one. */
 export interface KeptAccess {
-  /** Removes all permissions of others. The mode is 600 if there is no old file. */
+  /** Removes the permissions for "other" users. The mode is 600 if there is no old file. */
   readonly secret: boolean;
-  /** From the addon. False if it failed. */
+  /** Copies the POSIX ACL of `path` to `fd`, using the addon. Returns false if that failed. */
   readonly copyPosixAcl: (path: string, fd: number) => boolean;
 }
 

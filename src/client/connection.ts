@@ -20,7 +20,10 @@ export interface TlsSettings extends ConnectionOptions {
   readonly seedHost?: string | undefined;
 }
 
-/** Applies without a timeout too: a plain port waits for the end of a line, and may never answer a handshake. */
+/**
+ * The TLS handshake is limited even if no timeout is set: a non-TLS port waits for the end of a line, and may
+ * never answer.
+ */
 const HANDSHAKE_TIMEOUT_MS = 5000;
 
 export type Argument = string | number | Buffer;

@@ -63,8 +63,9 @@ export function modeProblems(nodes: readonly DurableNode[]): string[] {
 }
 
 /**
- * Reports replicas that are not in sync. A replica may learn of its removal late, and of its admission before
- * that is confirmed, so both the replica and its primary must report it as in sync.
+ * Reports replicas that are not in sync. Both the replica and its primary must report it as in sync, because
+ * a replica may learn late that it has left the in-sync set, or believe that it has joined before that is
+ * confirmed.
  */
 export function syncProblems(nodes: readonly DurableNode[]): string[] {
   return nodes.flatMap(({ id, name, inSyncReplicas }) => {

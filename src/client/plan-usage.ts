@@ -90,7 +90,10 @@ function drain(from: Bin, retained: readonly Bin[], costs: ArrayLike<number>): v
   }
 }
 
-/** Makes one transfer that lowers the sum of the squared surpluses, so repeating it ends. False if there is none. */
+/**
+ * Makes one transfer that lowers the sum of the squared surpluses, so repeated calls terminate. Returns false
+ * if there is no such transfer.
+ */
 function narrowGap(bins: readonly Bin[], costs: ArrayLike<number>, tolerance: number): boolean {
   const donors = [...bins].sort((a, b) => surplus(b) - surplus(a));
   const to = donors.pop()!;
@@ -135,7 +138,7 @@ function fill(slots: readonly number[], costs: ArrayLike<number>, amount: number
   return taken;
 }
 
-/** The slot that best halves the gap; none if every slot would widen it. */
+/** The slot whose cost is closest to half the gap; none if moving any slot would widen the gap. */
 function closestSlot(slots: readonly number[], costs: ArrayLike<number>, gap: number): number[] {
   const distance = (slot: number): number => Math.abs(costs[slot]! - gap / 2);
   const fitting = slots.filter((slot) => costs[slot]! > 0 && costs[slot]! < gap);

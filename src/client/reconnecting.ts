@@ -20,7 +20,10 @@ const REPEATABLE =
 
 type Request = readonly Argument[];
 
-/** Restores the login and the database. Send other connection state, such as MULTI, within one askAll(). */
+/**
+ * A reconnection restores only the login and the database. Send other connection state, such as MULTI, within
+ * one askAll().
+ */
 export class ReconnectingConnection implements Requester {
   readonly name: string;
   readonly ip: string;

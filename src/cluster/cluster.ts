@@ -186,8 +186,8 @@ export class Cluster {
 
   /** Moves nodes.conf along with `dir`; otherwise a start there would assign the data to a new node. Returns an error, if any. */
   #moveNodesConf(): string | undefined {
-    // This save removes `durability` from the file in the old directory. Its failure is ignored, so that the
-    // node can leave a broken disk.
+    // This save removes `durability` from the file in the old directory. Its failure is ignored, so that
+    // `dir` can be moved off a broken disk.
     this.save();
     try {
       if (!this.#file?.moveTo(this.#deps.config.directory.path)) return undefined;
@@ -506,7 +506,7 @@ export class Cluster {
       dataIncomplete: () => !this.#restored || replication.replicaSide.discarded,
       replicates: () => replication.following,
       keysInSlot: (slot) => native.cluster.countKeys(slot),
-      // The keys of an unfinished import are no reason to claim a slot. The import job deletes them.
+      // Do not claim a slot because of the keys of an unfinished import. The import job deletes them.
       slotsWithKeys: (slots) =>
         native.cluster.slotsWithKeys(slots.flat()).filter((slot) => !this.migrations.isImporting(slot)),
       hasKeys: () => native.cluster.hasKeys(),

@@ -104,7 +104,8 @@ export class DataFiles {
     const fields = replication.fields();
     const { offset } = replication.history;
     const limit = this.#unconfirmed ? this.#offsetLimit : Infinity;
-    // A primary that has freed its backlog still has newer data than the replicas that it lost.
+    // Without a backlog a primary has no position. It still records its offset, because its data is newer
+    // than that of its disconnected replicas.
     const replaced = fields === null ? offset > 0 && !replication.following : offset > limit;
     if (!replaced) return fields;
     return { replicationId: newId(), replicationOffset: Math.min(offset, limit), streamDb: 0 };

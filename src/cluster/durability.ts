@@ -30,14 +30,17 @@ export function runningDurability(config: Config): string | null {
 }
 
 /**
- * The `durability` value to record if the file in use has every write at shutdown. The next start may load
- * the other kind of file.
+ * The `durability` value to record if the file in use has every write at shutdown. It says whether that is
+ * the AOF, because the next start may be configured to load the other kind of file.
  */
 export function cleanShutdown(config: Config, hasKeys: boolean): string {
   return `clean-shutdown${config.bool('appendonly') ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;
 }
 
-/** `loaded`: a file was loaded. `found`: the data files are known not to have been deleted, even by an earlier start. */
+/**
+ * Whether the data files hold every acknowledged write. `loaded`: a file was loaded. `found`: the data files
+ * are known not to have been deleted, even before an earlier start.
+ */
 export function isComplete(
   recorded: string | null,
   config: Config,

@@ -1,4 +1,4 @@
-/** Connects the bus's part in `durable-replication` (bus/durable) to the core and to replication. */
+/** Connects the bus's `durable-replication` logic (bus/durable) to the core and to replication. */
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
@@ -70,7 +70,8 @@ export class DurableNode {
     const { aof, config, native } = this.#deps;
     const { durable, myself } = this.#deps.bus();
     if (durable.copyId === 0 && this.#presented === 0) return;
-    // After a full sync, a replica joins only when a restart would load its AOF.
+    // After a full sync, a replica joins the in-sync set only once its AOF has a base, so that a restart
+    // would load the synced data.
     const lacksBase = config.bool('appendonly') && (this.#discarding || !aof.hasBase);
     const waitsForAof = durable.copyId !== this.#presented && lacksBase;
     this.#presented = waitsForAof ? 0 : durable.copyId;

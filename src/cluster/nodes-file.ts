@@ -94,7 +94,7 @@ export class NodesFile {
     };
     const failure = replaceTextFile(this.#path, text, { temporary, sync: fsync, beforeRename });
     if (failure === null) return null;
-    // The lock has moved to the temporary file.
+    // The lock had moved to the temporary file, so lock the old file again.
     if (failure.step === 'rename') this.#tryLock(this.#path);
     this.deps.warn(`${FAILURES[failure.step]}: ${failure.reason}`);
     return failure.reason;

@@ -59,7 +59,7 @@ function keysFromSpecs(command: Command, args: readonly string[]): KeyReference[
     const range = rangeOf(spec.find, begin, args);
     if (range === undefined) return undefined;
     const { first, last, step } = range;
-    // PFMERGE needs no source.
+    // An open-ended range of keys may be empty: PFMERGE needs no source key.
     if (keys.length > 0 && spec.find.type === 'range' && spec.find.lastKey === -1 && first === args.length)
       continue;
     if (last >= args.length || last < first || first >= args.length) return undefined;
@@ -151,7 +151,7 @@ function countedKeys(args: readonly string[], countAt: number): KeyReference[] {
 
 function setKeys(args: readonly string[]): KeyReference[] {
   if (hasWord(args, 3, ['get'])) return [{ position: 1, flags: READ_UPDATE }];
-  // Valkey reports IFEQ as an overwrite.
+  // IFEQ is left out, because Valkey reports it as an overwrite.
   const compares = hasWord(args, 3, ['ifne', 'ifdeq', 'ifdne']);
   return [{ position: 1, flags: compares ? KEY_FLAG.RW | KEY_FLAG.update : OVERWRITE }];
 }

@@ -89,7 +89,7 @@ export class PrivateDirectory implements WorkingDirectory {
   }
 
   change(path: string): string | null {
-    // A failed CONFIG SET returns to the scratch directory, which need not exist yet.
+    // A failed CONFIG SET dir is rolled back to the scratch directory, which need not exist yet.
     if (path === this.#divertedTo) {
       this.#path = this.#origin;
       this.#scratch = path;

@@ -117,7 +117,8 @@ class Lines {
 function linesOf(config: Config, parameter: Parameter): readonly RewrittenLine[] | null {
   // The primary of a cluster node is decided by the cluster and kept in nodes.conf.
   if (parameter.name === 'replicaof' && config.bool('cluster-enabled')) return [];
-  // A mode that is tied to a connection must not outlast it, and client IDs start again after a restart.
+  // Omit import-mode while it is tied to a connection. It must end with that connection, and client IDs are
+  // reused after a restart.
   if (parameter.name.startsWith('import-mode') && config.int('import-mode-client') !== 0) return [];
   if (config.isDerived(parameter)) return [];
   return rewriteValue(parameter, config.raw(parameter));
@@ -138,7 +139,8 @@ function rewriteAll(config: Config, lines: Lines, options: RewriteOptions): void
   for (const parameter of parameters) {
     const rewritten = linesOf(config, parameter);
     if (rewritten === null) continue;
-    // Even a default needs a line to override an included file. `dir` stays, because includes may be relative to it.
+    // Even a default value needs a line, to override an included file. The `dir` line is not moved, because
+    // includes may be relative to it.
     const overrides = lines.hasIncludes && config.wasSet(parameter) && parameter.name !== 'dir';
     if (overrides) lines.dropBeforeIncludes(parameter.name);
     const force = overrides || config.presets.has(parameter.name);

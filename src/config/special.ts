@@ -236,7 +236,7 @@ function bindCodec(
 
 function bindLine(name: string, addresses: readonly string[]): readonly RewrittenLine[] {
   const words = addresses.map(quoteIfNeeded).join(' ');
-  // The loader splits a lone argument a second time.
+  // Quote a lone argument twice, because the loader splits it a second time.
   return forced(`${name} ${addresses.length > 1 ? words : quoteIfNeeded(words)}`);
 }
 

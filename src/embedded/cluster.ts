@@ -136,7 +136,10 @@ function nodeOptions(shared: ServerOptions): ServerOptions {
   };
 }
 
-/** Assigns slots at once: a primary that stays without any counts as partitioned, and then delays serving. */
+/**
+ * Starts a node and assigns its slots at once. A primary that stays without slots considers itself
+ * partitioned, and then delays serving.
+ */
 async function startNode(server: EmbeddedServer, index: number, shards: number): Promise<void> {
   const firstSlot = (shard: number): number => Math.round((shard * SLOTS) / shards);
   await server.listen();

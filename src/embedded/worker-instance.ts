@@ -14,7 +14,7 @@ import {
 
 /** How long stop() waits for a thread that is stuck in a command, such as an endless script. */
 const TERMINATE_AFTER_MS = 2000;
-/** The same when there are data to save, so that the thread must not be terminated. */
+/** The same limit when there is data to save. stop() then gives up instead of terminating the thread. */
 const GIVE_UP_AFTER_MS = 10_000;
 
 export class WorkerInstance implements Instance {

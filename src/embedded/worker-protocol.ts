@@ -5,7 +5,10 @@ import { ServerError } from '../base/server-error.js';
 
 export type WorkerRequest =
   | { readonly method: 'start' | 'connect' }
-  /** The worker acts only if it can claim `ticket`; the application claims it to withdraw the request. */
+  /**
+   * The worker stops only if it is the first to claim() `ticket`. The application's thread claims it to
+   * withdraw the request.
+   */
   | { readonly method: 'stop'; readonly save: boolean; readonly ticket: Int32Array };
 
 /** Structured cloning would drop an Error's `code`. */

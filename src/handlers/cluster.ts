@@ -131,7 +131,8 @@ const setSlot = handler((cluster, call, args) => {
   const order: SetSlot = named ? { action, id: args[4]! } : { action: 'stable' };
   const refusal = cluster.bus.commands.checkSetSlot(slot, order, fromPrimary);
   if (refusal !== null) return answer(refusal);
-  // The slot may look empty here while a replica has its keys.
+  // A recovering primary must not give a slot away: the slot may look empty here while a replica has its
+  // keys.
   const { recovering, myself } = cluster.bus;
   const releasesSlot = named && myself.slots.has(slot) && args[4] !== myself.id;
   if (recovering && releasesSlot) return answer(RECOVERING);

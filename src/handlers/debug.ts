@@ -366,7 +366,8 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   },
   'hashtable-can-abort-shrink': {
     argc: [3, 3],
-    // Our tables shrink in steps that inserts cannot overrun, and never abort a shrink, so the setting has no effect.
+    // The setting has no effect: our hash tables shrink in steps that leave room for concurrent inserts, so
+    // they never abort a shrink.
     run: () => OK,
     help: `HASHTABLE-CAN-ABORT-SHRINK <0|1>
     Has no effect: Kvasir's tables never need to abort a shrink.`,

@@ -172,6 +172,9 @@ export function bindHandlers(table: CommandTable): (TsHandler | undefined)[] {
   });
 }
 
-/** Commands that clients and monitoring send routinely, and that leave nothing for the periodic work to do. */
+/**
+ * Commands that clients and monitoring send routinely. They create no work for the cron, so they do not count
+ * as activity.
+ */
 export const ROUTINE_QUERIES =
   /^(info|role|lastsave|config\|get|memory\|stats|(command|commandlog|slowlog|latency)(\|.*)?|cluster\|(info|nodes|slots|shards))$/;

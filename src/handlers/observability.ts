@@ -160,8 +160,8 @@ export function latencyHistogram({ server, client }: CommandCall, args: string[]
     entries.set(name, encodeReply(name, client.resp) + encodeReply(histogram, client.resp));
   }
   if (args.length === 2) return new EncodedMap(entries.size, [...entries.values()]);
-  // A command that is named repeatedly reuses one encoded histogram string, so a huge reply is not
-  // allocated before it is checked against the output buffer limit.
+  // A command that is named repeatedly reuses one encoded histogram string. So a huge reply is not allocated
+  // before #encode() in src/server/loop.ts has checked that the heap has room for it.
   const groups = new Map<Command, { size: number; text: string }>();
   const parts: string[] = [];
   let size = 0;

@@ -276,7 +276,7 @@ function clusterInfoFields({ cluster }: ObservedServer): string {
   return cluster?.bus.views.info() ?? '';
 }
 
-/** An engine's memory is its compiled code, and its overhead the sources. */
+/** An engine's memory is the size of its compiled code, and its overhead is the size of the sources. */
 function scriptingFields({ config, programs: { functions, retained } }: ObservedServer): string {
   const { script, function: library } = retained.code;
   const engines = functions.engines.filter(

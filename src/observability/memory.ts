@@ -1,4 +1,4 @@
-/** The memory figures of MEMORY STATS, and the report of MEMORY DOCTOR. */
+/** The memory statistics of MEMORY STATS, and the report of MEMORY DOCTOR. */
 import type { MemoryStats } from '../native/memory.js';
 import { bulletList, humanBytes } from './format.js';
 import type { ObservedServer } from './source.js';

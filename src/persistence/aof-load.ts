@@ -85,8 +85,9 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   let outcome: AofLoaded = 'ok';
   try {
     for (const [i, file] of list.entries()) {
-      // A rewrite lists its increment before the previous one is complete on disk, and leaves it empty until then.
-      // A base is complete before any increment is listed after it.
+      // Only the last file with contents may be truncated. A rewrite adds its increment to the manifest
+      // before the previous increment is complete on disk, and leaves it empty until then. A base is complete
+      // before any increment is added after it.
       const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
       const began = performance.now();
       outcome = yield* loadFile(file, deps, now, last);
@@ -148,7 +149,8 @@ function* loadFile(file: AofFile, deps: AofLoadDependencies, now: boolean, last:
     if (step.status !== 'more') break;
     yield;
   }
-  // Truncating it would let the next start load the later files across the gap.
+  // Only the last file may be truncated. Otherwise the next start would load the later files despite the
+  // missing commands.
   if (step.status === 'torn' && !last && deps.loadTruncated()) {
     log.warning(`!!! Warning: short read while loading the AOF file ${file.name}!!!`);
     log.warning('Fatal error: the truncated file is not the last file');

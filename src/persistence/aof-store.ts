@@ -127,7 +127,8 @@ export class AofStore {
 
   /** Adopts the manifest on disk if another server has changed it. One that is damaged is left to be overwritten. */
   refreshManifest(): void {
-    // An AOF in another directory starts with the first base, as recoverManifest() expects.
+    // In a new directory, start from an empty manifest, so that the first base has the name that
+    // recoverManifest() expects.
     if (this.#manifestRoot !== this.#root) this.#manifest = Manifest.empty;
     this.#manifestRoot = this.#root;
     try {
@@ -324,7 +325,7 @@ export class AofStore {
     if (history.length === 0 || this.#config.bool('aof-disable-auto-gc')) return;
     if (!this.#manifestSynced && !this.#commit(this.#manifest)) return;
     for (const { name } of history) {
-      // Numbering restarts after a manifest without increments, so a name can be in use again.
+      // Keep a file whose name is in use again. Numbering restarts after a manifest without increments.
       if (files.some((file) => file.name === name)) continue;
       this.#log.notice(`Removing the history file ${name} in the background`);
       this.files.remove(this.files.inside(name));

@@ -1,8 +1,9 @@
 /**
- * The append-only file of a server: loading it, switching it on and off, rewriting it, and its part in a shutdown.
+ * The append-only file of a server: loading it, switching it on and off, rewriting it, and syncing it at
+ * shutdown.
  *
- * rewrite-schedule.ts decides when to rewrite, aof-store.ts changes the files, and native/core/persist/aof_writer.h writes
- * the increments.
+ * rewrite-schedule.ts decides when to rewrite, aof-store.ts changes the files, and
+ * native/core/persist/aof_writer.h writes the increments.
  */
 
 import type { Log } from '../base/log.js';
@@ -163,7 +164,7 @@ export class AppendOnlyFile {
     store.upgrade();
     store.recoverManifest();
     const loaded = await loadAof(store.manifest, this.#loadDependencies(true));
-    // The lock has been released, so another server may have the files by now.
+    // If the server closed during the load, the lock is released and another server may own the files.
     if (this.#closed) return;
     if (loaded.outcome === 'failed') throw new AofFatal();
     store.baseSize = loaded.baseSize;
@@ -298,7 +299,8 @@ export class AppendOnlyFile {
     const { config, log, fatal } = this.#deps;
     this.#suspended = false;
     const stopped = () => !this.#closed && config.bool('appendonly') && this.#state.mode === 'off';
-    // A rewrite that BGREWRITEAOF started meanwhile may have the old data. Enabling cancels it.
+    // A rewrite that BGREWRITEAOF started meanwhile may have the old data. Enabling the AOF cancels that
+    // rewrite.
     const adoptable = rdb !== null && config.bool('aof-use-rdb-preamble') && !this.#state.rewriting;
     if (stopped() && adoptable && this.#claim() && this.#store.adoptRdb(rdb)) {
       this.#state = { ...this.#state, mode: 'on', lastOk: true, failures: 0 };

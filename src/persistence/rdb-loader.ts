@@ -186,7 +186,7 @@ export class RdbLoader {
   }
 
   #stopIfFatal(result: RdbLoaded): RdbLoaded {
-    // A failed sync is retried.
+    // A failed load during a full sync is not fatal, because the sync is retried.
     if (this.#fromPrimary) return result;
     if (result === 'unsupported') this.#deps.unsupported(this.#deps.native.rdb.loading().refusal);
     if (result === 'unreadable') this.#warn('Terminating server after rdb file reading failure.');

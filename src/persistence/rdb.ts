@@ -164,7 +164,7 @@ export class Rdb {
     this.#cancelFileSave('replaced', 'Background saving cancelled: all databases were flushed');
     const { config, native } = this.#deps;
     if (config.value('save').length === 0) return;
-    // No file may hold half a transaction or script.
+    // Postpone the save inside a transaction or script, because no file may hold only part of its writes.
     if (native.aof.state().nested) this.#state = { ...this.#state, scheduled: true };
     else this.save({ unlogged: true });
   }

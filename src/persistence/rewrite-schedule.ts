@@ -53,7 +53,7 @@ export interface Obstacles {
 export type RewriteEvent =
   | ({ readonly type: 'enable' } & Obstacles)
   | { readonly type: 'disable' }
-  /** The directory is no longer the one that holds the files. */
+  /** `dir` has changed, and no longer holds the AOF's files. */
   | { readonly type: 'directory-changed' }
   /** BGREWRITEAOF */
   | ({ readonly type: 'request' } & Obstacles)

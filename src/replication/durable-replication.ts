@@ -126,8 +126,8 @@ export class DurableReplication {
   }
 
   /**
-   * A primary without durable-replication can still have an earlier primary's commit announcements in its log. No more will
-   * follow.
+   * Stops waiting for commit announcements that never come. A primary without durable-replication sends none,
+   * but its replication log can still contain those of an earlier primary.
    */
   #checkAnnouncements(): void {
     const { native } = this.#deps;
@@ -138,7 +138,8 @@ export class DurableReplication {
     } else if (this.#stuck?.committed !== committed) {
       this.#stuck = { committed, since: now, overdueAt: null };
     } else if (now - this.#stuck.since > this.#maxHoldMs) {
-      // A primary that sends nothing may only be stalled.
+      // Give up only once more of the log has arrived, because a primary that sends nothing may just be
+      // stalled.
       const { offset } = native.replication.state();
       this.#stuck.overdueAt ??= offset;
       if (offset > this.#stuck.overdueAt) native.durable.setPrimaryAnnounces(false);

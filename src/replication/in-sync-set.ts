@@ -32,7 +32,10 @@ export interface InSyncPolicy {
 const NO_CLIENT = 0;
 /** A replica that lags by more than this, in ms, would slow the writers too much by joining. */
 const MAX_JOIN_LAG = 1000;
-/** A longer gap between two updates, in ms, is a stall of this process and is not held against replicas. `hz 1` must stay below it. */
+/**
+ * A longer gap between two updates, in ms, is a stall of this process and does not count as replica lag. It
+ * must exceed the update interval at `hz 1`.
+ */
 const MAX_UPDATE_GAP = 1500;
 
 interface Entry {

@@ -194,7 +194,8 @@ class Step {
     const all = clients.map((id) => this.replicas.get(id)!);
     const [{ rdbVersion, withoutData, withoutFunctions, rdbChannel }] = all as [Replica];
     const special = withoutData || withoutFunctions || rdbChannel || rdbVersion !== this.#settings.rdbVersion;
-    // The file on disk is also the server's own RDB file, so it must be complete and current.
+    // A filtered or other-version snapshot goes to the sockets if possible, because the file on disk is also
+    // the server's own RDB file.
     const target = all.every((r) => r.eof) && (this.#settings.diskless || special) ? 'sockets' : 'disk';
     const plan = { target, clients, rdbVersion, withoutData, withoutFunctions, rdbChannel } as const;
     this.#log(

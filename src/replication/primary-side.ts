@@ -265,7 +265,8 @@ export class PrimarySide {
     // The TTL counts from the promotion, so that the other replicas can still do a partial sync.
     if (following()) this.#idleSince = now;
     if (replicas > 0 || ttl === 0 || !native.replication.state().recording) return;
-    // Without a backlog, writes do not advance the offset, so nothing would wait for an in-sync replica.
+    // Keep the backlog with durable-replication. Without it, writes do not advance the offset, so they would
+    // not wait for an in-sync replica.
     if (now - this.#idleSince <= ttl * 1000 || config.bool('durable-replication')) return;
     // Later writes no longer advance the offset, so the old ID must not be accepted again.
     history.renew();
@@ -445,7 +446,7 @@ export class PrimarySide {
     if (withoutData) options.slotImports = [];
     options.skipChecksum = plan.clients.every((id) => native.replication.describe(id)?.skipChecksum);
     if (version < RDB_VERSION && (options.slotImports ?? []).length > 0) {
-      // That version cannot mark the keys of an unfinished import as hidden.
+      // The older RDB version cannot mark the keys of an unfinished import as hidden.
       log.warning(`Can't store slot migrations in RDB version ${version}`);
       return null;
     }

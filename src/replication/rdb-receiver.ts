@@ -173,13 +173,14 @@ export class RdbReceiver {
   async #awaitLoad(loading: RdbLoaded | Promise<RdbLoaded>, fromFile: boolean): Promise<void> {
     const attempt = this.#attempt;
     this.#loading = true;
-    // Commands run again as soon as the load has ended, and a role change would discard it as incomplete.
+    // Do not await a result that is already there. Commands run again as soon as the load has ended, and a
+    // role change during the await would discard the data as incomplete.
     const result = typeof loading === 'string' ? loading : await loading;
     if (attempt !== this.#attempt) return;
     this.#loading = false;
     if (result !== 'ok' && result !== 'failed' && result !== 'missing') {
       const { native, rdb } = this.#deps;
-      // The next start would fail on the received file.
+      // Remove the received file, because the next start would fail to load it.
       if (fromFile) rdb.removeReceived();
       this.#refuseSync(native.rdb.loading().refusal || 'The RDB cannot be read. The log has the reason.');
     }

@@ -44,7 +44,7 @@ export interface ReplicaState {
   readonly tickedAt: number;
   /** When the last automatic connection attempt began. */
   readonly retriedAt: number;
-  /** The wait after `retriedAt`, while the primary sends data that cannot be loaded. */
+  /** How long to wait after `retriedAt`. It grows while the primary sends data that cannot be loaded. */
   readonly backoff: number;
   /** The AOF was stopped for a full sync that has not finished. */
   readonly aofStopped: boolean;

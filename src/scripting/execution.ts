@@ -1,9 +1,9 @@
 /**
- * Supervises the running script. After busy-reply-threshold other clients get BUSY replies, and may kill the script unless it has
- * written. A script that needs too much memory is stopped.
+ * Supervises the running script. After busy-reply-threshold other clients get BUSY replies, and may kill the
+ * script unless it has written. A script that needs too much memory is stopped.
  *
- * Control comes here in two ways. Scripts count their steps and call tick(). The watchdog calls interrupt() by the clock, which
- * covers steps that take long or allocate much.
+ * This class is called in two ways. Scripts count their steps and call tick(). The watchdog calls interrupt()
+ * on a timer, which covers steps that take long or allocate much.
  */
 
 import type { Log } from '../base/log.js';
@@ -166,7 +166,8 @@ export class Execution implements ScriptSupervisor {
 
   #memoryRefusal(bytes: number): string | null {
     const { config, native } = this.deps;
-    // Stopping a script that has written would leave half of its writes.
+    // A script that has written is exempt from script-memory-limit, because stopping it would leave its
+    // writes half done.
     const mustFinish =
       this.#running !== null && (native.scripts.state().written || native.scripts.isReplaying());
     const limit = mustFinish ? Infinity : config.int('script-memory-limit') || Infinity;

@@ -56,7 +56,8 @@ export class Functions {
   /** Returns the library's name. On failure, throws a LibraryError and changes nothing. */
   load(source: string, replace: boolean): string {
     const library = this.#admit([source], false)[0]!;
-    // Stored libraries are exempt: those from files, from the primary and from FUNCTION RESTORE.
+    // Refuse only new libraries that Valkey cannot load. Those from files, from the primary and from FUNCTION
+    // RESTORE are accepted.
     if (library.errorInValkey && !this.native.scripts.isReplaying())
       throw new LibraryError(`Error compiling function: ${library.errorInValkey}. ${NOT_PORTABLE}`);
     const present = this.#libraries.get(library.name);

@@ -67,7 +67,7 @@ export function systemRoom(): number {
     // process.availableMemory() would count a cgroup's page cache as used.
     roomWithoutHeap = Math.min(freemem(), total - process.memoryUsage.rss()) - reserve + heap;
   } catch {
-    // Reading /proc takes a file descriptor. Without one, the last reading stands.
+    // Reading /proc needs a free file descriptor. Without one, use the last reading.
   }
   return roomWithoutHeap - heap;
 }

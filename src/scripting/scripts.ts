@@ -117,7 +117,10 @@ export class Scripts {
     this.trim();
   }
 
-  /** Evicts down to that limit. A script that exceeds it alone stays in the cache until this is called. */
+  /**
+   * Evicts scripts down to the limit of limitEvaluated(). A single script that exceeds the limit stays cached
+   * until this is called.
+   */
   trim(): void {
     while (this.#evaluatedBytes > this.#evaluatedLimit) this.#evict();
   }

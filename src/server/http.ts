@@ -136,7 +136,7 @@ function readOnlyReason({ config, acl }: HttpDependencies, user: string | null):
   const writes = config.choice('http-console-writes');
   if (writes === 'no')
     return 'This console is read-only. To edit keys and run commands, set http-console-writes to "authenticated" or "yes".';
-  // A user without a password accepts any, so signing in as one proves nothing.
+  // A `nopass` user accepts any password, so signing in as that user proves nothing.
   const hasPassword = user !== null && acl.get(user)?.flags.includes('nopass') === false;
   if (writes === 'yes' || hasPassword) return null;
   return 'To edit keys and run commands, sign in as a user that has a password.';

@@ -60,7 +60,7 @@ function bindPort(
       );
     let result = listen();
     if (mptcp && result.familyMissing) {
-      // Valkey ends up without a listener here. Falling back to plain TCP is better than not serving.
+      // MPTCP is unavailable. Fall back to plain TCP, unlike Valkey, which ends up without a listener.
       mptcp = false;
       result = listen();
       if (result.familyMissing) mptcp = true;

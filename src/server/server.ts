@@ -256,7 +256,7 @@ export class Server implements ServerContext {
   }
 
   async #release(): Promise<void> {
-    // The end may have been decided inside a turn, which must finish and send its replies first.
+    // The shutdown may have begun inside a turn, which must finish and send its replies first.
     await nextIteration();
     // start() reports a failure to listen.
     const stopHttp = await this.#http?.catch(() => undefined);

@@ -79,7 +79,7 @@ export class Tls {
     this.#log = log;
     this.#native = native;
     config.onApply(CONFIGURED, () => (this.#wanted ? this.configure() : this.#forget()));
-    // Without a CA certificate, the next start would fail.
+    // Refuse to require client certificates without a CA certificate, because the next start would fail.
     config.onApply('tls-auth-clients', () => (this.#wanted ? this.#missing() : this.#forget()));
     const expect = () => {
       native.tls.setClientAuth(config.choice('tls-auth-clients'), config.choice('tls-auth-clients-user'));
@@ -251,7 +251,7 @@ export class Tls {
           secureContext: createSecureContext({ ...connecting, ca }),
           // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
           rejectUnauthorized: true,
-          // Node certificates need not name the node's address.
+          // A cluster node's certificate need not name its address.
           checkServerIdentity: () => undefined,
         },
       };

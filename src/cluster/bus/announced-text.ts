@@ -30,7 +30,10 @@ export function isIpv6Text(text: string): boolean {
   return /^[0-9a-fA-F:.]+$/.test(text) && text.includes(':');
 }
 
-/** Drops the values that no server accepts in its configuration. A zone may be any text, and is escaped in the file. */
+/**
+ * Drops the values that no server accepts in its configuration. An availability zone may be any text, and is
+ * escaped in the file.
+ */
 export function acceptable(announced: Announced): Announced {
   const { hostname, nodename, clientIpv4, clientIpv6 } = announced;
   return {

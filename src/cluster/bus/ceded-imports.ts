@@ -9,7 +9,7 @@ import { PingBarrier } from './ping-barrier.js';
 import type { Sender } from './sender.js';
 
 export class CededImports {
-  /** Asks every primary whether it has one of these slots. */
+  /** The pending round of pings that checks whether any primary owns one of these slots. */
   #inquiry: { readonly slots: ReadonlySet<number>; readonly barrier: PingBarrier } | null = null;
 
   constructor(

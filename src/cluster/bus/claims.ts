@@ -40,9 +40,10 @@ export class Claims {
   }
 
   /**
-   * A settled primary with durable-replication reports the complete set of slots that it withholds (holds
-   * without claiming). We may know of further slots, which an earlier primary took without this one's
-   * knowledge. The current primary lacks their keys, so we must not hold them in doubt when we are promoted.
+   * Applies the complete set of slots that our primary withholds (holds without claiming), which it reports
+   * once it is settled under durable-replication. Any other slot that we list as its unclaimed slot is
+   * unassigned: an earlier primary took it without this one's knowledge. The current primary lacks its keys,
+   * so we must not hold it in doubt when we are promoted.
    */
   withholdsOnly(primary: ClusterNode, slots: Uint8Array): void {
     const { context } = this;
@@ -135,8 +136,8 @@ class Claim {
     if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
     // A second primary in the shard, with slots of its own, has not replaced the old one.
     if (this.#lost === 0 && this.#claimed > 0) return;
-    // With durable-replication a shard has one leader. The old primary must keep its keys, in case the new
-    // leader lacks writes.
+    // With durable-replication a shard has one leader, so all of the old primary's slots go to the claimer.
+    // The old primary must keep its keys, in case the new leader lacks writes.
     const left = context.settings.durable
       ? [...old.slots]
       : [...context.table.unclaimedOf(old), ...context.offered];

@@ -184,7 +184,8 @@ export class Commands {
   #assign(slot: number, node: ClusterNode): void {
     const { context, parts } = this;
     const { table, myself, world } = context;
-    // Our primary may yet fail to take the slot. Its claim ends the import; until then the open slot protects the keys.
+    // Ignore the assignment for now, because our primary may still fail to take the slot. Its claim will end
+    // the import. Until then, the importing state keeps the keys from being deleted.
     if (node === myself.primary && table.importing.has(slot) && table.owner(slot) !== node) return;
     context.notice(`Assigning slot ${slot} to node ${context.name(node)} in shard ${node.shardId}`);
     if (world.keysInSlot(slot) === 0) table.migrating.delete(slot);
@@ -291,8 +292,8 @@ export class Commands {
 
   #becomeEmptyPrimary(): void {
     const { myself, settings, world } = this.context;
-    // Held replies may show uncommitted writes of the old shard, and commits in the new shard would release
-    // them.
+    // Drop the replies that wait for a commit. They may show uncommitted writes of the old shard, and commits
+    // in the new shard would release them.
     if (settings.durable) world.durable.abandonReplies();
     this.parts.roles.setAsPrimary(myself);
     world.flush();

@@ -37,8 +37,8 @@ import { WriteLease } from './write-lease.js';
 const TICKS_PER_SECOND = 10;
 const NODES_SAVED_PER_TICK = 200;
 /**
- * A cluster with more nodes saves nodes.conf at most once per tick, apart from saves with fsync. While a
- * cluster forms, most messages change the file.
+ * A cluster with more nodes than this saves nodes.conf at most once per tick, apart from saves with fsync.
+ * While a cluster forms, most messages change the file.
  */
 const MAX_NODES_SAVED_AT_ONCE = 32;
 const SUPPORTED_FLAGS = Flag.extensions | Flag.lightPublish | Flag.lightModule;

@@ -278,8 +278,8 @@ export class Failover {
     context.notice(
       `Starting a failover election for epoch ${context.currentEpoch}, node config epoch is ${myself.epoch}`,
     );
-    // Uses a full header: a light message could make the receiver close the link, and the vote request that
-    // follows would be lost.
+    // Send our state with a full header. A light message could make the receiver close the link, and the vote
+    // request that follows would be lost.
     if (context.settings.durable)
       sendState(context, this.sender, voters(context), KvasirEvent.durableState, true);
     // Voters may not have heard yet that our primary failed.
@@ -448,7 +448,10 @@ export class Failover {
     this.sender.startManualFailover(primary);
   }
 
-  /** Our primary is not in the in-sync set, so it commits nothing that we would have to wait for. */
+  /**
+   * Starts a forced failover at our primary's request. That primary is not in the in-sync set, so it commits
+   * no writes that we would have to wait for.
+   */
   candidacyRequested(primary: ClusterNode): void {
     const { context } = this;
     const { manual, myself, settings, now } = context;

@@ -72,7 +72,7 @@ export class GossipRecords {
   find(message: WordBuffer, at: number): number {
     const { words } = message;
     const place = at / WORD;
-    // Nodes gossip about neighbours in their table, which are mostly neighbours in ours.
+    // Try the next index first: nodes that are adjacent in the sender's table are mostly adjacent in ours.
     if (this.#isAt(this.#found + 1, words, place)) return ++this.#found;
     const mask = this.#hashes.length - 1;
     for (let probe = hash(words, place) & mask; ; probe = (probe + 1) & mask) {

@@ -130,7 +130,7 @@ export class GossipReader {
     const { context } = this;
     const { table, myself } = context;
     if (message.body.kind !== 'ping' && message.body.kind !== 'pong' && message.body.kind !== 'meet') return;
-    // A node that has just started sends no extensions until it knows that we read them. From then on it
+    // A node that has just started sends no extensions until it knows that we support them. From then on it
     // always sends at least its shard ID.
     const withheld =
       message.body.extensions.length === 0 && (message.header!.messageFlags & MessageFlag.extensions) !== 0;

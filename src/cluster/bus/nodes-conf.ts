@@ -156,7 +156,10 @@ export function parseNodesConf(text: string, tls: boolean): ParsedNodes {
   return repaired.ok ? repaired : parsed;
 }
 
-/** Valkey and earlier releases write a zone unescaped, whatever it contains. A port or an address always follows it. */
+/**
+ * Matches an unescaped availability-zone value, as Valkey and earlier Kvasir releases write it. It may
+ * contain any text, but a port or an address field always follows it.
+ */
 const RAW_ZONE = /,availability-zone=(.*?)(?=,(?:(?:client-)?(?:tls|tcp)-port|client-ipv[46])=)/gs;
 
 function parse(text: string, tls: boolean): ParsedNodes {
@@ -349,7 +352,7 @@ const AUX_CHECKS: Readonly<Record<string, (value: string) => boolean>> = {
   'client-tcp-port': isPort,
   'client-tls-port': isPort,
   'availability-zone': () => true,
-  // Written by Valkey 9.2. The node's next ping repeats it.
+  // Written by Valkey 9.2. The value is not kept, because the node's next ping carries it.
   'replica-priority': (value) => /^\d{1,10}$/.test(value),
 };
 

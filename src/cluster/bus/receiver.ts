@@ -292,7 +292,8 @@ export class Receiver {
     const { context, parts } = this;
     const { links } = parts;
     if (sender !== null) {
-      // The sender assumes that we do not know it. A new connection from us shows that we do.
+      // A MEET means that the sender thinks we do not know it. Reconnect, because a new connection from us
+      // shows that we do.
       const { link: ours } = sender;
       if (ours !== null && ours !== link && !links.isNew(ours) && links.isPastHandshake(sender)) {
         context.notice(
@@ -486,8 +487,8 @@ export class Receiver {
   }
 
   /**
-   * If our primary has become a replica, follows that node's primary. The history is shared if we were in
-   * that shard before this message.
+   * If our primary has become a replica, follows that node's primary. A full sync is forced only if that
+   * primary is in another shard.
    */
   #leaveChain(): void {
     const { context, parts } = this;
@@ -518,7 +519,8 @@ export class Receiver {
     const { table, myself } = context;
     const newer = table.newerOwner(sender.slots.missing(header.slots), header.configEpoch);
     if (newer !== null) parts.failover.sendUpdate(sender, newer.owner);
-    // A replaced primary must also give up the slots that we hold in doubt, which our pings do not claim.
+    // A replaced primary must also give up the slots that we hold in doubt. Our pings do not claim those, so
+    // send it an UPDATE.
     const replaced = header.configEpoch < Math.min(myself.configEpoch, table.rivalEpoch(sender));
     if (replaced && table.unclaimedOf(myself).some((slot) => bitmapHas(header.slots, slot)))
       parts.sender.update(sender, myself, true);

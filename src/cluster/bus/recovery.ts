@@ -60,7 +60,8 @@ export class Recovery {
       this.#phaseBegan = now;
       return;
     }
-    // A minority can neither elect nor serve, so giving up would only destroy the replicas' data.
+    // Restart the timeout while we are in a minority, which can neither elect nor serve. Ending the recovery
+    // there would only overwrite the replicas' data.
     if (!context.reachesMajority || !this.#majorityHasAnswered()) this.#phaseBegan = now;
     const candidates = this.#candidates();
     if (this.#phase === 'inquiry') {
@@ -117,7 +118,8 @@ export class Recovery {
 
   #serve(warning: string | null): void {
     const { context } = this;
-    // The replica of a manual failover may still win with the offset that it was told.
+    // Keep waiting while a manual failover is pending: its replica may still win with the offset that we
+    // reported.
     if (context.manual.pending) return;
     if (warning === null) context.notice('No replica has newer data.');
     else context.warn(`${warning}. Serving the loaded data, which will replace the replicas' data.`);

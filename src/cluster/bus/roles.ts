@@ -62,8 +62,8 @@ export class Roles {
   }
 
   /**
-   * A node that joined our shard while we were down or unreachable may claim the shard's slots before we
-   * learn that this was a failover.
+   * Follows `node` if it has replaced our primary. A node that joined our shard while we were down or
+   * unreachable may claim the shard's slots before we learn that this was a failover.
    */
   followIfSuccessor(node: ClusterNode): void {
     const { context } = this;
@@ -191,7 +191,7 @@ export class Roles {
     this.setAsPrimary(myself);
     const unclaimed = [...context.table.unclaimedOf(old), ...this.#slotsOfPredecessors()];
     for (const [first, last] of old.slots.ranges()) context.setOwners(first, last, myself);
-    // See doubtful.ts.
+    // Take the unclaimed slots too, but hold them in doubt (doubtful.ts).
     for (const slot of unclaimed) {
       context.setOwner(slot, myself);
       context.table.unclaim(slot);

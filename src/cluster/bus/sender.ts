@@ -360,7 +360,7 @@ export class Sender {
     return recovering && theirs > loadedOffset ? theirs : world.offset();
   }
 
-  /** In an UPDATE, `unsettled` is about the node that it names. */
+  /** In an UPDATE, the `unsettled` flag describes the node that the UPDATE names, so it is not set here. */
   #durableFlags(type: number): number {
     const { context } = this;
     if (!context.settings.durable) return 0;

@@ -115,7 +115,7 @@ export class Views {
       }
     }
     const inDoubt = myself.isPrimary ? table.unclaimedOf(myself).length : 0;
-    // Each line break precedes its field, so that a field adds only two pieces to the string.
+    // Each line break precedes its field, so that a field costs only two string concatenations.
     return (
       `cluster_state:${context.up ? 'ok' : 'fail'}` +
       `\r\ncluster_slots_assigned:${slots.assigned}` +

@@ -166,7 +166,10 @@ export const KvasirEvent = {
   /** The sender's state of durable-replication (durable/state.ts). The receiver answers `durableAsk` with its own. */
   durableAsk: 4,
   durableState: 5,
-  /** From a primary that is not in sync to a replica that is, without payload: start a forced failover. */
+  /**
+   * From a primary that is not in sync to a replica that is in sync, without payload: start a forced
+   * failover.
+   */
   stand: 6,
   /**
    * Sent after `withheld`, on the link that a settled primary has opened. It has the same bitmap, but is sent

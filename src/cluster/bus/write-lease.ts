@@ -70,7 +70,8 @@ export class WriteLease {
     }
     // While the cluster is down, writers get an error and do not wait.
     const until = context.up ? context.leaseUntil : UNLIMITED;
-    // Withholding a reply closes the connection, so it requires a full timeout of silence and a replica that could replace us.
+    // Withholding the reply to an executed write closes the client's connection. So do that only after a full
+    // lease without renewal, and only if we have a replica that could replace us.
     const replaceable = until !== UNLIMITED && myself.replicas.length > 0;
     world.setWriteLease(until, replaceable ? now + this.#duration : UNLIMITED);
   }
@@ -111,7 +112,8 @@ export class WriteLease {
     const { now, myself, settings } = context;
     const answered = ({ link }: ClusterNode) =>
       link !== null && link.createdAt >= inquiry.began ? link.pongs > 0 : inquiry.barrier.answered(link);
-    // An election raises the epoch of a majority. Without one, a replica that was down cannot have been promoted.
+    // An election raises the epoch on a majority of primaries. If the epoch has not grown, a replica that was
+    // down cannot have been promoted.
     const mayBeElected = context.currentEpoch > inquiry.epoch;
     const unsettled = myself.replicas.filter(
       (node) =>

@@ -40,7 +40,9 @@ export class ExportJob extends Job {
   #requested = false;
   /** The client whose export must be ended in the native core, even if it has disconnected; 0: none. */
   #exporting = 0;
-  /** When the offer began to block the pause; null if it does not. */
+  /**
+   * When we began to wait for offer() to succeed, which delays the write pause; null if we are not waiting.
+   */
   #blockedSince: number | null = null;
   /** How the job ends unless the target has taken the granted slots. */
   #pendingEnd: { state: EndState; message: string } | null = null;
@@ -172,7 +174,7 @@ export class ExportJob extends Job {
   snapshotDone(): void {
     if (this.state !== 'snapshotting') return;
     this.setState('replicating');
-    // Reset the timeout: during the snapshot the target has received only data from us.
+    // Reset the timeout, because the target sends nothing during the snapshot.
     this.acknowledged();
     this.world.log('notice', `Slot migration ${this.description} snapshot finished, starting streaming.`);
   }
@@ -323,7 +325,7 @@ export class ExportJob extends Job {
     else this.#end(pending.state, pending.message);
   }
 
-  /** The target may still take slots that we would serve. */
+  /** Whether the target may still take slots that we list as ours. */
   get #mayLoseSlots(): boolean {
     const { world } = this;
     return this.state === 'failover-granted' && this.slots.some((slot) => world.ownerOf(slot) === world.myId);

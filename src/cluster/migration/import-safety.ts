@@ -37,7 +37,7 @@ export class ImportSafety {
     const isReplicated = missing.length <= done.filter(({ id }) => id === '').length;
 
     const lag = links.reduce((sum, { ackOffset }) => sum + Math.max(0, this.#offset - ackOffset), 0);
-    // A full sync and a save have no limit on their duration.
+    // Waiting for a full sync or a save counts as progress, because neither has a time limit.
     if (isReplicated || lag < this.#lastLag || links.some(({ online }) => !online))
       this.#progressAt = world.now();
     this.#lastLag = lag;

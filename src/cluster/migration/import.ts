@@ -138,7 +138,8 @@ export class ImportJob extends Job {
     const { world } = this;
     if (this.state === 'waiting-for-paused') this.#requestOnceSafe();
     if (this.state !== 'failover-granted' || this.preventFailover()) return;
-    // A promoted replica does not claim offered slots, so their owner looks unchanged.
+    // Detect a failover of the source by its shard's epoch. The slots' owner looks unchanged, because a
+    // promoted replica does not claim offered slots.
     if (world.rivalEpoch(this.source) > this.#rivalEpochAtStart) {
       this.fail('Slots are no longer owned by source node');
       return;
@@ -187,7 +188,8 @@ export class ImportJob extends Job {
     const { world } = this;
     if (!this.inProgress || this.state === 'occurring-on-primary' || this.#taking) return;
     if (!world.primary) {
-      // Our new primary does not know this job, and its replication will determine our data.
+      // We were demoted. Abort: our new primary does not know this job, and our data will follow that
+      // primary's.
       this.sendAbort('failed', FAILOVER);
       this.#releaseSlots();
       this.trackingOnly = true;
@@ -245,7 +247,8 @@ export class ImportJob extends Job {
       this.finish(this.#endAfterCleaning, this.message);
       return;
     }
-    // We were demoted meanwhile. The job is still open in the replication log, which we may pass on.
+    // We were demoted meanwhile. The job is still open in the replication log, which we may forward to other
+    // replicas.
     this.trackingOnly = true;
     this.setState('occurring-on-primary');
   }

@@ -120,7 +120,7 @@ export interface MigrationWorld extends MigrationBus {
   proceedSoon(): void;
   selectDatabaseZero(client: number): void;
   markImport(client: number): void;
-  /** Hiding first completes a deletion of these slots' keys that is under way. */
+  /** Hides or reveals the slots' keys. Before hiding, it completes any running deletion of those keys. */
   hide(slots: readonly number[], hidden: boolean): void;
   /** In all databases, hidden or not. */
   countKeys(slot: number): number;

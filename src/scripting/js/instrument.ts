@@ -150,7 +150,7 @@ class Instrumenter {
     let last: Node | null = null;
     let line = 0;
     for (const child of childrenOf(node)) {
-      // `{ a }` is key and value at once.
+      // In the shorthand `{ a }`, the key and the value are the same text, so visit it once.
       if (last !== null && child.start === last.start && child.end === last.end) continue;
       if (isStatementOf(node, child) && child.loc!.start.line !== line) {
         line = child.loc!.start.line;

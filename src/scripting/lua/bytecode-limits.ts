@@ -438,7 +438,10 @@ class FunctionCounter {
   }
 
   #assign(targets: readonly Expression[], values: readonly Expression[]): void {
-    /** The locals that are the table or the key of an earlier target. One that is assigned too is copied first. */
+    /**
+     * The locals that an earlier target uses as its table or key. If such a local is also assigned, Lua
+     * copies it first.
+     */
     const indexing = new Set<Local>();
     for (const target of targets) {
       if (target.type === 'global') {

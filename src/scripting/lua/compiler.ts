@@ -143,7 +143,7 @@ function functionSource(chunk: Chunk, written: FunctionBody, self?: Local): stri
   // A function that makes no calls cannot yield.
   if (!body.calls) return `twinned(${new FunctionCompiler(chunk, body, false, self).source()},null)`;
   const generator = new FunctionCompiler(chunk, body, true, self).source();
-  // Emitting both forms would double the nested functions at every level.
+  // Emit only the generator, because emitting both forms would double the nested functions at every level.
   if (body.functions > 0) return `driven(${generator})`;
   return `twinned(${new FunctionCompiler(chunk, body, false, self).source()},${generator})`;
 }

@@ -68,7 +68,10 @@ export function messageOf(error: unknown): string {
   return toText(value instanceof LuaTable ? value.getField('err') : value) ?? 'unknown error';
 }
 
-/** Costs a fraction of compileScript(), which also reports the error. */
+/**
+ * Checks the syntax only, at a fraction of the cost of compileScript(). Use compileScript() to get the error
+ * message.
+ */
 export function parses(source: string): boolean {
   try {
     parse(source, SCRIPT_NAME);
@@ -221,7 +224,7 @@ export class LuaEngine implements FunctionEngine {
     const globals = new LuaTable();
     let loading = true;
     const server = this.#api.loading((...args: LuaValue[]) => {
-      // A library may have kept the function.
+      // The library may have stored register_function, to call it after loading.
       if (!loading) throw raised(errorTable(ONLY_ON_LOAD), 1);
       return this.#register(registered, args);
     });

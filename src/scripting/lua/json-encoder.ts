@@ -88,7 +88,8 @@ export class JsonEncoder {
     this.#object(out, value, depth);
   }
 
-  // Each piece costs an allocation, so the quotation marks of strings are written with the punctuation beside them.
+  // Each appended piece costs an allocation, so a string's quotation marks are appended together with the
+  // adjacent comma or bracket.
 
   #array(out: LongText, table: LuaTable, length: number, depth: number): void {
     let afterString = false;

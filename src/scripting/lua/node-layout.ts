@@ -6,7 +6,10 @@
  */
 import type { LuaValue } from './value.js';
 
-/** A resize reads the whole table. Beyond these limits free nodes are only counted, which needs fewer resizes. */
+/**
+ * The limits of the simulation, whose resizes each read the whole table. Beyond them, free nodes are only
+ * counted, which needs fewer resizes.
+ */
 export const MAX_LAYOUT_ENTRIES = 256;
 export const MAX_LAYOUT_RESIZES = 64;
 

@@ -252,7 +252,7 @@ function incomparable(left: LuaValue, right: LuaValue): never {
   if (left instanceof HugeString || right instanceof HugeString) throw operationError(HUGE_STRING_ERROR);
   const a = typeName(left);
   const b = typeName(right);
-  // Lua tells types apart by their third letter: a string and a thread are "two string values".
+  // Lua compares only the third letter of the type names, so a string and a thread are "two string values".
   throw operationError(
     a[2] === b[2] ? `attempt to compare two ${a} values` : `attempt to compare ${a} with ${b}`,
   );

@@ -15,7 +15,7 @@ import { errorTable, luaOf } from './replies.js';
 import { LuaTable } from './table.js';
 import type { LuaFunction, LuaValue } from './value.js';
 
-/** The server operations that implement the table's functions. */
+/** The server operations behind the functions of the `server` table. */
 export interface ScriptCalls {
   readonly call: (...argv: string[]) => ReplyValue;
   /** Whether the script may allocate this many more bytes. */

@@ -33,7 +33,7 @@ export interface FunctionBody {
   usesVararg: boolean;
   /** How many functions are nested in it. */
   functions: number;
-  /** Whether it calls anything by name. */
+  /** Whether its body contains a call. */
   calls: boolean;
   /** Whether it has a tail call that may reach a Lua function. */
   hasTailCalls: boolean;
@@ -75,13 +75,19 @@ export type Literal = (
   | { readonly type: 'number'; readonly value: number }
   | { readonly type: 'string'; readonly value: string }
 ) & {
-  /** JavaScript that yields the value at run time. Reading `value` instead ties the code to it (templates.ts). */
+  /**
+   * A JavaScript expression that yields the value at run time. If the compiler reads `value` instead, the
+   * generated code is valid only for that value (templates.ts).
+   */
   readonly parameter?: string;
 };
 
 export interface Vararg {
   readonly type: 'vararg';
-  /** JavaScript that yields an array, if this stands for a list of literals and not for `...` (templates.ts). */
+  /**
+   * A JavaScript expression that yields an array. Set if this node stands for a list of literals and not for
+   * `...` (templates.ts).
+   */
   readonly parameter?: string;
 }
 

@@ -289,7 +289,7 @@ export class LuaTable {
     let present = 0;
     let absent = this.#arraySize;
     while (absent === 0 || this.get(absent) !== undefined) {
-      // Only keys that were chosen to mislead the search lead this far.
+      // Only keys chosen to defeat the exponential search get this far. Fall back to a linear scan.
       if (absent > 2 ** 30)
         return this.items.includes(undefined) ? this.items.indexOf(undefined) : this.items.length;
       present = absent;

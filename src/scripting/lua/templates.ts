@@ -1,7 +1,8 @@
 /**
- * Shares compiled code between sources that differ only in their literals, as applications that interpolate values send them.
- * A literal stays a constant of the generated code until a source with the same tokens has another value in its place.
- * A list of literals counts as one literal, so its length may vary too.
+ * Shares compiled code between sources that differ only in their literals, which are common when applications
+ * interpolate values into scripts. A literal stays a constant of the generated code until a source with the
+ * same tokens has another value in its place. A list of literals counts as one literal, so its length may
+ * vary too.
  */
 import { type SourceLiteral, scanShape } from './source-shape.js';
 import type { Literal, LiteralMapper, Vararg } from './syntax.js';
@@ -15,7 +16,7 @@ export type LiteralValues = readonly SourceLiteral[];
 
 interface Template<Code> {
   readonly code: Code;
-  /** By literal: the value that the code depends on, or undefined if any will do. */
+  /** For each literal, the value that the code depends on, or undefined if the code works for any value. */
   readonly fixed: readonly (SourceLiteral | undefined)[];
   readonly sourceBytes: number;
 }

@@ -1,5 +1,5 @@
 /**
- * A node's part in `durable-replication` (docs/internals/durable-replication.md): it stores the in-sync
+ * A node's role in `durable-replication` (docs/internals/durable-replication.md): it stores the in-sync
  * records and, as a primary, leads its shard.
  */
 import type { BusContext } from '../context.js';
@@ -25,7 +25,9 @@ export interface ShardStatus {
 
 export class DurableShard {
   #leadership: Leadership | null = null;
-  /** Spreads a record without members after the mode was switched off. */
+  /**
+   * The round that sends a record without members to all nodes, after durable-replication was switched off.
+   */
   #release: Round | null = null;
   #loaded = false;
   #nextRequest = 0;
@@ -40,7 +42,7 @@ export class DurableShard {
     return !this.context.settings.durable && this.#release === null;
   }
 
-  /** tick() should be called within milliseconds. */
+  /** Whether tick() should be called again within milliseconds. */
   get isUrgent(): boolean {
     return this.#leadership?.membership?.isUrgent ?? false;
   }
@@ -53,7 +55,7 @@ export class DurableShard {
     return mayDiscardData(this.context);
   }
 
-  /** A sync from this primary could replace newer data. */
+  /** Whether this primary refuses syncs, because they could replace a replica's newer data. */
   get refusesSyncs(): boolean {
     return this.context.durable.lacksData;
   }
@@ -173,7 +175,10 @@ export class DurableShard {
     this.#release?.tick();
   }
 
-  /** Our primary may have added us just before it failed, or may have taken the lead while we were down. */
+  /**
+   * Asks other nodes for a newer record. Our primary may have added us just before it failed, or may have
+   * become the leader while we were down.
+   */
   #askForRecord(): void {
     const { context } = this;
     const { myself, now } = context;

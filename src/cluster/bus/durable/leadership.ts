@@ -100,9 +100,9 @@ export class Leadership {
   }
 
   /**
-   * The other members that may still have their data. If there are none, the replicas that have not answered:
-   * their removal from the record may never have been confirmed, and even an outdated copy is better than
-   * none.
+   * The other members that may still have their data. If there are none, returns the replicas that have not
+   * answered yet: their removal from the record may never have been confirmed, and even an outdated copy is
+   * better than none.
    */
   get #survivors(): ClusterNode[] {
     const { table, myself } = this.context;

@@ -8,7 +8,10 @@ import type { ReplicaConnection } from '../world.js';
 import { isQuorumPossible, Round, sendState, voters } from './quorum.js';
 import { memberKey, nodeOfMember } from './records.js';
 
-/** A replica reconnects within a second, so one that takes longer than this, in ms, is removed early. */
+/**
+ * A replica normally reconnects within a second. One that is disconnected for longer than this, in ms, leaves
+ * the in-sync set early.
+ */
 const RECONNECT_TIMEOUT = 2000;
 /** The interval between checks for a change in the set of voters, in ms. */
 const CHECK_VOTERS = 1000;
@@ -19,7 +22,10 @@ export class Membership {
   round: Round;
   /** The other members of the last confirmed record. */
   #confirmed: readonly string[];
-  /** A quorum has confirmed a record with members, and none without has been written since. */
+  /**
+   * Whether a quorum has confirmed a record with members, and no record without members has been written
+   * since.
+   */
   isInForce = false;
   readonly #inSync: InSyncSet;
   readonly #myKey: string;
@@ -125,7 +131,10 @@ export class Membership {
     return barrier.answered(node.link);
   }
 
-  /** A record with members would keep a replica that has durable-replication off from ever being elected. */
+  /**
+   * Whether the record may list members. That needs a possible quorum, and durable-replication on every
+   * replica: a replica with it off could never be a member, and so never be elected.
+   */
   get #isEnforced(): boolean {
     const { context } = this;
     return isQuorumPossible(context) && context.myself.replicas.every(({ durable }) => durable !== false);

@@ -31,7 +31,8 @@ export function voters({ table }: BusContext): ClusterNode[] {
 export function isQuorumPossible(context: BusContext): boolean {
   const all = voters(context);
   if (all.every(({ durable }) => durable !== false)) return true;
-  // A new primary does not represent its shard until it is the keeper, and its predecessor may be gone.
+  // A new primary answers for its shard only once it is the keeper (StoredDurableState.isKeeper). The
+  // previous keeper may be gone.
   const answers = (node: ClusterNode) =>
     node === context.myself ? context.durable.isKeeper : node.durable !== false && !node.failed;
   return all.filter(answers).length > all.length / 2;
@@ -95,7 +96,10 @@ export class Round {
     return this.reached || this.context.durable.forced || !isQuorumPossible(this.context);
   }
 
-  /** The keeper of the shard, if it has answered and no newer one is known. */
+  /**
+   * The ID of the shard's keeper (StoredDurableState.isKeeper), if it has answered and no newer keeper is
+   * known.
+   */
   keeperOf(shardId: string): string | null {
     const answer = this.#answerOfAuthor(shardId);
     return answer?.isKeeper ? answer.ballot.node : null;

@@ -29,14 +29,17 @@ export function mayBeElected(context: BusContext, replica: ClusterNode): boolean
   return membersOf(context, replica.primary).length === 0 || isMember(context, replica);
 }
 
-/** A full sync from a primary that does not lead the shard could destroy the last copy. */
+/**
+ * Whether a full sync may discard our data. A member's data may be the last copy, so a member syncs only from
+ * the shard's leader.
+ */
 export function mayDiscardData(context: BusContext): boolean {
   const { myself, durable } = context;
   if (!isMember(context, myself)) return true;
   return durable.records.of(myself.shardId).record.ballot.node === myself.primary?.id;
 }
 
-/** The only replica that could be elected does not migrate to another shard. */
+/** Whether replica migration is allowed. The only replica that could be elected must stay in its shard. */
 export function mayLeaveShard(context: BusContext): boolean {
   const { myself } = context;
   if (!isMember(context, myself)) return true;

@@ -19,7 +19,7 @@ export class DurableState implements StoredDurableState {
   records = new Records();
   /** A primary whose members have confirmed its data and its slots. */
   settled = false;
-  /** A primary that is not a member, and waits for one to take over. */
+  /** This node is a primary that is not a member, and waits for a member to take over. */
   lacksData = false;
   /** A primary with a record that a quorum has not confirmed yet. */
   changing = false;
