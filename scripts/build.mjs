@@ -120,7 +120,10 @@ async function bundleConsole() {
   });
 }
 
-/** TypeScript takes the module format of a declaration from the nearest package.json, so `require` gets a copy. */
+/**
+ * TypeScript takes the module format of a declaration file from the nearest package.json, so CommonJS users
+ * need their own copy of the declarations.
+ */
 function copyDeclarationsForCommonJs() {
   const files = new Set(['index.d.ts']);
   for (const file of files) {

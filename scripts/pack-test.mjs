@@ -28,7 +28,10 @@ import { main } from './setup.mjs';
 
 const PREBUILD = `prebuilds/${process.platform}-${process.arch}/kvasir.glibc.node`;
 const FULL = process.argv.includes('--full');
-/** These are not development dependencies, because every install from git would then download them. */
+/**
+ * The tools that check the package. They are not development dependencies, because every install from git
+ * would then download them.
+ */
 const CHECKERS = ['jest@30.5.2', 'publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
 const CHECK_TIMEOUT_MS = 180_000;
 const NPM_INSTALL = ['install', '--no-audit', '--no-fund', '--prefer-offline'];

@@ -11,8 +11,8 @@ import {
 } from './declarations.js';
 
 /**
- * How a type crosses the boundary. An argument goes to C++. A result or an event goes to JavaScript; an
- * event's C++ struct does not own its strings.
+ * The direction in which a type passes between JavaScript and C++. An argument goes to C++. A result or an
+ * event goes to JavaScript; an event's C++ struct does not own its strings.
  */
 export type Usage = 'argument' | 'result' | 'event';
 

@@ -10,7 +10,7 @@ import { execute, PrivateApt } from './apt.js';
 
 const VERSION = '9.1';
 const DEBIAN_SUITES = ['sid', 'forky'];
-/** A suite can hold several versions at once, and apt would take the newest. */
+/** Pin the version: a Debian suite can hold several at once, and apt would take the newest. */
 const PACKAGES = [`valkey-server=${VERSION}.*`, `valkey-tools=${VERSION}.*`, 'patchelf'];
 /** Libraries that only the packages' installation scripts need. */
 const UNUSED_LIBRARIES = /^lib(pam|perl|audit|semanage|debconf)|-(dev|bin|common|data)$/;
