@@ -127,7 +127,7 @@ export class OwnLoad implements LoadGenerator {
     private readonly core: number,
   ) {}
 
-  /** The same generator, run behind a command prefix and with more options. */
+  /** Returns a copy of this generator that runs with a command prefix and more options. */
   wrapped(prefix: readonly string[], options: readonly string[]): OwnLoad {
     return new OwnLoad([...prefix, ...this.command, ...options], this.core);
   }

@@ -22,7 +22,10 @@ interface Layout {
   readonly title: string;
   /** One range per node; empty without cluster mode. */
   readonly slots: readonly SlotRange[];
-  /** With {tag}, valkey-benchmark runs in its cluster mode, where each client names keys of its own node. */
+  /**
+   * The key name. With {tag}, valkey-benchmark runs in its cluster mode, where each client uses keys of its
+   * own node.
+   */
   readonly key: string;
   /** Measure only the first node. The others stay idle on the load generator's core. */
   readonly apart?: boolean;

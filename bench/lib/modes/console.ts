@@ -11,7 +11,10 @@ import { until } from '../servers/nodes.js';
 import { BenchServer, freePort } from '../servers/server.js';
 
 const LIMIT_PERCENT = 2;
-/** The longest interval at which the console polls, so that a run has each request in its usual proportion. */
+/**
+ * A run lasts as long as the console's longest polling interval, so that it has each request in its usual
+ * proportion.
+ */
 const RUN_SECONDS = 20;
 
 interface Poll {

@@ -62,7 +62,10 @@ export function provenance(options: string): string {
   return `\`npm run bench -- ${options}\`, ${date}, ${cpus()[0]?.model.trim()}, ${cpus().length} cores`;
 }
 
-/** Prints a page that ends with a table, and writes it to a file. head: its lines up to the first row. */
+/**
+ * Prints a page that ends with a table, and writes it to a file. `head` holds the page's lines before the
+ * first row.
+ */
 export function publishTable(
   folder: string,
   file: string,

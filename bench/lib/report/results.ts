@@ -10,7 +10,7 @@ export interface Sample {
   p99Us: number | null;
   p999Us: number | null;
   maxUs: number | null;
-  /** Time per call inside the command, from INFO commandstats. */
+  /** Execution time per call, from INFO commandstats. */
   commandUs: number | null;
   /** Growth of resident memory per key, and per element of collections. */
   bytesPerKey: number | null;

@@ -9,7 +9,7 @@ interface Common {
   section: string;
   title: string;
   target: number | null;
-  /** Measured unless `--only`, `--section` or `--full` say otherwise. */
+  /** Whether the scenario runs by default, without `--only`, `--section` or `--full`. */
   standard: boolean;
 }
 

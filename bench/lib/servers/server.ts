@@ -47,8 +47,9 @@ export class BenchServer {
   ) {}
 
   /**
-   * core: a CPU or a list, in taskset's syntax. data: a folder with files to load, which the server then owns. namespace: a
-   * command prefix that enters a network namespace; `client` then uses a Unix socket.
+   * @param core a CPU or a list of CPUs, in taskset's syntax
+   * @param data a folder with files to load, which the server then owns
+   * @param namespace a command prefix that enters a network namespace; `client` then uses a Unix socket
    */
   static async start(
     program: ServerProgram,

@@ -94,7 +94,8 @@ async function* measure(
       tries.push(one);
       log(`${program.id} ${i + 1}: ${describe(one)}`);
       if (one.ms !== null) from = from === 0 ? 1 : 0;
-      // The server without the slots drops its keys: the old source, or the target of a failed move.
+      // Wait until the server without the slots has deleted their keys. That is the old source, or the target
+      // of a failed move.
       if (one.failure === null) await pair.cleared(from === 0 ? 1 : 0);
       yield one;
       const incomplete = tries.slice(-MAX_INCOMPLETE).filter(({ ms }) => ms === null).length;

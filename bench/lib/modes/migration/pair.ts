@@ -7,7 +7,7 @@ import type { BenchServer, ServerProgram } from '../../servers/server.js';
 export const MOVING_SLOTS = 1000;
 const LAST_SLOT = 16383;
 
-/** Two primaries of one cluster. The first owns all slots but the last, so that the second owns one too. */
+/** Two primaries of one cluster. The second owns only the last slot, and the first owns all others. */
 export class Pair {
   private constructor(
     readonly servers: [BenchServer, BenchServer],

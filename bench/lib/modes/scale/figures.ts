@@ -1,7 +1,7 @@
 import { markdownTable, serverName, significant } from '../../report/format.js';
 import { median } from '../../report/stats.js';
 
-/** The result of one round, by row title. Less is better. */
+/** The result of one round, by row title. Lower values are better. */
 export type Figures = Readonly<Record<string, number>>;
 
 /**

@@ -39,7 +39,7 @@ interface Peer {
   port: number;
   /** A failed mock answers nothing, as after a power loss. */
   failed: boolean;
-  /** The link that it opened to the real node. */
+  /** The link that this mock opened to the real node. */
   link?: Socket;
   onMessage?: (type: number, bytes: Buffer) => void;
 }
@@ -207,7 +207,8 @@ export class MockCluster {
     writeHeader(bytes, type, bytes.length, {
       currentEpoch: this.#epoch,
       configEpoch: from.configEpoch,
-      // A replica with data would make the restarted primary hand over to it.
+      // Report offset 0, or the real node would take itself for outdated at start-up and hand its shard to
+      // this mock.
       offset: 0,
       sender: from.id,
       slots: from.shard.slots,
