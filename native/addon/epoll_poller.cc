@@ -25,7 +25,7 @@ struct Watch {
   int fd;
   Pollable* target;  // nullptr: removed
   EpollPoller* poller;
-  uint32_t edge;  // EPOLLET or nothing
+  uint32_t edge;  // EPOLLET or 0
   bool ignored = false;
 
   [[nodiscard]] epoll_event event(bool read, bool write) {
@@ -185,7 +185,7 @@ int EpollHub::timeout_ms(int ms) {
   return ms;
 }
 
-// As epoll_wait().
+// Waits for events, perhaps after busy polling. The timeout and the result are those of epoll_wait().
 int EpollHub::wait(int ms) {
   const uint32_t limit_us = alone() && pollers_[0] != nullptr ? pollers_[0]->busy_poll_us_ : 0;
   return busy_poll_.wait(ms, limit_us,
@@ -259,7 +259,7 @@ void EpollHub::run_shared() {
 
 void EpollHub::run_owned() {
   uv_idle_stop(&handles_->idle);
-  // Saves a server that owns the thread from switching memory accounts for every event.
+  // If the thread has only one server, its memory account is selected once here instead of for every event.
   const AccountScope scope(alone() && pollers_[0] != nullptr ? pollers_[0]->account_
                                                              : MemoryAccount::current());
   // JavaScript has run since the last turn, and may have queued work without calling wake().

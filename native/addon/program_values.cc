@@ -19,7 +19,8 @@ constexpr size_t kAtLeast = 1024;
 constexpr size_t kMaxNumberDigits = 10;
 // clear() frees buffers larger than this.
 constexpr size_t kKept = 1 << 20;
-// Arrays up to this length are made in one call. Its arguments fit the stack that ServerCall guarantees.
+// Arrays up to this length are created by array_from_call(), which passes the elements as arguments. That
+// many arguments fit in the stack space that ServerCall guarantees.
 constexpr int64_t kMaxArrayFromCall = 8192;
 constexpr size_t kFewItems = 32;
 

@@ -121,7 +121,8 @@ void ScriptWatchdog::run_timer() {
     std::this_thread::sleep_for(kInterruptInterval);
     std::unique_lock lock(mutex_);
     if (closing_) return;
-    // Set before watching_ is read. watch() does the reverse, so one of the two sees the other.
+    // Set before watching_ is read. watch() sets watching_ before it reads timer_idle_, so at least one of
+    // the two threads sees the other's store.
     timer_idle_ = idle >= kIdleIntervals;
     if (watching_) {
       idle = 0;

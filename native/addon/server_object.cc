@@ -16,9 +16,9 @@ bool can_run_js(Napi::Env env) {
   return napi_strict_equals(env, env.Undefined(), env.Undefined(), &equal) == napi_ok;
 }
 
-// Returns false if `value` is not a string. Unlike latin1_bytes(), does not clear a buffer first: COMMAND and
-// CLUSTER SLOTS cost little more than their copies. Not inlined, so that its buffer is not on the stack while
-// a handler runs.
+// Writes an encoded reply from a JavaScript string. Returns false if `value` is not a string. Unlike
+// latin1_bytes(), it does not zero a buffer first, which matters for COMMAND and CLUSTER SLOTS, whose main
+// cost is copying the reply. Not inlined, so that its buffer is not on the stack while a handler runs.
 [[gnu::noinline]] bool write_string_reply(napi_env env, napi_value value, Reply& reply) {
   char buffer[8192];  // enough for INFO
   size_t size = 0;

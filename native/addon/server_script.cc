@@ -150,7 +150,7 @@ void ServerObject::enter_program(Call& call, const ProgramCall& program) {
   enter_js();
   const Napi::Env env = Env();
   const Napi::HandleScope inner(env);
-  // If the call has the script's source, that is passed too.
+  // For EVAL (number -1), the source and the key count are passed before the keys.
   const int first = program.number < 0 ? 1 : 3;
   napi_value args[6];
   check_status(env, napi_create_int32(env, program.number, &args[0]));

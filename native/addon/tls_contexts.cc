@@ -31,8 +31,8 @@ int password_callback(char* into, int size, int /*writing*/, void* data) {
   return static_cast<int>(password.size());
 }
 
-// Sets the options that disable the versions not in `wanted`. False if it is only blanks or has an unknown
-// version.
+// Sets *forbidden to the OpenSSL options that disable the TLS versions not listed in `wanted`. Returns false
+// if `wanted` is only blanks or names an unknown version.
 bool versions(const std::string& wanted, uint64_t* forbidden) {
   const std::pair<const char*, uint64_t> all[] = {
       {"TLSv1", kNoTls1}, {"TLSv1.1", kNoTls11}, {"TLSv1.2", kNoTls12}, {"TLSv1.3", kNoTls13}};
@@ -69,7 +69,8 @@ std::string load_identity(SSL_CTX* ctx, const TlsOptions::Identity& identity) {
   return error;
 }
 
-// As load_identity(). A pair with the same type of key would replace the first one.
+// Like load_identity(), but fails if the key has the same algorithm as the first identity's, because OpenSSL
+// then replaces the first.
 std::string load_second_identity(SSL_CTX* ctx, const TlsOptions::Identity& identity) {
   if (std::string error = load_identity(ctx, identity); !error.empty()) return error;
   const bool has_two = SSL_CTX_ctrl(ctx, kCtrlSetCurrentCert, kCertSetFirst, nullptr) == 1 &&

@@ -20,7 +20,7 @@ struct TlsOptions {
   Identity alternative;  // optional: a second one for accepted connections, with another type of key
   Identity client;       // for outbound connections; if either file is unset, `server` is used
   std::string ca_file, ca_directory, dh_parameters;
-  std::string protocols;  // "TLSv1.2 TLSv1.3"; empty: these two
+  std::string protocols;  // for example "TLSv1.3"; empty means TLSv1.2 and TLSv1.3
   std::string ciphers, ciphersuites;
   bool prefer_server_ciphers = false;
   bool session_caching = true;

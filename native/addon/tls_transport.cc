@@ -52,7 +52,7 @@ TlsTransport::Scratch& TlsTransport::scratch() {
   return *scratch;
 }
 
-// ------------------------------------------------------------------ below OpenSSL
+// ------------------------------------------------------------------ the BIO between OpenSSL and the socket
 
 const BIO_METHOD* TlsTransport::socket_method() {
   static BIO_METHOD* const method = [] {
@@ -167,7 +167,7 @@ Transport::Handshake TlsTransport::shake_hands() {
   const int result = SSL_do_handshake(ssl_);
   const bool in_progress = result != 1 && starved_;
   if (result != 1 && !in_progress) fail();
-  // Also after a failure, to send the alert.
+  // Pushes even after a failure, so that the peer gets the TLS alert.
   if (!push() && errno != EAGAIN && end_ == End::kNo) fail();
   if (end_ == End::kFailed) {
     errno = EPROTO;

@@ -25,7 +25,7 @@ class IsolateMethod {
 size_t raise_heap_limit(void* isolate, size_t current_limit, size_t /*initial_limit*/) {
   static const IsolateMethod<double> restore_below("_ZN2v87Isolate36AutomaticallyRestoreInitialHeapLimitEd");
   restore_below(isolate, 0.5);
-  // V8 calls this once per failed allocation, and its largest object takes 1 GB.
+  // V8 calls this once per failed allocation, so the increase must fit its largest object, which takes 1 GB.
   return current_limit + (size_t{1280} << 20);
 }
 

@@ -67,7 +67,8 @@ class V8Workers {
  private:
   using Clock = std::chrono::steady_clock;
 
-  // The first two numbers are the time on a CPU and the time waiting for one.
+  // Sums the first two numbers of the main thread's schedstat file: its time on a CPU and its time waiting
+  // for one.
   [[nodiscard]] std::chrono::nanoseconds main_thread_runnable() const {
     char text[80] = {};
     if (pread(schedstat_fd_, text, sizeof text - 1, 0) <= 0) return {};
@@ -87,7 +88,7 @@ class V8Workers {
   const std::vector<int> thread_ids_;
   const int nice_;
   const int schedstat_fd_;
-  // Used by update() alone. The start is zero while no scripts run.
+  // Only update() uses the window's fields. window_start_ is zero while no scripts run.
   Clock::time_point window_start_;
   std::chrono::nanoseconds runnable_{};
 

@@ -7,7 +7,7 @@ export interface CompiledKeyPattern {
   access: number;
 }
 
-/** native/core/state/acl.h; names of users and patterns are latin1 bytes. */
+/** See native/core/state/acl.h. Names and patterns are latin1 bytes. */
 export interface CompiledSelector {
   allCommands: boolean;
   allKeys: boolean;
@@ -17,7 +17,6 @@ export interface CompiledSelector {
   commands: Uint8Array;
   /** Commands that are allowed only with one of the listed first arguments, by Command.id. */
   firstArguments: readonly [Int, readonly string[]][];
-  /** access: 1 read, 2 write, 3 both. */
   keys: readonly CompiledKeyPattern[];
   channels: readonly string[];
   databases: readonly Int[];

@@ -46,7 +46,10 @@ export interface AofBinding {
   unlock(): void;
   /** Takes over the descriptor of the next increment, which is open for appending and holds `size` synced bytes. */
   open(fd: Int, size: Uint64): void;
-  /** A synced manifest names the current increment, after synced files that hold all earlier writes. */
+  /**
+   * Call once a synced manifest lists the current increment, preceded by synced files that hold all earlier
+   * writes.
+   */
   markLoadable(): void;
   /** Writes all pending bytes. False: it failed, and the fsync policy forbids continuing. */
   flush(): boolean;

@@ -2,7 +2,7 @@
 import type { ClientId, Int, Uint64, Utf8 } from './types.js';
 
 export interface CommandsBinding {
-  /** Returns the problems found: missing and surplus native handlers. */
+  /** Loads the command table. Returns a message for each native handler that is missing or has no command. */
   load(commands: readonly NativeCommand[]): string[];
   /** Hides an argument of the running command from logs. */
   redact(argument: Int): void;

@@ -16,8 +16,8 @@ export interface DebugBinding {
   /** Null if the value has no hash table; undefined if the key does not exist. */
   valueTableStats(db: Int, key: string, full: boolean): string | null | undefined;
   /**
-   * Returns the kernel set in use, then all available sets; undefined if `select` is neither one of them nor
-   * `auto`.
+   * Returns the name of the SIMD kernel set in use, followed by those of all available sets. Returns
+   * undefined if `select` is neither an available set nor `auto`.
    */
   simdKernels(select?: string): string[] | undefined;
   /** Blocks the thread. */

@@ -7,7 +7,7 @@ export interface CommitStats {
   committed: number;
   heldClients: number;
   heldBytes: number;
-  /** Batches of replies that were held and released, and the time that they waited. */
+  /** The number of reply batches that were held and then released. `waitUs` is their total wait. */
   released: number;
   waitUs: number;
   recentWaitUs: Double;

@@ -11,7 +11,7 @@ export type NativeEvent =
   // A background save has ended. A failure has the fields of SaveFailure.
   | { type: 'saved'; save: Int }
   | { type: 'save-failed'; save: Int; operation: string; error: string }
-  // FLUSHALL is running, and the RDB file must follow.
+  // FLUSHALL is running: a running save must be cancelled and, with save points, an empty RDB file written.
   | { type: 'flushall' }
   // An entry for ACL LOG.
   | {

@@ -4,7 +4,10 @@ import type { Double, Uint64 } from './types.js';
 export interface InfoBinding {
   /** `migrationPauseMs`: the time left of a slot migration's write pause, if there is one. */
   clients(clusterLinks: Uint64, migrationPauseMs?: Double): string;
-  /** `scriptAndLimitLines` run from total_system_memory to maxmemory_policy. The others are as in MemoryBinding.stats. */
+  /**
+   * `scriptAndLimitLines` holds the INFO lines from total_system_memory to maxmemory_policy. The other
+   * arguments are as in MemoryBinding.stats.
+   */
   memory(pendingStream: Uint64, clusterLinks: Uint64, scriptAndLimitLines: string): string;
   stats(
     fullSyncs: Uint64,
@@ -17,7 +20,7 @@ export interface InfoBinding {
   cpu(): string;
   commands(): string;
   errors(): string;
-  /** Each percentile has a label. */
+  /** `labels[i]` is the name under which `percentiles[i]` is shown. */
   latencies(percentiles: readonly Double[], labels: readonly string[]): string;
   hotKeys(): string;
   keyspace(): string;

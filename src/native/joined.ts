@@ -1,6 +1,6 @@
 /** Arguments cross the native boundary joined into one string, because slicing it is cheaper than one N-API call per argument. */
 
-/** Strings `from` up to, not including, `to` of `joined`; string i ends at `ends[i]`. */
+/** Splits `joined` and returns the strings with indexes in [from, to). String i ends at `ends[i]`. */
 export function cut(joined: string, ends: Int32Array, from: number, to: number): string[] {
   let at = from === 0 ? 0 : ends[from - 1]!;
   // Fast path for the common case: a single string needs no growing array.

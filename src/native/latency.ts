@@ -1,6 +1,6 @@
 /** The latency monitor. */
 
-/** [event, max ms, sum, count, [unix time s, ms][] oldest first] */
+/** [event, max ms, sum, count, samples]. A sample is [unix time s, ms]; the oldest comes first. */
 export type LatencyRow = [string, number, number, number, [number, number][]];
 
 export interface LatencyBinding {

@@ -19,10 +19,10 @@ export interface MemoryStats {
   /** Buffers of slot import and export connections. */
   slotImports: number;
   slotExports: number;
-  /** The replication log: the part kept for partial resyncs, and the total. */
+  /** Bytes of the replication log kept for partial resyncs. `replicationBuffers` is the total. */
   backlog: number;
   replicationBuffers: number;
-  /** The part of that total that was received from the primary and is buffered until the RDB has loaded. */
+  /** The part of `replicationBuffers` that came from the primary and is buffered until the RDB has loaded. */
   pendingStream: number;
   aofBuffer: number;
   /** Node holds these buffers, so they are not part of `used` or `overhead`. */
@@ -35,7 +35,7 @@ export interface MemoryStats {
   /** Everything that is not data: start-up, clients, tables, headers of entries. */
   overhead: number;
   dataset: number;
-  /** Percent of what was allocated since the start. */
+  /** `dataset` as a percentage of the memory in use beyond that at start-up. */
   datasetPercent: number;
   keys: number;
   bytesPerKey: number;
@@ -57,10 +57,13 @@ export interface DatabaseOverhead {
 }
 
 export interface MemoryBinding {
-  /** Computed as in Valkey. The arguments are sizes that TypeScript tracks. Visits no idle client. */
+  /** Computed as in Valkey, without visiting idle clients. The arguments are sizes that TypeScript tracks. */
   stats(pendingStream: Uint64, clusterLinks: Uint64): MemoryStats;
   /** Lists database 0 and the others that have tables. */
   databases(): DatabaseOverhead[];
-  /** Returns unused memory to the system, and reports the bytes. With activedefrag, also starts a pass. */
+  /**
+   * Returns unused memory to the system. The result is the bytes released. With activedefrag, also starts a
+   * defragmentation pass.
+   */
   purge(): number;
 }

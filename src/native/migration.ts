@@ -10,13 +10,16 @@ export interface MigrationBinding {
   /** Returns '' or the text of errno. `mark` is sent after the snapshot, and `export-snapshot-done` is emitted. */
   beginExport(client: ClientId, slots: readonly Int[], mark: string): string;
   send(client: ClientId, bytes: string): void;
-  /** Emits `export-drained` once at most `bytes` remain to be sent. */
+  /** Emits `export-drained` as soon as at most `bytes` remain to be sent. */
   awaitDrain(client: ClientId, bytes: number): void;
   /** Records how far the target has applied the export. */
   setApplied(client: ClientId, position: number): void;
   /** Holds back writes to the exported slots for the handover. */
   closeGate(client: ClientId): void;
-  /** Must also be called for a closed client. */
+  /**
+   * Ends the export and reopens its write gate. Unlike the other methods, it is needed for a closed client
+   * too.
+   */
   endExport(client: ClientId): void;
   remainingBytes(client: ClientId): number;
   receivedBytes(client: ClientId): number;

@@ -28,9 +28,15 @@ export interface ProcessBinding {
   raiseStackLimit(): void;
   /** Sets a thread's CPU affinity. Returns '' or the text of errno. */
   setThreadCpus(thread: ThreadKind, cpus: readonly Int[]): string;
-  /** Keeps V8's worker threads from preempting scripts (native/addon/v8_workers.h). False without the privilege. */
+  /**
+   * Keeps V8's worker threads from preempting scripts (native/addon/v8_workers.h). Returns false if the
+   * process lacks the privilege to restore their priority.
+   */
   manageWorkerPriority(threadIds: readonly Int[]): boolean;
-  /** 16 bytes, or '' for any seed. The first call in the process decides. False: a different seed is in use. */
+  /**
+   * Sets the hash seed: 16 bytes, or '' to accept any. Only the first call in the process sets it. Returns
+   * false if a different seed is in use.
+   */
   claimHashSeed(wanted: string): boolean;
   /** Replaces this process with another program. Returns the text of errno on failure. */
   execute(path: Utf8, words: readonly Utf8[]): string;

@@ -14,7 +14,7 @@ export interface LoadOptions {
   emptyLazily: boolean;
   /** Keys in the file replace existing keys. Without this, a duplicate key is an error. */
   merge: boolean;
-  /** Load expired keys too: the commands that follow depend on them. */
+  /** The file is an AOF base. Expired keys are loaded too, because the AOF's commands depend on them. */
   aofBase: boolean;
   /** Propagate a deletion for each expired key that is skipped. */
   propagate: boolean;
@@ -31,7 +31,7 @@ export interface LoadOptions {
  */
 export type LoadResult = 'ok' | 'incompatible' | 'failed' | 'unsupported' | 'unreadable' | 'exit';
 
-/** The text of errno, or '' if the file does not exist. */
+/** `error` is the text of errno, or '' if the file does not exist. */
 export interface OpenFailure {
   error: string;
 }
@@ -96,7 +96,7 @@ export interface SaveFileOptions {
   replicationId?: string;
   replicationOffset?: number;
   streamDb?: Int;
-  /** Recorded in both formats. */
+  /** Recorded both in an RDB and in the AOF format. */
   slotImports?: readonly SlotImportRecord[];
   /** RDB only: slots in a key-by-key migration (native/core/persist/load_types.h). */
   openSlots?: string;

@@ -27,7 +27,7 @@ export interface ReactorBinding {
   describeClient(client: ClientId): string;
   /** Runs one round of periodic work now, and then `hz` rounds a second. */
   cron(hz: number): void;
-  /** The changes since the last save; null while loading, undefined during DEBUG PAUSE-CRON. */
+  /** The number of changes since the last save; null while loading, undefined during DEBUG PAUSE-CRON. */
   changes(): number | null | undefined;
   /** Stops accepting, reading and executing, beginning with the request after the running one. */
   halt(): void;

@@ -84,13 +84,16 @@ export interface ReplicationBinding {
   recordFrom(offset: number): void;
   stopRecording(): void;
   setOffset(offset: number): void;
-  /** Adds `bytes` to the offsets of everything recorded. */
+  /** Adds `bytes` to the offsets of all data in the backlog. */
   shift(bytes: number): void;
   /** Makes the client a replica. `oldProtocol`: it sent SYNC. */
   attach(client: ClientId, oldProtocol: boolean): void;
   /** `held`: the log is not sent before the replica's first ACK. */
   setStage(client: ClientId, stage: ReplicaStage, held: boolean): void;
-  /** Positions the replica in the log. Returns the bytes that follow, or -1 if they are no longer held. */
+  /**
+   * Sets the replica's position in the log to `offset`. Returns the number of bytes after it, or -1 if the
+   * log no longer holds them.
+   */
   feedFrom(client: ClientId, offset: number): number;
   /** Copies the position of another replica that waits for the same save. */
   feedLike(client: ClientId, otherClient: ClientId): void;

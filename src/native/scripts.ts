@@ -63,9 +63,9 @@ export interface ScriptsBinding {
 }
 
 /**
- * Text, bytes, or a number, which is much cheaper to pass than a string. In the command's position a number is an index into
- * JsHost.words. Elsewhere, 0 to 2^31 - 1 stands for its decimal digits, and -1 - n for the script's own nth key or argument,
- * counted from 0.
+ * Text, bytes, or a number, which is much cheaper to pass than a string. As the command name, a number is an
+ * index into JsHost.words. As any other argument, a number from 0 to 2^31 - 1 stands for its decimal digits,
+ * and the number -1 - n for the script's own key or argument n, counted from 0.
  */
 export type CommandArgument = string | Uint8Array | number;
 

@@ -14,7 +14,10 @@ export interface NativeStats {
   io_threads_active: number;
 }
 
-/** [full name, values, [µs, values not above][] by powers of two] */
+/**
+ * [command's full name, sample count, buckets]. A bucket is [upper bound in µs, cumulative sample count]. The
+ * bounds follow powers of two.
+ */
 export type HistogramRow = [string, number, [number, number][]];
 
 export interface StatsBinding {

@@ -31,9 +31,12 @@ export type TlsAuthClientsUser = 'CN' | 'URI' | 'off';
 export interface TlsBinding {
   /** Reloads the files. Returns '', or an error message if nothing was changed. */
   configure(options: TlsOptions): string;
-  /** Returns what `configure` would, and changes nothing. */
+  /** Returns the result that `configure` would give, but changes nothing. */
   check(options: TlsOptions): string;
-  /** The name under which OpenSSL looks for a DER certificate in a folder, without the suffix. '' if it is invalid. */
+  /**
+   * The subject hash of a DER certificate: its file name, without the suffix, in an OpenSSL CA directory. ''
+   * if the certificate is invalid.
+   */
   subjectHash(certificate: string): string;
   /** Applies to the handshakes that end from now on. */
   setClientAuth(certificate: TlsAuthClients, user: TlsAuthClientsUser): void;

@@ -81,7 +81,7 @@ using MethodTable = std::span<const Method<Context>>;
 struct ServerBinding {
   const char* name;
   MethodTable<BindingContext> methods;
-  bool wakes_loop;  // every call schedules a turn
+  bool wakes_loop;  // if true, each call of a method schedules a turn of the event loop
 };
 
 // The body of a Setter (src/native/types.ts).

@@ -86,8 +86,8 @@ std::string canonical_number(json::Value number) {
   return {text, format_double(text, real)};
 }
 
-// Ignores how numbers are written and the order of members: Redis reformats numbers, and a deletion reorders
-// its members. Unlike DEBUG DIGEST, the digest depends on the order of elements.
+// The digest ignores number notation and the order of an object's members, because Redis reformats numbers
+// and reorders members when one is deleted. Unlike DEBUG DIGEST, it depends on the order of array elements.
 void mix_json_value(json::Value v, Sha1::Digest* digest) {
   if (v.is_numeric()) return digest_mix(digest, canonical_number(v));
   if (v.kind() == json::Kind::kString) return digest_mix(digest, '"' + v.text().str());

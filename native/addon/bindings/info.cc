@@ -17,7 +17,7 @@ struct StrictestPause {
   int64_t left_ms;
 };
 
-// A slot migration pauses writes, to its slots only.
+// Includes the pause of a slot migration (`migration_ms`), although that pauses only writes to its slots.
 StrictestPause strictest_pause(const Core& core, std::optional<double> migration_ms) {
   StrictestPause pause{nullptr, core.pauses.scope(), 0};
   pause.reason = core.pauses.longest(core.mono_ms, &pause.left_ms);

@@ -58,7 +58,7 @@ MemoryStats MemoryBinding::stats(uint64_t pending_stream, uint64_t cluster_links
   const size_t held = recording ? engine.stream.held_bytes() : 0;
   const size_t backlog = replicas > 0 ? std::min<size_t>(held, core.replication.backlog_size) : held;
   const size_t aof_buffer = engine.aof.waiting();
-  // The AOF reads from the same log as the backlog.
+  // The AOF buffer and the backlog share the replication log, so its bytes are counted once.
   const size_t log_bytes = recording ? held : aof_buffer;
   const size_t overhead = startup + MemoryAccount::current().control_plane_bytes + normal + replicas +
                           imports + exports + log_bytes + pending_stream + all.key_overhead +

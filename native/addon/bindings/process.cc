@@ -37,7 +37,8 @@ struct TitleBuffer {
     unsigned long from = 0, to = 0;  // NOLINT(google-runtime-int): what %lu reads
     FILE* const f = fopen("/proc/self/stat", "re");
     if (f == nullptr) return;
-    // Fields 48 and 51, counted from the end of the process name, which may contain any character.
+    // Reads fields 48 (arg_start) and 51 (env_end). Fields are counted from the ')' that ends the process
+    // name, because the name may contain spaces.
     char line[4096];
     const size_t n = fread(line, 1, sizeof line - 1, f);
     fclose(f);
@@ -159,7 +160,7 @@ std::string ProcessBinding::execute(const Utf8& path, const std::vector<Utf8>& w
   argv.push_back(nullptr);
   // Nothing but the standard streams is inherited.
   for (int fd = 3; fd < 65536; fd++) ::close(fd);
-  // Node has marked them close-on-exec.
+  // Node has marked the standard streams close-on-exec, so clear that flag.
   for (int fd = 0; fd < 3; fd++) fcntl(fd, F_SETFD, 0);
   execv(path.text.c_str(), argv.data());
   return strerror(errno);

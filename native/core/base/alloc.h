@@ -47,7 +47,7 @@ void mem_disown(void* p);
 
 // Usable size of the object at p, such as its class size.
 size_t mem_usable(const void* p);
-// What mem_alloc(size) would occupy; used to decide whether an in-place change fits.
+// The bytes that mem_alloc(size) would occupy. Used to decide whether an in-place change fits.
 size_t mem_good_size(size_t size);
 
 // Bytes in live objects of the current account: `used_memory`.

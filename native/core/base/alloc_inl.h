@@ -28,8 +28,9 @@ inline constexpr unsigned kClasses = 73;
 inline constexpr unsigned kSecondLine = kClasses - 1;  // the second 64-byte class, used by mem_alloc_line()
 inline constexpr unsigned kCacheMax = 64;
 
-// Steps of 1/8 of the next lower power of two. Above 2 KiB, the largest sizes that fit 31, 30, ... 8 times
-// into a 64 KiB slab. From 512 on all are multiples of 64; below that, every multiple of 64 is a class.
+// The size classes. Up to 128 bytes they are 8 bytes apart. Up to 2 KiB there are eight between consecutive
+// powers of two. Above that, they are the largest sizes that fit 31, 30, ... 8 times into a 64 KiB slab. From
+// 512 on all are multiples of 64; below that, every multiple of 64 is a class.
 inline constexpr std::array<uint16_t, kClasses> kClassSize = [] {
   std::array<uint16_t, kClasses> size{};
   unsigned n = 0;
@@ -72,7 +73,8 @@ struct HeapFront {
   Cache cache[kClasses];
 };
 
-// Set once, before the first heap exists; if the size is 0, every pointer comes from malloc.
+// The address range reserved for slabs. Set once, before the first heap exists. If `size` is 0, every pointer
+// comes from malloc.
 struct Range {
   uintptr_t base;
   size_t size;
@@ -90,7 +92,8 @@ inline void bump(std::atomic<int64_t>& counter, int64_t n) {
 void* refill(HeapFront* heap, unsigned cls);  // nullptr when there is no memory
 void flush(HeapFront* heap, unsigned cls);
 void* alloc_large(size_t size);  // nullptr when there is no memory
-void free_other(void* p);        // large, malloc's, another heap's, or nullptr
+// Frees a large object, one from malloc or one of another heap. Accepts nullptr.
+void free_other(void* p);
 
 }  // namespace kvasir::alloc_detail
 

@@ -63,7 +63,7 @@ inline uint64_t ticks_to_us(uint64_t n) { return ticks_to_ns(n) / 1000; }
 // Microseconds since some fixed point, never going back.
 inline uint64_t mono_us() { return clock_detail::read_ns(CLOCK_MONOTONIC) / 1000; }
 inline int64_t mono_ms() { return static_cast<int64_t>(mono_us() / 1000); }
-// Seconds since a reading of the monotonic clock in seconds.
+// The seconds that have passed since `mono_s`, a time on the monotonic clock.
 inline int64_t seconds_since(int64_t mono_s) { return mono_ms() / 1000 - mono_s; }
 
 // The CPU time of the calling thread. Unlike the other clocks, it takes a system call.

@@ -9,7 +9,7 @@ namespace kvasir {
 
 namespace {
 
-// The rule of setlocale(3) for LC_COLLATE.
+// Returns the locale name that setlocale(3) would take from the environment for LC_COLLATE.
 std::string from_environment() {
   for (const char* variable : {"LC_ALL", "LC_COLLATE", "LANG"}) {
     const char* value = getenv(variable);

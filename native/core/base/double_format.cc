@@ -131,7 +131,8 @@ char* write_positional(char* out, const char* digits, int count, int whole) {
   return std::copy(digits + std::max(whole, 0), digits + count, out);
 }
 
-// Replies are positional with up to seven trailing zeros or six decimals, and from 0.001 to 10,000.
+// Uses positional notation if the number has at most seven trailing zeros or six decimals, or lies in [0.001,
+// 10000). Otherwise uses an exponent.
 char* write_short_decimal(char* out, const ShortDecimal& decimal) {
   char digits[kDoubleChars];
   const auto count = static_cast<int>(format_u64(digits, decimal.digits));

@@ -284,7 +284,7 @@ void LargeArena::avoid_huge_faults(uintptr_t from, uintptr_t to) {
 size_t LargeArena::release(size_t index) {
   constexpr unsigned kMaxRuns = 16;
   Chunk& c = chunks_[index];
-  // Otherwise khugepaged would fill the holes again.
+  // Turns huge pages off for a partly used chunk, or khugepaged would make the released pages resident again.
   if (c.huge && c.occupied_bytes != 0) set_huge(index, false);
   size_t bytes = 0;
   for (unsigned run = 0; run < kMaxRuns && bytes < c.dirty_bytes; run++) {
@@ -345,7 +345,7 @@ bool LargeArena::has_chunk_to_collapse() const {
 bool LargeArena::collapse_next() {
   std::unique_lock lock(mutex_);
   for (size_t index = 0; index < chunks_.size(); index++) {
-    // Buffers may have pages that were never written.
+    // Checks residency too, because a full chunk can hold buffers whose pages were never written.
     if (!is_collapsible(chunks_[index]) || !resident(chunk_start(index))) continue;
     set_huge(index, true);
     mark_resident(chunks_[index]);

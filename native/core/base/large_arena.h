@@ -96,7 +96,7 @@ class LargeArena {
   [[nodiscard]] bool has_binned_gap(const Block* b) const;
   void bin_gap(Block* b);
   void unbin_gap(Block* b);
-  // Returns the last block if no other has such a gap.
+  // Returns a block that is followed by a gap of at least `bytes`, or the last block if none is found.
   [[nodiscard]] Block* find_gap(size_t bytes) const;
   // Maps the first bytes of the gap. Returns false if it is too small or there is no memory.
   bool make_room_after(const Block* b, size_t bytes);

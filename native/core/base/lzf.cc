@@ -127,7 +127,7 @@ size_t lzf_decompress(Slice in, char* out, size_t size) {
     if (p >= end) return 0;
     const size_t back = ((control & 0x1f) << 8 | *p++) + 1;
     if (back > n || length > size - n) return 0;
-    // The source may overlap what is being written: then it repeats itself.
+    // If the source overlaps the destination, the copied bytes repeat.
     if (back >= length) {
       memcpy(out + n, out + n - back, length);
     } else {

@@ -3,7 +3,8 @@
 namespace kvasir {
 
 namespace {
-// Avoids a call of __tls_get_addr per access. musl does not load a library that uses this model.
+// The initial-exec TLS model avoids a call of __tls_get_addr per access. musl refuses to load a library that
+// uses it.
 #if defined(__GLIBC__)
 [[gnu::tls_model("initial-exec")]]
 #endif

@@ -148,7 +148,7 @@ bool parse_double(const Slice& s, double* out) {
   if (*p == '-' || *p == '+') p++;
 
   uint64_t w = 0;       // the first 19 significant digits
-  int significant = 0;  // how many digits went into w, and beyond 19 how many there are
+  int significant = 0;  // counts all significant digits, also those that are not in w
   int64_t exponent = 0;
   bool any = false;
   const auto digits = [&](bool fraction) {

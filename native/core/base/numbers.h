@@ -25,8 +25,8 @@ bool parse_i64(const Slice& s, int64_t* out);
 // spaces and zeros, a '+', or a '-' (which wraps around). A NUL ends the text.
 bool parse_u64(const Slice& s, uint64_t* out);
 
-// Decimal, correctly rounded, with optional sign, point and exponent, or inf/infinity in any case; no spaces,
-// no hexadecimal, no NaN. What overflows, or underflows to zero, is refused.
+// Parses a decimal, correctly rounded, with optional sign, point and exponent, or inf/infinity in any case.
+// Refuses spaces, hexadecimal, NaN, and numbers that overflow or underflow to zero.
 bool parse_double(const Slice& s, double* out);
 
 // As strtold reads it, hexadecimal included; no spaces in front, no NaN, nothing beyond kLongDoubleChars.
@@ -62,8 +62,9 @@ inline size_t format_length_line(char* out, char type, uint64_t v) {
   return n + 2;
 }
 
-// Scores and RESP3 doubles: integers without point up to 2^62, else what Grisu2 gives (nearly always the
-// shortest text that reads back the same), exponents as in 1e+21 and 1e-7. inf, -inf, nan, -0.
+// Formats scores and RESP3 doubles. Integers up to 2^62 have no decimal point. Other numbers get Grisu2's
+// digits (nearly always the shortest text that reads back the same), with exponents as in 1e+21 and 1e-7. The
+// special values are inf, -inf, nan and -0.
 size_t format_double(char* out, double v);
 
 // The same without the special case for integers, so 1e17 prints as 1e+17. DEBUG DIGEST hashes scores in this

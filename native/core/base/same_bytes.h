@@ -20,7 +20,7 @@ namespace kvasir {
     return w;
   };
   if (n > 32) return memcmp(a, b, n) == 0;
-  // Two or four words that overlap.
+  // Compares 8 to 32 bytes as two or four words, which may overlap.
   if (n >= 8) {
     const char* const a_end = a + n - 8;
     const char* const b_end = b + n - 8;

@@ -19,13 +19,13 @@ namespace {
 constexpr size_t kChunkSize = SlabArena::kChunkSize;
 constexpr unsigned kSlabsPerChunk = kChunkSize / SlabArena::kSlabSize;
 constexpr uint32_t kAllSlabs = 0xffffffffu;
-constexpr size_t kKeepSlabs = 64;  // empty slabs kept whatever the load
-constexpr size_t kIdleSlabs = 8;   // empty slabs kept even when idle
+constexpr size_t kKeepSlabs = 64;  // freeing a slab releases pages only above this many empty slabs
+constexpr size_t kIdleSlabs = 8;   // upkeep() releases pages only above this many empty slabs
 // Chunks that start with small pages. A small heap touches its chunks sparsely, so huge pages would double
 // its resident size. Full chunks are collapsed later.
 constexpr uint32_t kSmallPageChunks = 32;
 #ifdef KVASIR_TSAN
-constexpr size_t kReserveMax = size_t{16} << 30;  // the sanitizer shadows what is reserved
+constexpr size_t kReserveMax = size_t{16} << 30;  // the sanitizer shadows the whole reservation
 constexpr size_t kReserveMin = size_t{1} << 30;
 #else
 constexpr size_t kReserveMax = size_t{1} << 40;

@@ -78,8 +78,9 @@ class SpillFile {
   }
 
  private:
-  // After a failed write-back, a read can succeed and return bytes that were never written. Linux reports the
-  // failure once, to a wait for any range of the file; the range used here has no pages to wait for.
+  // Returns false if a write-back has failed: a read could then succeed and return bytes that were never
+  // written. Linux reports that failure once, to a sync_file_range() wait on any range of the file. The range
+  // used here is past the end, so the call does not block.
   bool intact() const {
     constexpr uint64_t kPastTheEnd = uint64_t{1} << 62;
     const std::lock_guard lock(mutex_);
@@ -118,8 +119,8 @@ SpillExtent SnapshotMemory::spill(Slice data) {
       file_ = file = std::make_shared<SpillFile>(fd, this);
     }
   }
-  // Saves and the AOF have priority on the disk. Leave room for the data set, and take a quarter of the rest
-  // at most.
+  // Saves and the AOF have priority on the disk. So leave room for a copy of the data set, and spill to at
+  // most a quarter of the remaining space.
   const size_t reserve = mem_used() + 3 * (bytes(Account::kSpilled) + data.size);
   if (file != nullptr && file->append(data, reserve)) return {file, file->size() - data.size, data.size};
   spill_error_ = errno;

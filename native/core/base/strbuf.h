@@ -96,9 +96,9 @@ class StrBuf {
     }
   }
 
-  // Takes the caller's reference and returns one to a unique buffer with the same bytes and room for `want`:
-  // the same one, perhaps moved, or a copy if others hold it. Greedy growth doubles, so that appending costs
-  // amortised O(1).
+  // Takes the caller's reference to `b`, and returns a reference to a unique buffer with the same bytes and
+  // room for `want` bytes. That is `b`, perhaps reallocated, or a copy if `b` is shared. Greedy growth
+  // doubles the capacity, so that appending costs amortised O(1).
   static StrBuf* ensure_capacity(StrBuf* b, size_t want, bool greedy = true) {
     if (b->unique() && want <= b->cap_) return b;
     size_t cap = std::max(want, b->len_);

@@ -33,7 +33,8 @@ class StringPin {
 
   // Copies the pages that hold these bytes of a pinned buffer, unless its pins have them already.
   static void preserve(const StrBuf* buffer, size_t offset, size_t size);
-  // StrBuf::ensure_capacity for a caller that preserves what it overwrites: pins do not force a copy.
+  // Like StrBuf::ensure_capacity(), but does not copy a buffer just because it is pinned. The caller must
+  // call preserve() before it overwrites bytes.
   static StrBuf* ensure_capacity(StrBuf* buffer, size_t size);
   // Spills a few pages of an orphan, and frees it after the last. Returns false if there is no orphan.
   static bool spill_orphan(SnapshotMemory* memory);

@@ -54,7 +54,7 @@ enum class TimeUnit : int64_t { kMilliseconds = 1, kSeconds = 1000 };
 // negative deadline becomes 0. Returns false after replying with an error.
 bool parse_deadline(const Call& call, int arg, TimeUnit unit, int64_t base_ms, int64_t min,
                     int64_t* deadline_ms);
-// The same for the time among the options, which must be positive. kNoExpiry if the options have none.
+// Parses the time in `options`, which must be positive. The deadline is kNoExpiry if they have none.
 bool parse_deadline(const Call& call, const SetOptions& options, int64_t* deadline_ms);
 
 // Conditions on the current deadline: NX, XX, GT and LT.

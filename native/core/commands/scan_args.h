@@ -14,7 +14,7 @@ struct ScanOptions {
   int64_t count = 10;
   Slice pattern;          // valid only if `filtered`
   bool filtered = false;  // MATCH, with a pattern that does not match everything
-  bool any_type = true;   // else `type`
+  bool any_type = true;   // false: only keys of `type` match
   Type type = Type::kString;
   bool names_only = false;  // NOVALUES, NOSCORES
   int slot = -1;            // SLOT of CLUSTERSCAN; -1: not given

@@ -11,12 +11,12 @@
 
 namespace kvasir {
 
-// A command with fewer than command-slice-threshold elements is long only if they are large, and never with
-// fewer than this fraction of the threshold.
+// A command with fewer than command-slice-threshold elements counts as long only if its elements are large
+// and number at least threshold / kLargeElementFraction.
 inline constexpr size_t kLargeElementFraction = 64;
 
 [[gnu::always_inline]] inline bool may_be_long(const Call& call, size_t elements) {
-  // A threshold of 0 wraps to above any count.
+  // With a threshold of 0 the subtraction wraps to SIZE_MAX, so no command is long.
   return elements * kLargeElementFraction > static_cast<size_t>(call.core.settings.slice_threshold) - 1;
 }
 

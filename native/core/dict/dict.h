@@ -196,7 +196,8 @@ class Dict {
     used_[t]++;
   }
 
-  // The element with this key; or, if there is none, where insert_at() may put it.
+  // Returns the slot of the element with this key. If there is none, sets *at to the position for
+  // insert_at().
   [[nodiscard]] Slot find_or_prepare(const Slice& key, uint64_t h, InsertPoint* at) {
     before_insert();
     const unsigned t = table_of(h);
@@ -266,7 +267,7 @@ class Dict {
     step(chains, chains * (kEmptiesPerOp / kChainsPerOp));
     return table_[1] != nullptr;
   }
-  // The same, for up to `budget`.
+  // Like rehash_step(), but runs for up to `budget`.
   bool rehash_for(std::chrono::microseconds budget) {
     const auto end = std::chrono::steady_clock::now() + budget;
     while (rehash_step(32)) {

@@ -16,7 +16,8 @@ bool is_exec(const Client& c, const Command& command) {
   return c.transaction != nullptr && command.fullname == "exec";
 }
 
-// EXEC has a permitting flag only if all of its queued commands have it.
+// Whether the request has `flag`, a flag that permits it in some server state. For EXEC, all queued commands
+// must have the flag too.
 bool is_permitted(const Client& c, const Command& command, uint64_t flags, uint64_t flag) {
   return (flags & flag) != 0 && (!is_exec(c, command) || (c.transaction->common_flags & flag) != 0);
 }
@@ -142,7 +143,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
       return Verdict::kRefused;
     }
   }
-  // Clients are evicted before keys are, perhaps this one.
+  // Clients are evicted before keys are. The requesting client may be among them.
   if (core_.settings.maxmemory_clients != 0) [[unlikely]] {
     engine_.client_limits.evict_clients();
     if (c.flags.close_asap) return Verdict::kRefused;
@@ -184,13 +185,14 @@ void Admission::refuse_unknown(Client& c, const Pending& p) {
               c.peer_address().c_str());
     return core_.hooks->close(c);
   }
-  // Counted for no command, not even the container of an unknown subcommand.
+  // The rejection is not counted in any command's statistics, not even in those of an unknown subcommand's
+  // container.
   const Pending unknown{r};
   const bool authenticated = !core_.settings.auth_required || c.flags.authenticated;
   reject(c, unknown, authenticated ? "ERR " + malformed_request_error(r, p.command) : kNoAuth);
 }
 
-// DEBUG, and the subcommands of MODULE.
+// Applies enable-debug-command to DEBUG, and enable-module-command to the subcommands of MODULE.
 bool Admission::refuse_protected(Client& c, const Pending& p) {
   const bool debug = p.command->parent == nullptr;
   const Access access = debug ? core_.settings.debug_command : core_.settings.module_command;

@@ -62,13 +62,14 @@ bool Background::run_long_command(uint64_t clients_us) {
 bool Background::between_turns() {
   DCHECK(core_.execution == nullptr);
   if (std::exchange(flushed_, false)) core_.hooks->emit(FlushedEvent{});
-  // Slices grow with the clients' work. Counting other slices, or time in which the thread was preempted,
-  // would make them grow on an idle server too.
+  // The length of a slice depends on clients_us. It is the CPU time since the last slices ended: counting
+  // those slices, or time in which the thread was preempted, would lengthen slices on an idle server too.
   const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
   bool more = engine_.loading.run();
   if (run_long_command(clients_us)) more = true;
   if (engine_.saves.run()) more = true;
-  // A failover waits for the replica to reach an offset, which deletions would move.
+  // A failover waits for the replica to reach the primary's offset, which the sweeper's deletions would
+  // advance.
   const bool failing_over = core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
   if (!failing_over && engine_.sweeper.run()) more = true;
   if (engine_.exports.run()) more = true;

@@ -20,7 +20,7 @@ class Background {
   void cron(int64_t hz);
   // The slice at the end of a turn. True: there is more, and the loop should turn again soon.
   bool between_turns();
-  // There is no work and no message to send.
+  // Whether no background work is due and no message is waiting to be sent.
   [[nodiscard]] bool is_idle() const;
   // Reports a flush to the control plane between turns: a load, which flushes, runs on a fiber that must not
   // enter JavaScript.

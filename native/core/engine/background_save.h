@@ -52,7 +52,7 @@ class BackgroundSaves {
   [[nodiscard]] bool any() const { return !jobs_.empty(); }
   // Runs one slice. Returns true if work is left.
   bool run();
-  // When the next slice is due, as mono_us(); 0: nothing waits.
+  // When the next slice is due, as mono_us(); 0 if no save is waiting for a timer.
   [[nodiscard]] uint64_t due_us() const;
   struct Progress {
     uint64_t keys, delivered;
@@ -67,7 +67,7 @@ class BackgroundSaves {
 
  private:
   struct Job;
-  // Both return true if the job can continue at once.
+  // These two return true if the job can continue at once.
   bool run_slice(Job& job, uint64_t now_us, uint64_t until_us);
   bool step(Job& job, uint64_t now_us, uint64_t until_us);
   void report(Job& job);

@@ -73,7 +73,7 @@ void CommandStats::log_command(const Client& c, const Command& command, std::spa
 }
 
 void CommandStats::report_unexpected_error(Client& c, Slice error) {
-  // The primary, a replica, or else the file that is being replayed.
+  // The client is our primary, a replica, or else the AOF loader.
   const bool primary = c.flags.primary, replica = c.flags.replica;
   const char* from = primary ? "replica" : replica ? "primary" : "server";
   const char* to = primary ? "primary" : replica ? "replica" : "AOF-loading-client";
@@ -103,7 +103,7 @@ void CommandStats::count_slot_request(const Command& command, uint64_t wire_byte
 
 void CommandStats::count_slot_replication(uint64_t bytes, int db) {
   if (engine_.stream.database() != db) {
-    // A SELECT belongs to no slot.
+    // The log has a SELECT before the command. It belongs to no slot, so its bytes are subtracted.
     std::string select;
     AofCommands commands(&select);
     aof_write_select(commands, engine_.stream.database());

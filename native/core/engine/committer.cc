@@ -88,7 +88,7 @@ void Committer::commit_acknowledged() {
   if (must_poll && std::exchange(polled_, last_write) != last_write) engine_.propagator.request_acks();
 }
 
-// The argument of REPLCONF GETACK carries the announcement, because other servers ignore it.
+// Sends the announcement as the argument of REPLCONF GETACK, which Valkey and Redis replicas ignore.
 void Committer::announce(Slice value) {
   const Slice argv[] = {{"REPLCONF", 8}, {"GETACK", 6}, value};
   engine_.propagator.send_to_replicas(argv);
@@ -139,8 +139,8 @@ void Committer::request_announcement() {
 void Committer::cron() {
   engine_.held.abandon_older_than(max_hold_ms * 1000);
   if (core_.replica) return;
-  // Announces without a request too, so that a replica can keep serving reads if this primary fails while
-  // idle.
+  // Announces the commit offset even to replicas that have not asked, so that they can keep serving reads if
+  // this primary fails while idle.
   const int64_t last_write = core_.commits.last_write(core_.replication.offset());
   for (const Client* c : core_.replication.replicas()) {
     ReplicaLink& link = *c->replica;

@@ -36,7 +36,8 @@ class Committer {
   // The highest offset that a replica may acknowledge. A restart must not lose what it has acknowledged.
   [[nodiscard]] int64_t acknowledgeable() const;
 
-  // Identifies this replica's data in its acknowledgements; 0: it does not ask to be in sync.
+  // Identifies this replica's copy of the data in its ACKs. 0: the replica does not ask to join the in-sync
+  // set.
   uint64_t copy_id = 0;
   uint64_t max_hold_ms = 0;
 
@@ -50,7 +51,7 @@ class Committer {
   Core& core_;
   bool suspended_ = true;
   std::vector<uint64_t> required_;
-  int64_t logged_ = -1;  // the AOF has the log up to here, if it is on
+  int64_t logged_ = -1;  // with the AOF on, the offset up to which it has been written
   int64_t polled_ = -1;  // the last write for which REPLCONF GETACK was sent
 };
 

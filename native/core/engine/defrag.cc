@@ -62,7 +62,7 @@ void Defragmenter::request_pass() {
 void Defragmenter::run_at(uint64_t cpu_percent) {
   const bool was_running = running();
   cpu_percent_ = std::min(std::max(cpu_percent_, cpu_percent), settings.cycle_max);
-  // Half of the threshold, so that a pass ends well below it.
+  // The tolerance is half of the threshold, so that a pass leaves fragmentation well below the threshold.
   scan.relocator.tolerance = static_cast<unsigned>(settings.threshold_lower / 2);
   if (was_running) return;
   due_us_ = mono_us();
@@ -112,7 +112,7 @@ void Defragmenter::finish() {
   stop();
   const size_t waste = allocator_waste();
   if (waste < pass_.waste_before / 8 * 7 || pass_.hits > pass_.visited / 100) return;
-  // A snapshot may have had the fragmented collections open.
+  // Retries soon if the pass skipped collections that a snapshot had open, since those may hold the waste.
   const uint64_t pause = scan.skipped_open_collection() ? 0 : pass_.work_us * kRetryFactor;
   retry_us_ = mono_us() + std::clamp(pause, kMinRetryUs, kMaxRetryUs);
   retry_waste_ = waste + waste / 8;

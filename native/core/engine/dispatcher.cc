@@ -102,7 +102,7 @@ Dispatcher::Dispatcher(Engine* engine) : engine_(*engine), core_(engine->core) {
 [[gnu::always_inline]] inline Dispatcher::Result Dispatcher::admit_and_dispatch(Client& c, Pending& p,
                                                                                 Origin origin) {
   c.reply.muted = c.flags.reply_off || c.flags.reply_skip || origin != Origin::kClient;
-  // The work of an answered task is done, so nothing may refuse or delay its reply.
+  // A command that is rerun with its task's answer has already done its work, so it skips admission.
   const bool answered = c.resumed != nullptr && c.task != nullptr;
   const Verdict verdict = answered ? Verdict::kAdmitted : engine_.admission.check(c, p, origin);
   if (verdict == Verdict::kRefused) return {Executed::kDone, false};
@@ -135,7 +135,8 @@ Executed Dispatcher::execute(Client& c, Pending& p) {
     core_.tracking.limit_keys();
   const Executed how = c.flags.primary || c.flags.slot_import ? execute_replicated(c, p)
                                                               : admit_and_dispatch(c, p, Origin::kClient).how;
-  // A client that has just blocked cannot be served before its request has been saved.
+  // Returns before ready keys are served: a client that has just blocked cannot be served until the caller
+  // has saved its request.
   if (how != Executed::kDone) return how;
   end_one_shot_modes(c, p.command);
   if (core_.waiting.any_ready()) [[unlikely]]

@@ -47,7 +47,7 @@ class Dispatcher {
   void queue(Client& c, Pending& p);
   // Runs a request in a new execution. Returns Execution::changed.
   bool run(Client& c, Pending& p, Origin origin, bool out_of_memory);
-  // Returns the time that it took, in nanoseconds.
+  // Runs one command of the execution. Returns its duration in nanoseconds.
   uint64_t run_call(Execution& execution, Client& c, Pending& p);
   // Sends the pushes (state/push.h) that the execution caused for its own client, and checks the output
   // limits of the other receivers.

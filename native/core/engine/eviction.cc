@@ -42,7 +42,7 @@ size_t Eviction::not_counted() const {
   size_t bytes = r.recording() ? held - std::min<size_t>(held, r.backlog_size) : held;
   // A diskless sync and a slot export pass their snapshots through the connections' output buffers.
   for (const Client* replica : r.replicas()) bytes += replica->out.block_memory();
-  // A peer without the password must not be able to evict keys.
+  // The memory of unauthenticated clients is exempt, or they could cause keys to be evicted.
   if (engine_.core.settings.auth_required) bytes += engine_.core.client_memory.unauthenticated_bytes();
   return bytes + engine_.exports.output_memory() + engine_.core.keyspace.snapshot_memory().exempt();
 }

@@ -98,7 +98,7 @@ bool HeldReplies::has_uncommitted_write(const Client& c) const {
 }
 
 bool HeldReplies::has_uncommitted(const Client& c) const {
-  // A client with CLIENT REPLY OFF has no held replies.
+  // Checks the client's last write too, because with CLIENT REPLY OFF it has no held replies.
   return !replicates(c) && (!c.held.parts.empty() || (!core_.replica && has_uncommitted_write(c)));
 }
 

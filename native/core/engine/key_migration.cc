@@ -86,7 +86,8 @@ bool finish_migration(Engine& engine) {
     migration.error = "ERR MIGRATE aborted: the role, slots or data set of this server changed";
   } else if (!migration.done || core.pauses.scope() != PauseScope::kNone ||
              (engine.exports.any() && engine.exports.gated(slot))) {
-    // A DEL during a failover or slot handover could miss the new owner, so the keys stay locked.
+    // During a failover or slot handover the DEL might not reach the slot's new owner, so the keys stay
+    // locked.
     return false;
   }
   const std::vector<Slice> del = delete_migrated_keys(core.keyspace, migration);

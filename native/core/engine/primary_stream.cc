@@ -64,7 +64,8 @@ bool PrimaryStream::admit(Client& primary, const Pending& p) {
 }
 
 void PrimaryStream::failed(const Pending& p) {
-  // Other commands, such as CLUSTER SETSLOT, do not change the data.
+  // The data has diverged only if the command could have changed it, which CLUSTER SETSLOT, for example,
+  // cannot.
   if (p.command == nullptr || (p.command->flags & kCmdWrite) != 0 || p.command->ends_transaction) {
     core_.replication.mark_diverged();
   }

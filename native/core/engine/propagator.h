@@ -19,7 +19,8 @@ class Propagator {
  public:
   explicit Propagator(Engine* engine);
 
-  // Without readers, nothing needs to be encoded.
+  // Whether the replication log has a reader or a slot export is running. If not, no effect needs to be
+  // encoded.
   [[nodiscard]] bool has_readers() const;
   // Records the effects of a command that has returned.
   void propagate(const Call& call, bool changed);
@@ -56,7 +57,7 @@ class Propagator {
  private:
   EffectGroup& group_of(Execution& execution);
   void apply_role(bool replica);
-  // targets: ReplicateTo.
+  // `targets` holds ReplicateTo bits.
   void append(int db, std::span<const Slice> argv, uint8_t targets);
   // Calls append_effects(), and attributes what it appends to the execution's client and slot.
   template <class Append>

@@ -181,7 +181,7 @@ void apply_cluster_state(Engine& engine, ClusterMap::State state) {
       redirected.emplace_back(c, kDown);
       continue;
     }
-    // All of its keys are in one slot.
+    // All keys of a blocked client are in one slot, so the first key decides.
     const int slot = static_cast<int>(key_slot(c->waits->places.front().key->name));
     const int owner = map.owner(slot);
     const bool reads =

@@ -1,5 +1,5 @@
-// Prefetches what a request will read, in three stages. Each stage needs the memory that the one before
-// fetched.
+// Prefetches the memory that a request will read, in three stages. Each stage reads the memory that the
+// previous one fetched.
 #pragma once
 
 #include "keyspace/keyspace.h"

@@ -245,7 +245,7 @@ std::string Scripts::refusal(const Pending& p, std::span<const Slice> argv) {
     if (!written_ && engine_.admission.disk_failed()) return engine_.admission.disk_error();
     if (!written_ && !core.enough_good_replicas()) return "NOREPLICAS Not enough good replicas to write.";
   }
-  // Likewise, exceeding maxmemory is better than aborting a script halfway.
+  // A script that has already written may exceed maxmemory, so that it is not aborted halfway.
   if (execution_->out_of_memory && !written_ && !replaying && (cmd->flags & kCmdDenyoom) != 0 &&
       (flags_ & kProgramAllowOom) == 0) {
     return "OOM command not allowed when used memory > 'maxmemory'.";

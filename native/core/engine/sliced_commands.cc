@@ -46,7 +46,8 @@ SlicedCommands::~SlicedCommands() {
 Slicing SlicedCommands::request(const Call& call) {
   Client& c = call.client;
   if (call.execution.depth > 0 || c.flags.fake || c.flags.close_asap) return Slicing::kWhole;
-  // The primary's link cannot wait in the queue, and needs no reply.
+  // The primary's commands cannot be queued, so they run in slices only if no other long command is running.
+  // They need no reply.
   if (call.execution.origin == Origin::kPrimary) return job_ == nullptr ? Slicing::kSliced : Slicing::kWhole;
   if (call.execution.origin != Origin::kClient || !call.may_block()) return Slicing::kWhole;
   if (&c == granted_ || is_idle()) return Slicing::kSliced;
@@ -78,9 +79,9 @@ bool SlicedCommands::conflicts(const Command& command, std::span<const Slice> ar
   const KeyHold& hold = core_.keyspace.hold();
   const bool writes = (command.flags & kCmdWrite) != 0 || command.program != Program::kNone;
   if (!writes && hold.target == nullptr) return false;
-  // FLUSHALL, FLUSHDB and SWAPDB.
+  // A write without keys (FLUSHALL, FLUSHDB, SWAPDB) may affect any held key.
   if (!has_keys(command)) return writes;
-  // The database is ignored: at worst a request waits without need.
+  // Compares only key names, not databases. At worst a request is postponed unnecessarily.
   const auto held = [&](int at) {
     const Slice name = argv[static_cast<size_t>(at)];
     return (hold.target != nullptr && hold.target->key() == name) ||
@@ -140,8 +141,8 @@ bool SlicedCommands::continue_deletion() {
   return true;
 }
 
-// Key lookups call this, and GET inlines all that it calls. Inlining this too adds 15 minutes to the link
-// time.
+// Never inlined: key lookups call this function, and GET inlines everything that it calls. Inlining it there
+// adds 15 minutes to the link time.
 [[gnu::noinline, gnu::cold]] void SlicedCommands::complete() {
   run_slice(std::numeric_limits<uint64_t>::max());
 }
@@ -171,7 +172,7 @@ void SlicedCommands::deliver_reply() {
   c.output_backlog += job_->out.bytes();
   c.out.splice(job_->out);
   if (core_.commits.enabled) c.flags.exposes_data = true;
-  // The tracking table may have dropped the key meanwhile.
+  // Tracks the keys again, because the tracking table may have dropped them while the command ran.
   const SavedRequest* const request = c.blocked_in();
   if (c.tracking != nullptr && request != nullptr && (c.last_command->flags & kCmdReadonly) != 0)
     core_.tracking.remember(c, *c.last_command, request->args());

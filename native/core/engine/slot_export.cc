@@ -42,7 +42,7 @@ struct SlotExports::Job {
   Client* client;  // nullptr: it is gone
   std::bitset<kSlotCount> slots;
   std::string mark;
-  // Both exist until the whole snapshot has been given to the client.
+  // The snapshot and the walk exist until the whole snapshot has been given to the client.
   std::unique_ptr<ExportSnapshot> snapshot;
   std::unique_ptr<SnapshotWalk> walk;
   // Queued changes. Each piece begins with a SELECT, since it may follow any snapshot chunk.
@@ -72,7 +72,7 @@ struct SlotExports::Job {
   bool closing = false;  // held to drain the backlog for the write pause
   bool closed = false;   // held until end()
   bool awaiting_drain = false;
-  int64_t limit = 0;  // of await_low()
+  int64_t limit = 0;  // the `limit` argument of await_low()
   // The target's last observed progress, and when it last advanced.
   uint64_t reached = 0, reached_us = 0;
   uint64_t hold_until_us = 0, free_until_us = 0;
@@ -370,7 +370,7 @@ bool SlotExports::step(Job& job, uint64_t until_us) {
   const Client& c = *job.client;
   if (c.flags.close_asap) return false;
   while (job.walk != nullptr) {
-    // The loop runs again when the socket takes more.
+    // If the output is full, the event loop calls this again once the socket has taken some of it.
     if (c.out.bytes() >= kMaxWaitingBytes || !step_snapshot(job, until_us)) return false;
     if (mono_us() >= until_us) return true;
   }
@@ -432,7 +432,7 @@ bool SlotExports::run() {
   if (jobs_.empty()) return false;
   bool more = false;
   const uint64_t each = kExportSliceUs / jobs_.size();
-  // Closing a client removes its job, so it must wait for the end of the loop.
+  // Closing a client removes its job from jobs_, so failed clients are closed after the iteration.
   std::vector<Client*> failed;
   for (const auto& job : jobs_) {
     if (job->client == nullptr) continue;

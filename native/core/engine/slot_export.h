@@ -83,8 +83,8 @@ class SlotExports {
   void forget(Client* client);
   // Ends the export with this client id and reopens its gate. The client may already be gone.
   void end(uint64_t client);
-  // Bytes of changes that the socket has not taken: what the output limit applies to. The snapshot is not
-  // included; it is paced by the socket and has its own budget.
+  // Bytes of changes that the socket has not taken. The output limit applies to this number. The snapshot is
+  // not included; it is paced by the socket and has its own budget.
   [[nodiscard]] uint64_t remaining(const Client& client) const;
   // Bytes of changes queued here, excluding the clients' output buffers.
   [[nodiscard]] uint64_t memory() const;

@@ -182,7 +182,7 @@ void Waits::run_answered() {
     if (it == core_.clients.end() || it->second->blocked != Blocked::kTask) continue;
     Client& c = *it->second;
     rerun_blocked_command(c, {kNoDeadline, 0, c.task->run_ns});
-    // If the request was dropped, its handler has not taken the answer.
+    // Frees the task here, because a request that was dropped has not run its handler to take the answer.
     if (c.blocked != Blocked::kTask) c.task.reset();
   }
 }

@@ -24,7 +24,7 @@ class Waits {
   void end_overdue();
   // Unblocks a client that waits for keys or replicas. False if it was not blocked on either.
   bool end(Client& c, WaitEnd how);
-  // Ends such a wait with the given error.
+  // Like end(), but replies with the given error.
   void reject(Client& c, const std::string& error);
   // The server is becoming a replica: rejects the clients whose waits cannot be served on a replica.
   void reject_for_demotion();
@@ -37,7 +37,7 @@ class Waits {
  private:
   void serve(const DbKey& key);
   bool reached(const WaitsForReplicas& what, int64_t* replicas, bool* synced) const;
-  // Ends WAIT or WAITAOF with the error, or without one with the current counts.
+  // Ends WAIT or WAITAOF. Replies with `error`, or with the current counts if that is nullptr.
   void end_replica_wait(Client& c, const char* error);
 
   Engine& engine_;

@@ -22,7 +22,7 @@ class DefragScan {
   // Handles one bucket or a part of one collection. A collection is continued in later steps once max_fields
   // of its allocations have been visited or mono_us() reaches `until_us`. Returns false at the end.
   bool step(uint64_t until_us);
-  // Since restart().
+  // Whether the scan has, since restart(), skipped a collection because a snapshot had it open.
   [[nodiscard]] bool skipped_open_collection() const { return skipped_; }
 
   Relocator relocator;

@@ -82,7 +82,8 @@ void EvictionSampler::draw(Database& db, size_t samples) {
     draw_from_slot(db, 0, samples);
     return;
   }
-  // A slot may have too few keys, so several are tried, unless the whole database has few.
+  // One slot may have fewer than `samples` keys, so several slots are sampled, unless the whole database has
+  // few keys.
   size_t drawn = 0;
   for (size_t i = 0; i < samples && drawn < samples; i++) {
     drawn += draw_from_slot(db, choose_slot(db, from), samples - drawn);

@@ -30,7 +30,8 @@ EntrySlot KeyWriter::slot() const {
 
 void KeyWriter::add_or_replace(Entry* e) {
   store_collection();
-  // A read-only replica hides an expired key, which is still in the table.
+  // Even if !exists(), the table may have the key: a read-only replica hides expired keys without deleting
+  // them.
   const EntrySlot old = exists() ? slot() : db_.find_or_prepare(key_, &room_);
   if (old) {
     if (!exists()) ks_.table_version_++;

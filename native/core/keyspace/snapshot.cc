@@ -23,8 +23,8 @@ bool claim_entry(const DictScan& scan, Entry* e) {
   return due != 0;
 }
 
-// Visits undelivered entries until the time is over or pause() holds. Returns true, with the bit free again,
-// at the end of the dict.
+// Visits undelivered entries until `until_us` or until pause() returns true. At the end of the dict, frees
+// the scan's walk bit and returns true.
 template <class Visit, class Pause>
 bool scan_dict(DictScan& scan, uint64_t until_us, const Visit& visit, const Pause& pause) {
   ScanAhead<EntryDict> ahead(&scan.dicts->keys, scan.cursor);
@@ -173,7 +173,7 @@ unsigned Snapshots::find_free_bit(const SlotDicts& dicts) {
   for (;;) {
     const auto bit = std::find(dicts.scans.begin(), dicts.scans.end(), nullptr) - dicts.scans.begin();
     if (bit < kMost || abandoned_.empty()) return static_cast<unsigned>(bit);
-    // Walks were abandoned faster than maintain() could clean up.
+    // Abandoned scans that maintain() has not finished still own walk bits, so finish one now.
     sweep(UINT64_MAX);
   }
 }

@@ -119,7 +119,7 @@ class Snapshots {
   std::unique_ptr<SnapshotWalk> start(std::vector<std::unique_ptr<Database>>& dbs, SnapshotTarget* target,
                                       const std::function<bool(int slot)>& wanted = {});
 
-  // Whether Keyspace has to make the four calls below.
+  // Whether Keyspace has to call hand_over(), added() and retain().
   [[nodiscard]] bool active() const { return active_; }
   // Called before an entry is changed or taken out of its dict.
   static void hand_over(const SlotDicts& dicts, Entry* e) {

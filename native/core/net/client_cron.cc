@@ -28,8 +28,8 @@ void ClientCron::run(int64_t hz) {
     auto& c = static_cast<Connection&>(*it->second);
     cursor_ = it->first;
     if (close_if_timed_out(c)) continue;
-    // Recalling the connection from its I/O thread frees the IoChannel's buffers, and lets the parser's be
-    // trimmed.
+    // Recalling the connection from its I/O thread frees the IoChannel's buffers, and allows the parser's
+    // buffer to be trimmed.
     if (core.mono_s - c.last_interaction_s > 1 || c.query_free() > kMaxLentQueryRoom) io_threads_.recall(c);
     adjust_buffers(core, c);
     core.client_memory.update(c);

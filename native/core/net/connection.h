@@ -43,7 +43,7 @@ struct ParserSizes {
 
 class Connection final : public Client, public Pollable {
  public:
-  // Occupies the slot.
+  // Stores its id and address in `slot`, which must be free.
   Connection(ConnectionHandler* handler, ConnectionSlot* slot, uint64_t id, Socket socket, ReplyArena* arena);
 
   void on_ready(bool readable, bool writable, bool ended) override;

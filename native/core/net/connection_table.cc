@@ -195,7 +195,8 @@ void ConnectionTable::finish_handshake(Connection& c) {
   if (!peer.refusal.empty()) return fail_handshake(c, peer.refusal);
   c.handshaking = false;
   if (refuse_if_protected(c)) return close(c);
-  // A password may have been set since accept(), which also lifts protected mode.
+  // Authentication is decided again, because a password may have been set since accept(). That would also
+  // have lifted protected mode.
   c.flags.ever_authenticated = false;
   set_default_user(core, c);
   if (!peer.names.empty()) authenticate_by_certificate(core, c, peer.names);

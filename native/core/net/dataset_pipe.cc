@@ -51,7 +51,7 @@ bool DatasetPipe::backlogged() const {
 
 void DatasetPipe::pump() {
   if (handle_ == nullptr || paused_) return;
-  // Without replicas there is no back-pressure to end the loop.
+  // Stops when no replica is left, because backpressure would then never end the loop.
   while (read_piece() && !clients_.empty()) {
   }
 }
@@ -60,7 +60,7 @@ void DatasetPipe::pump() {
 bool DatasetPipe::read_piece() {
   if (backlogged()) {
     paused_ = true;
-    // epoll reports a closed write end whatever events it is asked for.
+    // Ignores the pipe entirely, because epoll reports a closed write end even if no events are requested.
     poller_.ignore(handle_);
     return false;
   }

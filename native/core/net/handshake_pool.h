@@ -65,7 +65,7 @@ class HandshakePool final : private Pollable {
     Transport::Handshake result = Transport::Handshake::kGoesOn;
   };
 
-  // The turn that follows calls collect().
+  // Does nothing: the event only starts a turn, which calls collect().
   void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
   void begin_step(Job& job, Connection& c);
   void end_step(Job& job);

@@ -41,7 +41,7 @@ Output& IoChannel::detach() {
 
 void IoChannel::read(const IoSettings& settings, IoReports* reports) {
   if (!readable_ || !may_read_) return;
-  // TLS cannot send after a read has failed.
+  // Sends pending output first, because TLS cannot send after a read has failed.
   send(reports);
   const std::lock_guard lock(mutex_);
   if (socket_ == nullptr) return;
@@ -52,7 +52,7 @@ void IoChannel::read(const IoSettings& settings, IoReports* reports) {
   if (!parser_->reading_big()) room = std::min<size_t>(room, kReadSize);
   const ssize_t n = socket_->receive(buffer, room);
   const bool stalled = n == 0 || (n < 0 && (errno != EAGAIN || ended_)) || socket_->unsent();
-  // EOF follows the data and is not reported again.
+  // Stays readable if input may remain, or if EOF follows the data: epoll will not report either again.
   readable_ = n > 0 && (static_cast<size_t>(n) == room || ended_ || socket_->ended());
   may_read_ = n < 0 && !stalled;
   if (n > 0) {

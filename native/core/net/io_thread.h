@@ -12,7 +12,8 @@
 
 namespace kvasir {
 
-// Written by one I/O thread. They outlive it, so that changing io-threads does not reset them.
+// Written by one I/O thread. The counters outlive the thread, so that changing io-threads does not reset
+// them.
 struct alignas(64) IoThreadCounters {
   std::atomic<uint64_t> active_us{0};
 };

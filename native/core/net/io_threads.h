@@ -66,7 +66,7 @@ class IoThreads final : private Pollable {
   void submit();
 
  private:
-  // The turn that follows calls collect().
+  // Does nothing: the event only starts a turn, which calls collect().
   void on_ready(bool /*readable*/, bool /*writable*/, bool /*ended*/) override {}
   void start(size_t count);
   [[nodiscard]] bool may_lend(const Connection& c) const;

@@ -28,7 +28,7 @@ class alignas(64) Mailbox {
   [[nodiscard]] int fd() const { return fd_; }
   void wake() const { eventfd_write(fd_, 1); }
 
-  // Empties `batch`.
+  // Moves the messages from `batch` to the queue, leaving `batch` empty.
   void post(std::vector<Message>* batch) {
     if (batch->empty()) return;
     std::unique_lock lock(mutex_);

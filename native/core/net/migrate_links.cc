@@ -132,7 +132,8 @@ void MigrateLinks::link_line(OutboundLink& link, Slice line) {
   active_.active_at_us = mono_us();
   const char type = line.empty() ? '\0' : line.data[0];
   const bool requested = attempt_.setup_replies > 0 || attempt_.queued > 0;
-  // Only a status reply to its RESTORE may delete a key.
+  // An unexpected reply closes the link, because a key may be deleted only after a status reply to its
+  // RESTORE.
   if (!requested || (type != '+' && type != '-')) return link.close();
   if (type == '-' && migration_->error.empty()) {
     migration_->error = "ERR Target instance replied with error: " + line.str().substr(1);

@@ -54,7 +54,8 @@ void Reactor::shutdown() {
 }
 
 void Reactor::on_ready(Connection& c, bool readable, bool writable, bool ended) {
-  // After a reset, the write fails and closes the connection.
+  // If the connection has ended, the write is tried too: after a TCP reset it fails, which closes the
+  // connection.
   if ((writable || ended) && c.writing) writer_.on_writable(c);
   if (readable && !c.closing) reader_.on_readable(c, ended);
 }
@@ -77,7 +78,7 @@ void Reactor::turn() {
   reader_.receive();
   links_.run();
   replies_.reference_from = static_cast<size_t>(zero_copy_threshold(engine_->core.settings));
-  // Large arguments were allocated by the read.
+  // Updates the memory peak, because the reads may have allocated large arguments.
   engine_->load.note_used();
   stats_.begin_execution();
   resume_waiting_clients();
@@ -157,7 +158,7 @@ bool Reactor::commit() {
   if (engine_->aof.active() && !persist()) return false;
   if (core.commits.enabled) [[unlikely]]
     engine_->committer.run();
-  // Uses this turn's ACKs and fsync.
+  // WAIT and WAITAOF are answered here, so that this turn's ACKs and fsync count.
   if (!core.replication.waiting().empty()) engine_->waits.serve_waiting_for_replicas();
   if (!core.replication.replicas().empty()) replica_feed_.queue_flushes();
   return true;
@@ -248,7 +249,8 @@ void Reactor::serve_while_busy() {
   if (!engine_->aof.active() || persist()) {
     replica_feed_.queue_flushes();
     writer_.send_queued(busy);
-    // Only a monitor gets output while its own script runs.
+    // The busy client's output is not sent yet, so it moves out of the arena. Only a monitor gets output
+    // while its own script runs.
     if (busy != nullptr && busy->flags.monitor) busy->out.settle();
     replies_.rewind(replies);
     replies_.shared().rewind(shared);

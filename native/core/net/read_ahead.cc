@@ -13,9 +13,10 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kReadAheadPerTurn = 1 << 20;
-// A task, a MIGRATE or a slot export must slow a fast writer down, not buffer its whole input.
+// The most input that is buffered for a client that waits for a task, a MIGRATE or a slot export. The rest
+// stays in the socket, which slows a fast writer down.
 constexpr size_t kThrottledReadAhead = 256 * 1024;
-// More than the socket buffers of both ends hold with Linux's default limits.
+// The most that probe() buffers. It exceeds the socket buffers of both ends under Linux's default limits.
 constexpr size_t kMaxProbeBytes = 16 << 20;
 
 bool waits_for_keys_or_replicas(const Connection& c) {

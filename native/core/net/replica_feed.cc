@@ -31,12 +31,12 @@ void ReplicaFeed::queue_flushes() {
   flushed_offset_ = engine_->stream.offset();
   if (urgent && dataset_ != nullptr) dataset_->pump();
   const std::vector<Client*>& replicas = engine_->core.replication.replicas();
-  // Backwards, because a replica over its limit is removed from the list.
+  // Iterates backwards, because a replica over its output limit is removed from the list.
   for (size_t i = replicas.size(); i-- > 0;) {
     Client& client = *replicas[i];
     if (client.replica->behind() == 0) continue;
     auto& c = static_cast<Connection&>(client);
-    // The poller reports a drained socket only between turns.
+    // Tries the write now, because the poller reports a drained socket only between turns.
     if (urgent && c.writing) writer_->on_writable(c);
     if (c.closing) continue;
     if (c.replica->streams()) {

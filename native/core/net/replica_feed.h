@@ -30,7 +30,7 @@ class ReplicaFeed {
   // connection was closed.
   bool send(Connection& c, bool* more);
   void count_sent(Connection& c, uint64_t n);
-  // A reply would corrupt the data that the replica is receiving.
+  // Closes a replica that has a command's reply in its output, which would corrupt the replication data.
   void close_if_replied(Connection& c);
 
   // Starts a diskless transfer to these clients. Returns the pipe's write end, or -1 with errno set.

@@ -86,7 +86,8 @@ bool ReplyWriter::handle_write_result(Connection& c, ssize_t n) {
     connections_.close(c);
     return false;
   }
-  // Only input shows that a replication source is alive: ACKs can sit in the socket buffer for long.
+  // A write does not count as interaction with a primary or an import source. It succeeds as long as the
+  // socket buffer has room for our ACKs, even if the peer is dead.
   if (!c.flags.slot_import && c.client_class() != ClientClass::kPrimary) c.last_interaction_s = core.mono_s;
   c.net_out += static_cast<uint64_t>(n);
   Counters& count = core.counters;

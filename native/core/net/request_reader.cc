@@ -94,7 +94,8 @@ void RequestReader::read(Connection& c) {
   }
   if (c.shape_holdoff > 0) c.shape_holdoff--;
   char* p = input_.reserve(kReadSize);
-  // Short reads also keep clients that have not authenticated from filling the arena.
+  // The first read is short if a big argument is expected. It is also short for an unauthenticated client, so
+  // that such clients cannot fill the arena.
   const bool probed = c.expects_big || c.needs_authentication(engine_->core.settings.auth_required);
   const size_t asked = probed ? kProbeSize : kReadSize;
   const ssize_t n = c.socket.receive(p, asked);
@@ -129,7 +130,8 @@ void RequestReader::queue_parsed(Connection& c, const IoChannel::Input& input) {
   if (input.unparsed && !enforce_input_limit(c)) parse_rest(c);
 }
 
-// Takes as much as a socket read would, so that a long argument does not need a turn for each piece.
+// Takes as many buffered bytes as a socket read would, so that a long argument does not need one turn per
+// buffered piece.
 void RequestReader::read_buffered(Connection& c) {
   const bool pending = c.parser.has_pending();
   size_t room = kReadSize;
@@ -183,7 +185,7 @@ bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
       return false;
     }
     if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
-      // EOF may follow part of a TLS record.
+      // An incomplete TLS record gives EAGAIN even if EOF follows it, so read again.
       if (c.ended) events_.mark_unread(c);
       return false;
     }
@@ -371,7 +373,7 @@ void RequestReader::parse_rest(Connection& c) {
 
 Pending RequestReader::take_saved(Connection& c) {
   Pending p;
-  // Removed first, because running it may save it again.
+  // The request is removed from the queue first, because running it may save it again.
   SavedRequest saved = std::move(c.saved.front());
   c.saved.pop_front();
   p.request = saved.restore(&args_);

@@ -141,7 +141,8 @@ void RequestRunner::run_remaining_except(const Connection* busy) {
     }
     others.push_back(item);
     item.state = QueuedRequest::State::kDone;
-    // Its arguments are freed before the interrupted batch would prefetch them.
+    // Cleared, because the request's arguments will have been freed when the interrupted batch resumes and
+    // prefetches them.
     item.pending = {};
     item.from_io_thread = false;
   }
@@ -182,7 +183,7 @@ void RequestRunner::run(QueuedRequest& item) {
 bool RequestRunner::begin_request(Connection& c, Pending& p) {
   DCHECK(!c.closing);
   connections_.touch(c);
-  // The cached clock was stale when the request was read.
+  // Set again, because the cached clock was stale when the request was read.
   c.last_interaction_s = engine_->core.mono_s;
   if (!turn_.halted && !c.flags.close_after_reply) return true;
   p.request.release_buffers();

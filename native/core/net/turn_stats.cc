@@ -39,7 +39,7 @@ void TurnStats::end_turn() {
   n.eventloop_us += us;
   n.eventloop_max_us = std::max(n.eventloop_max_us, us);
   if (busy_since_us_ != 0) n.active_us += us;
-  // CONFIG RESETSTAT may have run.
+  // The subtraction below needs this check, because CONFIG RESETSTAT may have lowered commands_processed.
   if (executed) {
     mem_note_work(now);
     n.eventloop_cmd_max = std::max(n.eventloop_cmd_max, n.commands_processed - commands_before_);

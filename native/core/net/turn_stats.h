@@ -20,7 +20,7 @@ class TurnStats {
   [[nodiscard]] bool active() const { return busy_since_us_ != 0; }
   void count_read() { core_.counters.total_reads++; }
   void count_input(Connection& c, size_t bytes);
-  // count_input() for the connection's first read of a turn.
+  // Like count_input(), for a connection's first read of a turn. Also records the time and size of the read.
   void count_received(Connection& c, size_t n);
   void count_cron(uint64_t us);
   void begin_execution();

@@ -15,7 +15,8 @@ namespace {
 
 constexpr int kAofLockAttempts = 8;
 
-// FNV-1a. Every release must choose the same byte.
+// Hashes the name with FNV-1a. The hash must never change, so that servers of different releases lock the
+// same byte.
 off_t lock_byte_of(const std::string& name) {
   uint64_t hash = 0xcbf29ce484222325;
   for (const char c : name) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;

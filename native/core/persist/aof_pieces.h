@@ -44,7 +44,8 @@ class AofPieces final : public CollectionSink {
   // Adds an item to the command being batched. The caller then writes the item's arguments.
   AofCommands item();
   void flush();
-  // Begins a command for one item with a long value, which is pinned there. The caller calls out_.done().
+  // Begins a separate command for one item with a long value, so that the value can be pinned instead of
+  // copied. The caller calls out_.done().
   AofCommands single_item();
 
   AofOutput& out_;

@@ -16,7 +16,8 @@ namespace kvasir {
 
 class AofQueue {
  public:
-  // Adds the log's bytes [begin, end), which run in database `db`; -1: in any, as MULTI does.
+  // Adds the log's bytes [begin, end), whose commands run in database `db`. -1: they need no database, like
+  // MULTI.
   void add_range(uint64_t begin, uint64_t end, int db) {
     if (begin != open_end_ || (db != db_ && db >= 0)) [[unlikely]]
       open_range(begin, db);

@@ -235,7 +235,7 @@ void AofWriter::set_written(Position position) {
 void AofWriter::sync_by_policy(uint64_t now_ms) {
   const bool running = !running_syncs_.empty();
   if (!oldest().dirty && !running) {
-    // The log may have advanced by bytes that are not for the file.
+    // Nothing needs a sync, but written_ may have advanced over log bytes that do not belong in the AOF.
     if (sync_error_ == 0) synced_ = written_;
   } else if (no_appendfsync_on_rewrite && saving) {
     return;
@@ -273,8 +273,8 @@ void AofWriter::collect_syncs(bool wait) {
   }
 }
 
-// Results arrive in the order of the file, so a success without an earlier failure covers all bytes before
-// it.
+// Results arrive in the order in which the bytes were written. So a successful fsync, if none failed before
+// it, covers all earlier bytes.
 void AofWriter::sync_ended(const RunningSync& sync, int error) {
   if (sync.increment < first_needed_) return;
   if (error == 0) {

@@ -75,7 +75,8 @@ class AofWriter {
 
   // --- contents. Precondition: active(). Bytes of the log that are not appended stay out of the file. ---
 
-  // Appends the command in the log from `begin` to its end, which ran in `db`; -1: in any, as MULTI does.
+  // Appends the command that occupies the log from `begin` to its end. It ran in database `db`; -1: it needs
+  // no database, like MULTI.
   void append(uint64_t begin, int db) {
     DCHECK(active() && begin < log_->offset());
     current_.queue.add_range(begin, log_->offset(), db);

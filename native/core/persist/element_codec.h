@@ -46,7 +46,7 @@ void aof_write_node(AofCommands& out, Slice key, const StreamId& id, const Listp
 void aof_write_group(AofCommands& out, Slice key, Slice group, const StreamId& last_id, int64_t entries_read);
 void aof_write_pending(AofCommands& out, Slice key, Slice group, Slice consumer, const StreamId& id,
                        int64_t delivered_ms, uint64_t deliveries);
-// After the pending entries of each group.
+// Must be called after the pending entries of each group.
 void aof_write_pending_end(AofCommands& out, Slice key);
 void aof_write_consumer(AofCommands& out, Slice key, Slice group, Slice consumer);
 

@@ -15,7 +15,7 @@ namespace kvasir {
 
 namespace {
 
-// How much may be dirty in the page cache: bounds what the final sync has to wait for.
+// The bytes written between two write-backs. This bounds the dirty pages that the final sync has to wait for.
 constexpr uint64_t kSyncEvery = 4 * 1024 * 1024;
 constexpr size_t kMaxSpareChunks = 4;
 

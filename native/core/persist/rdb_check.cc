@@ -31,8 +31,8 @@ void RdbCheck::record(RdbRecord::Kind kind, std::string data) {
 void RdbCheck::report_unsupported(RdbRecord::Kind kind, const std::string& message) {
   constexpr uint64_t kMaxListed = 1000;
   if (records_ != nullptr) return record(kind, message);
-  // Listed only for Redis's RDB versions. Valkey's get the verdict of valkey-check-rdb, which accepts module
-  // data.
+  // Unsupported data is listed only for Redis's RDB versions. For Valkey's versions the report must match
+  // valkey-check-rdb, which accepts module data.
   if (is_redis_version(version()) && unsupported_++ < kMaxListed) add_line(message);
 }
 

@@ -38,7 +38,7 @@ class RdbCheck final : private RdbSource::Pacer {
  public:
   // Reads `size` bytes from fd, which the caller keeps owning. profiled: collect value statistics.
   RdbCheck(int fd, uint64_t size, bool profiled);
-  // Reads what is pushed into source() and appends to `records`. text() then holds only an error.
+  // Reads the bytes that are pushed into source(), and appends to `records`. text() then holds only an error.
   RdbCheck(RdbSource::Pacer* pacer, std::vector<RdbRecord>* records, bool payloads);
   [[nodiscard]] RdbSource& source() { return source_; }
 

@@ -83,7 +83,7 @@ void rdb_write_field(RdbWriter& out, Slice name, Slice value);
 // Whether `text` has the format of ChangingSlots::open.
 bool open_slots_valid(Slice text);
 void rdb_write_select(RdbWriter& out, int db);
-// After the first rdb_write_select() of a database.
+// Writes the RESIZEDB hint, which follows the first rdb_write_select() of a database.
 void rdb_write_sizes(RdbWriter& out, uint64_t keys, uint64_t expires);
 
 // Reads the operand of kDeadline (seconds) or kDeadlineMs. Returns false at the end of the input.

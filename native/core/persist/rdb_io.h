@@ -25,9 +25,9 @@ inline constexpr uint16_t kRdbNewestVersion = 81;
 constexpr bool is_redis_version(int version) { return version >= 12 && version <= 17; }
 // The versions of Redis 8.10 and later.
 constexpr bool is_recent_redis_version(int version) { return version >= 15 && is_redis_version(version); }
-// The rest of the range that Valkey leaves to other products.
+// The versions that Valkey reserves for other products, except those of is_redis_version().
 constexpr bool is_foreign_version(int version) { return version > 17 && version < kRdbVersion; }
-// Such a version loads only with rdb-version-check relaxed.
+// Whether the version loads only with rdb-version-check relaxed.
 constexpr bool is_unknown_version(int version) {
   return version > kRdbNewestVersion || is_foreign_version(version);
 }

@@ -48,7 +48,7 @@ class ModuleReader {
   ModuleReader(RdbInput& in, unsigned version) : in_(in), version_(version) {}
 
   [[nodiscard]] unsigned version() const { return version_; }
-  // For refuse() and max_remaining().
+  // Lets a codec call RdbInput::refuse() and RdbInput::max_remaining().
   [[nodiscard]] RdbInput& input() const { return in_; }
 
   // Gives the kind of the next part without consuming it.

@@ -32,7 +32,7 @@ enum class RdbType : uint8_t {
   kStreamListpacks3 = 21,
   kHash2 = 22,
   kPathHash = 23,
-  // Only in Redis's versions.
+  // The types below occur only in Redis's RDB versions.
   kRedisHashPreRelease = 22,
   kRedisHashListpackPreRelease = 23,
   kRedisHash = 24,

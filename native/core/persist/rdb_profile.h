@@ -28,7 +28,8 @@ class RdbProfile {
   [[nodiscard]] int64_t size_at(double percentile) const { return sizes_.value_at_percentile(percentile); }
 
  private:
-  // Three significant digits: the ranges of HdrHistogram that reach 200 thousand elements and 1 MB.
+  // The upper bounds of an HdrHistogram with three significant digits that is configured for 200 thousand
+  // elements, and for 1 MB.
   static constexpr int64_t kMaxElementCount = (1 << 18) - 1, kMaxElementSize = (1 << 21) - 1;
 
   void note_key(size_t bytes, int64_t expire_ms, int64_t now_ms);

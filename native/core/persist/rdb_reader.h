@@ -22,7 +22,8 @@ class RdbReader final : private RdbSource::Pacer {
   // has_more(): a few compressed bytes can hold more records than fit in memory.
   std::vector<RdbRecord> push(Slice bytes) {
     if (done()) return {};
-    // A value can span calls, and belongs to no server.
+    // Uses the default memory account, because a partly read value outlives this call and belongs to no
+    // server.
     const AccountScope account(MemoryAccount::process_default());
     ended_ = bytes.empty() || !check_.source().push(bytes);
     if (ended_) check_.source().push_end();

@@ -103,7 +103,7 @@ bool translate_template_hash(RdbInput& in, RedisType type, RdbWriter& out) {
   return true;
 }
 
-// Such a set loads if none of its members has a deadline.
+// Translates a set whose members can have deadlines. It is supported only if none of them has one.
 bool translate_expiring_set(RdbInput& in, RedisType type, RdbWriter& out) {
   uint64_t earliest, count, deadline;
   bool expires = false;

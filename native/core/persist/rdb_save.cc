@@ -78,7 +78,8 @@ void RdbFileTarget::ended(const RdbPieces* record, std::vector<std::unique_ptr<C
 }
 
 void RdbFileTarget::on_abandoned(const RdbPieces* record) {
-  // The record is nearly always the first or the last of pieces_.
+  // The record is nearly always the first or the last of pieces_, so check the front and then search from the
+  // back.
   if (record == pieces_.front()) return pieces_.pop_front();
   pieces_.erase(std::prev(std::find(pieces_.rbegin(), pieces_.rend(), record).base()));
 }

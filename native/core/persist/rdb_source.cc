@@ -16,7 +16,7 @@ namespace kvasir {
 
 namespace {
 
-// One read: a few hundred microseconds of decoding.
+// The size of one read. Decoding that much takes a few hundred microseconds.
 constexpr size_t kReadBytes = 128 * 1024;
 
 // The envelope of a compressed RDB: "VCS", version 1, the codec, 0, and 1 for an RDB.

@@ -43,7 +43,7 @@ class RdbSource final : public RdbInput {
   bool read_magic(Slice* magic);
   // The last read: the rest of the frame, if there is one, which must hold no more data.
   bool finish();
-  // The data is covered by a checksum of its frame. Valkey does not check the RDB's own then.
+  // Whether the compressed frame has its own checksum. If so, Valkey does not verify the RDB's checksum.
   [[nodiscard]] bool has_frame_checksum() const;
 
   // Enables the running checksum. Must be called before the first read.

@@ -41,7 +41,8 @@ bool FseTable::read(Slice* in, unsigned max_log, unsigned max_symbol) {
   size_t at = 4, symbol = 0;
   for (uint32_t remaining = 1U << log; remaining > 0;) {
     if (symbol > max_symbol) return false;
-    // The count plus 1, from 0 to remaining + 1. The lowest values take one bit less.
+    // The stored value is the count plus 1, in [0, remaining + 1]. The lowest values are stored with one bit
+    // less.
     const unsigned width = bit_width(remaining + 1);
     const uint32_t short_values = (1U << width) - 2 - remaining;
     uint32_t value = bits_at(*in, at, width - 1);

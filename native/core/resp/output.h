@@ -83,7 +83,7 @@ class Output {
   Output(const Output&) = delete;
   Output& operator=(const Output&) = delete;
 
-  // Bytes that were just committed to the arena at p.
+  // Appends the n bytes at p, which were just committed to the arena.
   [[gnu::always_inline]] void add_turn(const char* p, size_t n) {
     bytes_ += n;
     turn_bytes_ += n;
@@ -118,7 +118,7 @@ class Output {
 
   // Fills at most max iovecs from the front; returns their number.
   int peek(iovec* iov, int max) const;
-  // The socket took n bytes.
+  // Removes the first n bytes, after they were sent.
   void consume(size_t n);
   // Moves the bytes still in the arena to owned blocks. Must precede ReplyArena::reset().
   void settle();

@@ -424,7 +424,8 @@ ParseResult RequestParser::parse_pending(const Limits& limits, ArgArena* args, R
     if (pos_ == size_) return ParseResult::kMore;
     const char* p = buf_ + pos_;
     const ParseResult r = parse(&p, buf_ + size_, limits, args, out);
-    // The caller does not track this request, so parse_alike() must not match against it.
+    // The caller does not keep this request's command as its lookup hint, so parse_alike() must not match
+    // against it.
     head_.forget();
     if (r == ParseResult::kRequest) {
       pos_ = scan_ = static_cast<size_t>(p - buf_);

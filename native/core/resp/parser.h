@@ -238,7 +238,7 @@ class RequestParser {
   char* read_buffer(size_t want, size_t* room);
   // The next read fills a big argument, and nothing else.
   [[nodiscard]] bool reading_big() const { return big_ != nullptr; }
-  // n bytes were read there.
+  // Records that n bytes were read into read_buffer().
   void did_read(size_t n);
   // Parses from the pending bytes, as parse() does; call until it returns kMore.
   ParseResult parse_pending(const Limits& limits, ArgArena* args, Request* out);
@@ -265,7 +265,7 @@ class RequestParser {
   struct Arg {
     size_t offset;  // in buf_
     size_t size;
-    StrBuf* buf;  // instead of offset
+    StrBuf* buf;  // if set, holds the argument, and `offset` is unused
   };
   ParseResult parse_inline(const char** p, const char* end, ArgArena* args, Request* out);
   ParseResult resume(const Limits& limits, ArgArena* args, Request* out);

@@ -39,8 +39,8 @@ class Reply {
   }
   [[gnu::always_inline]] void ok() { raw({"+OK\r\n", 5}); }
   void status(Slice s) { line('+', s); }
-  // text as in Valkey's shared errors: "WRONGTYPE Operation …", "ERR syntax error"; without '-'. CR and LF
-  // become spaces.
+  // `text` begins with the error code and has no leading '-': "WRONGTYPE Operation …", "ERR syntax error". CR
+  // and LF become spaces.
   [[gnu::noinline]] void error(Slice text);
   void errorf(const char* format, ...) __attribute__((format(printf, 2, 3)));
 

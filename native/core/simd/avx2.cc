@@ -46,7 +46,7 @@ struct Counter {
   __m256i ones, twos, fours, eights, sixteens;
 
   KVASIR_TARGET Counter() { ones = twos = fours = eights = sixteens = _mm256_setzero_si256(); }
-  // 512 bytes
+  // Counts the set bits of the 512 bytes at p.
   KVASIR_TARGET inline void add(const uint8_t* p) {
     __m256i carry2[2], carry4[2], carry8[2];
     for (size_t h = 0; h < 2; h++) {

@@ -21,7 +21,7 @@ namespace {
 
 KVASIR_TARGET inline __m512i load(const uint8_t* p) { return _mm512_loadu_si512(p); }
 KVASIR_TARGET inline void store(uint8_t* p, __m512i v) { _mm512_storeu_si512(p, v); }
-// n < 64
+// A mask for the first n bytes. Precondition: n < 64.
 inline __mmask64 first(size_t n) { return (uint64_t{1} << n) - 1; }
 
 // Four accumulators break the dependency chain between additions.
@@ -29,7 +29,7 @@ struct Counter {
   __m512i a, b, c, d;
 
   KVASIR_TARGET Counter() { a = b = c = d = _mm512_setzero_si512(); }
-  // 256 bytes
+  // Counts the set bits of the 256 bytes at p.
   KVASIR_TARGET inline void add(const uint8_t* p) {
     a = _mm512_add_epi64(a, _mm512_popcnt_epi64(load(p)));
     b = _mm512_add_epi64(b, _mm512_popcnt_epi64(load(p + 64)));

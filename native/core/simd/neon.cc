@@ -1,4 +1,5 @@
-// Kernels for NEON, which every aarch64 has: 16 bytes at a time, registers in structures of three and four.
+// Kernels for NEON, which every aarch64 CPU has: 16 bytes at a time. HyperLogLog registers use interleaved
+// loads and stores of three and four vectors.
 #include "simd/sets.h"
 
 #ifdef KVASIR_ARM64

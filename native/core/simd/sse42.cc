@@ -97,7 +97,7 @@ KVASIR_TARGET void hll_merge(uint8_t* raw, const uint8_t* const* dense, size_t n
   }
 }
 
-// Twelve bytes from sixteen registers, with zeros above.
+// Packs sixteen registers into the low twelve bytes. The other bytes are zero.
 KVASIR_TARGET inline __m128i pack(__m128i raw) {
   const __m128i pairs = _mm_maddubs_epi16(raw, _mm_set1_epi16(0x4001));     // a + 64 b
   const __m128i fours = _mm_madd_epi16(pairs, _mm_set1_epi32(0x10000001));  // ... + 4096 (c + 64 d)

@@ -134,7 +134,7 @@ struct Settings {
   bool import_mode = false;
   // DEBUG: no output is exempt from client-output-buffer-limit.
   bool enforce_reply_list = false;
-  // HELLO
+  // The server's identity, as HELLO reports it.
   bool extended_redis_compat = false;
   std::string availability_zone;  // empty: none
   std::string server_version, redis_version;

@@ -82,7 +82,7 @@ void HotKeys::before_flush(int db) {
 }
 
 void HotKeys::forget_slots(const std::function<bool(int)>& matches) {
-  // The slot of a truncated name is unknown, so it stays until its window is replaced.
+  // The slot of a truncated key name is unknown, so such a key stays until its window is replaced.
   forget([&](const TopKeys::Counter& counter) {
     return counter.name.size() == counter.name_size && matches(static_cast<int>(key_slot(counter.name)));
   });

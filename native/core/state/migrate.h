@@ -34,7 +34,7 @@ struct KeyMigration {
   std::vector<bool> accepted;  // for each key that has a reply
   std::string error;           // the first error, as an error reply
 
-  // Set while other clients run.
+  // Set only if other clients run during the transfer, which they do not inside EXEC or a script.
   std::unordered_set<std::string_view> locked;  // views of `keys`
   uint64_t client_id = 0;
   bool on_replica = false;  // the server's role at the start

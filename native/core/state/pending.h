@@ -19,7 +19,7 @@ struct Pending {
   uint64_t element_hash = 0;   // of argument Command::element; 0: not known
 
   [[nodiscard]] std::span<const Slice> args() const { return {request.argv, request.argc}; }
-  // Both may run on any thread. `hint` is the client's last command: most clients repeat themselves.
+  // These two may run on any thread. `hint` is the client's last command, which most clients send again.
   [[gnu::always_inline]] inline void look_up(const CommandTable& table, const Command* hint);
   [[gnu::always_inline]] inline void hash_first_key(bool clustered);
 };

@@ -85,7 +85,7 @@ class Pushes {
   void suspend(Suspended* to);
   void take_back(Suspended* from);
 
-  // end() must be called when the running command ends.
+  // True if end() must be called when the running command ends.
   bool unfinished = false;
   // Called after the outermost command: sends its client the deferred pushes. Returns in *lagging the clients
   // whose output limits must be checked.

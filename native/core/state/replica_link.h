@@ -13,7 +13,7 @@ namespace kvasir {
 enum class ReplicaStage : uint8_t {
   kNone,         // has not sent PSYNC or SYNC
   kWaitSave,     // wait_bgsave: its save has not started
-  kSaving,       // wait_bgsave: its save is running, and the log is retained from there
+  kSaving,       // wait_bgsave: its save is running, and the log is retained from the save's start
   kSending,      // send_bulk: the RDB file is being sent
   kOnline,       // online: receives the log, or will after its first ACK
   kTransmitted,  // rdb_transmitted: asked only for the RDB, which has been sent
@@ -45,7 +45,7 @@ struct ReplicaLink {
   // --- durable-replication ---
   bool acks_every_write = false;
   uint64_t copy_id = 0;
-  int64_t awaited_offset = -1;    // announce when this is committed; -1: none
+  int64_t awaited_offset = -1;    // announce the commit offset once it reaches this; -1: none
   int64_t announced_offset = -1;  // the commit offset that it was last told
   // The file that is being sent.
   int file = -1;

@@ -56,7 +56,8 @@ void Replication::acknowledged(Client& c, int64_t offset, int64_t aof_offset, in
 }
 
 int64_t Replication::count_reached(uint64_t stream_offset, bool aof) const {
-  // A write from before the backlog began is in the snapshot that a replica loads at offset 0 or later.
+  // The offset of a write from before the backlog began is clamped to 0, because any replica at offset 0 or
+  // later got that write in its snapshot.
   const int64_t offset = std::max<int64_t>(offset_of(stream_offset), 0);
   return std::count_if(replicas_.begin(), replicas_.end(), [&](const Client* c) {
     const ReplicaLink& link = *c->replica;

@@ -1,5 +1,5 @@
-// What a handler and the engine exchange to run a long command in slices (engine/sliced_commands.h).
-// Handlers use it through commands/slicing.h.
+// The types that a handler and the engine exchange to run a long command in slices
+// (engine/sliced_commands.h). Handlers use them through commands/slicing.h.
 #pragma once
 
 #include <cstdint>

@@ -102,7 +102,7 @@ void Tracking::disable(Client* c) {
 void Tracking::forget(Client* c) {
   disable(c);
   if (former_trackers_.erase(c->id) == 0) return;
-  // No client is left that the table refers to.
+  // Drops the table once none of the clients that it refers to is connected.
   if (trackers_.empty() && former_trackers_.empty()) drop_table();
   update_interest();
 }
@@ -125,7 +125,8 @@ bool Tracking::overlap(const Client& c, std::span<const Slice> prefixes, Overlap
   std::sort(sorted.begin(), sorted.end(), [](const Slice& a, const Slice& b) { return compare(a, b) < 0; });
   const bool given = std::adjacent_find(sorted.begin(), sorted.end(), overlaps) != sorted.end();
   for (size_t i = 0; i < prefixes.size(); i++) {
-    // The empty prefix, which is added unchecked by default, overlaps all others and sorts first.
+    // Tests the client's first prefix separately: it may be the empty prefix, which overlaps all others. That
+    // is the default prefix, and is added without an overlap check.
     auto at = own.begin();
     if (at != own.end() && !overlaps((*at)->first, prefixes[i])) {
       at = std::lower_bound(own.begin(), own.end(), prefixes[i],

@@ -38,8 +38,8 @@ struct TrackingOptions {
 };
 
 struct TrackedPrefix {
-  // Sorted by id. Only one pointer per client is stored, because a client may have thousands of prefixes and
-  // they count against maxmemory-clients. This stays below Valkey's estimate.
+  // Sorted by id. Only one pointer per client is stored, because a client may have thousands of prefixes,
+  // which count against maxmemory-clients. That keeps the memory per prefix below Valkey's estimate for it.
   std::vector<Client*> clients;
   bool add(Client* c);  // false: already present
   void remove(const Client* c);

@@ -80,7 +80,7 @@ void WatchedKeys::on_changed(const Database& db, Slice key, bool /*by_client*/) 
         k.was_due = false;
       } else {
         mark_changed(c);
-        // Further changes cannot matter.
+        // EXEC will now fail, so the client's keys need no further watching.
         drop(c);
       }
       break;

@@ -12,8 +12,8 @@ namespace kvasir {
 struct WriteLease {
   static constexpr int64_t kUnlimited = std::numeric_limits<int64_t>::max();
 
-  int64_t writes_until_ms = kUnlimited;   // later writes are paused
-  int64_t replies_until_ms = kUnlimited;  // later, a write that was already executed gets no reply
+  int64_t writes_until_ms = kUnlimited;   // after this time, writes are paused
+  int64_t replies_until_ms = kUnlimited;  // after this time, writes already executed get no reply
 };
 
 }  // namespace kvasir

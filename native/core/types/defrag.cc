@@ -15,7 +15,7 @@ bool hash_defrag(const Collection& c, DefragCursor& cursor, Relocator& relocator
   const bool more = hash.dict.defrag(&cursor.index, relocator, [&](HashField* field) {
     field->defrag_value(relocator);
     if (!relocator.should_move(field)) return field;
-    // The index is ordered by address too.
+    // The deadline index is ordered by deadline and address, so a field that moves must be reinserted.
     if (field->has_deadline()) hash.deadlines.remove(field, field->deadline());
     field = relocator.move(field);
     if (field->has_deadline()) hash.deadlines.add(field);

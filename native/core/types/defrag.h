@@ -19,7 +19,7 @@ struct DefragCursor {
   size_t index = 0;
   StreamId id;
   std::string group, consumer;
-  // For each level of a nested value.
+  // The position at one level of a nested value.
   struct Level {
     size_t index = 0;
     std::optional<std::string> name;

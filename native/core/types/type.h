@@ -22,7 +22,8 @@ struct DefragCursor;
 // Deadlines (expiry times) of keys and fields are Unix milliseconds. They expire after, not at, the deadline.
 inline constexpr int64_t kNoExpiry = -1;
 
-// Valkey's types, with its numbers (OBJ_*). Another type defines its id, from 7 on, next to its descriptor.
+// Valkey's types, with Valkey's numbers (OBJ_*). Any other type defines its id, from 7 on, next to its
+// descriptor.
 enum class Type : uint8_t { kString = 0, kList = 1, kSet = 2, kZset = 3, kHash = 4, kStream = 6 };
 inline constexpr size_t kMaxTypes = 16;  // an Entry has four bits for the type
 
@@ -119,7 +120,7 @@ struct CollectionOps {
 
 // For CollectionOps::mix. XORs in the SHA-1 of the bytes, so the order of calls does not matter.
 void digest_xor(Sha1::Digest* digest, Slice bytes);
-// The same, and replaces the result by its own SHA-1: the order of calls matters.
+// Like digest_xor(), then replaces the digest by its own SHA-1, so the order of calls matters.
 void digest_mix(Sha1::Digest* digest, Slice bytes);
 
 }  // namespace kvasir

@@ -23,7 +23,7 @@ using RegisterCommands = void (*)(HandlerMap& map);
 struct TypeDescriptor {
   Type id = Type::kString;
   const char* name = nullptr;  // as TYPE replies it; nullptr: no type has this id
-  // Strings have neither, because their Entry holds the value itself.
+  // `ops` and `codec` are nullptr for strings, whose Entry holds the value itself.
   const CollectionOps* ops = nullptr;
   const TypeCodec* codec = nullptr;
   std::span<const RegisterCommands> commands;

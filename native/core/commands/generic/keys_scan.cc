@@ -79,7 +79,7 @@ int pattern_slot(Slice pattern) {
   size_t open = pattern.size;  // position of the first '{'
   for (size_t i = 0; i < pattern.size; i++) {
     const char c = pattern[i];
-    // Give up on wildcards, and on escapes too.
+    // A wildcard or an escape before the end of the hash tag leaves the slot unknown.
     if (c == '*' || c == '?' || c == '[' || c == '\\') return -1;
     if (c == '{' && tag_possible && open == pattern.size) {
       open = i;

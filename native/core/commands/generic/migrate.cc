@@ -108,7 +108,8 @@ void migrate_command(Call& call) {
   // log.
   if (!parse_options(call, &o)) return;
   if (call.client.task != nullptr) return reply_to_migrate(call, std::exchange(call.client.task, {})->answer);
-  // Only a hand-written AOF gets here, as its commands are not postponed.
+  // A client's MIGRATE is postponed while another is in flight, so only one in a hand-written AOF can fail
+  // here.
   if (core.migration != nullptr) return call.reply().error("ERR another MIGRATE is in progress");
 
   std::unique_ptr<KeyMigration> migration = prepare_migration(call, o);

@@ -22,7 +22,7 @@ struct SortOptions {
   bool descending = false, alpha = false;
   bool sorted = true;  // false: BY a constant, which keeps the stored order
   int64_t offset = 0, count = -1;
-  int store = 0;  // argument of the destination; 0: none
+  int store = 0;  // index of the destination argument; 0: no STORE
   std::optional<SortPattern> by;
   std::vector<SortPattern> get;
 

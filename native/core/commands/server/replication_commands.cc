@@ -99,8 +99,8 @@ void note_getack(Core& core, Slice argument) {
   }
 }
 
-// REPLCONF ACK offset [FACK offset] has no reply. The control plane is notified if it changes what the
-// replica is sent.
+// REPLCONF ACK offset [FACK offset] has no reply. During a full sync the control plane is notified, because
+// the ACK can move the replica to its next stage.
 void note_ack(const Call& call, int at) {
   Client& c = call.client;
   int64_t offset = 0, synced = -1;

@@ -100,7 +100,8 @@ void exec_command(Call& call) {
     }
     return;
   }
-  // The commands may change the client's state (RESET cannot be among them, CLIENT KILL of itself can).
+  // Takes the transaction out of the client, because a queued command may change the client's state. RESET
+  // cannot be queued, but a CLIENT KILL of this client can.
   const std::unique_ptr<Transaction> transaction = std::move(c.transaction);
   end_transaction(call);
   // The queued commands are propagated, not EXEC itself.

@@ -217,8 +217,8 @@ void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int 
     added.push_back(is_new);
   }
   const auto changes = static_cast<uint64_t>(std::count(added.begin(), added.end(), true));
-  // Redis also propagates the items that it has refused, and Valkey does if it has added others before them.
-  // So a full filter is not an error during a replay.
+  // Redis also propagates the items that a full filter refused. Valkey does so if the same command added
+  // earlier items. In those cases a full filter is not an error during a replay.
   if (status == Status::kFull && is_replayed(call) && (chain.type() == kRedisBloom || changes > 0)) {
     status = Status::kOk;
     added.push_back(false);

@@ -8,7 +8,7 @@ namespace kvasir::bloom {
 namespace {
 
 constexpr unsigned kValkeyVersions[] = {1};
-constexpr unsigned kExpansionVersion = 4;  // before it, Redis's filters always doubled
+constexpr unsigned kExpansionVersion = 4;  // the first to store the expansion; before, it was always 2
 constexpr unsigned kRedisVersions[] = {kExpansionVersion, 3, 2};
 
 bool accept(ModuleReader& in, Status status) {
@@ -116,7 +116,7 @@ bool load_redis(ModuleReader& in, Collection* c) {
 }
 
 void write_commands(AofCommands& out, Slice key, CollectionView c) {
-  // Valkey knows only BF.LOAD, whose argument must stay below the 512 MB that a slot migration carries.
+  // Valkey can restore a filter only with BF.LOAD, and a slot migration accepts no argument above 512 MB.
   constexpr uint64_t kLargestBlob = uint64_t{511} << 20;
   const Chain& chain = Chain::of(c);
   if (chain.type() == kValkeyBloom && chain.extent().bytes <= kLargestBlob)

@@ -51,7 +51,8 @@ void loadchunk_command(Call& call) {
     return cursor == 1 ? create_decoded(call, key, decode_header, piece) : call.reply().error(kNotFound);
   if (cursor < 1 || cursor < static_cast<int64_t>(piece.size))
     return call.reply().error("ERR received bad data");
-  const uint64_t offset = static_cast<uint64_t>(cursor) - piece.size - 1;  // may wrap, to beyond any end
+  // If the subtraction wraps around, the offset lies beyond every filter and is rejected below.
+  const uint64_t offset = static_cast<uint64_t>(cursor) - piece.size - 1;
   const size_t room = Chain::of(key.view()).bits_from(offset).size;
   if (room == 0) return call.reply().error("ERR invalid offset - no link found");
   if (piece.size > room) return call.reply().error("ERR invalid chunk - Too big for current filter");

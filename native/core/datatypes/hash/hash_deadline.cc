@@ -37,7 +37,7 @@ bool rerun_with_options_first(const Call& call, int words) {
   if (fields < 1 || fields > (call.argc() - list.first - 1) / words) return false;
   const int options = list.first + static_cast<int>(fields) * words;
   std::vector<Slice> argv(call.argv.begin(), call.argv.end());
-  // A second FIELDS would rotate the arguments forever.
+  // With a second FIELDS among the options, each rerun would reorder the arguments again, without end.
   if (std::any_of(argv.begin() + options, argv.end(), [](Slice s) { return equals_nocase(s, "fields"); }))
     return false;
   std::rotate(argv.begin() + list.token, argv.begin() + options, argv.end());

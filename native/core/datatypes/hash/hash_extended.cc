@@ -117,7 +117,7 @@ class SetWithDeadline {
       for (size_t j = i; j < end; j++) argv.push_back(fields[j]);
       call_.propagation().before(call_.db().id(), argv);
     }
-    // If those were all the fields, HDEL deletes the replica's key together with its deadline.
+    // If the HDELs remove every field, they delete the key on a replica, so its expiry time is set again.
     if (hash.expire_ms() != kNoExpiry) {
       call_.propagation().also({"PEXPIREAT", call_.arg(1), DeadlineDigits(hash.expire_ms()).slice()});
     }

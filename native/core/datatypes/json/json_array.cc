@@ -108,7 +108,8 @@ KeptRange kept_range(Value array, int64_t start, int64_t stop) {
                       : KeptRange{static_cast<size_t>(first), static_cast<size_t>(last - first + 1)};
 }
 
-// Propagates indexes that mean the same to every server, if one pair serves all matches.
+// Propagates the trim with non-negative indexes, which Redis and valkey-json interpret alike. If the matched
+// arrays need different indexes, the command is propagated unchanged.
 void propagate_trim(const Call& call, const Query& query, int64_t start, int64_t stop) {
   std::optional<KeptRange> common;
   for (const Match& match : query.matches()) {

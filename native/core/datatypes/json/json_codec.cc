@@ -41,7 +41,7 @@ bool load_string_node(ModuleReader& in, json::Builder& out) {
   return true;
 }
 
-// The oldest form has a code and then the parts of each value.
+// Loads the oldest encoding, in which each value is a type code followed by its contents.
 bool load_node(ModuleReader& in, json::Builder& out, size_t depth) {
   uint64_t code = 0, n = 0;
   if (!in.integer(&code)) return false;

@@ -22,7 +22,8 @@ void set_document(KeyWriter& key, Owned root) {
   key.set(Entry::make_collection(key.name(), kJson, make_document(std::move(root))));
 }
 
-// Compact text is never longer than the text that it was parsed from, so it is seldom measured.
+// Checks the size limit. The limit applies to the compact text, which is never longer than `text`, so it is
+// measured only if `text` is over the limit.
 bool check_new_document(const Call& call, const Parsed& parsed, Slice text) {
   return text.size <= max_document_bytes(call) ||
          check_growth(call, {}, static_cast<int64_t>(text_size(parsed.value.value())));
@@ -102,7 +103,8 @@ void json_set_command(Call& call) {
   }
   if (!key.exists()) return call.reply().error(kNewKeyNeedsRoot);
   Query query(call, root_of(key.view()), call.arg(2));
-  // XX with a path that branches: Redis sets the members that exist, where valkey-json needs them all.
+  // For XX with a path that can match several values, Redis sets the members that exist, while valkey-json
+  // requires all of them to exist.
   const bool existing_only = xx && is_replayed(call) && !query.path().is_definite();
   if (!query.select(existing_only ? Selection::Purpose::kUpdate : Selection::Purpose::kSet) ||
       !check_places(call, query))
@@ -184,7 +186,8 @@ class MultiSet {
     accepted_.push_back(arg);
   }
 
-  // The paths that branch share one budget. The work for any other path is bounded by its length.
+  // Evaluates the path. All paths that can match several values share one work budget. The work for a
+  // definite path is bounded by its length.
   bool select(Query& query, Plan& plan) {
     if (query.path().is_definite() || is_replayed(call_)) return query.select(Selection::Purpose::kSet);
     if (rough_size(query.root()) > 2 * plan.budgeted_size) {

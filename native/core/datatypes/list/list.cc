@@ -246,7 +246,8 @@ void lrem_command(Call& call) {
   call.reply().integer(static_cast<int64_t>(removed));
 }
 
-// Removes elements from the two ends of a quicklist. Steps are whole nodes, which a snapshot need not copy.
+// Removes elements from both ends of a quicklist. Each step removes a whole node where possible, because a
+// snapshot can take over a deleted node without copying it.
 void trim_in_steps(Collection& c, size_t head, size_t tail) {
   auto& list = *static_cast<Quicklist*>(c.data);
   YieldPoints points;

@@ -45,7 +45,7 @@ size_t start_at_end(CollectionView list, ListEnd end, size_t count) {
   return end == ListEnd::kHead ? 0 : list_size(list) - count;
 }
 
-// Calls visit(const ListValue&) for the `count` elements at an end, going `towards` an end.
+// Calls visit(const ListValue&) for the `count` elements nearest to `end`, in the direction `towards`.
 template <class Visit>
 void each_at_end(CollectionView list, ListEnd end, size_t count, ListEnd towards, const Visit& visit) {
   const size_t start = start_at_end(list, end, count);

@@ -148,7 +148,7 @@ void lmove_command(Call& call) {
 
 void rpoplpush_command(Call& call) { move_element(call, ListEnd::kTail, ListEnd::kHead); }
 
-// True: the source is a list. Otherwise it replies or blocks the client.
+// Returns true if the source key is a list. Otherwise replies or blocks the client, and returns false.
 bool source_or_block(Call& call, int64_t deadline_ms) {
   const KeyWriter key = write_key(call, 1);
   if (key.exists()) return check_type(call, key, Type::kList);

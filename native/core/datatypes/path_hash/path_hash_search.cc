@@ -72,7 +72,7 @@ void phprefixes_command(Call& call) {
   reply.end_array(mark, matches);
 }
 
-// A cursor other than 0 is this and the last returned path in hexadecimal, as in Valkey.
+// As in Valkey, a cursor other than 0 is this prefix followed by the last returned path in hexadecimal.
 constexpr std::string_view kCursorTag = "1:";
 
 std::string encode_path_cursor(Slice path) {

@@ -404,8 +404,8 @@ void xclaim_command(Call& call) {
     if (result == Claimed::kYes) claimed++;
     if (result != Claimed::kNo) changes++;
   }
-  // A propagated XCLAIM already carries the group's last ID, so XGROUP SETID is needed only if there was
-  // none.
+  // A propagated XCLAIM already carries the group's last ID, so XGROUP SETID is needed only if no XCLAIM was
+  // propagated.
   if (advanced && changes == 0) {
     propagate_group_id(call, key.name(), *g);
     changes = 1;

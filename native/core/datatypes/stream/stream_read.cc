@@ -161,7 +161,7 @@ bool find_sources(const Call& call, const ReadArguments& a, Sources* sources) {
 
 // ------------------------------------------------------------------ CLAIM
 
-// Delivery times from a file or a former primary can have any value.
+// Clamps the delivery time, because one from a file or a former primary can be negative or in the future.
 int64_t idle_since(const Call& call, int64_t delivered_ms) {
   return call.ks().now_ms - std::clamp<int64_t>(delivered_ms, 0, call.ks().now_ms);
 }

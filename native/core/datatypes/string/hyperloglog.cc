@@ -52,7 +52,7 @@ void pfadd_command(Call& call) {
   if (changes != 0) hll::invalidate_cardinality(value.data);
   key.changed(kNotifyString, "pfadd", changes);
   if (i < call.argc()) {
-    // The elements before the corrupt register were added.
+    // The HyperLogLog is corrupt. The elements before argument i were added, so only those are propagated.
     if (changes != 0 && call.propagating())
       call.propagation().rewrite(call.argv.first(static_cast<size_t>(i)));
     return corrupt_hll(call);
@@ -84,8 +84,8 @@ bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
   return valid;
 }
 
-// The cached cardinality is part of the value, which must stay equal to the primary's, so this edit is
-// temporary.
+// Caches the cardinality with a temporary edit (keyspace/local_edits.h). The cache is part of the value,
+// which must stay equal to the primary's.
 void cache_on_replica(const Call& call, const KeyRef& k, uint64_t cardinality) {
   KeyWriter key = write_key(call, k, Lookup::kRaw);
   if (!call.core.local_edits.keep_original(key)) return;

@@ -290,7 +290,8 @@ void msetex_command(Call& call) {
   if (expires && !options.has(kOptPxat) && call.propagating()) {
     const Digits digits(deadline_ms);
     std::vector<Slice> argv(call.argv.begin(), call.argv.end());
-    // The time option may be repeated, and a replica rejects a mix of units.
+    // Rewrites every occurrence of the time option, because it may be repeated and a replica rejects a mix of
+    // units.
     const Slice unit = call.arg(options.time_arg - 1);
     for (auto it = argv.begin() + end; it != argv.end(); ++it) {
       if (!equals_nocase(*it, unit)) continue;

@@ -13,8 +13,8 @@ namespace kvasir {
 
 namespace {
 
-// Both modes compute in long double. It holds every int64_t exactly, and a sum outside that range stays
-// outside.
+// BYINT and BYFLOAT both compute in long double. It holds every int64_t exactly, and does not round an
+// overflowing sum back into the range of int64_t.
 using CounterValue = long double;
 static_assert(std::numeric_limits<CounterValue>::digits >= 64);
 

@@ -203,7 +203,8 @@ void algebra_generic(const Call& call, int at, AlgebraCall a) {
   std::vector<Source> sources;
   sources.reserve(static_cast<size_t>(numkeys));
   for (int i = 0; i < numkeys; i++) {
-    // If this lookup deletes an expired key, it cannot be an earlier source, so those entries stay valid.
+    // This lookup may delete an expired key. The earlier sources have not expired, so their entries stay
+    // valid.
     const Entry* e = call.ks().lookup_read(call.db(), call.key(at + 1 + i));
     if (!Source::accepts(e)) return call.wrong_type();
     sources.emplace_back(e);

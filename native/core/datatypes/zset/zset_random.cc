@@ -11,7 +11,7 @@ namespace kvasir {
 
 namespace {
 
-// A uniformly random rank is a uniformly random member.
+// Calls visit(member, score) for a uniformly random member.
 template <class F>
 void visit_random(const Call& call, CollectionView c, size_t size, F&& visit) {
   const ZsetCursor at(c, call.core.rng.below(size));

@@ -151,7 +151,8 @@ void range_generic(const Call& call, int key, bool store, By by, Direction direc
       zset_add(&result, limits, member, 0, &score);
     });
   }
-  // These ranges depend on the encoding, which may differ on a replica.
+  // With a negative offset, or BYLEX over unequal scores, the result depends on the encoding. That may differ
+  // on a replica, so the result is propagated instead of the command.
   if (call.propagating() && found &&
       (o.offset < 0 || (o.by == By::kLex && !scores_are_equal(found.collection())))) {
     propagate_zset(call, 1, result);

@@ -33,7 +33,7 @@ uint64_t count(Slice s, uint64_t first, uint64_t last) {
 int64_t find(Slice s, uint64_t first, uint64_t last, bool value) {
   CHECK(first <= last && last >> 3 < s.size);
   const auto* p = reinterpret_cast<const uint8_t*>(s.data);
-  // The byte that has no matching bit.
+  // The value of a byte in which no bit matches.
   const uint8_t none = value ? 0x00 : 0xff;
   const uint64_t b = last >> 3;
   uint64_t a = first >> 3;

@@ -110,7 +110,7 @@ Status Chain::append(const Shape& shape, uint64_t items, const char* bits, uint6
 }
 
 bool Chain::contains(const Probes& probes) const {
-  // The newest filter has most of the items.
+  // Searches the newest filter first, because it has most of the items.
   for (size_t i = count_; i-- > 0;) {
     if (has_all_bits(filters_[i], probes)) return true;
   }

@@ -49,7 +49,7 @@ class Chain {
   static const Chain& of(CollectionView c) { return *static_cast<const Chain*>(c.data); }
   static Chain& of(const Collection& c) { return *static_cast<Chain*>(c.data); }
 
-  // Needs a filter before it is used.
+  // Creates a chain without filters. append() must add one before the chain is used.
   explicit Chain(const Recipe& recipe) : recipe_(recipe) {}
   Chain(const Chain& other);
   Chain& operator=(const Chain&) = delete;

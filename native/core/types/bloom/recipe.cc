@@ -12,7 +12,7 @@ namespace {
 // RedisBloom rounds its constants to these digits.
 constexpr double kRedisLn2 = 0.693147180559945, kRedisLn2Squared = 0.480453013918201;
 
-// By squaring, which rounds as Rust's powi does.
+// Exponentiation by squaring, which rounds in the same way as Rust's powi in valkey-bloom.
 double power(double base, size_t exponent) {
   double result = 1;
   for (; exponent != 0; exponent /= 2, base *= base) {

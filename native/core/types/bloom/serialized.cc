@@ -19,7 +19,7 @@ void put(std::string* out, const Fields&... fields) {
   (out->append(reinterpret_cast<const char*>(&fields), sizeof fields), ...);
 }
 
-// Both remove what they read from *in, and return false if it is too short.
+// The next two functions remove the bytes that they read from *in, and return false if it is too short.
 bool take_bytes(Slice* in, uint64_t size, Slice* out) {
   if (size > in->size) return false;
   *out = {in->data, size};

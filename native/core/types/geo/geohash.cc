@@ -171,7 +171,7 @@ double distance(const Point& a, const Point& b) {
   if (same_meridian) return kEarthRadius * std::fabs(dy);
   const double sin_y = std::sin(dy / 2);
   const double narrowing = std::cos(radians(a.latitude)) * std::cos(radians(b.latitude));
-  // Rounding can exceed 1 between antipodes.
+  // For antipodal points, rounding can push the value above 1.
   const double haversine = std::min(1.0, sin_y * sin_y + narrowing * sin_x * sin_x);
   return 2 * kEarthRadius * std::asin(std::sqrt(haversine));
 }

@@ -40,7 +40,7 @@ struct Shape {
   double width = 0, height = 0;
   std::vector<Point> vertices;
 
-  // Whether p is inside. If so, sets *away to its distance from the centre.
+  // Whether p is inside. If so, sets *distance_m to its distance from the centre.
   bool contains(const Point& p, double* distance_m) const;
 };
 

@@ -126,7 +126,7 @@ struct DeadlineTree::Node {
   Node* insert(size_t at, const Child* more, size_t n) {
     Node* node = this;
     if (bytes_for(size + n) > mem_usable(this)) {
-      // The root may get large: it grows by an eighth.
+      // The root can get large, so from kPageMax children on it reserves an extra eighth.
       node = static_cast<Node*>(mem_realloc(this, bytes_for(size + n + (size >= kPageMax ? size / 8 : 0))));
     }
     Child* const place = node->children() + at;

@@ -42,7 +42,8 @@ HashField* HashField::shell(const Layout& l, Slice field, int64_t deadline) {
   return f;
 }
 
-// The flags must already give the width of the length.
+// Writes the value and its length. The kLongValue flag, which selects the length's width, must already be
+// correct.
 void HashField::embed(Slice value) {
   char* const p = meta();
   if (flags() & kLongValue) {

@@ -117,7 +117,7 @@ class HashField {
   char* bytes() { return reinterpret_cast<char*>(this); }
   [[nodiscard]] uint8_t flags() const { return static_cast<uint8_t>(*bytes()); }
   [[nodiscard]] size_t date_at() const { return (flags() & kLongField) ? 5 : 2; }
-  // The value's length or buffer.
+  // The address of the value's length, or of the pointer to its StrBuf.
   [[nodiscard]] const char* meta() const { return bytes() + date_at() + ((flags() & kDeadline) ? 8 : 0); }
   char* meta() { return const_cast<char*>(std::as_const(*this).meta()); }
   [[nodiscard]] size_t embedded_size() const {

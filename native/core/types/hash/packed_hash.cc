@@ -46,7 +46,7 @@ struct PackedHashView::Part {
   [[nodiscard]] bool lies_in(const PackedHashView& hash) const {
     return reinterpret_cast<uintptr_t>(text.data) - reinterpret_cast<uintptr_t>(hash.p_) < hash.bytes();
   }
-  // Returns the end of what it wrote.
+  // Returns the address after the last byte written.
   uint8_t* write(uint8_t* to) const {
     for (unsigned i = 0; i < head_size; i++) *to++ = head[i];
     if (text.size > 0) memcpy(to, text.data, text.size);

@@ -52,7 +52,7 @@ class BigArray {
   Node* root_ = nullptr;
 };
 
-// Followed by its name, as a packed string.
+// A member of a BigObject. Its name follows in the same allocation, as a packed string.
 struct Member {
   Member* previous;
   Member* next;

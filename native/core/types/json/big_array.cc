@@ -5,7 +5,8 @@
 
 namespace kvasir::json {
 
-// Followed by its items: cells in a leaf, and branches above. No node is empty.
+// The items follow the node in the same allocation: Cells in a leaf, and Branches in an inner node. No node
+// is empty.
 struct BigArray::Node {
   struct Branch {
     size_t count;  // number of cells in the subtree

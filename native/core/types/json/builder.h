@@ -23,7 +23,7 @@ class Builder {
   void integer(int64_t v);
   // `text` must be a valid JSON number. It is stored as an integer if it is one.
   void number(Slice text);
-  // A value, or the name that precedes each value in an object.
+  // Adds a string value, or the name that precedes a value in an object.
   void string(Slice bytes);
   // The same for bytes that need no escapes.
   void plain_string(Slice bytes) {

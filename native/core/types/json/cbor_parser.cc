@@ -120,7 +120,8 @@ class CborParser {
     return head.info >= kFalse && head.info <= kNull;
   }
 
-  // Tags 64 to 87 have the bits 010fsell: float, signed, little-endian, and the width.
+  // Tags 64 to 87 have the bit pattern 010fsell (RFC 8746): f is float, s signed, e little-endian and ll the
+  // width.
   bool typed_array(uint64_t tag) {
     constexpr uint64_t kBfloat16 = 65536, kHalfLittleEndian = 84;
     const bool bfloat = tag == kBfloat16;

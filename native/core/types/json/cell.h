@@ -19,13 +19,13 @@ class Cell {
   static Cell copy_of(Value v);
   void destroy() const;
 
-  // Invalid once the cell has moved.
+  // The result is invalid once the cell has moved.
   [[nodiscard]] Value value() const {
     return is_inline() ? Value(reinterpret_cast<const uint8_t*>(&word_) + 1) : Value(allocation());
   }
   // nullptr if the value is in the cell.
   [[nodiscard]] void* allocation() const { return is_inline() ? nullptr : reinterpret_cast<void*>(word_); }
-  // Moves the value out of the cell if it is there.
+  // Moves an inline value to an allocation of its own. Returns the value's allocation.
   void* allocate();
 
  private:
@@ -48,7 +48,7 @@ class Owned {
   }
   ~Owned() { cell_.destroy(); }
 
-  // Invalid once this object has moved.
+  // The result is invalid once this object has moved.
   [[nodiscard]] Value value() const { return cell_.value(); }
   [[nodiscard]] Cell release() { return std::exchange(cell_, Cell()); }
 

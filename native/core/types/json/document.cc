@@ -85,7 +85,8 @@ class DocumentDefrag {
     return true;
   }
 
-  // First the table, by index; then the values, by name.
+  // Relocates the object's table first, and then the members' values. The cursor is an index in the first
+  // stage, and a member's name in the second.
   bool visit_object(BigObject& object, size_t depth) {
     const std::optional<std::string>& name = levels_[depth].name;
     const Member* member = name ? object.find(*name) : nullptr;

@@ -32,7 +32,8 @@ struct Splice {
   int64_t text_growth;
 };
 
-// The address of a child with its name; for the count itself, the end of the container.
+// The address at which child `index` begins, including its name. If index is count(), the end of the
+// container.
 const uint8_t* child_start(Value container, size_t index) {
   if (index == 0) return container.address() + kContainerHeader;
   return index == container.count() ? container.after().address()

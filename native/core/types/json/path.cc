@@ -136,7 +136,7 @@ class Path::Parser {
     return segment->stride != 0 || fail("SYNTAXERR Step in the slice cannot be zero");
   }
 
-  // Saturates far beyond the length of any array.
+  // Reads an integer. Its magnitude is capped at 2^53, far beyond the length of any array.
   bool integer(int64_t* out) {
     const bool negative = !take('+') && take('-');
     if (!at_digit()) return fail("SYNTAXERR Array index is not a number");

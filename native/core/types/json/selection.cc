@@ -97,7 +97,7 @@ class Selection::Evaluator {
     }
   }
 
-  // For a definite segment, assumes that it found nothing.
+  // Why the segment matches nothing in v. A definite segment is assumed to have found no match.
   static Miss miss_reason(Value v, const Segment& segment) {
     switch (segment.op == Op::kUnion ? segment.choices[0].op : segment.op) {
       case Op::kName:

@@ -62,7 +62,7 @@ class Value {
   explicit Value(const void* bytes) : p_(static_cast<const uint8_t*>(bytes)) {}
   explicit operator bool() const { return p_ != nullptr; }
 
-  // Also the identity of the value within its document.
+  // The address also identifies the value within its document.
   [[nodiscard]] const uint8_t* address() const { return p_; }
   [[nodiscard]] uint8_t tag() const { return *p_; }
   [[nodiscard]] Kind kind() const {

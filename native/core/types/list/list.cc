@@ -80,7 +80,7 @@ void list_prepare(Collection& c, size_t bytes, size_t count, const EncodingLimit
 
 void list_shrunk(Collection& c, const EncodingLimits& limits) {
   if (is_listpack(c)) return;
-  // Half the limit, so that a list near the limit does not convert back and forth.
+  // Converts only at half the limit, so that a list near the limit does not convert back and forth.
   const ListNodeLimit limit = ListNodeLimit::of(limits.list_max_listpack_size);
   try_listpack(c, {limit.bytes / 2, limit.count / 2});
 }

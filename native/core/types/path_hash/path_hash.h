@@ -77,7 +77,7 @@ class PathHash {
   bool defrag(DefragCursor& cursor, Relocator& relocator);
 
  private:
-  // Before and after a change of a path. In between, its fields are not counted.
+  // Called before and after a path's hash changes. In between, its fields are left out of the field count.
   void before_change(const Place& place);
   void after_change(const Place& place);
   void drop(const Place& place);

@@ -47,7 +47,8 @@ class DeliveryOrder {
     stamps_.erase(id);
   }
 
-  // Relocate one leaf of a tree and advance *at. At the end they reset *at and return false.
+  // Each of these two relocates one leaf of its tree and advances *at. After the last leaf it resets *at and
+  // returns false.
   bool defrag_stamps(StreamId* at, Relocator& relocator);
   bool defrag_ids(StreamId* at, Relocator& relocator);
 

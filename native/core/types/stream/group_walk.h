@@ -45,7 +45,7 @@ class GroupWalk final : public OpenWalk<GroupWalk> {
   }
   void update_charge();
   void deliver(const StreamId& id, const Image& entry);
-  // Return false if they run out of time.
+  // These two return false if they run out of time.
   bool step_pending(uint64_t until_us);
   bool step_consumers(uint64_t until_us);
 

@@ -20,7 +20,7 @@ size_t max_bytes(const EncodingLimits& limits) {
 
 // A node's capacity doubles up to this size. Beyond it, it grows only as needed.
 constexpr size_t kSlackUpTo = 4096;
-// The allowance for an entry's overhead.
+// Bytes reserved for an entry's encoding, in addition to its text.
 constexpr size_t kEntryRoom = 64;
 
 }  // namespace

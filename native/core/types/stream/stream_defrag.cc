@@ -17,7 +17,8 @@ enum StreamDefragStage : uint8_t {
   kAtConsumerPending
 };
 
-// Each pending entry points to its consumer, and all of them must be updated in one step.
+// A consumer with more pending entries is not moved: each entry points to its consumer, and all of those
+// pointers must be updated in one step.
 constexpr size_t kMaxPendingOfMovedConsumer = 256;
 
 // A stream node can take tens of microseconds to move.

@@ -25,7 +25,7 @@ struct PendingEntry {
   uint64_t deliveries;
   const Consumer* consumer;
 
-  // Saturates, because XCLAIM could not carry a larger count to replicas and the AOF.
+  // Stops at INT64_MAX, because XCLAIM could not propagate a larger count to replicas and the AOF.
   void count_delivery() {
     if (deliveries < INT64_MAX) deliveries++;
   }

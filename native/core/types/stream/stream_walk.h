@@ -31,7 +31,7 @@ class StreamWalk final : public OpenWalk<StreamWalk> {
   [[nodiscard]] bool ahead(const StreamId& id) const {
     return left() > 0 && id <= last_ && (!begun_ || id > cursor_);
   }
-  // Return true when their part is complete.
+  // These two return true once all nodes, or all groups, have been delivered.
   bool step_nodes(uint64_t until_us);
   bool step_groups(uint64_t until_us);
 

@@ -50,7 +50,7 @@ struct LexBound {
   Kind kind = kLeast;
   bool open = false;
   Slice bytes;
-  // compare() of bytes and the bound.
+  // Negative, zero or positive if `s` sorts before, at or after the bound.
   [[nodiscard]] int order(const Slice& s) const {
     return kind == kBytes ? compare(s, bytes) : kind == kLeast ? 1 : -1;
   }

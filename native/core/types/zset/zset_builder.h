@@ -25,7 +25,7 @@ class ZsetBuilder {
 
   // Returns the set in the skiplist encoding, and leaves the builder empty.
   Collection finish();
-  // The same if the members were added in order and none was removed.
+  // Like finish(), but requires that the members were added in order and that none was removed.
   Collection finish_sorted();
 
  private:
