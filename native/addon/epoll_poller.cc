@@ -39,7 +39,8 @@ struct Watch {
   }
 };
 
-// The epoll set of a loop with the handles that tie it to that loop. Lives as long as it has pollers.
+// The epoll set of one libuv loop, and the handles that tie the set to that loop. Lives as long as a poller
+// uses it.
 class EpollHub : public std::enable_shared_from_this<EpollHub> {
  public:
   static std::shared_ptr<EpollHub> of(uv_loop_t* loop, bool owns_thread);
@@ -192,7 +193,7 @@ int EpollHub::wait(int ms) {
                          [this](int timeout) { return epoll_wait(epoll_, events_, kMaxEvents, timeout); });
 }
 
-// Returns true if Node's loop is ready.
+// Passes the first `n` events to their targets. Returns true if Node's loop has work.
 bool EpollHub::dispatch(int n) {
   bool node = false;
   for (int i = 0; i < n; i++) {

@@ -42,11 +42,11 @@ class ProgramStrings {
   std::vector<char> bytes_;
   size_t used_ = 0;
   std::vector<char16_t> units_;
-  std::vector<Slice> all_;  // data nullptr: stored in bytes_, after the previous one
+  std::vector<Slice> all_;  // a slice with null data is stored in bytes_, after the previous such slice
 };
 
-// Bytes of JavaScript heap that an encoded reply needs. Returns nothing if it has a text or an array that
-// is too long for V8.
+// Returns the bytes of JavaScript heap that an encoded reply needs once converted, or nothing if the reply
+// has a text or an array that is too long for V8.
 std::optional<size_t> program_reply_size(Slice reply, bool text);
 
 // JavaScript values that all replies of one server share.
@@ -57,7 +57,7 @@ struct ReplyConstants {
   Napi::FunctionReference array_of;  // returns its arguments as an array
 };
 
-// An encoded reply as a value (ReplyValue in src/native/scripts.ts).
+// Converts an encoded reply to a JavaScript value (ReplyValue in src/native/scripts.ts).
 napi_value program_reply(napi_env env, Slice reply, bool text, const ReplyConstants& constants);
 
 // Exports textOf(bytes) and bytesOf(text) to JavaScript.

@@ -73,7 +73,8 @@ bool ScriptWatchdog::ServerCall::may_proceed() const {
     return false;
   }
   if (watchdog_.stack_base_ - stack_address() < kShallowStack) return true;
-  // V8 throws its stack overflow error if the arguments do not fit.
+  // Tests for kServerStack bytes of free stack by calling a function with that many bytes of arguments. V8
+  // throws its stack overflow error if they do not fit.
   const std::vector<napi_value> args(kServerStack / sizeof(void*), env.Undefined());
   return napi_call_function(env, args[0], watchdog_.stack_probe_.Value(), args.size(), args.data(),
                             nullptr) == napi_ok;

@@ -144,7 +144,8 @@ void ServerObject::upcall(Call& call) {
 
 void ServerObject::command_threw(Call& call, const Napi::Error& error) {
   if (!can_run_js(Env())) {
-    // A script may have stopped halfway. As after a crash, its writes reach no client, replica or file.
+    // The thread is being terminated, so a script may have stopped halfway. As after a crash, the script's
+    // writes must reach no client, replica or file.
     reactor_->drop_connections();
     engine_->aof.discard();
     return;

@@ -59,8 +59,8 @@ std::string load_identity(SSL_CTX* ctx, const TlsOptions::Identity& identity) {
   } else if (SSL_CTX_use_PrivateKey_file(ctx, identity.key.c_str(), kFilePem) <= 0) {
     error = "Failed to load private key: " + identity.key + ": " + reason();
   } else if (SSL_CTX_check_private_key(ctx) <= 0) {
-    // OpenSSL keeps one certificate and key for each type of key, and has compared this key only with a
-    // certificate of its type.
+    // OpenSSL keeps one certificate and key for each type of key, so loading the key did not detect that the
+    // certificate is for another type of key.
     ERR_clear_error();
     error = "Failed to load private key: " + identity.key + ": it does not match " + identity.certificate;
   }
@@ -158,7 +158,8 @@ TlsContexts::Context TlsContexts::create(const TlsOptions& options, const TlsOpt
   SSL_CTX* const ctx = context.get();
   if (ctx == nullptr) return failed("Failed to create a TLS context: " + reason());
   SSL_CTX_set_options(ctx, kNoSsl3 | kNoCompression | kNoRenegotiation | forbidden);
-  // Before TLS 1.3, the groups also limit the curves of client certificates.
+  // Only if TLS 1.3 is allowed: in earlier versions, restricting the key exchange groups would also restrict
+  // the curves of client certificates.
   if ((forbidden & kNoTls13) == 0) prefer_cheap_groups(ctx);
   // Idle connections need no buffers.
   SSL_CTX_ctrl(ctx, kCtrlMode, kModeReleaseBuffers, nullptr);

@@ -35,8 +35,8 @@ class TlsContexts final : public TransportSource {
   // Reloads the files; existing connections keep their old context. Returns an empty string, or an error
   // message if nothing was changed.
   std::string configure(const TlsOptions& options);
-  // Applies to the handshakes that complete from now on. After a change, clients cannot resume earlier
-  // sessions.
+  // Sets whether clients need a certificate, and which of its names map to an ACL user. Applies to the
+  // handshakes that complete from now on. After a change, clients cannot resume earlier sessions.
   void expect(ClientCertificate certificate, CertificateNames names) {
     if (certificate != certificate_ || names != names_) sessions_end_us_ = 0;
     certificate_ = certificate;

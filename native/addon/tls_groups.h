@@ -10,7 +10,7 @@
 
 namespace kvasir {
 
-// For a server's context that allows TLS 1.3.
+// Enables this for a server's context, which must allow TLS 1.3.
 void prefer_cheap_groups(SSL_CTX* ctx);
 
 }  // namespace kvasir

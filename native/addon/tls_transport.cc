@@ -80,8 +80,8 @@ int TlsTransport::read_socket(BIO* bio, char* p, int size) {
   } while (n < 0 && errno == EINTR);
   self.drained_ = n < size;
   self.at_end_ = n == 0;
-  // After the handshake receive() reports EOF itself. OpenSSL would treat one without close_notify as fatal,
-  // and refuse to send the replies that are still due.
+  // After the handshake receive() reports EOF itself. OpenSSL would treat an EOF without close_notify as
+  // fatal, and refuse to send the replies that are still due.
   const bool retry = n < 0 ? errno == EAGAIN : n == 0 && self.established_;
   if (!retry) return static_cast<int>(n);
   self.starved_ = true;

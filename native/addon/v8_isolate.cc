@@ -31,7 +31,7 @@ size_t raise_heap_limit(void* isolate, size_t current_limit, size_t /*initial_li
 
 using HeapLimitCallback = decltype(&raise_heap_limit);
 
-// V8 aborts if a callback is added twice.
+// Counts nested begin_heap_growth() calls, because V8 aborts if its heap limit callback is added twice.
 thread_local int heap_growth_depth = 0;
 
 }  // namespace

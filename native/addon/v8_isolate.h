@@ -1,6 +1,6 @@
 // The functions of v8::Isolate that Node-API lacks. They are looked up by name in the Node binary, so that
-// one build runs on every Node version; their signatures have not changed since Node 20. A missing one does
-// nothing.
+// one build runs on every Node version; their signatures have not changed since Node 20. If Node lacks a
+// function, the method that wraps it does nothing.
 #pragma once
 
 #include <cstdint>

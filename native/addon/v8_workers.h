@@ -15,8 +15,8 @@ namespace kvasir {
 // effect if the process could not restore the priority: that takes root, or an RLIMIT_NICE of 20.
 bool manage_v8_workers(const std::vector<int>& thread_ids);
 
-// Called by the script watchdog's thread at each of its intervals, and with false before that thread goes
-// idle.
+// Demotes or restores the workers. Called by the script watchdog's thread at each of its intervals, and with
+// false before that thread goes idle.
 void update_v8_workers(bool scripts_running);
 
 }  // namespace kvasir

@@ -15,7 +15,8 @@ Program program_of(const std::string& command) {
   return command == "fcall" || command == "fcall_ro" ? Program::kFunction : Program::kNone;
 }
 
-// Runs a command whose handler is in TypeScript. When rerun after an asynchronous handler, writes its reply.
+// Runs a command whose handler is in TypeScript. If the handler was asynchronous, the command runs a second
+// time once the handler has finished, and only writes the handler's reply.
 void run_upcall(Call& call) {
   if (call.client.task == nullptr) return call.core.hooks->upcall(call);
   const std::unique_ptr<Task> task = std::move(call.client.task);

@@ -22,7 +22,8 @@
 #include "persist/aof_lock.h"
 #include "persist/rdb_check.h"
 
-// A result must set every field that TypeScript declares, and an enum must have no undeclared value.
+// Makes it a compile error if a result omits a field that TypeScript declares, or if a switch misses a value
+// of an enum.
 #pragma GCC diagnostic error "-Wmissing-field-initializers"
 #pragma GCC diagnostic error "-Wswitch"
 

@@ -163,7 +163,7 @@ void DebugBinding::fuzz_glob() {
 void DebugBinding::crash(const CrashKind& how) {
   if (how != CrashKind::kOom) report_crash_cause("A DEBUG command asked for this crash.");
   if (how == CrashKind::kSegfault) {
-    // Writes to a mapped read-only page, which the compiler cannot optimize away.
+    // Crashes by writing to a read-only page. The compiler cannot optimize this write away.
     auto* page =
         static_cast<volatile char*>(mmap(nullptr, 4096, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0));
     *page = 'x';

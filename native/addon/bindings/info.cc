@@ -17,7 +17,8 @@ struct StrictestPause {
   int64_t left_ms;
 };
 
-// Includes the pause of a slot migration (`migration_ms`), although that pauses only writes to its slots.
+// Returns the client pause that INFO reports. A slot migration's pause, which has `migration_ms` left, counts
+// as a write pause, although it affects only the migrating slots.
 StrictestPause strictest_pause(const Core& core, std::optional<double> migration_ms) {
   StrictestPause pause{nullptr, core.pauses.scope(), 0};
   pause.reason = core.pauses.longest(core.mono_ms, &pause.left_ms);

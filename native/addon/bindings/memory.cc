@@ -8,7 +8,7 @@ namespace kvasir::js {
 
 namespace {
 
-// Includes the dicts themselves, but no overflow buckets.
+// The bytes of the bucket arrays and of the dict objects, without overflow buckets.
 size_t array_bytes(const dict::Usage& usage) { return usage.dicts * sizeof(EntryDict) + usage.array_bytes; }
 
 size_t child_bytes(const dict::Usage& usage) { return usage.children * sizeof(dict::Bucket); }

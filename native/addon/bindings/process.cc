@@ -29,7 +29,7 @@ namespace kvasir::js {
 namespace {
 
 // The memory of the command line and the environment, from which ps reads the title. The constructor moves
-// the environment elsewhere, so that a title can use both.
+// the environment elsewhere, so that a title can fill the whole area.
 struct TitleBuffer {
   char* start = nullptr;
   size_t size = 0;

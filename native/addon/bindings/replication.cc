@@ -49,7 +49,8 @@ ReplicaInfo describe_replica(const Client& c) {
 
 ReplicationLogState ReplicationBinding::state() {
   const Replication& r = core.replication;
-  // A replica forwards its primary's bytes, so its log is in the database that the primary selected.
+  // A replica forwards its primary's commands unchanged, so the database selected in the replica's log is the
+  // one that the primary last selected.
   const int db = r.primary != nullptr ? r.missing_db.value_or(r.primary->db) : engine.stream.database();
   return {.recording = r.recording(),
           .offset = r.offset(),
@@ -137,7 +138,8 @@ Number ReplicationBinding::feed_from(uint64_t client, int64_t offset) {
   if (c == nullptr) return -1;
   if (c->replica == nullptr) c->replica = std::make_unique<ReplicaLink>();
   auto reader = core.replication.reader_from(offset);
-  // In a dual-channel sync, the RDB connection has retained the log.
+  // In a dual-channel sync the backlog may no longer reach back to `offset`, but the reader of the replica's
+  // RDB connection has kept the log from that offset on.
   const Connection* other = reactor.connections().find(c->replica->rdb_client_id);
   const auto place = core.replication.places.find(c->replica->rdb_client_id);
   const ReplicationLog::Reader* kept = nullptr;

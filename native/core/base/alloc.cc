@@ -234,7 +234,7 @@ void flush_oldest(Heap* h, unsigned cls, unsigned n, Release release = Release::
   memmove(c.items, c.items + n, c.count * sizeof(void*));
 }
 
-// Returns up to `limit` objects that other threads freed.
+// Puts up to `limit` objects that other threads have freed back into their slabs.
 void collect(Heap* h, size_t limit, Release release = Release::kIfExcess) {
   while (limit > 0) {
     if (h->pending == nullptr) {
@@ -257,7 +257,7 @@ bool has_remote_frees(const Heap* h) {
   return h != nullptr && (h->pending != nullptr || h->remote.load(std::memory_order_relaxed) != nullptr);
 }
 
-// Stops early when slabs become empty, since releasing them takes system calls.
+// Like collect(), but stops early when slabs become empty, since releasing a slab takes system calls.
 void collect_bounded(Heap* h, size_t limit) {
   constexpr size_t kStep = 16;
   constexpr int64_t kMaxEmptied = 8;
@@ -595,7 +595,7 @@ bool mem_in_sparse_slab(const void* p, unsigned tolerance) {
   if (!mem_movable(p)) return false;
   if (!in_range(p)) return arena().large.in_sparse_chunk(p, tolerance);
   const Slab& s = arena().slabs[slab_of(p)];
-  // The first slab of the list is the one being filled.
+  // The first slab of its class's list never counts as sparse, because it is the slab being filled.
   return s.listed && s.prev != kNone && (s.capacity - s.live) * 100U > s.live * tolerance;
 }
 

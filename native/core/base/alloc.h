@@ -35,8 +35,8 @@ void* mem_calloc(size_t size);
 // Allocates 64 bytes from one of two separate sets of slabs. Objects that will be freed together, such as the
 // child buckets of a table being rehashed, leave whole slabs empty if their replacements use the other set.
 void* mem_alloc_line(bool second);
-// Flushes this thread's cache of that set back to the slabs, after such a bulk free. Otherwise each cached
-// object could keep a whole slab alive.
+// Flushes this thread's cache of the set chosen by `second` back to the slabs. Call it after freeing many
+// objects of that set, or each cached object could keep a whole slab alive.
 void mem_return_lines(bool second);
 // Like mem_alloc, but returns nullptr when out of memory. Use it for client-controlled sizes.
 void* mem_try_alloc(size_t size);
@@ -64,8 +64,8 @@ struct MemStats {
 };
 MemStats mem_stats();
 
-// Whether chunks mapped from now on ask for transparent huge pages (the default). The kernel's own setting
-// still decides; without it nothing changes.
+// Whether chunks mapped from now on ask for transparent huge pages (the default). Has no effect if the kernel
+// has transparent huge pages turned off.
 void mem_set_huge_pages(bool on);
 bool mem_huge_pages();
 
@@ -83,8 +83,8 @@ class SmallPageScope {
   static inline thread_local bool active_ = false;
 };
 
-// Returns objects that other threads have freed to their slabs, a bounded number per call. Called once a
-// turn.
+// Puts objects that other threads have freed back into their slabs, a bounded number per call. Called once
+// per turn of the event loop.
 void mem_collect();
 // Releases slabs that have been empty for a while, and has the background thread collapse full chunks into
 // huge pages, preferably while idle. Called from each server's cron; now_us is monotonic.

@@ -79,7 +79,8 @@ bool glob_match(const Slice& pattern, const Slice& string, bool nocase) {
     }
     if (p != pattern_end && element_matches(p, pattern_end, *s, nocase)) {
       if (++s != string_end) continue;
-      // The elements up to the next star take one byte each, so starting later could not help.
+      // The string is used up, so only stars may remain in the pattern. Retrying the last star could not
+      // help: every other element takes one byte, and a later start leaves even fewer bytes.
       while (p != pattern_end && *p == '*') p++;
       return p == pattern_end;
     }

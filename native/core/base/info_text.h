@@ -49,7 +49,8 @@ class InfoText {
  private:
   static constexpr size_t kUsualSize = 1000;
 
-  // Returns room for `n` more bytes. std::string::append() is a library call for each part of a line.
+  // Returns room for `n` more bytes. Used instead of std::string::append(), which would cost a library call
+  // for each part of a line.
   char* reserve(size_t n) {
     if (text_.size() - size_ < n) [[unlikely]]
       text_.resize(std::max(kUsualSize, 2 * (size_ + n)));

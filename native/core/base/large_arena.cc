@@ -166,7 +166,7 @@ bool LargeArena::in_sparse_chunk(const void* p, unsigned tolerance) const {
   const size_t index = chunk_index(block_of(p)->start());
   if (last_moved_ != nullptr && index == chunk_index(last_moved_->start())) return false;
   const Chunk& c = chunks_[index];
-  // Even a packed chunk can end in a partly used page.
+  // The tolerance is at least 1 %, because even a packed chunk can end in a partly used page.
   return size_t{c.occupied_bytes - c.block_bytes} * 100 > size_t{c.block_bytes} * std::max(tolerance, 1U);
 }
 
@@ -274,7 +274,8 @@ void LargeArena::set_huge(size_t index, bool on) {
   chunks_[index].huge = on;
 }
 
-// Faulting in a huge page can take milliseconds. The chunk is collapsed when it is full.
+// Faulting in a huge page can take milliseconds. So the chunk starts with small pages, and is collapsed into
+// a huge page once it is full.
 void LargeArena::avoid_huge_faults(uintptr_t from, uintptr_t to) {
   for (size_t index = chunk_index(from); index <= chunk_index(to - 1); index++) {
     if (chunks_[index].huge && chunks_[index].is_released()) set_huge(index, false);

@@ -51,7 +51,8 @@ class LargeArena {
   // Moves the object to just after the previously moved one, and returns its new address.
   void* move(void* p);
 
-  // Starts a sweep if too many pages have been dirty ever since the previous call.
+  // Starts a sweep, which releases dirty pages step by step, if too many pages have stayed dirty since the
+  // previous call.
   void schedule_sweep();
   [[nodiscard]] bool sweeping() const;
   // Releases dirty pages of one chunk. Returns false if no sweep is running.

@@ -26,7 +26,8 @@ enum class ResizePolicy : uint8_t;
 class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
  public:
   static std::shared_ptr<MemoryAccount> create();
-  // The account of code outside every AccountScope. Its heaps are those of HeapScope.
+  // The account of code outside every AccountScope. Such code has a heap only inside a HeapScope (alloc.h),
+  // which gives one to the calling thread.
   static MemoryAccount& process_default();
   static MemoryAccount& current();
   ~MemoryAccount() { alloc_detail::release_heap(heap); }
@@ -35,12 +36,15 @@ class MemoryAccount : public std::enable_shared_from_this<MemoryAccount> {
   // Net bytes allocated by threads without a heap. A heap has counters of its own, which need no atomic
   // instructions.
   std::atomic<int64_t> small_bytes{0}, large_bytes{0};
-  // Held for clients in the JavaScript heap, such as cached scripts. Counts against maxmemory.
+  // Bytes that the JavaScript heap holds on behalf of clients, such as cached scripts. They count against
+  // maxmemory.
   std::atomic<size_t> control_plane_bytes{0};
   std::atomic<size_t> mapped_tables{0};
   std::atomic<uint64_t> lazyfree_pending{0}, lazyfree_done{0};
   std::atomic<dict::ResizePolicy> resize_policy{};
-  // maxmemory, or 0. A table that is not overfull does not grow beyond it, since that would evict keys.
+  // maxmemory, or 0 for no limit. A keyspace hash table postpones growing if the new table would take used
+  // memory above this limit, since that would evict keys. Above the fill level kGrowAboveHard (dict/dict.h)
+  // it grows anyway.
   size_t table_growth_limit = 0;
 
  private:

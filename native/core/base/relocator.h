@@ -18,14 +18,15 @@ bool mem_in_sparse_slab(const void* p, unsigned tolerance);
 bool mem_movable(const void* p);
 // Copies the object to an allocation of the same size, and frees it.
 void* mem_move(void* p);
-// Returns remotely freed objects to their slabs, a batch per call, and then cached ones. False when done.
+// Puts objects that other threads have freed back into their slabs, a batch per call, and then the objects in
+// the heap's caches. Returns false when done.
 bool mem_flush_step();
 // Returns the empty slabs of one chunk to the system. False if there were none.
 bool mem_release_step();
 
 class Relocator {
  public:
-  // Counts a miss if it returns false.
+  // Whether the object is worth moving. If not, counts a miss.
   bool should_move(const void* p) {
     const bool wanted = force ? mem_movable(p) : mem_in_sparse_slab(p, tolerance);
     if (!wanted) misses++;

@@ -53,8 +53,9 @@ class SnapshotMemory : public std::enable_shared_from_this<SnapshotMemory> {
   size_t reset_peak() { return peak_.exchange(0); }
 
   void set_limit(size_t bytes) { limit_ = bytes; }
-  // Half of the limit is for buffers that can be spilled at once. A quarter is for a consumer's read-ahead,
-  // which leaves a quarter for values that have to be serialized first.
+  // Whether a new buffer may stay in memory. Half of the limit is for buffers, which can be spilled at once.
+  // A quarter is for the data that a snapshot's consumer reads ahead, and the last quarter for values that
+  // must be serialized before they can be spilled.
   [[nodiscard]] bool buffer_fits(size_t size) const { return used() + size <= limit_ / 2; }
   [[nodiscard]] size_t read_ahead_limit() const { return limit_ / 4; }
   // True if the limit is exceeded and spilling can help.

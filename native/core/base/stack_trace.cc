@@ -76,7 +76,7 @@ _Unwind_Reason_Code write_stack_frame(_Unwind_Context* context, void* argument) 
   int interrupted = 0;
   const uintptr_t ip = _Unwind_GetIPInfo(context, &interrupted);
   if (ip == 0) return _URC_END_OF_STACK;
-  // A return address may lie in the next function.
+  // Looks up the byte before a return address, because the address itself may lie in the next function.
   char* const address = reinterpret_cast<char*>(interrupted != 0 ? ip : ip - 1);
   Dl_info info{};
   char line[1024];

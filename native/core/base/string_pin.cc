@@ -166,8 +166,8 @@ void StrBuf::release_to_pins() {
   const std::shared_ptr<SnapshotMemory> memory = source.orphan.memory()->weak_from_this().lock();
   const size_t due = std::min(source.orphan.bytes(), kMaxSpillShare);
   lock.unlock();
-  // One loop iteration can replace any number of strings, so the command that orphans a string spills up to
-  // twice that string's size.
+  // One loop iteration can replace any number of strings, so spilling between iterations might not keep up.
+  // The command that orphans a string therefore spills up to twice that string's size itself.
   for (size_t done = 0; done < 2 * due && memory->should_spill(); done += kSpillStep) {
     if (!StringPin::spill_orphan(memory.get())) break;
   }

@@ -1,8 +1,8 @@
 // A snapshot's view of a long string: the bytes as they were when the pin was made, without a copy.
 //
-// A pin is not a reference, so the key may still change the buffer in place. It calls preserve() first, which
-// copies the affected pages for the pins. When the last reference is released the buffer becomes an orphan:
-// it leaves used_memory, counts against the snapshot budget, and can be spilled.
+// A pin is not a reference, so the key may still change the buffer in place. The writer calls preserve()
+// first, which copies the affected pages for the pins. When the last reference is released the buffer becomes
+// an orphan: it leaves used_memory, counts against the snapshot budget, and can be spilled.
 //
 // Pins are made on the event loop's thread, and may be read and destroyed on any thread.
 #pragma once

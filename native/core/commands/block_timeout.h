@@ -5,7 +5,7 @@
 
 namespace kvasir {
 
-// The start of a timeout is rounded up, so that it never ends early.
+// Rounds up to milliseconds. Used for the start of a timeout, so that the timeout never ends early.
 constexpr int64_t ceil_to_ms(uint64_t us) { return static_cast<int64_t>((us + 999) / 1000); }
 
 // Parses fractional seconds (BLPOP) or milliseconds (XREAD) into the end of the wait, in ms on the monotonic

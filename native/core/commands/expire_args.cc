@@ -53,7 +53,8 @@ const OptionRule* find_rule(Slice word) {
 
 bool option_conflicts(const Call& call, const OptionRule& rule, const SetOptions& earlier) {
   const uint32_t conflicts = earlier.flags & rule.excluded_by;
-  // Redis accepts XX or another IFEQ after IFEQ, and propagates them.
+  // Redis accepts XX or another IFEQ after IFEQ and propagates such a command, so a replayed command may have
+  // that conflict.
   return conflicts != 0 && !(conflicts == kOptIfeq && call.is_replay());
 }
 

@@ -67,8 +67,8 @@ bool condition_holds(uint32_t conditions, int64_t current, int64_t wanted);
 // "invalid expire time in '…' command"
 void invalid_expire_time(const Call& call);
 
-// Whether setting this deadline deletes the key at once. Never while loading or on a replica: there the key
-// is stored anyway, and the AOF or the primary deletes it later.
+// Whether setting this deadline deletes the key at once. Always false while loading or on a replica: the key
+// is then stored anyway, until a later command from the AOF or the primary deletes it.
 inline bool deadline_is_past(const Call& call, int64_t deadline_ms) {
   return call.ks().deadline_passed(deadline_ms);
 }

@@ -12,8 +12,8 @@ inline bool wants_redis_shapes(const Call& call) {
   return !library.starts_with("Glide") && !library.starts_with("ioredis") && !library.starts_with("iovalkey");
 }
 
-// Whether the command has already run on another server or comes from the AOF. An importer relays its
-// source's commands as a client.
+// Whether the command has already run on another server or comes from the AOF. In import mode, that includes
+// the commands that a client with CLIENT IMPORT-SOURCE ON relays from the source server.
 inline bool is_replayed(const Call& call) {
   return call.is_replay() || (call.client.flags.import_source && call.ks().import_mode);
 }

@@ -22,13 +22,13 @@ inline constexpr size_t kLargeElementFraction = 64;
 
 // Decides how to work on `elements` of the `total` elements in e. On kQueued the handler must return at once.
 Slicing plan_work(const Call& call, const Entry& e, size_t elements, size_t total);
-// The same for work on the whole value. Types that cannot be walked in pieces give kWhole.
+// Like plan_work(), for work on the whole value. Returns kWhole for a type that cannot be read in pieces.
 Slicing plan_whole_value(const Call& call, const Entry& e);
 
-// Precondition: the plan is kSliced.
+// Runs `body`, which reads e and writes the reply, in time slices. Precondition: the plan is kSliced.
 void read_in_slices(const Call& call, const Entry& e, std::function<void(Reply&)> body);
 
-// Calls write(Reply&), now or in slices. It must capture by value.
+// Calls write(Reply&), now or in slices. `write` must capture by value, because it may outlive the handler.
 template <class Write>
 void reply_from(const Call& call, const Entry& e, size_t elements, size_t total, const Write& write) {
   const Slicing how = may_be_long(call, elements) ? plan_work(call, e, elements, total) : Slicing::kWhole;
@@ -39,9 +39,10 @@ void reply_from(const Call& call, const Entry& e, size_t elements, size_t total,
   }
 }
 
-// Leaves the edit of a collection, and the reply, to `body`. The handler declares the change as if it were
-// done. The body must not leave the collection empty, and may move it only after its last yield point.
-// `source` is a second key that it reads. Precondition: the plan is kSliced.
+// Runs `body`, which edits a collection and writes the reply, in time slices. The handler calls
+// KeyWriter::changed() as if the edit were already done. The body must not leave the collection empty, and
+// may move the collection only after its last yield point (base/time_slice.h). `source` is a second key that
+// the body reads. Precondition: the plan is kSliced.
 void edit_in_slices(const Call& call, KeyWriter& key, std::function<void(Collection&, Reply&)> body,
                     const Entry* source = nullptr);
 

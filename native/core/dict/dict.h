@@ -302,8 +302,9 @@ class Dict {
   //
   // The cursor counts with its bits reversed (the idea of Pieter Noordhuis, Redis 2.8): a step with mask m
   // covers all hashes equal to the cursor in the bits of m, and goes on with the next such class in the order
-  // of reversed bits. That order is the same for all sizes, so m may differ from step to step. By (I1) the
-  // class of the cursor is one chain, or, moved by a shrink, a part of one.
+  // of reversed bits. That order is the same for all sizes, so m may differ from step to step. By invariant
+  // (I1) above, the cursor's class is one whole chain, or a part of one chain if a shrink has already moved
+  // the class.
   template <class F>
   uint64_t scan(uint64_t cursor, F&& emit) {
     if (table_[0] == nullptr) return 0;
@@ -362,8 +363,8 @@ class Dict {
   }
 
   // Visits every element once. Rehashing is paused while an iterator exists. Elements may be erased at any
-  // time, an element inserted meanwhile may or may not be visited, and an insert may make next() return an
-  // element of the bucket it is in a second time.
+  // time, an element inserted meanwhile may or may not be visited, and an insert may make next() repeat an
+  // element of the iterator's current bucket.
   class Iterator {
    public:
     explicit Iterator(Dict& d) : dict_(&d), index_(d.cursor_) { d.pause_rehash(); }

@@ -86,8 +86,9 @@ void table_rehash_done(Bucket* table, size_t buckets) {
   const size_t bytes = buckets * sizeof(Bucket);
   if (bytes < kDiscardBytes || !mem_huge_pages()) return;
   madvise(table, bytes, MADV_HUGEPAGE);
-  // khugepaged would take minutes. Collapse one huge page at a time, so that a page fault on the event loop
-  // waits for at most one. If the array has been freed by then, the call fails or is harmless.
+  // khugepaged would take minutes to collapse the array, so do it here. Collapse one huge page at a time, so
+  // that a page fault on the event loop waits for at most one. If the array has been freed by then, the call
+  // fails or is harmless.
   run_in_background([table, bytes] {
     for (size_t at = 0; at < bytes; at += kDiscardBytes) {
       if (!alloc_detail::collapse(reinterpret_cast<char*>(table) + at)) return;
@@ -99,7 +100,8 @@ void table_presized(Bucket* table, size_t buckets) {
   const size_t bytes = buckets * sizeof(Bucket);
   if (TimeSlice::current() == nullptr || bytes < kDiscardBytes || !mem_huge_pages())
     return table_rehash_done(table, buckets);
-  // Otherwise the first few inserts would fault in all huge pages, with no yield point between them.
+  // Touches each huge page now, and yields in between. Otherwise the first few inserts would fault in all
+  // huge pages without a pause.
   madvise(table, bytes, MADV_HUGEPAGE);
   const YieldPoints points;
   for (size_t at = 0; at < buckets; at += kDiscardBytes / sizeof(Bucket)) {

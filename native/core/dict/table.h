@@ -24,11 +24,11 @@ void table_free(Bucket* table, size_t buckets);
 // no effect on an array that is too small to be mapped.
 void table_discard(Bucket* table, size_t buckets, size_t first, size_t count);
 // Call when a rehash has finished filling the array: the background thread then collapses it into huge pages.
-// Enabling them earlier would make a first touch zero 2 MiB at once, which can take 5 ms in a virtual
-// machine.
+// With huge pages from the start, the first write to each page would zero 2 MiB at once, which can take 5 ms
+// in a virtual machine.
 void table_rehash_done(Bucket* table, size_t buckets);
-// As table_rehash_done(), for the first array of a dict, which is still empty. In a long command this is a
-// yield point.
+// As table_rehash_done(), for the first array of a dict, which is still empty. In a command that runs in time
+// slices, this call may yield (base/time_slice.h).
 void table_presized(Bucket* table, size_t buckets);
 // Bytes that table_try_alloc(buckets) occupies.
 size_t table_bytes(size_t buckets);

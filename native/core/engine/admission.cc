@@ -130,7 +130,7 @@ Verdict Admission::check(Client& c, const Pending& p, Origin origin) {
     flags = engine_.scripts.command_flags(cmd, p.args());
   if (is_exec(c, cmd)) {
     flags |= transaction_flags(engine_.scripts, *c.transaction);
-    // The conditions of EXEC read keys.
+    // An EXEC with conditions (IFEQ, NX, ...) reads keys, so it counts as a read command.
     if (p.request.argc > 1) flags = (flags | kCmdReadonly) & ~(kCmdLoading | kCmdStale);
   }
   const bool writes = (flags & kCmdWrite) != 0;
@@ -228,7 +228,8 @@ bool Admission::refuse_on_disk_error(Client& c, const Pending& p, uint64_t flags
   if ((flags & kCmdWrite) == 0 && !ping) return false;
   // A replica still serves reads, so its clients' PING succeeds.
   if (!c.flags.primary) return !(core_.replica && ping) && reject(c, p, disk_error());
-  // The primary's PING has nothing to persist, so the disk may still recover before the next write.
+  // A write from the primary is fatal here, but its PING is not: a PING has nothing to persist, and the disk
+  // may still recover before the next write.
   if (!ping && !core_.settings.replica_ignore_disk_write_errors) {
     core_.log(LogLevel::kWarning, "Replica was unable to write command to disk.");
     core_.hooks->emit(PanicEvent{});
@@ -318,7 +319,8 @@ std::string Admission::disk_error() const {
 }
 
 Verdict Admission::postpone_for_pause() {
-  // The pause may begin and end between two calls of refresh_pauses().
+  // Records the pause now. It may begin and end between two calls of refresh_pauses(), which would then not
+  // notice that this request can be retried.
   pause_scope_ = std::max(pause_scope_, core_.pauses.scope());
   return Verdict::kPostponed;
 }

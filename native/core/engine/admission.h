@@ -28,10 +28,11 @@ class Admission {
   // May evict keys and clients, to get below the memory limits.
   Verdict check(Client& c, const Pending& p, Origin origin);
 
-  // Writes are refused until the disk works again.
+  // Whether a save or an AOF write has failed. Writes are then refused until the disk works again.
   [[nodiscard]] bool disk_failed() const;
   [[nodiscard]] std::string disk_error() const;
-  // Expires pauses and updates the write gates. True if postponed requests should be retried.
+  // Expires pauses, and checks whether a slot export or the replication throttle may still postpone writes.
+  // Returns true if postponed requests should be retried.
   bool refresh_pauses();
   // A slot export has begun, and may postpone writes from now on.
   void export_begun() { gates_writes_ = true; }

@@ -23,8 +23,8 @@ class AofLoader {
     kBadCommand  // unknown command, wrong arity or database out of range; see error()
   };
 
-  // Reads fd from its current position, which is `offset` in the file, and takes ownership of it. The engine
-  // must already be in the loading state, and stays in it until after the last file.
+  // Takes ownership of fd, and reads from its current position, which is `offset` in the file. The engine
+  // must already be in the loading state, and stays in that state until after the last file.
   AofLoader(Engine* engine, int fd, uint64_t offset);
   ~AofLoader();
   AofLoader(const AofLoader&) = delete;

@@ -42,8 +42,9 @@ void Background::cron(int64_t hz) {
   if (!core_.loading) engine_.defrag.cron(core_.mono_us);
 }
 
-// A hash that long commands read back to back is always held by one of them (keyspace/key_hold.h) when the
-// expiry cycle runs, so its fields are expired here, between two reads.
+// The expiry cycle skips a hash while a long command is reading it (keyspace/key_hold.h). If long commands
+// read a hash back to back, the cycle would always skip it, so its fields are expired here, between two such
+// commands.
 bool Background::run_long_command(uint64_t clients_us) {
   Keyspace& ks = core_.keyspace;
   const Entry* const read = ks.hold().source;
@@ -62,14 +63,14 @@ bool Background::run_long_command(uint64_t clients_us) {
 bool Background::between_turns() {
   DCHECK(core_.execution == nullptr);
   if (std::exchange(flushed_, false)) core_.hooks->emit(FlushedEvent{});
-  // The length of a slice depends on clients_us. It is the CPU time since the last slices ended: counting
+  // The length of a slice depends on clients_us, the CPU time used since the previous slices ended. Counting
   // those slices, or time in which the thread was preempted, would lengthen slices on an idle server too.
   const uint64_t clients_us = slices_ended_cpu_us_ == 0 ? 0 : thread_cpu_us() - slices_ended_cpu_us_;
   bool more = engine_.loading.run();
   if (run_long_command(clients_us)) more = true;
   if (engine_.saves.run()) more = true;
-  // A failover waits for the replica to reach the primary's offset, which the sweeper's deletions would
-  // advance.
+  // A failover waits for the replica to reach the primary's offset, so the slot sweeper must not advance that
+  // offset by deleting keys.
   const bool failing_over = core_.pauses.scope_of(PauseReason::kFailover) != PauseScope::kNone;
   if (!failing_over && engine_.sweeper.run()) more = true;
   if (engine_.exports.run()) more = true;

@@ -22,8 +22,8 @@ class Background {
   bool between_turns();
   // Whether no background work is due and no message is waiting to be sent.
   [[nodiscard]] bool is_idle() const;
-  // Reports a flush to the control plane between turns: a load, which flushes, runs on a fiber that must not
-  // enter JavaScript.
+  // Notes a flush, to be reported to the control plane between turns. The report cannot be immediate, because
+  // a load flushes on a fiber, which must not enter JavaScript.
   void report_flush() { flushed_ = true; }
 
  private:

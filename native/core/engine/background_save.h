@@ -22,7 +22,8 @@ class BackgroundSaves {
  public:
   static constexpr uint64_t kMinSliceUs = 100;
   static constexpr uint64_t kMaxSliceUs = 1000;
-  // After a long turn, a slice lasts this fraction of it, so that no load can starve a save.
+  // After a long turn, a slice lasts at least the turn's length divided by this, even beyond kMaxSliceUs, so
+  // that heavy traffic cannot starve a save.
   static constexpr uint64_t kLongTurnDivisor = 4;
   // How long to wait when the writer's queue is full.
   static constexpr uint64_t kPauseUs = 1000;

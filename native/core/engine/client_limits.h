@@ -13,7 +13,8 @@ class ClientLimits {
 
   // True if the client is over its class's output limit. It is then closed, logged and counted.
   bool enforce_output_limit(Client& c);
-  // A client's memory has changed in the middle of a turn: updates its account before the next command.
+  // Call when a client's memory use has changed in the middle of a turn. Updates the total for
+  // maxmemory-clients before the next command.
   void client_changed(Client& c) {
     if (core_.settings.maxmemory_clients != 0 && !c.flags.close_asap) core_.client_memory.update(c);
   }

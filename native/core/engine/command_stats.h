@@ -21,10 +21,10 @@ class CommandStats {
  public:
   explicit CommandStats(Engine* engine);
 
-  // After a handler has returned. A command that has blocked counts when its wait ends.
-  // Defined in command_stats_inl.h.
+  // Counts a command after its handler has returned. A command that has blocked is counted when its wait
+  // ends. Defined in command_stats_inl.h.
   [[gnu::always_inline]] inline void count_call(const Call& call, CommandCost cost);
-  // A blocked command has been answered without running again.
+  // Counts a blocked command that has been answered without running again.
   void count_ended_wait(Client& c, uint64_t run_ns);
   // Counts the errors replied since the last call, as failures of the command if one is given.
   void count_errors(Client& c, Command* command);
@@ -37,7 +37,8 @@ class CommandStats {
 
   // CLUSTER SLOT-STATS: a request that has been executed or queued.
   void count_slot_request(const Command& command, uint64_t wire_bytes);
-  // CLUSTER SLOT-STATS: bytes added to the replication log, which was in database `db` before.
+  // CLUSTER SLOT-STATS: counts bytes added to the replication log. `db` is the database that the log had
+  // selected before those bytes.
   void count_slot_replication(uint64_t bytes, int db);
 
  private:

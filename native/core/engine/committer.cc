@@ -25,7 +25,8 @@ void Committer::suspend() {
   suspended_ = true;
   required_.clear();
   const int64_t log_end = core_.replication.offset();
-  // The commit offset must not rise, which would release held replies.
+  // restart() sets the commit offset to log_end - 1. Call it only to lower the offset, because a higher
+  // offset would release replies that still wait for a commit.
   if (core_.commits.committed() >= log_end) core_.commits.restart(log_end);
   core_.commits.mark_written(log_end);
   core_.commits.awaited = logged_ = polled_ = -1;
@@ -88,7 +89,7 @@ void Committer::commit_acknowledged() {
   if (must_poll && std::exchange(polled_, last_write) != last_write) engine_.propagator.request_acks();
 }
 
-// Sends the announcement as the argument of REPLCONF GETACK, which Valkey and Redis replicas ignore.
+// Sends the announcement as the argument of REPLCONF GETACK. Valkey and Redis replicas ignore that argument.
 void Committer::announce(Slice value) {
   const Slice argv[] = {{"REPLCONF", 8}, {"GETACK", 6}, value};
   engine_.propagator.send_to_replicas(argv);
@@ -96,7 +97,8 @@ void Committer::announce(Slice value) {
 
 void Committer::announce_commit() {
   CommitOffsets& commits = core_.commits;
-  // A failover and a shutdown wait for the replicas to reach a fixed offset.
+  // An announcement advances the replication offset, so none is sent while a failover or a shutdown waits for
+  // the replicas to reach a fixed offset.
   const bool frozen =
       engine_.propagator.failing_over() || core_.pauses.scope_of(PauseReason::kShutdown) != PauseScope::kNone;
   if (frozen || suspended_) return;

@@ -1,6 +1,7 @@
-// Advances the commit offset of `durable-replication`, once per iteration. A primary commits what its
-// required replicas have acknowledged, and announces that to replicas that ask. A replica acknowledges what
-// it has applied. The control plane decides which replicas are required (src/replication/in-sync-set.ts).
+// Advances the commit offset of `durable-replication` (state/commit_offsets.h), once per event loop turn. A
+// primary commits what its required replicas have acknowledged, and announces that to replicas that ask. A
+// replica acknowledges what it has applied. The control plane decides which replicas are required
+// (src/replication/in-sync-set.ts).
 #pragma once
 
 #include <cstdint>
@@ -19,8 +20,8 @@ class Committer {
   void set_enabled(bool enabled);
   // Commits nothing until require(), and then only after the required replicas have acknowledged the log.
   void suspend();
-  // `replicas` are client IDs; an unknown one blocks all commits. `copies` of them count for
-  // min-replicas-to-write.
+  // Sets the replicas that must acknowledge a write before it is committed. `replicas` are client IDs; an
+  // unknown ID blocks all commits. `copies` is the number of replicas that count for min-replicas-to-write.
   void require(std::vector<uint64_t> replicas, int64_t copies);
   // Called when a full sync starts to replace the data set, or has replaced it.
   void data_replaced();
@@ -36,8 +37,8 @@ class Committer {
   // The highest offset that a replica may acknowledge. A restart must not lose what it has acknowledged.
   [[nodiscard]] int64_t acknowledgeable() const;
 
-  // Identifies this replica's copy of the data in its ACKs. 0: the replica does not ask to join the in-sync
-  // set.
+  // Identifies this replica's copy of the data in its ACKs. 0: the replica does not ask to join the set of
+  // required replicas.
   uint64_t copy_id = 0;
   uint64_t max_hold_ms = 0;
 

@@ -107,7 +107,8 @@ bool Defragmenter::step(uint64_t until_us) {
   return pass_.stage == Stage::kRelease ? mem_release_step() : mem_flush_step();
 }
 
-// Some waste cannot be recovered, such as that around shared buffers. It must not keep the scan running.
+// Some waste cannot be recovered, such as that around shared buffers. So that such waste does not keep the
+// scan running, a pass that gained little delays the next pass.
 void Defragmenter::finish() {
   stop();
   const size_t waste = allocator_waste();

@@ -26,7 +26,7 @@ class Dispatcher {
     p->hash_first_key(core_.keyspace.clustered());
   }
   Executed execute(Client& c, Pending& p);
-  // The client's blocked request has been answered without running again.
+  // Call when the client's blocked request has been answered without running again.
   static void wait_ended(Client& c);
   // Runs a well-formed command from a file, without checks, statistics or propagation.
   void replay(Client& c, Pending& p);
@@ -41,8 +41,8 @@ class Dispatcher {
     bool changed;  // Execution::changed
   };
   Result admit_and_dispatch(Client& c, Pending& p, Origin origin);
-  // A request from the primary or from the source of a slot import. An error means that the two have
-  // diverged.
+  // Runs a request from the primary or from the source of a slot import. An error means that this server's
+  // data differs from the sender's.
   [[gnu::noinline]] Executed execute_replicated(Client& c, Pending& p);
   void queue(Client& c, Pending& p);
   // Runs a request in a new execution. Returns Execution::changed.

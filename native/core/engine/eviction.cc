@@ -25,7 +25,7 @@ constexpr unsigned kKeysPerCheck = 16;
 uint64_t time_limit_us(int64_t tenacity) {
   if (tenacity >= 100) return std::numeric_limits<uint64_t>::max();
   if (tenacity <= 10) return static_cast<uint64_t>(std::max<int64_t>(0, tenacity)) * 50;
-  // Uses long double, because powl has the same symbol version in every glibc.
+  // Uses long double, because powl, unlike pow, has the same symbol version in every glibc.
   const auto factor = static_cast<double>(std::pow(static_cast<long double>(1.15), tenacity - 10));
   return static_cast<uint64_t>(500.0 * factor);
 }

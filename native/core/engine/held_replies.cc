@@ -10,7 +10,8 @@ namespace kvasir {
 
 namespace {
 
-// The writes of a busy script have no offset until it ends, but subscribers already have their events.
+// The offset of output that is held during a busy script. The script's writes have no replication offset
+// until it ends, but their events are already in the subscribers' output.
 constexpr int64_t kUnresolved = std::numeric_limits<int64_t>::max();
 constexpr double kRecentWeight = 1.0 / 64;
 
@@ -26,7 +27,8 @@ uint64_t output_end(const Client& c) { return c.net_out + c.out.bytes(); }
 bool HeldReplies::exposes_data(const Command& command) {
   if ((command.flags & (kCmdWrite | kCmdReadonly)) != 0) return true;
   const std::string& name = command.fullname;
-  // Sentinel publishes and pings on the same connection, and would treat a held reply as a failure.
+  // The replies of PUBLISH and SPUBLISH are not held: Sentinel publishes and pings on the same connection,
+  // and would treat a held reply as a failure.
   if ((command.flags & kCmdMayReplicate) != 0) return name != "publish" && name != "spublish";
   return command.program != Program::kNone || name == "exec" || name == "function|list" ||
          name == "function|dump" || name == "cluster|countkeysinslot" || name == "cluster|getkeysinslot";
@@ -98,7 +100,7 @@ bool HeldReplies::has_uncommitted_write(const Client& c) const {
 }
 
 bool HeldReplies::has_uncommitted(const Client& c) const {
-  // Checks the client's last write too, because with CLIENT REPLY OFF it has no held replies.
+  // Checks the client's last write too, because a client with CLIENT REPLY OFF has no replies to hold.
   return !replicates(c) && (!c.held.parts.empty() || (!core_.replica && has_uncommitted_write(c)));
 }
 

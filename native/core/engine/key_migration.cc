@@ -43,7 +43,8 @@ bool conflicts_with_migration(const Core& core, const Command& command, const Re
                               bool in_source_db) {
   const std::span<const Slice> argv(request.argv, request.argc);
   if (command.key_rule == KeyRule::kMigrate || may_use_unnamed_keys(command, argv)) return true;
-  // During a pause the migration cannot commit, and one of these commands may have to end the pause.
+  // These commands wait for the MIGRATE, except during a client pause. The MIGRATE cannot finish during a
+  // pause, and one of these commands may be needed to end the pause.
   if (needs_settled_data(command, argv)) return core.pauses.scope() == PauseScope::kNone;
   if (!in_source_db && command.db_args == DbArgs::kNone) return false;
   std::vector<KeyAccess> keys;

@@ -1,6 +1,7 @@
 // Isolates the MIGRATE in flight from other requests, and commits it. See state/migrate.h.
 //
-// Expiry and eviction may remove a key in flight. Its name stays locked, and the target has its deadlines.
+// Expiry and eviction may remove a key in flight. Requests for that key still wait, and the target has
+// already been sent the key's expiry times.
 #pragma once
 
 #include "state/core.h"

@@ -20,10 +20,10 @@ namespace {
 constexpr uint64_t kSliceUs = 10000;
 // Shorter slices while clients are served during the load.
 constexpr uint64_t kServingSliceUs = 1000;
-// Buffered input is moved on every push, so the buffer is kept small.
+// Each push() moves the buffered input in memory, so the buffer is kept small.
 constexpr size_t kMaxBufferedBytes = 512 * 1024;
 
-// A keyspace that is loaded aside sends no events.
+// Discards the events of the separate keyspace that a load with `aside` fills.
 Signals muted_signals;
 
 }  // namespace

@@ -38,8 +38,8 @@ void PrimaryStream::applied(const Client& primary, const Pending& p, int db_befo
   if (transaction_.capacity() > kKeptTransactionBytes) std::string().swap(transaction_);
 }
 
-// SELECT is examined on arrival, because inside a transaction it fails only when the writes are already
-// queued.
+// A SELECT of a missing database is detected on arrival. Inside a transaction it would fail only at EXEC,
+// when the writes after it are already queued.
 bool PrimaryStream::admit(Client& primary, const Pending& p) {
   if (p.command == nullptr) return true;
   Replication& replication = core_.replication;

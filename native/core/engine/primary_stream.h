@@ -1,6 +1,6 @@
 // On a replica: passes the primary's commands on to the replication log, and so to the AOF and chained
-// replicas, and acknowledges them. The parser takes only arrays from a primary, so encoding a command again
-// gives the primary's bytes and offsets.
+// replicas, and acknowledges them. The parser accepts only RESP arrays from a primary, so re-encoding a
+// command reproduces the primary's bytes, and the replication offsets match.
 #pragma once
 
 #include <cstdint>

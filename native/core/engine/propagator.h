@@ -36,8 +36,9 @@ class Propagator {
   // one.
   void record_control(std::span<const Slice> argv);
 
-  // A demotion inside a transaction takes effect when that commits. Otherwise its writes would stay in the
-  // data set without reaching the log, and a partial resynchronization would keep them.
+  // A demotion inside a transaction takes effect when the transaction commits. Otherwise the transaction's
+  // writes would stay in the data set without reaching the log, and a partial resynchronization would keep
+  // them.
   void set_role(bool replica);
 
   // Commands for replicas alone. PING and GETACK are omitted while a failover has paused writes, because the
@@ -47,7 +48,8 @@ class Propagator {
   void request_acks();
   [[nodiscard]] bool failing_over() const;
 
-  // The persist phase of a turn. False: the AOF's durability guarantee is broken, so no reply may be sent.
+  // Writes the AOF, before a turn's replies are sent. Returns false if the AOF's durability guarantee is
+  // broken, so that no reply may be sent.
   [[nodiscard]] bool persist();
   // Whether a restart after a power loss would load the writes that a WAITAOF waits for.
   [[nodiscard]] bool is_durable(const WaitsForReplicas& what) const;

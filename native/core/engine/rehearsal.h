@@ -1,8 +1,9 @@
 // Makes keyspace changes temporary, for the script debugger. While a Rehearsal exists, keyspace events and
 // observers are muted, and its destructor rolls all changes back.
 //
-// It is the target of a snapshot walk that is never stepped, so it receives each entry just before that
-// entry's first change. Databases must not be flushed or swapped meanwhile.
+// A Rehearsal is the target of a snapshot walk (keyspace/snapshot.h) that never scans. So it receives only
+// the entries that change, each just before its first change. Databases must not be flushed or swapped
+// meanwhile.
 #pragma once
 
 #include <memory>

@@ -116,8 +116,9 @@ uint64_t Scripts::command_flags(const Command& command, std::span<const Slice> a
   return flags;
 }
 
-// The error that prevents a script from starting, or empty. It matters for scripts with declared flags and
-// inside transactions; Admission has made similar checks on client requests, through command_flags().
+// Returns the error that prevents a script from starting, or "". Admission has already made similar checks on
+// client requests, through command_flags(). These checks matter for scripts with declared flags and inside
+// transactions.
 std::string Scripts::state_error(const Execution& execution) const {
   const Core& core = engine_.core;
   const bool silent = (flags_ & kProgramSilent) != 0;

@@ -30,7 +30,7 @@ enum ProgramFlag : uint32_t {
   kProgramAllowCrossSlot = 1 << 4,
   // No shebang line: each command is checked when the script calls it.
   kProgramSilent = 1 << 5,
-  // Its strings are text (base/text.h), not bytes.
+  // The script's strings are text (base/text.h), not bytes.
   kProgramText = 1 << 6,
 };
 

@@ -94,7 +94,8 @@ bool SlicedCommands::conflicts(const Command& command, std::span<const Slice> ar
 }
 
 bool SlicedCommands::postpones(const Client& c, const Pending& p) {
-  // A blocked client that is being served must not be postponed, or a later client would take its element.
+  // A blocked client whose command is being rerun must not be postponed, or a later client would take the
+  // element that it was waiting for.
   if (c.flags.fake || c.flags.slot_import || c.resumed != nullptr) return false;
   const auto queued_conflicts = [&](const Transaction::Queued& queued) {
     return conflicts(*queued.command, queued.request.args());
@@ -141,8 +142,8 @@ bool SlicedCommands::continue_deletion() {
   return true;
 }
 
-// Never inlined: key lookups call this function, and GET inlines everything that it calls. Inlining it there
-// adds 15 minutes to the link time.
+// Never inlined: key lookups call this function, and GET inlines everything that it calls. Inlining this
+// function into GET adds 15 minutes to the link time.
 [[gnu::noinline, gnu::cold]] void SlicedCommands::complete() {
   run_slice(std::numeric_limits<uint64_t>::max());
 }

@@ -24,7 +24,7 @@ class SlicedCommands final : private KeyHolder {
   SlicedCommands(const SlicedCommands&) = delete;
   SlicedCommands& operator=(const SlicedCommands&) = delete;
 
-  // As Executor::request_slices() and Executor::start_slices().
+  // These implement Executor::request_slices() and Executor::start_slices().
   Slicing request(const Call& call);
   Reply& start(const Call& call, SlicedWork work);
 
@@ -35,8 +35,8 @@ class SlicedCommands final : private KeyHolder {
 
   // The slice at the end of a turn in which clients took `clients_us`. True: the loop should turn again soon.
   bool run(uint64_t clients_us);
-  // Starts the next command if none is running. Work that waited for the held keys runs between run() and
-  // this.
+  // Starts the next command if none is running. It is separate from run(), so that work that waited for the
+  // held keys can run between the two calls.
   void start_queued();
   // Continues a deletion at once, because memory is short. False: none is running.
   bool continue_deletion();

@@ -18,14 +18,16 @@ namespace {
 constexpr uint64_t kExportSliceUs = 1000;
 constexpr size_t kChunkBytes = 64 << 10;
 constexpr uint64_t kFreeUs = 5000;  // how long the gate stays open between closing attempts
-// The gate reopens once this many bytes may be written, or after kLongestHoldUs at the latest.
+// The write gate (slot_export.h) reopens once this many bytes may be written, or after kLongestHoldUs at the
+// latest.
 constexpr uint64_t kMinAllowance = 16 << 10;
 constexpr uint64_t kAllowanceDivisor = 64;
 constexpr std::string_view kProbeCapability = "kvasir-at";  // src/cluster/migration/job.ts, PLACE
 
 uint64_t headroom(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
-// Makes the walks deliver the keys of a command, which an export's target needs before the command.
+// Makes the running snapshots serialize a command's keys now, because the target must have those keys before
+// it runs the command.
 void deliver_command_keys(Core& core, int db, std::span<const Slice> argv) {
   const Command* command = core.table.find(argv[0]);
   if (command == nullptr || command->single_key()) return;
@@ -357,8 +359,8 @@ bool SlotExports::step_snapshot(Job& job, uint64_t until_us) {
     job.walk_due_us = delay_us == 0 ? 0 : mono_us() + delay_us;
   } else {
     job.end_snapshot();
-    // Probes before sending the mark, at which the target asks for the write pause. By then it is known
-    // whether the target answers probes.
+    // Sends a probe before `mark`, the end-of-snapshot message at which the target asks for the write pause.
+    // So by the time of that request, we know whether the target answers probes.
     job.send_probe();
     job.emit_bytes(job.mark);
     engine_.core.hooks->emit(ExportSnapshotDoneEvent{job.id});
@@ -370,7 +372,7 @@ bool SlotExports::step(Job& job, uint64_t until_us) {
   const Client& c = *job.client;
   if (c.flags.close_asap) return false;
   while (job.walk != nullptr) {
-    // If the output is full, the event loop calls this again once the socket has taken some of it.
+    // If the output is full, the event loop calls this function again once the socket has taken some output.
     if (c.out.bytes() >= kMaxWaitingBytes || !step_snapshot(job, until_us)) return false;
     if (mono_us() >= until_us) return true;
   }

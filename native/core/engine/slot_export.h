@@ -1,6 +1,6 @@
 // The source side of atomic slot migration. Sends the slots' contents as commands: a point-in-time snapshot
-// (a keyspace walk), and every change since. They go to the output of the client that is connected to the
-// target; whatever its socket cannot take yet is queued here.
+// (a walk, see keyspace/snapshot.h), and every change since. They go to the output of the client that is
+// connected to the target; whatever its socket cannot take yet is queued here.
 //
 // Changes are interleaved with the snapshot. The walk delivers a key before a command changes it, so the
 // target has the key's value from just before that command; keys that the command only reads are delivered

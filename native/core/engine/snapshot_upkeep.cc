@@ -20,7 +20,8 @@ constexpr size_t kTrimFromBytes = size_t{12} << 20;
 bool SnapshotUpkeep::run(uint64_t clients_us) {
   Snapshots& snapshots = core_.keyspace.snapshots();
   if (!snapshots.active() && !unfinished() && !snapshots.memory().should_spill()) return false;
-  // Over budget, a slice is twice as long as the clients' work before it, so writers cannot outrun it.
+  // While snapshots exceed their memory budget, a slice is twice as long as the clients' work before it, so
+  // that spilling keeps up with the writers.
   const uint64_t wanted_us = snapshots.memory().should_spill() ? 2 * clients_us : clients_us;
   unfinished_ = snapshots.maintain(mono_us() + std::clamp(wanted_us, kMinUpkeepSliceUs, kMaxUpkeepSliceUs));
   return unfinished_;

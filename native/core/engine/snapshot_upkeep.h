@@ -11,8 +11,8 @@ class SnapshotUpkeep {
  public:
   explicit SnapshotUpkeep(Core* core) : core_(*core) {}
 
-  // Runs one slice, in proportion to the clients' work since the last. Returns true if the loop should run
-  // again soon.
+  // Runs one slice, whose length follows `clients_us`, the time spent on clients since the previous slice.
+  // Returns true if the loop should run again soon.
   bool run(uint64_t clients_us);
   [[nodiscard]] bool unfinished() const { return unfinished_; }
   // Logs spill errors, and returns freed memory to the system after the last snapshot.

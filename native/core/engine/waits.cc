@@ -107,8 +107,9 @@ void Waits::reject(Client& c, const std::string& error) {
 void Waits::reject_for_demotion() {
   std::vector<Client*> blocked;
   for (const auto& [id, c] : core_.clients) {
-    // A READONLY client may go on waiting for keys on a replica. WAIT may not: a resynchronization can drop
-    // its write, and the new history would still reach its offset.
+    // A READONLY client may go on waiting for keys on a replica. A client in WAIT may not: a
+    // resynchronization can drop the client's write, and WAIT would still succeed once the new primary's log
+    // reaches that write's offset.
     const bool stays =
         c->flags.readonly && c->last_command != nullptr && (c->last_command->flags & kCmdWrite) == 0;
     // In a cluster, apply_cluster_state() redirects the clients that wait for keys.

@@ -51,7 +51,7 @@ struct KeyRef {
 // The two dicts of a slot.
 enum class KeyIndex : uint8_t { kAll, kExpiring };
 
-// Indexes hashes that have expiring fields, by each hash's indexed deadline, hash_filed_ms (field_expiry.cc).
+// Gives the deadline under which a hash with expiring fields is indexed (field_expiry.cc).
 struct FiledHash {
   static int64_t deadline(const Entry* e) { return hash_filed_ms(e->collection()); }
 };
@@ -73,7 +73,7 @@ struct SlotDicts {
   [[nodiscard]] const EntryDict& dict(KeyIndex i) const { return i == KeyIndex::kAll ? keys : expires; }
   size_t dated_hashes = 0;  // entries of `keys` that are hashes with expiring fields
   uint8_t walk_bits = 0;    // the walk bits of every entry in `keys` while no walk is running (entry.h)
-  // The owner of each walk bit, or nullptr (keyspace/snapshot.h).
+  // For each walk bit, the snapshot scan that is using it, or nullptr (keyspace/snapshot.h).
   std::array<DictScan*, Entry::kWalkBits> scans = {};
 };
 

@@ -50,7 +50,8 @@ void DefragScan::step_unfinished(Database& db, uint64_t until_us) {
   unfinished_.pop_back();
 }
 
-// A move keeps the walk bits, so a snapshot that has yet to reach the entry is not affected.
+// Moving an entry keeps its walk bits (entry.h), so a snapshot that has yet to reach the entry is not
+// affected.
 Entry* DefragScan::visit(Database& db, SlotDicts& dicts, Entry* e, uint64_t until_us) {
   const uint64_t hits = relocator.hits;
   if (relocator.should_move(e)) e = move_entry(db, dicts, e);
@@ -78,7 +79,7 @@ Entry* DefragScan::move_entry(Database& db, SlotDicts& dicts, Entry* e) {
   return e;
 }
 
-// A snapshot points into the collections that it has open.
+// A collection that a snapshot is reading in pieces must not move, because the snapshot points into it.
 bool DefragScan::may_scan_collection(const Entry& e) {
   if (e.type() == Type::kString) return false;
   const bool open = value_walked(e);

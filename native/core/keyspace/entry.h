@@ -10,10 +10,10 @@
 // `encoding` is what OBJECT ENCODING reports, and follows Valkey's embstr/raw rules. kEmbedded tells whether
 // the bytes are really embedded: we embed longer strings than Valkey does.
 //
-// Walk bits: bit k tells whether snapshot walk k has delivered this entry. With no walk running, they equal
-// the walk bits of the entry's dict. A walk starts by flipping its bit in the dict, which marks every entry
-// as undelivered at once; delivering or inserting an entry sets its bits to the dict's. A write to an entry
-// whose bits differ delivers the entry first.
+// Walk bits: bit k tells whether snapshot walk k (keyspace/snapshot.h) has delivered this entry. With no walk
+// running, they equal the walk bits of the entry's dict. A walk starts by flipping its bit in the dict, which
+// marks every entry as undelivered at once; delivering or inserting an entry sets its bits to the dict's. A
+// write to an entry whose bits differ delivers the entry first.
 #pragma once
 
 #include <cstdint>
@@ -89,7 +89,8 @@ class Entry {
     memcpy(&v, embedded_start(), sizeof v);
     return v;
   }
-  // False, without a change, if the entry is too narrow for it. Precondition: is_int().
+  // Sets the integer. Returns false, without a change, if the entry holds an int32 and `v` does not fit.
+  // Precondition: is_int().
   [[nodiscard]] bool try_set_int(int64_t v) {
     if (!is_narrow_int()) {
       set_word(static_cast<uint64_t>(v));

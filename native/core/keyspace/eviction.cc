@@ -34,7 +34,8 @@ bool EvictionSampler::pick(const EvictionRule& rule, size_t samples, Pick* out) 
   if (rule.order == EvictionOrder::kNone) return false;
   if (rule.order == EvictionOrder::kRandom) return pick_random(rule.candidates, out);
   samples = std::clamp<size_t>(samples, 1, kMaxSamples);
-  // A round may find only deleted keys. They leave the pool, so the next round finds a key if one exists.
+  // A round may find only deleted keys. Those leave the pool, so the next round finds an existing key if
+  // there is any.
   while (true) {
     bool any = false;
     for (int i = 0; i < ks_.databases(); i++) {

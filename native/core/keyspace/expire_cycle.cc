@@ -24,7 +24,7 @@ void average_ttl(Database& db, int64_t sum, int64_t samples, uint64_t steps) {
   if (db.avg_ttl_ms == 0) {
     db.avg_ttl_ms = now;
   } else {
-    // Uses long double, because powl has the same symbol version in every glibc.
+    // Uses long double, because powl, unlike pow, has the same symbol version in every glibc.
     const auto weight = static_cast<double>(std::pow(static_cast<long double>(0.98), steps));
     db.avg_ttl_ms = now + static_cast<int64_t>(static_cast<double>(db.avg_ttl_ms - now) * weight);
   }

@@ -2,9 +2,10 @@
 // fields, which the expiry cycle uses to remove expired fields.
 //
 // A hash is indexed under a deadline (hash_filed_ms) no later than that of any of its fields, so the index
-// never misses an expired field. It may be earlier, since removing fields does not reindex the hash; the
-// cycle then visits it once without removing anything, and reindexes it. The cycle defers hashes that a long
-// command holds, and those in a slot that is being imported, whose owner decides when fields expire.
+// never misses an expired field. The indexed deadline may be too early, since removing fields does not
+// reindex the hash. The cycle then visits the hash once without removing anything, and reindexes it. The
+// cycle defers hashes that a long command is using (keyspace/key_hold.h). It also defers those in a slot that
+// is being imported, because the slot's owner decides when their fields expire.
 #include <algorithm>
 #include <array>
 

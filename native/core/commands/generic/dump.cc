@@ -124,7 +124,8 @@ void restore_command(Call& call) {
       call.propagation().rewrite({ks.lazyfree_server_del ? "UNLINK" : "DEL", k.key});
     return reply.ok();
   }
-  // Replicas and the AOF get the formats of Valkey 9.1, where the value has one.
+  // A payload from Redis or from a newer RDB version is propagated in the format of Valkey 9.1, if Valkey 9.1
+  // can represent the value.
   const std::string converted = (is_redis_version(version) || version > kRdbVersion) && call.propagating()
                                     ? portable_payload(*e, call.core.settings.rdb_compression)
                                     : "";

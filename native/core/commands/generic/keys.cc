@@ -83,7 +83,7 @@ void randomkey_command(Call& call) {
   }
 }
 
-// Both keys changed, which counts as one change.
+// Reports the change of both keys. Together they count as one change in rdb_changes_since_last_save.
 void declare_move(KeyWriter& source, const char* source_event, KeyWriter& target, const char* target_event) {
   source.changed(kNotifyGeneric, source_event);
   source.finish();
@@ -161,7 +161,8 @@ void copy_command(Call& call) {
   if (e == nullptr) return call.reply().integer(0);
   KeyWriter key(ks, to, target);
   if (key.exists() && !replace) return call.reply().integer(0);
-  // Do not run in slices if clients are blocked on the target: they would be postponed and lose their order.
+  // Do not copy in time slices (commands/slicing.h) if clients are blocked on the target key: those clients
+  // would be postponed and lose their order.
   const auto make_empty = descriptor_of(e->type()).make_empty;
   const bool awaited =
       call.core.waiting.clients() > 0 && !call.core.waiting.queue({id, target.key.str()}).empty();

@@ -20,7 +20,8 @@ class KeyLister final : public SnapshotTarget {
         expired_before_ms_(call.ks().ignore_expiry ? std::numeric_limits<int64_t>::min() : call.ks().now_ms) {
   }
 
-  // From now on, a write to a key that has not been listed adds it to the reply first.
+  // Sets the reply that receives the keys. From now on, a key that has not been listed yet is added to the
+  // reply just before any write changes that key.
   void write_to(Reply* reply) {
     reply_ = reply;
     length_ = reply->begin_aggregate();

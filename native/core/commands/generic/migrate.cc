@@ -104,12 +104,12 @@ void reply_to_migrate(const Call& call, const std::string& error) {
 void migrate_command(Call& call) {
   Core& core = call.core;
   Options o;
-  // The rerun after the transfer parses the options too, because parsing redacts the passwords in the command
-  // log.
+  // MIGRATE runs a second time after the transfer, to reply. That run parses the options too, because parsing
+  // redacts the passwords in the command log.
   if (!parse_options(call, &o)) return;
   if (call.client.task != nullptr) return reply_to_migrate(call, std::exchange(call.client.task, {})->answer);
-  // A client's MIGRATE is postponed while another is in flight, so only one in a hand-written AOF can fail
-  // here.
+  // A client's MIGRATE is postponed while another is in flight, so this error can only come from a MIGRATE in
+  // a hand-written AOF.
   if (core.migration != nullptr) return call.reply().error("ERR another MIGRATE is in progress");
 
   std::unique_ptr<KeyMigration> migration = prepare_migration(call, o);

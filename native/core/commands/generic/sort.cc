@@ -355,13 +355,14 @@ void Sort::store() {
   const EncodingLimits& limits = call_.core.settings.encodings;
   const KeyRef k = call_.key(o_.store);
   const size_t n = size() * std::max<size_t>(o_.get.size(), 1);
-  // A replica would see expired hash fields, and might order elements of equal weight differently.
+  // If BY or GET reads other keys, the result is propagated instead of the command. A replica that ran the
+  // command would see expired hash fields, and might order elements of equal weight differently.
   const bool propagate_result = call_.propagating() && o_.reads_other_keys();
   if (n == 0) {
     if (delete_destination(call_, k) && propagate_result) propagate_overwrite(call_, k.key);
     return call_.reply().integer(0);
   }
-  // Start with a quicklist, as Valkey does, so that the nodes are the same.
+  // Start with a quicklist, as Valkey does, so that the list is split into the same nodes as in Valkey.
   Collection list{Encoding::kQuicklist, Quicklist::make(limits)};
   results([&](const SortValue& v) { list_push(list, ListEnd::kTail, {v.text, v.buffer}, limits); });
   list_settle(list, limits);

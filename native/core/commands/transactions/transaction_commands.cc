@@ -112,7 +112,8 @@ void exec_command(Call& call) {
   for (size_t i = 0; i < queue.size(); i++) {
     if (i % kPrefetched == 0) prefetch_keys(call, queue, i);
     Transaction::Queued& queued = queue[i];
-    // An earlier command deleted the client's user. That must not give the client the default user's rights.
+    // If an earlier command has deleted the client's user, the remaining commands must not run with the
+    // default user's rights.
     if (c.flags.close_after_reply && !c.flags.authenticated && call.core.settings.auth_required) {
       call.reply().error("NOAUTH Authentication required.");
       continue;

@@ -1,8 +1,8 @@
 // BF.ADD, BF.MADD, BF.INSERT and BF.RESERVE.
 //
-// Kvasir and Valkey propagate the creation of a filter as a BF.INSERT with every property, SEED included.
-// A replayed command that creates a filter without SEED therefore comes from Redis. It gets Redis's scheme
-// and Redis's stock defaults, so that no copy depends on local parameters.
+// Kvasir and Valkey propagate the creation of a filter as a BF.INSERT with every property, SEED included. A
+// replayed command that creates a filter without SEED therefore comes from Redis. Such a filter gets Redis's
+// hash scheme and Redis's stock defaults, so that it does not depend on this server's configuration.
 #include <algorithm>
 #include <optional>
 #include <vector>
@@ -148,7 +148,8 @@ Recipe recipe_for(const Call& call, const AddOptions& options) {
   return recipe;
 }
 
-// VALIDATESCALETO checks the options, whether or not the key exists.
+// Checks that a filter with these options could grow to the capacity in VALIDATESCALETO, whether or not the
+// key exists.
 bool check_reach(const Call& call, const AddOptions& options) {
   if (options.scale_to == 0 || is_replayed(call)) return true;
   if (!options.scales()) return fail(call, "ERR cannot use NONSCALING and VALIDATESCALETO options together");
@@ -198,7 +199,8 @@ void propagate_creation(const Call& call, const Chain& chain, std::span<const Sl
   call.propagation().rewrite(argv);
 }
 
-// Adds the arguments from `first` on, until one is refused. Its error ends the reply.
+// Adds the arguments from `first` on as items, until an item is refused. The error for that item is the last
+// element of the reply.
 void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int first, bool as_array) {
   if (!check_filter(call, key.entry())) return;
   const bool creates = !key.exists();
@@ -228,7 +230,8 @@ void add_items(const Call& call, KeyWriter& key, const AddOptions& options, int 
   check_status(call, status);
 
   key.changed(kNotifyGeneric, "bloom.add", changes);
-  // A replica has no memory limit, so it must not see the items that were refused here.
+  // A replica applies commands without the filter's memory limit and would accept the items that were refused
+  // here, so those are not propagated.
   if (creates) {
     key.changed(kNotifyGeneric, "bloom.reserve");
     propagate_creation(call, chain, items.first(added.size()));

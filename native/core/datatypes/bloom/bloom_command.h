@@ -17,9 +17,9 @@ inline bool fail(const Call& call, Slice error) {
 bool wrong_arity(const Call& call);
 bool check_status(const Call& call, Status status);
 
-// Accepts a missing key.
+// Checks that the entry is a Bloom filter or nullptr (a missing key).
 bool check_filter(const Call& call, const Entry* entry);
-// Looks up argument 1. nullptr: an error was replied.
+// Returns the filter under the key in argument 1, or nullptr after replying with an error.
 const Chain* require_filter(const Call& call);
 
 inline uint64_t max_bytes(const Call& call) {

@@ -1,4 +1,6 @@
-// BF.LOAD, BF.SCANDUMP and BF.LOADCHUNK. A cursor is 1 plus the bytes of bitmaps up to the end of its piece.
+// BF.LOAD, BF.SCANDUMP and BF.LOADCHUNK. BF.SCANDUMP returns a header and then the filter's bitmaps in
+// pieces. The cursor that comes with a piece is 1 plus the offset of that piece's end in the concatenated
+// bitmaps.
 #include "base/numbers.h"
 #include "datatypes/bloom/bloom_command.h"
 #include "datatypes/bloom/descriptor.h"

@@ -182,8 +182,8 @@ bool add_redis_field(RdbInput& in, const EncodingLimits& limits, Slice field, Sl
          in.refuse("Duplicate hash fields detected");
 }
 
-// Loads a count, then that many (time, field, value) triples. Time 0 means no deadline, and time 1 means
-// `earliest`.
+// Loads a count, then that many (time, field, value) triples. Time 0 means no deadline. Otherwise the
+// deadline is earliest + time - 1.
 bool load_redis_table(RdbInput& in, uint64_t earliest, const EncodingLimits& limits, Collection* c) {
   constexpr size_t kMinElementBytes = 3;
   uint64_t n, time;

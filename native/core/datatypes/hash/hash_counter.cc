@@ -9,7 +9,7 @@ namespace kvasir {
 
 namespace {
 
-// Stores the sum, keeping the field's deadline, and declares the change.
+// Stores the sum, keeping the field's deadline, and reports the change with `event`.
 void store_sum(const Call& call, HashWriter& hash, Slice digits, int64_t deadline, const char* event) {
   if (!hash.exists()) hash.create(Type::kHash, hash_make(call.core.settings.encodings, 1, 0));
   const HashStored stored = hash.set_field(call.arg(2), {digits}, deadline, false, call.known_hash(2));

@@ -36,8 +36,9 @@ class SetWithDeadline {
 
  private:
   bool parse() {
-    // Valkey mistakes a key named "fields" for the keyword, yet such commands occur in AOFs and replication.
-    // A number right after the key shows that the originating server read it as the keyword too.
+    // Valkey mistakes a key named "fields" for the FIELDS keyword, and so do we for clients. But replayed
+    // commands can have such a key, so for them the search starts after the key. The exception is a number
+    // right after the key, which shows that the originating server took the key for the keyword.
     int64_t count;
     const bool after_key =
         call_.is_replay() && !parse_i64(call_.arg(2), &count) && find_field_list(call_, 2, &list_);

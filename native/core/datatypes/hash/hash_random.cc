@@ -58,8 +58,8 @@ class FieldSampler {
   std::vector<const HashField*> live_;
 };
 
-// Writes fields, with values or without: pairs in RESP3, a flat array in RESP2. Their number is known at the
-// end.
+// Writes fields, with values or without: pairs in RESP3, a flat array in RESP2. The array's length is filled
+// in at the end.
 class FieldReply {
  public:
   FieldReply(const Call& call, bool values)

@@ -16,7 +16,7 @@ size_t max_depth(const Call& call) {
 }  // namespace
 
 size_t max_document_bytes(const Call& call) {
-  // The longest argument that a slot migration carries.
+  // The longest argument that a slot migration can send, and so the largest document.
   constexpr size_t kLargest = size_t{512} << 20;
   if (is_replayed(call)) return kMaxTextBytes;
   const auto configured = static_cast<size_t>(call.core.settings.json_max_document_bytes);

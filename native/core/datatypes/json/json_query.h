@@ -29,14 +29,14 @@ bool wrong_arity(const Call& call);
 inline bool check_max_args(const Call& call, int argc) { return call.argc() <= argc || wrong_arity(call); }
 // Returns the path in argument `arg`, or the legacy root path if the argument is absent.
 inline Slice path_arg(const Call& call, int arg) { return arg < call.argc() ? call.arg(arg) : Slice("."); }
-// Leaves *out alone if the argument is absent.
+// Parses argument `arg` as an integer. Leaves *out alone if the argument is absent.
 bool integer_arg(const Call& call, int arg, int64_t* out);
 bool value_arg(const Call& call, int arg, Parsed* out);
 
-// Accepts a missing key.
+// Checks that the entry is a JSON document or nullptr (a missing key).
 bool check_document(const Call& call, const Entry* entry);
 bool require_document(const Call& call, const Entry* entry);
-// Returns an empty Value after replying with null or an error.
+// Returns the root of the key's document, or an empty Value after replying with null or an error.
 Value read_document(const Call& call, int key_arg);
 
 // The configured limits and the work budget do not apply to a replayed command (is_replayed()).
@@ -76,7 +76,8 @@ class Query {
 
   bool select(Selection::Purpose purpose);
   [[nodiscard]] bool check_budget() const;
-  // The error for an index or wildcard that does not fit its value, or nullptr.
+  // Returns the error if the path indexes a non-array, has an index out of bounds, or applies a wildcard to a
+  // scalar. Otherwise returns nullptr.
   [[nodiscard]] const char* mismatch() const;
   [[nodiscard]] bool check_mismatch() const { return mismatch() == nullptr || fail(call_, mismatch()); }
   // valkey-json ignores this mismatch in JSON.DEL, JSON.TYPE and JSON.OBJKEYS.

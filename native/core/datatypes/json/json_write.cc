@@ -22,8 +22,8 @@ void set_document(KeyWriter& key, Owned root) {
   key.set(Entry::make_collection(key.name(), kJson, make_document(std::move(root))));
 }
 
-// Checks the size limit. The limit applies to the compact text, which is never longer than `text`, so it is
-// measured only if `text` is over the limit.
+// Checks the size limit. The limit applies to the compact text, which is never longer than `text`, so the
+// compact text is measured only if `text` is over the limit.
 bool check_new_document(const Call& call, const Parsed& parsed, Slice text) {
   return text.size <= max_document_bytes(call) ||
          check_growth(call, {}, static_cast<int64_t>(text_size(parsed.value.value())));
@@ -46,8 +46,8 @@ bool select_places(const Call& call, Query& query) {
 // Recursive matches may contain each other.
 bool are_disjoint(const Query& query) { return query.matches().size() == 1 || !query.path().is_recursive(); }
 
-// Checks the limits for putting a value at every match. Adds to *growth, which may hold that of earlier
-// edits. `replaces`: the matched values go away.
+// Checks the limits for putting a value at every match. Adds the bytes by which the document would grow to
+// *growth, which may already count earlier edits. `replaces`: the matched values go away.
 bool check_placement(const Call& call, const Query& query, const Parsed& parsed, bool replaces,
                      int64_t* growth) {
   const auto size = static_cast<int64_t>(text_size(parsed.value.value()));
@@ -142,8 +142,8 @@ class MultiSet {
   struct Plan {
     std::vector<int> args;
     int64_t growth = 0;
-    // The effect of a later path depends on earlier ones in a way that `growth` does not bound closely
-    // enough.
+    // Set if a later path depends on earlier edits so much that `growth` is too rough for checking the
+    // limits. dry_run() then checks them.
     bool needs_dry_run = false;
     size_t budgeted_size = 0;  // size of the document when it was last added to the budget
   };
@@ -174,8 +174,8 @@ class MultiSet {
            (plan.needs_dry_run || check_placement(call_, query, parsed, !repeated, &plan.growth));
   }
 
-  // Whether `growth`, which ignores the values that later paths replace, may exceed the limit with this
-  // definite path.
+  // Whether setting this definite path may take the document over the size limit. The estimate can be too
+  // high, because `growth` does not subtract the values that later paths replace.
   [[nodiscard]] bool nears_size_limit(Value root, const Plan& plan, int arg) const {
     const size_t most = text_size(root) + escaped_size(call_.arg(arg + 1)) + 4 + call_.arg(arg + 2).size;
     return static_cast<int64_t>(most) + plan.growth > static_cast<int64_t>(max_document_bytes(call_));

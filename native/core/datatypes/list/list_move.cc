@@ -76,8 +76,9 @@ void report_moved(const Call& call, const MoveManyArguments& a, size_t count, Co
   if (!call.propagating()) return;
   char digits[kInt64Chars + 1];
   const Slice number(digits, format_i64(digits, static_cast<int64_t>(count)));
-  // If source and destination are the same end of one list, the pop must be propagated first. If it would
-  // empty the list and so drop its TTL, the old elements are popped from the other end afterwards.
+  // If source and destination are the same end of one list, the pop must be propagated first. The exception
+  // is a pop that would empty the list and so drop the list's TTL. Then the pushes come first, and the old
+  // elements are popped from the other end.
   const bool in_place = call.arg(1) == call.arg(2) && a.from == a.to;
   const bool pop_first = in_place && count < list_size(target);
   if (pop_first) call.propagation().also({pop_name(a.from), call.arg(1), number});

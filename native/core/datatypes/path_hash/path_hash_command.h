@@ -83,9 +83,9 @@ inline PathHash::Place find_path(const FoundValue& found, Slice path) {
   return found ? PathHash::of(found.collection()).find(path) : PathHash::Place();
 }
 
-// The value of each field of the group, or null, without an array header. `place` may be empty.
+// Replies with the value of each field of the group, or null, without an array header. `place` may be empty.
 void reply_selected(const Call& call, const PathHash::Place& place, const FieldGroup& group);
-// A map of all fields.
+// Replies with a map of all fields.
 void reply_all_fields(Reply& reply, CollectionView hash);
 
 }  // namespace kvasir::path_hash

@@ -63,7 +63,8 @@ struct SetCountArguments {
   bool approximate = false;
 };
 
-// numkeys key ... [APPROX] [LIMIT n], and the lookup of the keys. False: an error was replied.
+// Parses numkeys key ... [APPROX] [LIMIT n], and looks up the keys. Returns false after replying with an
+// error.
 bool parse_set_count(const Call& call, bool may_approximate, SetCountArguments* a) {
   int64_t numkeys;
   constexpr int64_t kMost = std::numeric_limits<int64_t>::max();

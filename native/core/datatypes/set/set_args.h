@@ -16,7 +16,7 @@ inline void reply_member(Reply& reply, const SetItem& item) {
 }
 inline void reply_member(const Call& call, const SetItem& item) { reply_member(call.reply(), item); }
 
-// All members, as a set or as an array.
+// Replies with all members, as a set or as an array.
 void reply_members(Reply& reply, CollectionView c, bool as_set);
 
 }  // namespace kvasir

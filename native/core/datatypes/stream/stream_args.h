@@ -63,10 +63,10 @@ inline StreamGroup* edit_group(KeyWriter& key, Slice name) { return edit_stream(
 
 // --- replies ---
 void reply_id(const Call& call, const StreamId& id);
-// The entry that the reader is at: its id and an array of fields and values. The caller appends `extra`
-// elements.
+// Replies with the entry that the reader is at: its id and an array of fields and values. The caller appends
+// `extra` more elements.
 void reply_entry(const Call& call, const StreamReader& reader, int extra = 0);
-// Entries of an interval as an array; count 0: all.
+// Replies with the entries of an interval as an array; count 0: all.
 void reply_entries(Reply& reply, const Stream& s, const StreamId& from, const StreamId& to, uint64_t count,
                    bool backwards = false);
 void subcommand_syntax_error(const Call& call, const char* container);

@@ -199,7 +199,7 @@ uint64_t trim_stream(const Call& call, KeyWriter& key, const StreamTrim& rule, R
   trim_and_propagate(call, s, leading);
 
   // The propagated XDEL raises max_deleted_id on our replicas, so it is raised here too. A Redis primary does
-  // not raise it, so a replayed command restores it.
+  // not raise max_deleted_id, so a replayed command keeps the old value.
   const StreamId max_deleted = s->max_deleted_id;
   for (const StreamId& id : plan.inner) s->erase(id);
   if (call.is_replay()) s->max_deleted_id = max_deleted;

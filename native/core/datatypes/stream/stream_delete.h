@@ -16,8 +16,8 @@ enum class ReferencePolicy : uint8_t {
 // False: the word names no policy, or *policy is already specified.
 bool parse_reference_policy(Slice word, ReferencePolicy* policy);
 
-// Trims the stream and returns the number of entries removed, which the caller declares. With a specified
-// policy it propagates the effects in place of the command.
+// Trims the stream and returns the number of entries removed, for the caller to pass to KeyWriter::changed().
+// Unless the policy is kUnspecified, propagates the effects in place of the command.
 uint64_t trim_stream(const Call& call, KeyWriter& key, const StreamTrim& rule, ReferencePolicy policy);
 
 }  // namespace kvasir

@@ -6,7 +6,8 @@
 
 namespace kvasir {
 
-// About how many entries lie between two IDs, up to `limit` (0: none) and command-slice-threshold.
+// Estimates how many entries lie between two IDs. The result is capped at command-slice-threshold, and at
+// `limit` unless that is 0.
 size_t estimate_range(const Call& call, const Stream& s, const StreamId& from, const StreamId& to,
                       uint64_t limit);
 

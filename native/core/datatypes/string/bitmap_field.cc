@@ -160,7 +160,8 @@ void bitfield_generic(Call& call, bool read_only) {
   const WritableBits bits = prepare_bits(key, last_written);
   uint64_t changes = run_field_operations(call, count, bits);
   if (changes == 0 && bits.grown) {
-    // Every write overflowed, but the string grew. Valkey would not count this BITFIELD as a change.
+    // Every write overflowed, but the string grew. Valkey would not count this BITFIELD as a change, so the
+    // growth is propagated as a SETBIT.
     changes = 1;
     if (call.propagating()) call.propagation().rewrite({"SETBIT", k.key, std::to_string(last_written), "0"});
   }

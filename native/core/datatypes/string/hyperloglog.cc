@@ -84,8 +84,8 @@ bool merge_keys(const Call& call, uint8_t* raw, bool* dense) {
   return valid;
 }
 
-// Caches the cardinality with a temporary edit (keyspace/local_edits.h). The cache is part of the value,
-// which must stay equal to the primary's.
+// Caches the cardinality on a replica. The cache is part of the value, which must stay equal to the
+// primary's, so the edit is only temporary (keyspace/local_edits.h).
 void cache_on_replica(const Call& call, const KeyRef& k, uint64_t cardinality) {
   KeyWriter key = write_key(call, k, Lookup::kRaw);
   if (!call.core.local_edits.keep_original(key)) return;

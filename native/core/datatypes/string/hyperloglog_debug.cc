@@ -13,7 +13,7 @@ namespace kvasir {
 
 namespace {
 
-// PFDEBUG SIMD ON|OFF, which Valkey has for its own kernels.
+// PFDEBUG SIMD ON|OFF, as in Valkey: switches between the SIMD kernels and the portable ones.
 void switch_kernels(Call& call) {
   const Slice portable = simd::available().front()->name;
   const auto is_portable = [&] { return Slice(simd::kernels().name) == portable; };

@@ -88,7 +88,7 @@ void reply_set(const Call& call, SetReply kind, bool done) {
   }
 }
 
-// SET k v … GET is propagated without GET, which may be repeated.
+// Propagates SET k v … GET without the GET option, which may occur several times.
 void propagate_without_get(const Call& call, const SetOptions& options) {
   std::vector<Slice> argv;
   argv.reserve(call.argv.size());

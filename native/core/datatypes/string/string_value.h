@@ -29,7 +29,7 @@ namespace kvasir {
 // Replies with the string at k, or null. Returns false after replying with an error if k has another type.
 bool reply_value_of(const Call& call, const KeyRef& k);
 
-// Stores argument `value_arg` with the given deadline, replacing any value. The caller declares the change.
+// Stores argument `value_arg` with the given deadline, replacing any value. The caller calls key.changed().
 void store_string(const Call& call, KeyWriter& key, int value_arg, int64_t deadline_ms = kNoExpiry);
 
 // Propagates the command as a SET of its result.

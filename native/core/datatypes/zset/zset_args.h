@@ -31,12 +31,13 @@ inline FoundZset read_zset(const Call& call, int key_arg) {
 void store_zset(const Call& call, int key_arg, Collection c, const char* event, uint64_t dirty);
 // Propagates the members instead of the command. Call before store_zset().
 void propagate_zset(const Call& call, int key_arg, CollectionView c);
-// Whether lexicographic ranges are well defined. With unequal scores they depend on the memory layout.
+// Whether all members have the same score. Otherwise the result of a lexicographic range depends on the
+// memory layout.
 bool scores_are_equal(CollectionView c);
-// Removes the members of these ranks, if any, and declares the change.
+// Removes the members of these ranks, if any, and reports the change with `event`.
 void remove_ranks(KeyWriter& key, RankInterval ranks, const char* event);
 
-// Without scores an array of members. With them a flat array in RESP2, pairs in RESP3.
+// Writes an array of members. With scores, the array is flat in RESP2 and holds pairs in RESP3.
 class MemberReply {
  public:
   MemberReply(Reply& reply, bool scores) : reply_(reply), scores_(scores) {}

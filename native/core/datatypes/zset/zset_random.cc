@@ -19,8 +19,8 @@ void visit_random(const Call& call, CollectionView c, size_t size, F&& visit) {
   visit(at.member(tmp), at.score());
 }
 
-// Returns `count` distinct ranks below `size`, in random order (R. Floyd's sampling, CACM 1987; each is
-// inserted at a random place by the exchange below).
+// Returns `count` distinct ranks below `size` (R. Floyd's sampling, CACM 1987). Each new rank is swapped to a
+// random position, so their order is random too.
 std::vector<size_t> random_ranks(Rng& rng, size_t count, size_t size) {
   std::vector<size_t> ranks;
   ranks.reserve(count);
