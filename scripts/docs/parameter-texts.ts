@@ -29,7 +29,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'proto-max-bulk-len': 'Largest argument or string.',
     'io-threads': 'Threads that read, parse, encrypt and write, the main thread included.',
     'command-slice-threshold':
-      'Elements from which a [long command](operating.md#long-commands) runs in slices, so that other clients are served meanwhile; 0 runs every command whole.',
+      'Kvasir only. Number of elements from which a [long command](operating.md#long-commands) runs in slices, so that other clients are served meanwhile; 0 turns slicing off.',
     'busy-poll-us':
       'Kvasir only. Microseconds for which a busy server polls for the next request before it sleeps; 0 saves CPU time and adds latency.',
     'prefetch-batch-max-size': 'Commands whose keys are prefetched together; 0 for none.',
@@ -71,8 +71,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'tls-client-cert-file': 'A separate certificate for outgoing connections.',
     'tls-client-key-file': 'Private key of that certificate.',
     'tls-client-key-file-pass': 'Passphrase of that key.',
-    'tls-ca-cert-file': 'Trusted authorities.',
-    'tls-ca-cert-dir': 'Folder of trusted authorities, linked by `openssl rehash`.',
+    'tls-ca-cert-file': 'Certificates of the trusted CAs.',
+    'tls-ca-cert-dir': 'Folder of trusted CA certificates, linked by `openssl rehash`.',
     'tls-auth-clients': 'Require client certificates.',
     'tls-auth-clients-user': 'Certificate field that names the user to log in.',
     'tls-auto-reload-interval': 'Seconds between checks for renewed certificates; 0 for none.',
@@ -198,13 +198,13 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'cluster-replica-no-failover':
       'Never promote this replica automatically; with `if-empty`, not while its replication offset is 0.',
     'cluster-replica-priority':
-      'Among replicas with the same offset, the one with the lowest value stands for election first.',
+      'Among replicas with the same offset, the one with the lowest value runs for election first.',
     'cluster-replica-validity-factor':
       'Node timeouts without its primary after which a replica is too stale to promote; 0 for no limit.',
     'cluster-manual-failover-timeout': 'Milliseconds allowed for CLUSTER FAILOVER.',
     'cluster-allow-replica-migration':
-      'Let nodes change shards by themselves, as to a primary without replicas.',
-    'cluster-migration-barrier': 'Replicas that must stay behind then.',
+      'Let nodes change shards automatically, for example to replicate a primary that has no replica.',
+    'cluster-migration-barrier': 'Replicas that a primary must keep when one of its replicas migrates.',
     'cluster-blacklist-ttl': 'Seconds for which a forgotten node is ignored.',
     'cluster-link-sendbuf-limit': 'Unsent output at which a bus link is closed; 0 for no limit.',
     'cluster-slot-stats-enabled': 'Count CPU time and traffic per slot.',

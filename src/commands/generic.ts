@@ -127,7 +127,7 @@ export const genericCommands = group('generic', [
   }),
 
   command('keys', {
-    summary: 'Lists every key that a glob matches, in one blocking pass. Prefer SCAN on large databases.',
+    summary: 'Lists every key that a glob matches, in one reply. Prefer SCAN on large databases.',
     since: '1.0.0',
     complexity: 'O(N) for N keys in the database',
     arity: 2,
