@@ -72,8 +72,8 @@ class KeyWriter {
     expect_declaration();
     return collection_;
   }
-  // As edit(), for an edit that happens later, under a hold (key_hold.h). The destructor does not store the
-  // collection.
+  // As edit(), for a command that edits later, in slices, while it holds the key (key_hold.h). The destructor
+  // does not store the collection.
   Collection defer_edit() {
     DCHECK(exists() && entry_->type() != Type::kString && (pending_ & kStore) == 0);
     expect_declaration();
@@ -91,7 +91,8 @@ class KeyWriter {
     expect_declaration();
     return entry_;
   }
-  // Takes e and adds it, or replaces the current entry with it. The key gets the expiry time of e.
+  // Takes ownership of e and adds it, or replaces the current entry with it. The key gets the expiry time of
+  // e.
   void set(Entry* e) {
     expect_declaration();
     if (entry_ == nullptr && version_ == ks_.table_version_) {
@@ -134,8 +135,8 @@ class KeyWriter {
     declare(count > 0);
     if (count > 0) ks_.count_changes(count);
   }
-  // A change that is already counted for another key of the command (RENAME), or that no command made
-  // (eviction).
+  // Declares a change without counting it: the change is already counted for another key of the command
+  // (RENAME), or no command made it (eviction).
   void changed_uncounted() {
     declare(true);
     inform_observers();
@@ -148,9 +149,10 @@ class KeyWriter {
     if ((event_class & ks_.interest_notify) != 0) [[unlikely]]
       queue_event(event_class, event);
   }
-  // Lets the clients that block on this existing key try again. A new key does that by itself.
+  // Lets the clients that block on this existing key try again. Adding a key does not need this call.
   void wake_blocked() { pending_ |= kWake; }
-  // The server makes this change, not the running command's client, so NOLOOP does not hide it.
+  // Marks the change as made by the server, not by the running command's client. That client then gets an
+  // invalidation even with CLIENT TRACKING NOLOOP.
   void attribute_to_server() { pending_ |= kByServer; }
 
   // Does the destructor's work now. Commands with two keys use it to order their events.
@@ -207,7 +209,7 @@ class KeyWriter {
   uint8_t pending_ = 0;
   EntrySlot slot_;
   EntryInsertPoint room_;
-  // The rest is initialized on first use, to keep SET cheap.
+  // The members below are initialized on first use, to keep SET cheap.
   Collection collection_;  // valid with kStore
   uint8_t event_count_;    // valid with kEvents
   QueuedEvent events_[kMaxEvents];

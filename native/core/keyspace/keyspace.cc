@@ -27,14 +27,14 @@ const Entry* Keyspace::lookup_read_slow(Database& db, const KeyRef& k, EntrySlot
 Expiry Keyspace::expire_if_due(Database& db, const KeyRef& k, const Entry& e) {
   if (!expired(e)) return Expiry::kValid;
   // A replica waits for its primary's DEL, and an importing server for its source's. A paused server may be
-  // about to fail over, and the new primary will decide.
+  // about to fail over, and the new primary will then decide whether the key has expired.
   if (is_replica || import_mode || expire_paused) return Expiry::kHidden;
   delete_expired(db, k);
   return Expiry::kDeleted;
 }
 
-// A write must not see the expired entry, so even a paused server deletes it here. That only happens in a
-// transaction that has itself paused the server.
+// A write must not see the expired entry, so even a paused server deletes it here. A paused server runs a
+// write only in a transaction that has itself paused the server.
 void Keyspace::expire_for_write(Database& db, const KeyRef& k) {
   if (!is_replica || !replica_read_only) delete_expired(db, k);
 }
@@ -132,7 +132,8 @@ Entry* Keyspace::set_expire(Database& db, const KeyRef& k, EntrySlot slot, int64
   if (expire_ms == kNoExpiry) {
     if (!had) return e;
     db.erase_expiring(KeyRef(e->key(), k.hash, k.slot));
-    // The deadline field stays until the entry is next rebuilt, since the key may well get a deadline again.
+    // The entry keeps its deadline field until the entry is next rebuilt, since the key may get a deadline
+    // again.
     e->set_expire_ms(kNoExpiry);
     return e;
   }

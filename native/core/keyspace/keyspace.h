@@ -66,7 +66,7 @@ class Signals {
   // Fields expired and have been removed, and the key with them if none was left.
   virtual void propagate_field_delete(Database& db, Slice key, std::span<const Slice> fields, bool key_gone,
                                       bool lazy) {}
-  // The time that deleting an expired key took; only while time_expiry is set.
+  // Reports how long the deletion of an expired key took. Called only while time_expiry is set.
   virtual void record_expiry_latency(int64_t us) {}
   // A database is about to be emptied; -1: all.
   virtual void flushed(int db) {}
@@ -118,9 +118,9 @@ class Keyspace : public AccessContext {
     return e.has_expiry_slot() && e.expire_ms() != kNoExpiry && now_ms > e.expire_ms() && !loading &&
            !ignore_expiry;
   }
-  // Whether a key that is given this deadline must be deleted at once. Where another party enforces deadlines
-  // (loading, replica, import mode, replicated commands), the key is stored and its deletion comes from
-  // there.
+  // Whether a key that is given this deadline must be deleted at once. Always false while loading, on a
+  // replica, in import mode and for replicated commands: the key is then stored, and the source of the data
+  // sends its deletion.
   [[nodiscard]] bool deadline_passed(int64_t expire_ms) const {
     return expire_ms <= now_ms && !loading && !is_replica && !import_mode && !ignore_expiry;
   }
@@ -172,7 +172,8 @@ class Keyspace : public AccessContext {
   void complete_held_edit() const {
     if (hold_.target != nullptr) hold_.holder->complete();
   }
-  // A key with its value, without expiry, statistics or access time.
+  // Finds a key whose value will be read. Does not check expiry, count a hit or miss, or update the access
+  // time.
   [[nodiscard]] const Entry* peek(const Database& db, const KeyRef& k) const {
     const Entry* const e = db.find(k);
     if (e == hold_.target) complete_held_edit();
@@ -180,7 +181,7 @@ class Keyspace : public AccessContext {
   }
 
   // --- point-in-time views (snapshot.h) ---
-  // Returns nullptr if Snapshots::kMost walks already cover one of the slots.
+  // Starts a snapshot walk. Returns nullptr if Snapshots::kMost walks already cover one of the slots.
   std::unique_ptr<SnapshotWalk> start_walk(SnapshotTarget* target,
                                            const std::function<bool(int slot)>& wanted = {}) {
     announce_snapshot();
@@ -197,8 +198,8 @@ class Keyspace : public AccessContext {
   // Replaces the receiver of signals, and returns the previous one.
   Signals* exchange_signals(Signals* signals) { return std::exchange(signals_, signals); }
 
-  // FLUSHDB, or FLUSHALL for -1. Counts a change for each key and returns their number. `async`: they are
-  // freed in the background.
+  // FLUSHDB, or FLUSHALL for -1. Counts a change for each key and returns the number of keys. `async`: the
+  // keys are freed in the background.
   size_t flush(int db, bool async);
   // SWAPDB. Counts one change.
   void swap(int a, int b);
@@ -229,7 +230,7 @@ class Keyspace : public AccessContext {
     }
   }
 
-  // Frees an entry, on the background thread when it is costly and `lazy` holds.
+  // Frees an entry. If `lazy` is set and freeing is expensive, the background thread does it.
   void free_entry(Entry* e, bool lazy);
 
   // --- settings and state that other modules maintain ---
@@ -249,8 +250,8 @@ class Keyspace : public AccessContext {
   KeyObservers observers;
   KeyspaceStats stats;
 
-  // Keys with a deadline that were written on a writable replica: its primary knows nothing of them and will
-  // not delete them (expire_cycle.h).
+  // Keys with a deadline that were written on a writable replica: the primary does not know these keys, so
+  // the replica must expire them itself (expire_cycle.h).
   std::set<std::pair<int, std::string>> replica_keys;
 
  private:
@@ -265,7 +266,8 @@ class Keyspace : public AccessContext {
     changed = true;
   }
 
-  // Finds a key for writing. If it is missing, *room is its place until the table changes.
+  // Finds a key for writing. If the key is missing, *room is where to insert it, valid until the table
+  // changes.
   EntrySlot find_or_prepare(Database& db, const KeyRef& k, EntryInsertPoint* room) {
     table_version_++;
     EntrySlot slot = db.find_or_prepare(k, room);
@@ -323,7 +325,7 @@ class Keyspace : public AccessContext {
   // Updates the index of hashes with expiring fields after an edit of e.
   void reindex_hash(Database& db, int slot, Entry* e);
   void file(Database& db, int slot, Entry* e);
-  // Removes the hash from that index if it is there.
+  // Removes the hash from the index of hashes with expiring fields, if it is listed.
   void unindex_hash(Database& db, int slot, Entry* e);
   static bool may_be_indexed(const Entry& e) {
     return e.type() == Type::kHash && e.encoding() != Encoding::kPackedListpack;

@@ -17,7 +17,7 @@ class KeyspaceLoader {
   void remove(Database& db, const KeyRef& k) { ks_.remove(db, k, false); }
   // Empties all databases.
   void clear(bool async) { ks_.empty_databases(-1, async); }
-  // Exchanges all databases with those of a keyspace that has as many, of the same kind.
+  // Exchanges all databases with those of `other`, which must have the same number and kind of databases.
   void exchange(Keyspace& other) { ks_.exchange(other); }
   // Counts one change, so that the loaded data set is saved.
   void mark_unsaved() { ks_.count_changes(1); }

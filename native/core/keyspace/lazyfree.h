@@ -11,8 +11,8 @@
 
 namespace kvasir {
 
-// Frees now if that is cheap (value_free_effort), else in the background. A string buffer that something else
-// still refers to is only released.
+// Frees the entry now if that is cheap (value_free_effort), else in the background. A string buffer that has
+// other references only loses this one.
 void lazyfree_entry(Entry* e);
 // Frees a detached database in the background.
 void lazyfree_contents(Database::Contents&& c);

@@ -1,7 +1,7 @@
 // Temporary edits on a read-only replica: the cardinality that PFCOUNT caches inside a HyperLogLog.
 //
-// Such an edit is not in the replication log, so the AOF and chained replicas lack it. It is therefore undone
-// before anything can copy or depend on it: a command of the primary, a snapshot, or a promotion.
+// Such an edit is not in the replication log, so the AOF and chained replicas lack it. The edit is therefore
+// undone before anything can copy or depend on it: a command of the primary, a snapshot, or a promotion.
 #pragma once
 
 #include <cstddef>
@@ -19,8 +19,8 @@ class LocalEdits final : private KeyObserver {
   explicit LocalEdits(Keyspace* ks) : KeyObserver(&ks->observers, kObserveChanges), ks_(*ks) {}
   ~LocalEdits() { before_flush(-1); }
 
-  // Keeps a copy of the existing key for undo(). False: kMaxKeys are kept, and the key must not be edited.
-  // The edit is declared with KeyWriter::unchanged().
+  // Keeps a copy of the existing key for undo(). Returns false if kMaxKeys copies exist already; the key must
+  // then not be edited. The edit must be declared with KeyWriter::unchanged().
   bool keep_original(const KeyWriter& key);
   [[nodiscard]] bool any() const { return !originals_.empty(); }
   void undo();

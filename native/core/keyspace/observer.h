@@ -29,7 +29,8 @@ class KeyObserver {
   virtual void on_changed(const Database& db, Slice key, bool by_client) {}
 
   // --- kObservePresence ---
-  // A collection was added, or an existing one may now serve a blocked client. It may still be incomplete.
+  // A collection was added, or an existing one may now serve a blocked client. The running command may not
+  // have added all its elements yet.
   virtual void on_ready(const Database& db, Slice key, Type type) {}
   // The key was deleted, or replaced by a value of another type.
   virtual void on_gone(const Database& db, Slice key) {}

@@ -1,5 +1,5 @@
-// Deleted data that snapshots still need. It is part of used_memory, so it has to be measured to be exempt
-// from maxmemory. Measuring all of it at once would stop the event loop.
+// Deleted data that snapshots still need. This data is part of used_memory but exempt from maxmemory, so its
+// size must be known. It is measured in steps, so as not to stall the event loop.
 #pragma once
 
 #include <cstddef>
@@ -35,7 +35,7 @@ class RetainedSize {
   std::vector<Estimate> estimates_;
 };
 
-// The contents of a flushed database, alive while walks refer to them.
+// The contents of a flushed database, alive while snapshot walks (snapshot.h) refer to them.
 class FlushedDatabase {
  public:
   FlushedDatabase(Database::Contents&& taken, SnapshotMemory* memory);
@@ -43,7 +43,7 @@ class FlushedDatabase {
   FlushedDatabase(const FlushedDatabase&) = delete;
   FlushedDatabase& operator=(const FlushedDatabase&) = delete;
 
-  // Adds a few more keys to `size`. Returns false if none is left.
+  // Measures a few more keys and adds their bytes to `size`. Returns false if no key is left.
   bool measure();
 
   Database::Contents contents;

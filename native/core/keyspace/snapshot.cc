@@ -16,7 +16,7 @@ namespace {
 
 constexpr unsigned kChainsPerClockCheck = 16;
 
-// Flips the entry's bit if the scan has yet to deliver it.
+// If the scan has yet to deliver the entry, marks the entry as delivered and returns true.
 bool claim_entry(const DictScan& scan, Entry* e) {
   const auto due = static_cast<uint8_t>((e->walk_bits() ^ scan.dicts->walk_bits) & (1U << scan.bit));
   if (due != 0) e->set_walk_bits(e->walk_bits() ^ due);
@@ -83,8 +83,8 @@ uint64_t SnapshotWalk::take_delay_us(int64_t key_delay) {
 bool SnapshotWalk::holds_flushed() const { return starts_with_flushed(open_) || starts_with_flushed(scans_); }
 
 void SnapshotWalk::advance(uint64_t until_us) {
-  // A flushed database stays exempt from maxmemory while it is being freed. It cannot be measured then, so
-  // finish measuring it first.
+  // A flushed database stays exempt from maxmemory while it is being freed, so its size must be known by
+  // then. Finish measuring before the walk goes on and releases the database.
   if (holds_flushed() && owner_.measure_flushed()) return;
   if (open_.empty() || (starts_with_flushed(scans_) && !starts_with_flushed(open_))) {
     step_scan(until_us);
@@ -269,8 +269,8 @@ bool Snapshots::maintain_once(uint64_t until_us) {
   }
   for (SnapshotWalk* walk : walks_) {
     if (!over_budget || walk->open_.empty()) continue;
-    // Serializes the newest open collection, because serialized data can be spilled and the consumer needs
-    // this collection last.
+    // Serializing frees memory, because serialized data can be spilled to disk. The newest open collection is
+    // chosen, because the consumer needs it last.
     walk->step_collection(std::prev(walk->open_.end()), until_us);
     return true;
   }

@@ -71,8 +71,8 @@ class SnapshotWalk {
   // Keys at the start, and keys delivered or opened so far.
   [[nodiscard]] size_t keys() const { return keys_; }
   [[nodiscard]] size_t delivered() const { return delivered_; }
-  // The pause that rdb-key-save-delay asks for after the keys scanned since the last call. A negative
-  // setting means one microsecond for that many keys.
+  // Returns the pause, in microseconds, that rdb-key-save-delay asks for after the keys scanned since the
+  // last call. A setting of -n means one microsecond per n keys.
   uint64_t take_delay_us(int64_t key_delay);
 
  private:
@@ -125,7 +125,8 @@ class Snapshots {
   static void hand_over(const SlotDicts& dicts, Entry* e) {
     if (e->walk_bits() != dicts.walk_bits) deliver_to_all(dicts, e);
   }
-  // Called after an entry was added, since its value may come from another database.
+  // Called after an entry was added. Its value may be an open collection that has moved from another key or
+  // database, and the walks must learn its new place.
   void added(SlotDicts* dicts, int slot, const Entry& e);
   // Called before an entry or a database is destroyed. Returns true if walks need it and have taken it over.
   bool retain(Entry* e);

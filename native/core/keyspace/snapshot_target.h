@@ -1,4 +1,4 @@
-// The consumer of a snapshot walk: a file, a replica or a slot export.
+// The consumer of a snapshot walk (snapshot.h): a file, a replica or a slot export.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,9 @@ class SnapshotTarget {
   virtual bool entry(int db, int slot, const Entry& e) = 0;
   // Opens a collection that will be delivered in pieces. The returned sink gets `elements` elements (nodes
   // for a list or stream), interleaved with other entries, and its end() precedes the target's. If the walk
-  // is abandoned, the sink is destroyed without end(). The rest of the entry and value must be saved during
-  // this call. Several collections may be open at once. Returns nullptr to get this one whole instead.
+  // is abandoned, the sink is destroyed without end(). The target must save everything except the elements,
+  // such as the key and the expiry time, during this call. Several collections may be open at once. Returns
+  // nullptr to get this collection whole, through entry(), instead.
   virtual std::unique_ptr<CollectionSink> open(int /*db*/, int /*slot*/, const Entry& /*e*/,
                                                size_t /*elements*/) {
     return nullptr;
@@ -33,7 +34,8 @@ class SnapshotTarget {
   [[nodiscard]] virtual bool wants_database(int /*db*/) const { return true; }
   // False: only keys and expiry times are read, so no collection is opened.
   [[nodiscard]] virtual bool wants_values() const { return true; }
-  // Backpressure: while true the walk pauses, but writes still hand entries over.
+  // Backpressure: while true the walk pauses. A write to a key that is not delivered yet still delivers that
+  // key.
   [[nodiscard]] virtual bool full() const { return false; }
   // Called after everything has been delivered.
   virtual void end() = 0;

@@ -19,7 +19,7 @@ namespace kvasir {
 inline const CollectionOps* value_ops(Type t) { return descriptor_of(t).ops; }
 
 // An independent copy of the value under another key and deadline; access data starts anew. A long string is
-// shared until one of the two is written.
+// shared until either key is written.
 Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms);
 
 // The effort of freeing a value is its number of allocations. Above kLazyfreeEffort, the background thread is
@@ -27,11 +27,12 @@ Entry* value_duplicate(const Entry& e, Slice key, int64_t expire_ms);
 inline constexpr size_t kLazyfreeEffort = 64;
 size_t value_free_effort(const Entry& e);
 
-// Opens a walk over the value if its CollectionOps::walk_effort is at least `least`, or its size at least
-// kOpenFromBytes. Otherwise returns nullptr.
+// Starts reading the value in pieces for a snapshot (types/collection_walk.h) if its
+// CollectionOps::walk_effort is at least `least`, or its size at least kOpenFromBytes. Otherwise returns
+// nullptr.
 inline constexpr size_t kOpenFromBytes = 128 * 1024;
 std::unique_ptr<CollectionWalk> value_open_walk(Entry& e, size_t least);
-// Whether a walk has the value open: then it must not be destroyed.
+// Whether a CollectionWalk is reading the value. If so, the value must not be destroyed.
 bool value_walked(const Entry& e);
 
 // Frees the entry and its value. May run on any thread once the entry is unreachable.

@@ -1,6 +1,6 @@
 // Prefetches the collections of a batch of commands before it runs: their first cache lines and, if a command
 // names an element of a hash table, that element. Each step reads what the previous step prefetched, and runs
-// for all commands before the next, so that the cache misses overlap.
+// for all commands before the next step begins, so that the cache misses overlap.
 //
 // The pointers found are valid only until a command runs, and are guesses: keys are matched by hash alone.
 #pragma once

@@ -32,7 +32,7 @@ SocketAddress to_text(const sockaddr_storage& ss, socklen_t len) {
   return a;
 }
 
-// The address of a connection that has already closed.
+// A placeholder for the address of a connection that has already closed.
 SocketAddress unknown() {
   SocketAddress a;
   a.ip.assign(1, '?');

@@ -1,9 +1,9 @@
 // Polls for a few microseconds before an event loop sleeps.
 //
 // Waking a sleeping thread costs the sender an interrupt and the request several microseconds, most of all on
-// a virtual machine. Polling avoids both, but wastes CPU time if no event comes. So it continues only while
-// most polls succeed, and otherwise backs off exponentially. That covers a light load, and clients that
-// cannot run because they share our CPU.
+// a virtual machine. Polling avoids both, but wastes CPU time if no event comes. So polling continues only
+// while most polls find an event, and otherwise backs off exponentially. It thus backs off under a light
+// load, and when clients cannot run because they share our CPU.
 #pragma once
 
 #include <algorithm>

@@ -18,7 +18,8 @@ namespace kvasir {
 
 class IoChannel;
 
-// The most input that one connection contributes to a turn, apart from a big argument.
+// The most that is read from one connection in a turn of the event loop (reactor.h), apart from a big
+// argument.
 inline constexpr uint32_t kReadSize = 32 * 1024;
 inline constexpr size_t kPendingReadSize = 16 * 1024;  // minimum read into a connection's own buffer
 inline constexpr int kReplyIovecs = 128;               // ranges of output in one send
@@ -43,7 +44,7 @@ struct ParserSizes {
 
 class Connection final : public Client, public Pollable {
  public:
-  // Stores its id and address in `slot`, which must be free.
+  // Stores the connection's id and a pointer to it in `slot`, which must be free.
   Connection(ConnectionHandler* handler, ConnectionSlot* slot, uint64_t id, Socket socket, ReplyArena* arena);
 
   void on_ready(bool readable, bool writable, bool ended) override;
@@ -77,7 +78,7 @@ class Connection final : public Client, public Pollable {
     return {parser.pending_size(), parser.parsed_size(), parser.held(), parser.room()};
   }
 
-  // Its commands have already run on another server, so they must not be refused.
+  // Whether the peer's commands have already run on another server, so that they must not be refused.
   [[nodiscard]] bool is_replication_source() const { return flags.primary || flags.slot_import; }
 
   // Either end of a replication or slot migration link.
@@ -88,11 +89,13 @@ class Connection final : public Client, public Pollable {
     return auth_required && !flags.authenticated;
   }
 
-  // Consecutive requests of one shape before that shape is predicted.
+  // After this many consecutive requests with the same Shape (resp/parser.h), the next is expected to have it
+  // too.
   static constexpr uint8_t kShapeRepeats = 2;
   // See RequestReader::read_shaped().
   [[nodiscard]] bool predicts_shape() const { return shape_seen >= kShapeRepeats && shape_holdoff == 0; }
-  // The poller does not report input that is already in `buffered` or inside the TLS transport.
+  // Whether input may be waiting in `buffered` or inside the TLS transport. The poller does not report such
+  // input.
   [[nodiscard]] bool may_have_buffered_input() const {
     return !buffered.empty() || socket.transport() != nullptr;
   }

@@ -18,7 +18,7 @@ namespace kvasir {
 
 namespace {
 
-// Limits on clients that have not authenticated: the input of one, and the memory of all. Once the second
+// Limits on clients that have not authenticated: the input of one, and the memory of all. Once the memory
 // limit is exceeded, such a client may hold only as much input as an ordinary AUTH or HELLO needs.
 constexpr size_t kMaxUnauthenticatedInput = 256 * 1024;
 constexpr size_t kMaxUnauthenticatedMemory = 32 << 20;
@@ -47,8 +47,8 @@ void refuse(Socket& socket, const char* why) {
 }
 
 // Clients may not take the last descriptors: without them saves fail, and a cluster node that cannot write
-// nodes.conf exits. Bus links need theirs again whenever they reconnect. The kernel hands out the lowest free
-// number, so it is enough to keep clients from the highest ones.
+// nodes.conf exits. Cluster bus links also need a free descriptor whenever they reconnect. The kernel hands
+// out the lowest free number, so it is enough to refuse clients that get one of the highest numbers.
 bool is_reserved_descriptor(int fd, size_t cluster_nodes) {
   constexpr rlim_t kFileDescriptors = 32, kPerNode = 2;
   rlimit limit{};
@@ -57,7 +57,7 @@ bool is_reserved_descriptor(int fd, size_t cluster_nodes) {
   return static_cast<rlim_t>(fd) >= limit.rlim_cur - reserved;
 }
 
-// Priority clients may use all of maxclients. The others leave maxclients-reserved to them.
+// Priority clients may use all of maxclients. Other clients must leave maxclients-reserved connections free.
 bool is_at_maxclients(const Core& core, bool priority) {
   const Settings& settings = core.settings;
   if (core.clients.size() >= static_cast<size_t>(settings.maxclients)) return true;
@@ -182,7 +182,7 @@ bool ConnectionTable::refuse_if_protected(Connection& c) {
 void ConnectionTable::collect_handshakes() {
   handshakes_.collect([this](Connection& c, Transport::Handshake step) {
     if (step == Transport::Handshake::kFailed) return fail_handshake(c, c.socket.transport()->error());
-    // The socket may have become writable during the step.
+    // The socket may have become writable while the handshake step ran on another thread.
     if (c.writing) events_.watch(c);
     events_.watch_unsent(c);
     if (step == Transport::Handshake::kDone) finish_handshake(c);
@@ -195,8 +195,8 @@ void ConnectionTable::finish_handshake(Connection& c) {
   if (!peer.refusal.empty()) return fail_handshake(c, peer.refusal);
   c.handshaking = false;
   if (refuse_if_protected(c)) return close(c);
-  // Authentication is decided again, because a password may have been set since accept(). That would also
-  // have lifted protected mode.
+  // A password may have been set since accept(). The client then passes the protected mode check above, so it
+  // must not stay authenticated: authentication is decided again.
   c.flags.ever_authenticated = false;
   set_default_user(core, c);
   if (!peer.names.empty()) authenticate_by_certificate(core, c, peer.names);

@@ -42,7 +42,8 @@ class ConnectionTable {
   Connection* adopt(Socket socket, std::deque<std::string> received,
                     const std::function<void(Client&)>& prepare);
   HandshakePool& handshakes() { return handshakes_; }
-  // Handles the steps of TLS handshakes that have ended. Established connections are marked as unread.
+  // Handles the results of finished TLS handshake steps (handshake_pool.h). A connection whose handshake is
+  // complete is queued for reading.
   void collect_handshakes();
 
   // Returns nullptr if the connection is closed or closing.
@@ -72,8 +73,8 @@ class ConnectionTable {
     touched_.push_back(c.handle);
   }
   [[nodiscard]] const std::vector<ConnectionHandle>& touched() const { return touched_; }
-  // Brings the accounting up to date within a turn. The executing client is left out, so that two reports
-  // in one transaction agree.
+  // Updates the clients' memory accounting within a turn. The executing client is left out, so that two
+  // memory reports in one transaction agree.
   void measure_touched();
   // Updates the accounting of touched connections and enforces maxmemory-clients.
   void limit_client_memory();

@@ -51,7 +51,7 @@ bool DatasetPipe::backlogged() const {
 
 void DatasetPipe::pump() {
   if (handle_ == nullptr || paused_) return;
-  // Stops when no replica is left, because backpressure would then never end the loop.
+  // Stops when no replica is left, because only a replica's backpressure would otherwise end the loop.
   while (read_piece() && !clients_.empty()) {
   }
 }

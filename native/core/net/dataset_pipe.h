@@ -1,5 +1,5 @@
 // Diskless sync: forwards the RDB that a save writes into a pipe to the sockets of one or more replicas. The
-// slowest replica blocks the save's writer thread, which in turn pauses the keyspace walk.
+// slowest replica blocks the save's writer thread, which in turn pauses the snapshot's scan of the keyspace.
 #pragma once
 
 #include <cstddef>

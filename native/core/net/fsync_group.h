@@ -1,10 +1,11 @@
 // Group commit for `appendfsync always`.
 //
-// The clients that one fsync releases send their next writes at about the same time. Those that arrive just
-// after the poll would wait for the turn's fsync and then need another. So before an fsync, the clients of
-// the previous one are polled again. This never blocks, and a client is still read only once per turn.
+// The clients that one fsync releases send their next writes at about the same time. A write that arrives
+// just after the event loop has polled would wait for this turn's fsync and then need a second one. So before
+// an fsync, the clients of the previous one are polled again. This never blocks, and a client is still read
+// only once per turn.
 //
-// It does not use the Poller, whose events would also send replies that are not durable yet.
+// This class does not use the Poller, whose events would also send replies that are not durable yet.
 #pragma once
 
 #include <poll.h>

@@ -35,11 +35,12 @@ class PlaceholderTransport final : public Transport {
 };
 
 // exit() frees OpenSSL's global state, and a program may call it while a server is running. This object is
-// constructed after OpenSSL's initialization, so its destructor runs first, and ends the steps of all pools.
+// constructed after OpenSSL's initialization, so its destructor runs first, and stops the handshake steps of
+// all pools before that state is freed.
 class HandshakeExitGuard {
  public:
   ~HandshakeExitGuard() {
-    // A step that takes longer is blocked in a system call.
+    // Limits the wait for running steps. A step that takes longer is blocked in a system call.
     constexpr int kMaxWaitMs = 2000;
     exiting = true;
     for (int ms = 0; ms < kMaxWaitMs && running > 0; ms++) {
@@ -128,8 +129,8 @@ void HandshakePool::cancel(Connection& c) {
     std::unique_lock lock(mutex_);
     if (!job.queued) {
       lock.unlock();
-      // Only shuts the socket down. If it were closed, a new connection could reuse the descriptor while the
-      // step still uses it.
+      // Only shuts the socket down. If the socket were closed, a new connection could reuse the descriptor
+      // while the step still uses it.
       ::shutdown(c.socket.fd(), SHUT_RDWR);
       job.orphan = std::move(c.socket);
       return;

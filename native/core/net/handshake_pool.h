@@ -1,5 +1,5 @@
-// Runs the TLS handshakes of accepted connections on threads of their own, because one costs as much as a
-// thousand requests.
+// Runs the TLS handshakes of accepted connections on threads of their own, because a handshake costs as much
+// as a thousand requests.
 //
 // The main thread goes on watching the socket. Whenever input arrives it queues a step, which takes the
 // handshake as far as that input allows. A peer that stalls therefore occupies no thread. During a step the
@@ -30,7 +30,7 @@ class HandshakePool final : private Pollable {
   HandshakePool(const HandshakePool&) = delete;
   HandshakePool& operator=(const HandshakePool&) = delete;
 
-  // Queues a step, or another one after the step in flight.
+  // Queues a step. If one is already in flight, the new step is queued when that one ends.
   void advance(Connection& c);
   // Called when the connection closes. Does not wait: a running step keeps the socket, shut down, until it
   // ends.
@@ -38,7 +38,7 @@ class HandshakePool final : private Pollable {
 
   // Whether collect() may have work.
   [[nodiscard]] bool has_steps() const { return steps_in_flight_ > 0; }
-  // Calls `stepped` for each connection whose step has ended. It has its transport back by then.
+  // Calls `stepped` for each connection whose step has ended. The connection has its transport back by then.
   void collect(const std::function<void(Connection&, Transport::Handshake)>& stepped);
 
   // True if so many handshakes await their first step that new connections should stay in the listen backlog,

@@ -45,14 +45,14 @@ void IoChannel::read(const IoSettings& settings, IoReports* reports) {
   send(reports);
   const std::lock_guard lock(mutex_);
   if (socket_ == nullptr) return;
-  // Reading onto the stack and copying keeps the connection's own buffer as small as its requests.
+  // Reading into a stack buffer and then copying keeps the connection's own buffer as small as its requests.
   char fresh[kReadSize];
   size_t room = sizeof fresh;
   char* const buffer = parser_->has_pending() ? parser_->read_buffer(kPendingReadSize, &room) : fresh;
   if (!parser_->reading_big()) room = std::min<size_t>(room, kReadSize);
   const ssize_t n = socket_->receive(buffer, room);
   const bool stalled = n == 0 || (n < 0 && (errno != EAGAIN || ended_)) || socket_->unsent();
-  // Stays readable if input may remain, or if EOF follows the data: epoll will not report either again.
+  // readable_ stays set if input may remain, or if EOF follows the data: epoll will not report either again.
   readable_ = n > 0 && (static_cast<size_t>(n) == room || ended_ || socket_->ended());
   may_read_ = n < 0 && !stalled;
   if (n > 0) {

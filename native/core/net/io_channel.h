@@ -1,11 +1,11 @@
 // The state that the main thread and an I/O thread share for one lent connection (net/io_threads.h).
 //
-// Input alternates between them. The I/O thread reads and parses once, and reports. The requests and the
-// connection's parser then belong to the main thread, until it has executed them and allows the next read.
-// Output is independent of that, with one batch in flight at most.
+// The two threads take turns with the input. The I/O thread reads and parses once, and posts an IoReport. The
+// requests and the connection's parser then belong to the main thread, until it has executed them and allows
+// the next read. Output is independent of input, with one batch in flight at most.
 //
-// The I/O thread holds the mutex while it uses the socket or the parser. The main thread locks it only to
-// detach.
+// The I/O thread holds the mutex while it uses the socket or the parser. The main thread locks the mutex only
+// to detach.
 #pragma once
 
 #include <atomic>
@@ -55,7 +55,8 @@ class IoChannel : public std::enable_shared_from_this<IoChannel> {
   IoThread* const thread;  // valid until detach()
   // Valid from a kInput report to the next allow_read(), and after detach().
   Input& input() { return input_; }
-  // Takes all of `out` for send(). Returns false if a batch is still in flight; a report follows then.
+  // Takes all of `out` for send(). Returns false if a batch is still in flight; a kSent report follows once
+  // that batch is sent.
   bool stage(Output* out);
   // Ends the I/O thread's access, and tries to send the batch in flight. Returns the unsent part.
   Output& detach();

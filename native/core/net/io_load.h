@@ -18,7 +18,7 @@ class IoLoad {
   void sample(uint64_t now_us, uint64_t busy_us) {
     const uint64_t elapsed_us = now_us - began_us_;
     if (elapsed_us < kMinWindowUs) return;
-    // CONFIG RESETSTAT lowers the total.
+    // CONFIG RESETSTAT lowers `busy_us`, so it can be below the previous sample.
     if (busy_us >= busy_us_) {
       const uint64_t percent = 100 * (busy_us - busy_us_) / elapsed_us;
       high_ = clients_ >= kMinClients && percent >= (high_ ? kStopPercent : kStartPercent);

@@ -25,8 +25,8 @@ bool has_uncollected_input(const Connection& c) { return c.parser_lent && c.chan
 
 void drop_channel(Connection& c) {
   c.parser_lent = false;
-  // Clears the lookup hint: RequestParser::parse_alike() compares with the last request that the I/O thread
-  // parsed, which may not be this command.
+  // Clears the hint for command lookup. RequestParser::parse_alike() compares with the last request that the
+  // I/O thread parsed, which may be of another command than last_parsed.
   c.last_parsed = nullptr;
   c.channel->connection = nullptr;
   c.channel.reset();
@@ -85,7 +85,7 @@ void IoThreads::cron() {
 
 bool IoThreads::may_lend(const Connection& c) const {
   const ClientFlags& flags = c.flags;
-  // The parser's limits for a client that has not authenticated change from one request to the next.
+  // An unauthenticated client is not lent, because its parser limits can change from one request to the next.
   const bool authenticated = flags.authenticated || !core_.settings.auth_required;
   const bool replicates = c.replica != nullptr || c.is_replication_source() || flags.slot_export;
   return authenticated && !replicates && !c.suspended && !c.half_closed && !c.writing && !c.closing &&

@@ -55,12 +55,12 @@ class IoThreads final : private Pollable {
   // Called when the connection closes.
   void forget(Connection& c);
 
-  // Passes each connection's parsed input to `receive`. It stays valid until resume_reading().
+  // Passes each connection's parsed input to `receive`. The input stays valid until resume_reading().
   void collect(const std::function<void(Connection&, const IoChannel::Input&)>& receive);
   // Called when the collected requests have run and the parsers are compacted.
   void resume_reading();
-  // Hands the output to the connection's thread, or leaves it until that has sent the previous output.
-  // Returns false if the caller has to send it.
+  // Hands the output to the connection's thread, or leaves it queued until the thread has sent the previous
+  // output. Returns false if the caller has to send it.
   bool send(Connection& c);
   // Starts the work that the methods above have queued.
   void submit();

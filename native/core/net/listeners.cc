@@ -56,7 +56,7 @@ bool concerns_one_connection(int error) {
 
 class Listeners::Listener final : public Pollable {
  public:
-  // Owns fd. A Unix socket's file is removed with it.
+  // Owns fd. For a Unix socket, the destructor also removes the socket file.
   Listener(Listeners* owner, int fd, ListenerKind kind, std::string path, std::optional<int64_t> keepalive_s);
   ~Listener() override;
   Listener(const Listener&) = delete;

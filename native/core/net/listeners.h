@@ -33,7 +33,7 @@ class Listeners {
   void close(ListenerKind kind);
   // After an error such as EMFILE a socket stays readable, so it is not polled until the cron calls this.
   void resume();
-  // Resumes the TLS listeners that stopped at HandshakePool::backlogged().
+  // Resumes the TLS listeners that stopped accepting because HandshakePool::backlogged() was true.
   void resume_backlogged();
 
  private:

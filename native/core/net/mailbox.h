@@ -1,5 +1,5 @@
-// A queue from any number of threads to one, which waits for fd() in an edge-triggered epoll set. Messages
-// move in batches, so a batch costs one lock and at most one system call.
+// A queue from any number of threads to one receiving thread, which waits for fd() in an edge-triggered epoll
+// set. Messages move in batches, so a batch costs one lock and at most one system call.
 #pragma once
 
 #include <sys/eventfd.h>

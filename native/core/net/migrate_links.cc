@@ -68,7 +68,8 @@ bool MigrateLinks::run() {
       return migration_ != nullptr;
     }
     if (migration_->accepted.size() == migration_->keys.size()) {
-      // A target that answered before it received everything is out of sync, so its link is not reused.
+      // The link is reused only if all commands were sent. A target that answered earlier no longer follows
+      // the protocol.
       if (stage() == kWhileReading) idle_.push_back(std::move(active_));
       finish();
       return false;

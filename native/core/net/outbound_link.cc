@@ -22,7 +22,8 @@ namespace {
 constexpr size_t kReadBytes = 128 * 1024;
 // A smaller read size for lines, because they are short and the buffer is zeroed before each read.
 constexpr size_t kLineReadBytes = 4096;
-// A link may read this much in a turn, or more if more was waiting in its socket.
+// A link may read this much in a turn. During a payload or buffering, it may read all that was waiting in its
+// socket.
 constexpr size_t kMinBytesPerTurn = 1 << 20;
 
 using Addresses = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
@@ -192,7 +193,7 @@ void OutboundLink::write(Slice bytes) {
 
 // Ignores errors: the next read reports them, after the input that preceded them.
 void OutboundLink::flush() {
-  // During the TLS handshake, only its own records are sent.
+  // During the TLS handshake, only handshake records are sent.
   const bool established = phase_ != Phase::kHandshaking;
   while ((established && !out_.empty()) || socket_.unsent()) {
     const iovec part{out_.data(), out_.size()};
@@ -227,7 +228,8 @@ bool OutboundLink::read(int64_t now_s) {
     last_read_s_ = now_s;
     return true;
   }
-  // TLS reports EAGAIN for an incomplete record, and the poller does not repeat the EOF that follows it.
+  // TLS reports EAGAIN for an incomplete record even if EOF follows. The poller does not repeat that EOF, so
+  // the caller must read again.
   if (n < 0 && (errno == EINTR || (errno == EAGAIN && peer_closed_))) return true;
   readable_ = false;
   if (n == 0) {

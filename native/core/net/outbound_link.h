@@ -34,7 +34,7 @@ class PayloadSink {
   enum class State : uint8_t { kOpen, kDone, kFailed };
 
   virtual ~PayloadSink() = default;
-  // True while it accepts no more bytes. Polled in each turn.
+  // True while the sink accepts no more bytes. Polled in each turn.
   virtual bool crowded() = 0;
   virtual void take(Slice bytes) = 0;
   // No more bytes will come. `complete`: the whole payload has been delivered.
@@ -45,7 +45,8 @@ class PayloadSink {
   [[nodiscard]] virtual std::string error() = 0;
 };
 
-// Receives a link's events during turn(). It may call any method of the link, but must not destroy it.
+// Receives a link's events during turn(). The owner may call any method of the link, but must not destroy the
+// link.
 class LinkOwner {
  public:
   virtual ~LinkOwner() = default;
@@ -105,7 +106,8 @@ class OutboundLink final : public Pollable {
 
   // Does one turn's I/O. `now_s` is monotonic. Returns true if work is left.
   bool turn(int64_t now_s);
-  // The caller must poll, because a sink does not signal progress.
+  // Whether the link waits for its sink. A sink does not signal progress, so the caller must then call turn()
+  // again soon.
   [[nodiscard]] bool waits_for_sink() const { return waits_for_sink_; }
 
   // Bytes read in all, bytes held by buffer(), and bytes read since the last take_received().

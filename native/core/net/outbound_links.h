@@ -28,7 +28,7 @@ class OutboundLinks final : private LinkOwner {
   // Converts the link into a client connection, whose flags `prepare` sets. Returns the client's id, or 0 on
   // failure; the link is gone either way.
   uint64_t convert_to_client(int id, const std::function<void(Client&)>& prepare);
-  // The same for the link to our primary, whose replication log has selected `db`.
+  // Like convert_to_client(), for the link to our primary, whose replication log has selected `db`.
   uint64_t convert_to_primary(int id, int db);
 
   // Does a turn's share of the links' I/O.

@@ -1,5 +1,5 @@
 // Finds the end of the RDB payload that a primary sends: either after an announced length, or at an announced
-// 40-byte EOF mark (docs/internals/replication-protocol.md). The replication log follows it.
+// 40-byte EOF mark (docs/internals/replication-protocol.md). The replication log follows the payload.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,9 @@
 // On a replica: how long a turn may go on executing the primary's commands after the other clients were
 // served.
 //
-// One read per turn would give the primary the share of a single client, although it carries the writes of
-// many. It gets as much time as the rest of the turn took, and twice as much in each further turn that ends
-// with input left, up to a limit.
+// One read per turn would give the primary the share of a single client, although its link carries the writes
+// of many clients. So the primary gets as much time as the rest of the turn took, and twice as much in each
+// further turn that ends with input left, up to a limit.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,8 @@ class PrimaryShare {
     factor_ = std::min(2 * factor_, kMaxFactor);
     ended_us_ = now_us;
   }
-  // A long command holds a key that the primary needs. The wait counts as time that went to other clients.
+  // Called when the primary's next command must wait for a key that a long command holds. The wait counts as
+  // time that went to other clients.
   void postponed(uint64_t turn_began_us) {
     if (factor_ == 1) note_lag(turn_began_us);
   }

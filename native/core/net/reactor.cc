@@ -26,7 +26,8 @@ int64_t zero_copy_threshold(const Settings& s) {
 
 Reactor::Reactor(Engine* engine, Poller* poller) : engine_(engine), poller_(poller) {
   engine_->core.migrate_transport = &migrate_links_;
-  // Allocated now: on first use, by an eviction message, it would raise used_memory and evict more keys.
+  // Allocates the shared arena now. If an eviction message were the first to use it, the allocation would
+  // raise used_memory and evict more keys.
   replies_.shared();
 }
 
@@ -198,19 +199,20 @@ void Reactor::release_turn_memory() {
 // Runs a slice of background work and schedules the next turn.
 void Reactor::finish_turn() {
   if (io_threads_.size() > 1 && !turn_.halted) {
-    // Recalling a connection may call touch(). That does not change the list, which already has the
-    // connection.
+    // Recalling a connection may call touch(). That is safe during this loop: the connection is already in
+    // the list, so the list does not change.
     for (const ConnectionHandle handle : connections_.touched()) {
       if (Connection* const c = handle.get()) io_threads_.place(*c);
     }
   }
   release_turn_memory();
   const bool more = engine_->background.between_turns();
-  // Output of background work is sent now. In the next turn, invalidations of evicted keys would count as
-  // used memory and cause more evictions.
+  // Output of background work is sent now. If it waited for the next turn, the invalidation messages for
+  // evicted keys would count as used memory and cause more evictions.
   if (engine_->wants_turn() || writer_.has_queued()) deliver();
   if (!engine_->held.over_limit()) events_.resume_throttled();
-  // A replica asks its primary for the commit offset once it holds a reply.
+  // With durable-replication, a replica that holds back a reply must ask its primary for the commit offset.
+  // This sends the request.
   if (engine_->core.commits.enabled && engine_->committer.has_unrequested_wait()) deliver();
   if (more || events_.has_unread() || reader_.has_requests() || connections_.has_closed()) poller_->wake();
   turn_.number++;
@@ -226,7 +228,7 @@ void Reactor::finish_turn() {
 }
 
 void Reactor::serve_while_busy() {
-  // Files are loaded between turns and may contain scripts.
+  // This can be called outside a turn: files are loaded between turns, and may contain long scripts.
   const bool between_turns = !std::exchange(turn_.running, true);
   Execution* const execution = engine_->core.execution;
   auto* busy = execution == nullptr ? nullptr : dynamic_cast<Connection*>(&execution->client);
@@ -236,7 +238,7 @@ void Reactor::serve_while_busy() {
   runner_.run_remaining_except(busy);
   const RequestReader::Mark input = reader_.mark();
   turn_.number++;
-  // Reading this connection would move the running command's arguments.
+  // Marks `busy` as already read in this turn, because a read would move the running command's arguments.
   if (busy != nullptr) busy->read_turn = turn_.number;
   std::vector<QueuedRequest> queued_earlier;
   reader_.swap_queue(&queued_earlier);
@@ -245,12 +247,13 @@ void Reactor::serve_while_busy() {
   reader_.receive();
   runner_.run_queued_while_busy();
   reader_.swap_queue(&queued_earlier);
-  // Writes from earlier in the turn go to the AOF and the replicas along with their replies.
+  // Writes from earlier in the turn must go to the AOF and the replicas now, because their replies are sent
+  // too.
   if (!engine_->aof.active() || persist()) {
     replica_feed_.queue_flushes();
     writer_.send_queued(busy);
-    // The busy client's output is not sent yet, so it moves out of the arena. Only a monitor gets output
-    // while its own script runs.
+    // The arena is rewound below, so the busy client's unsent output must move out of it. Only a monitor gets
+    // output while its own script runs.
     if (busy != nullptr && busy->flags.monitor) busy->out.settle();
     replies_.rewind(replies);
     replies_.shared().rewind(shared);
@@ -292,7 +295,8 @@ void Reactor::wake_for_deadlines() {
 
 void Reactor::cron(int64_t hz) {
   cron_hz_ = hz;
-  // The cron moves input buffers and expires keys, so it must wait for the requests that have been read.
+  // The cron moves input buffers and expires keys, so it must wait until the requests that have been read
+  // have run.
   if (turn_.running || reader_.has_requests()) {
     next_cron_us_ = engine_->core.mono_us;
     poller_->wake();

@@ -36,7 +36,7 @@ class Reactor final : private ConnectionHandler {
   // Called after the poller has reported all ready sockets. No reply is sent before the writes that it
   // acknowledges are as durable as appendfsync requires.
   void turn();
-  // Called from a long command: reads and answers the other clients, usually with Core::busy.
+  // Called from a long command: reads and answers the other clients, usually with the error in Core::busy.
   void serve_while_busy();
   // Runs the periodic work as soon as no request is in progress, and then `hz` times a second after a turn.
   void cron(int64_t hz);

@@ -84,7 +84,8 @@ void ReadAhead::fill(Connection& c, size_t limit) {
   }
   events_.watch_unsent(c);
   if (!c.read_eof && !c.ended) return;
-  // The primary may be gone for good, so its input runs now, before a failed ACK closes the link.
+  // The primary has closed the link and may never return. Completes the long command that it waits for, so
+  // that the buffered input runs before a failed ACK closes the connection.
   if (c.flags.primary && core_.pauses.scope() == PauseScope::kNone) {
     if (KeyHolder* const holder = core_.keyspace.hold().holder) holder->complete();
     return;
@@ -99,7 +100,8 @@ void ReadAhead::fill(Connection& c, size_t limit) {
 }
 
 void ReadAhead::abandon_wait(Connection& c) {
-  // The timeout reply only keeps later replies in order, so it is omitted if none follows.
+  // The peer may be gone, so the timeout reply only serves to keep later replies in order. It is omitted if
+  // no request follows.
   const bool last_request = c.read_eof && c.saved.size() == 1 && c.turn_requests == 0 && c.buffered.empty() &&
                             !c.parser.has_pending();
   if (last_request && c.blocked == Blocked::kKeys) c.flags.reply_off = true;

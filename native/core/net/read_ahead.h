@@ -1,14 +1,14 @@
 // Reads the sockets of suspended connections (blocked or postponed clients) without parsing.
 //
 // The end of a connection comes after its input: a FIN waits behind a full receive window, and TLS's
-// close_notify is a record like any other. Only reading finds it. The input goes to Connection::buffered, and
-// counts against client-query-buffer-limit and maxmemory-clients.
+// close_notify is a record like any other. So the end can be detected only by reading. The input goes to
+// Connection::buffered, and counts against client-query-buffer-limit and maxmemory-clients.
 //
 // A reset or a TLS error closes the connection. After EOF the peer may have gone or may still read, and the
 // server cannot tell which. The client is then *half-closed*:
 //
 //   - a wait for keys or replicas ends as if it had timed out, and so does any later one;
-//   - a task or a postponement ends in its own time;
+//   - a task or a postponement runs its normal course;
 //   - the requests that arrived run in order, except those that take data (see consumes_data()).
 #pragma once
 

@@ -18,8 +18,9 @@ namespace {
 constexpr int kReplicaIovecs = 64;
 constexpr size_t kTlsBufferSize = 64 * 1024;
 
-// The most that one flush sends. It exceeds what is logged between two flushes and grows with the replica's
-// lag, so only the network limits the rate, yet a long backlog does not stall the clients.
+// The most that one flush sends. The budget exceeds what is logged between two flushes and grows with the
+// replica's lag, so the replica catches up as fast as the network allows. Having a limit keeps a long backlog
+// from stalling the clients.
 uint64_t flush_budget(const ReplicaLink& link) {
   return 2 * ReplicaFeed::kFlushEveryBytes + link.behind() / 4;
 }

@@ -11,8 +11,8 @@ namespace kvasir {
 namespace {
 
 // A client that reads as fast as we write never fills its socket, so without a limit one flush would send a
-// whole long reply. The limit applies only to Client::output_backlog. New output is exempt, so it cannot make
-// a client fall behind.
+// whole long reply. The limit applies only to Client::output_backlog. New output is exempt, so the limit
+// cannot make a client fall behind.
 constexpr size_t kBacklogPerFlush = size_t{512} << 10;
 
 // Shortens the ranges to at most `bytes`, and returns their new number.
@@ -27,8 +27,8 @@ int truncate_iovecs(iovec* iov, int count, size_t bytes) {
 
 }  // namespace
 
-// A replica may have replaced this node since these writes were admitted. A closed connection tells the
-// client that the outcome is unknown.
+// Once the write lease (state/write_lease.h) has expired, a replica may have replaced this node and may lack
+// the unanswered writes. Closing the connection tells the client that their outcome is unknown.
 void ReplyWriter::close_writers_if_lease_expired(const Connection* busy) {
   const uint64_t offset = engine_->stream.offset();
   const uint64_t replied = std::exchange(replied_offset_, offset);
@@ -112,7 +112,8 @@ bool ReplyWriter::flush(Connection& c) {
   }
   c.output_backlog = c.out.bytes() - held;
   bool more = c.output_backlog > 0;
-  // The socket may have room left, in which case no new edge would be reported.
+  // If we stopped at our own limit, the socket may have room left. The edge-triggered poller would then
+  // report nothing unless it is rearmed.
   bool rearm = more && c.out.bytes() == kept;
   if (!more && c.socket.unsent() && !c.closing) [[unlikely]]
     more = !handle_write_result(c, c.socket.send(nullptr, 0));

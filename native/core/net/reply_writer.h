@@ -29,7 +29,8 @@ class ReplyWriter {
     if (!turn_.running) poller_->wake();
   }
   [[nodiscard]] bool has_queued() const { return !queue_.empty(); }
-  // Afterwards no output refers to the turn's ReplyArena, except that of `busy`, which stays queued.
+  // Sends the queued output. Afterwards no output refers to the turn's ReplyArena, except that of `busy`, the
+  // client whose long command is running. That output stays queued.
   void send_queued(const Connection* busy = nullptr);
   // Drops the output of all connections, which must be closing.
   void discard_output();

@@ -29,8 +29,9 @@ RequestParser::Limits limits_of(const Core& core, const Connection& c) {
   return limits;
 }
 
-// Whether a long command delays the next read. A replication source and the target of a slot export
-// would not repeat a refused request, and queued requests must not be overtaken.
+// Whether the connection must not be read during a long command, when requests are refused. A replication
+// source or the target of a slot export would not repeat a refused request. On other connections, new
+// requests must not overtake queued ones.
 bool waits_while_busy(const Connection& c) {
   return c.is_replication_source() || c.flags.slot_export || c.turn_requests > 0;
 }
@@ -50,8 +51,8 @@ void RequestReader::receive() {
     stats_.mark_active();
     read(c);
   });
-  // Collected last, so that a connection that is recalled at EOF gets its replies before the next turn closes
-  // it.
+  // Collected last. Collecting recalls a connection that has reached EOF and marks it as unread. If the loop
+  // above then read it, it would be closed before it gets its replies.
   io_threads_.collect([this](Connection& c, const IoChannel::Input& input) { queue_parsed(c, input); });
 }
 
@@ -197,13 +198,15 @@ bool RequestReader::handle_read_result(Connection& c, ssize_t n, size_t asked) {
     }
     return false;
   }
-  // EOF follows the data and is not reported again.
+  // Reads again if the buffer was filled, or if EOF follows the data: the poller reports neither a second
+  // time.
   if (static_cast<size_t>(n) == asked || c.ended || c.socket.ended()) events_.mark_unread(c);
   stats_.count_received(c, static_cast<size_t>(n));
   return true;
 }
 
-// All requests of the connection have run. A client that has only closed its sending half gets their replies.
+// Precondition: all requests of the connection have run. A client that has only closed its sending half still
+// gets the replies.
 void RequestReader::handle_eof(Connection& c) {
   Core& core = engine_->core;
   if (core.logs(LogLevel::kVerbose)) {
@@ -225,8 +228,9 @@ void RequestReader::record_shape(Connection& c, const Request& r) {
   c.shape = shape;
 }
 
-// Guesses that the request has the shape of the last one, and reads its long last argument directly into the
-// buffer that will store it. A short request (a GET between SETs) needs no extra copy.
+// Guesses that the request has the same Shape (resp/parser.h) as the previous request, and reads its long
+// last argument directly into the buffer that will store it. A short request (a GET between SETs) needs no
+// extra copy.
 void RequestReader::read_shaped(Connection& c) {
   Core& core = engine_->core;
   const Shape shape = c.shape;

@@ -18,8 +18,8 @@ struct QueuedRequest {
   ConnectionHandle connection;
   Pending pending;
   int db;  // the client's database when the request was read; only for prefetching
-  // kResume: has no request of its own, and runs the next one that the connection has saved. Only such
-  // entries may stay in the queue when the turn's arenas are reset.
+  // kResume: the entry has no request of its own, and runs the next request that the connection has saved.
+  // Only such entries may stay in the queue when the turn's arenas are reset.
   enum class State : uint8_t { kRequest, kResume, kProtocolError, kDone } state = State::kRequest;
   bool from_io_thread = false;  // the arguments are in another CPU's cache
 };
@@ -52,7 +52,7 @@ class RequestReader {
   void swap_queue(std::vector<QueuedRequest>* other) { queue_.swap(*other); }
 
   // Frees the parsers' consumed input, except that of `busy`, whose command is still running, and of
-  // connections whose requests wait for it.
+  // connections whose requests wait for that command.
   void compact_parsers(const Connection* busy = nullptr);
   // Frees the memory of all requests of the turn.
   void reset();

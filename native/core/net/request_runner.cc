@@ -11,8 +11,8 @@ namespace kvasir {
 
 namespace {
 
-// prefetch_bytes() runs this many requests ahead: a whole batch would exceed the cache misses that a CPU can
-// overlap.
+// prefetch_bytes() runs this many requests ahead. Prefetching a whole batch would cause more cache misses
+// than a CPU can overlap.
 constexpr size_t kBytesLookahead = 2;
 constexpr size_t kBatchWithoutPrefetch = 16;
 // Requests whose prefetches are issued in a row. A TLB miss stalls other instructions but not other
@@ -210,7 +210,8 @@ void RequestRunner::execute(Connection& c, Pending& p) {
     reader_.parse_rest(c);
 }
 
-// A half-closed client may be gone, so it consumes no data. Returns true if the request has been answered.
+// A half-closed client (read_ahead.h) may be gone, so it must not pop or claim data. Returns true if the
+// request has been answered.
 bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
   if (!c.half_closed || !request_consumes_data(c, p)) return false;
   if (c.transaction != nullptr) {
@@ -233,7 +234,7 @@ bool RequestRunner::reject_if_half_closed(Connection& c, Pending& p) {
     replica_feed_.close_if_replied(c);
   if (!c.out.empty() || c.flags.close_after_reply) writer_.queue_flush(c);
   engine_->client_limits.client_changed(c);
-  // A pipeline must not pile up replies beyond the limit before the turn's end.
+  // Checked now, so that a pipeline cannot pile up replies beyond the output limit before the turn ends.
   if (c.out.bytes() > Client::kExemptOutput || engine_->core.settings.enforce_reply_list) {
     engine_->client_limits.enforce_output_limit(c);
   }
@@ -341,8 +342,9 @@ void RequestRunner::unblocked(Connection& c) {
   resume(c);
 }
 
-// Lets the client continue. This can happen at any time, so it neither parses nor executes. Saved requests go
-// one at a time because the write gate of a slot export lets only a few through before it closes again.
+// Lets the client continue. This can be called at any time, so it only queues work and neither parses nor
+// executes. Saved requests are queued one at a time, because a slot export that throttles writes admits only
+// a few before it postpones the rest again.
 void RequestRunner::resume(Connection& c) {
   if (c.closing) return;
   c.blocked = Blocked::kNo;

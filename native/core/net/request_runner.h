@@ -26,9 +26,10 @@ class RequestRunner {
         writer_(*writer),
         replica_feed_(*replica_feed) {}
 
-  // Runs requests until the reader has none. Calls `deliver` between two requests when `replies` is crowded.
+  // Runs requests until the reader has none. Calls `deliver` between two requests when ReplyArena::crowded()
+  // says that the replies should be sent.
   void run_queued(const ReplyArena& replies, const std::function<void()>& deliver);
-  // During a long command of `busy`: runs the other clients' requests that were to follow it.
+  // During a long command of `busy`: runs the other clients' requests that are queued behind that command.
   void run_remaining_except(const Connection* busy);
   // During a long command: runs the reader's requests and leaves the interrupted batch alone.
   void run_queued_while_busy();

@@ -1,4 +1,4 @@
-// A connected socket, plain or wrapped in a transport, and the options shared by inbound and outbound
+// A connected socket, plain or wrapped in a TLS transport, and the options shared by inbound and outbound
 // sockets.
 #pragma once
 
@@ -42,7 +42,7 @@ class Socket {
   [[nodiscard]] int fd() const { return fd_; }
   // nullptr for a plain socket.
   [[nodiscard]] Transport* transport() const { return transport_.get(); }
-  // Returns the previous transport.
+  // Installs the transport and returns the previous one.
   std::unique_ptr<Transport> wrap(std::unique_ptr<Transport> transport) {
     return std::exchange(transport_, std::move(transport));
   }

@@ -1,4 +1,5 @@
-// Registers client connections with the poller, and tracks those that have input which it will not report.
+// Registers client connections with the poller, and tracks those that have input which the poller will not
+// report.
 #pragma once
 
 #include <utility>

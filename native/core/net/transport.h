@@ -19,8 +19,9 @@ class Transport {
 
   virtual ~Transport() = default;
 
-  // Advances the handshake as far as the received input allows. Until it is done, the only other call allowed
-  // is send() without parts. Any thread may call it, as long as no other uses the transport.
+  // Advances the handshake as far as the received input allows. Until the handshake is done, the only other
+  // call allowed is send() without parts. Any thread may call it, as long as no other thread uses the
+  // transport.
   virtual Handshake shake_hands() = 0;
 
   // Like readv(). A short read means that the socket is drained.

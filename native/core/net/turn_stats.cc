@@ -33,7 +33,7 @@ void TurnStats::end_turn() {
   const uint64_t began = busy_since_us_ != 0 ? busy_since_us_ : turn_began_us_;
   const uint64_t now = mono_us();
   const uint64_t us = now - began + cron_us_;
-  // V8 tasks such as GC steps also turn the loop; they do not count as cycles.
+  // V8 tasks such as GC steps also wake the event loop. Such turns do not count in eventloop_cycles.
   const bool executed = n.commands_processed > commands_before_;
   if (busy_since_us_ != 0 || cron_us_ != 0 || executed) n.eventloop_cycles++;
   n.eventloop_us += us;

@@ -41,8 +41,9 @@ int request_byte_lock(int fd, int command, short type, off_t byte) {
   return fcntl(fd, command, &lock) == 0 ? lock.l_type : -1;
 }
 
-// A directory takes only shared locks, so each server takes one and then looks for another holder. Two that
-// do so at the same moment see each other, and both retry after different delays.
+// A directory cannot be opened for writing, so it allows only shared locks. Each server therefore takes a
+// shared lock and then looks for another holder. Two servers that do so at the same moment see each other,
+// and retry after different delays.
 AofLock::Result lock_exclusively(int fd, off_t byte) {
   for (int attempt = 0; attempt < kAofLockAttempts; attempt++) {
     if (request_byte_lock(fd, F_OFD_SETLK, F_RDLCK, byte) < 0) return AofLock::Result::kUnsupported;

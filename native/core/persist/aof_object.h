@@ -33,7 +33,7 @@ class AofCommands {
   static constexpr size_t kStringPieceBytes = size_t{16} << 20;
 
   explicit AofCommands(std::string* out) : out_(out) {}
-  // Long strings are pinned instead of copied.
+  // Writes into a chunk, which refers to long strings ("pins" them) instead of copying them.
   explicit AofCommands(Chunk* out) : out_(&out->bytes), chunk_(out) {}
 
   // Exactly `argc` arguments, including the command name, must follow.

@@ -88,7 +88,8 @@ void AofQueue::add_text(size_t begin) {
 AofQueue::Written AofQueue::write(int fd, const ReplicationLog::Reader& log) {
   close_range();
   Written written;
-  // Reads through a second reader. `log` stays in place, and so retains the blocks that `cursor` has passed.
+  // Reads through a second reader, `cursor`. `log` does not advance, so the blocks that `cursor` has passed
+  // stay allocated.
   ReplicationLog::Reader cursor(log, log.offset());
   iovec iov[kAofIovecs];
   int count = 0;

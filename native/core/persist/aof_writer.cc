@@ -124,8 +124,9 @@ bool AofWriter::flush(uint64_t now_ms, bool force) {
   write_all(now_ms);
   if (halted_) return false;
   sync_by_policy(now_ms);
-  // These writes were never acknowledged. If they stayed in the page cache, the next process would load them
-  // and then append after a gap on the disk.
+  // If the fsync failed, the bytes just written were never acknowledged and may never reach the disk, so they
+  // are truncated. Otherwise the next process would load them from the page cache and append after them,
+  // leaving a gap on the disk.
   if (halted_ && was_synced && ::ftruncate(current_.fd, static_cast<off_t>(size_before)) != 0) {
     listener_->aof_log(true,
                        std::string("Could not remove unsynced writes from the AOF: ") + strerror(errno));
@@ -195,7 +196,7 @@ bool AofWriter::write(Increment& increment, uint64_t now_ms) {
     write_failed(increment, written, now_ms);
     if (written.bytes == 0 || ::ftruncate(increment.fd, static_cast<off_t>(increment.size)) == 0)
       return false;
-    // The retry continues where this write stopped.
+    // The partial write stays in the file, so the retry continues where this write stopped.
     listener_->aof_log(true,
                        "Could not remove short write from the append-only file. The server may refuse to "
                        "load the AOF the next time it starts.");

@@ -64,8 +64,9 @@ class AofWriter {
   // Takes fd, which is open for appending and holds `size` synced bytes, as the current increment. The
   // previous one is completed, synced and closed in the background.
   void open(int fd, uint64_t size, uint64_t now_ms);
-  // Call once a synced manifest lists the current increment, preceded by synced files that hold all earlier
-  // writes. Earlier increments and their errors no longer matter.
+  // Call once the manifest on disk lists the current increment, and the files that it lists before that
+  // increment are synced and hold all earlier writes. Earlier increments and their errors then no longer
+  // matter.
   void mark_loadable();
   // Flushes, syncs and closes.
   void stop(uint64_t now_ms);
@@ -81,14 +82,14 @@ class AofWriter {
     DCHECK(active() && begin < log_->offset());
     current_.queue.add_range(begin, log_->offset(), db);
   }
-  // The same for a command or transaction from the primary, which may select another database.
+  // Like append(), for a command or transaction from the primary, which may select another database.
   void append_replicated(uint64_t begin, int db_before, int db_after) {
     append(begin, db_before);
     current_.queue.set_database(db_after);
   }
   // Appends a command that is not in the log.
   void insert(int db, std::span<const Slice> argv);
-  // The next command runs in this second of the wall clock. Not allowed inside MULTI.
+  // Records the Unix time of the next command, for aof-timestamp-enabled. Not allowed inside MULTI.
   void note_time(int64_t second);
 
   // --- durability ---

@@ -1,7 +1,7 @@
 // A piece of serialized snapshot on its way from the event loop to a file writer's thread or a socket.
 //
-// `bytes` is the output, except for the strings listed in `strings`. Those are encoded by the consumer, so
-// that the event loop neither compresses them nor copies the long ones.
+// `bytes` is the output, except for the strings listed in `strings`. The chunk's consumer encodes those
+// strings, so that the event loop neither compresses them nor copies the long ones.
 #pragma once
 
 #include <cstdint>
@@ -41,9 +41,10 @@ class Chunk {
   [[nodiscard]] size_t size() const { return bytes.size() + spilled_bytes_.size() + pinned_bytes_; }
   void clear();
 
-  // Charges the budget with the chunk's present memory.
+  // Charges the chunk's current size to the snapshots' memory budget.
   void update_charge() { charge_.set(resident_bytes()); }
-  // For a complete chunk that has to wait: moves it to a spill file unless it fits into the budget.
+  // Called for a complete chunk that has to wait. Moves its contents to a temporary file unless they fit into
+  // the memory budget.
   void park();
   // Brings `bytes` and `strings` back after park(). Returns false, with errno set, on a read error.
   [[nodiscard]] bool load();

@@ -12,7 +12,8 @@ namespace kvasir {
 namespace {
 
 constexpr size_t kCoderBlockBytes = 512 * 1024;
-// How much of a long string's compressed form is kept from the first pass for the second.
+// A long string is compressed twice (see code_string()). This much of the first pass's output is kept, so
+// that the second pass need not compress it again.
 constexpr size_t kKeptPackedBytes = 4 * 1024 * 1024;
 
 }  // namespace
@@ -24,7 +25,7 @@ class ChunkCoder::Blocks {
   Blocks(const Chunk::Pinned* pinned, std::string* scratch) : pinned_(pinned), scratch_(scratch) {}
 
   [[nodiscard]] size_t size() const { return pinned_ != nullptr ? pinned_->size : bytes_.size; }
-  // Calls visit(block) from `offset` on. Returns false if that does, or on a read error.
+  // Calls visit(block) from `offset` on. Returns false if visit() does, or on a read error.
   template <class Visit>
   bool for_each(size_t offset, const Visit& visit) {
     for (; offset < size(); offset += kCoderBlockBytes) {

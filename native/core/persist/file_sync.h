@@ -21,11 +21,11 @@ class FileSync {
   FileSync(const FileSync&) = delete;
   FileSync& operator=(const FileSync&) = delete;
 
-  // Syncs fd. With `close` the thread takes the descriptor; otherwise it must stay open until the result has
+  // Syncs fd. With `close` the thread takes the descriptor; otherwise fd must stay open until the result has
   // been taken.
   void submit(int fd, bool close);
   // Takes the result of the oldest job: errno, or 0. Empty if the job has not finished and `wait` is false.
-  // Precondition: a job's result has not been taken yet.
+  // Precondition: at least one job's result has not been taken yet.
   [[nodiscard]] std::optional<int> take_result(bool wait);
 
  private:

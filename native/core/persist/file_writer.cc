@@ -168,8 +168,9 @@ bool FileWriter::write_bytes(Slice bytes) {
   return true;
 }
 
-// Starts the write-back of the new bytes and waits for that of the earlier ones. Linux reports a write-back
-// error once per open file, so the final fsync would not repeat one that is reported here.
+// Starts the write-back of the new bytes and waits for the write-back of earlier bytes. Linux reports a
+// write-back error once per open file, so an error must be recorded here: the final fsync would not repeat
+// it.
 bool FileWriter::write_back() {
   const uint64_t begin = std::exchange(synced_, written());
   if (!sync_range(fd_, begin, synced_ - begin, SYNC_FILE_RANGE_WRITE)) return false;
@@ -194,7 +195,8 @@ void FileWriter::close_file() {
 }
 
 void FileWriter::install() {
-  // Freeing a large replaced file is slow. Holding it open defers that to close(), outside the lock.
+  // Freeing a large replaced file is slow. Holding the old file open defers the freeing to close(), outside
+  // the lock.
   const int old = ::open(options_.install_as.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   const bool ok = rename_into_place();
   if (old >= 0) ::close(old);

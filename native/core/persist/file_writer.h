@@ -39,7 +39,8 @@ class FileWriter {
     // After the sync, the written file (`path`) is renamed to `install_as`. If that is empty, the owner does
     // the rename.
     std::string path, install_as;
-    // The budget that waiting chunks are charged to and spilled by; may be nullptr.
+    // The memory budget for waiting chunks, which are moved to a temporary file when it is exceeded; may be
+    // nullptr.
     SnapshotMemory* memory = nullptr;
     // Called when there is room again after crowded() was true, and when done.
     std::function<void()> notify;

@@ -31,7 +31,8 @@ class FrameDecoder {
 
   // Reads a little-endian integer of at most 8 bytes.
   static bool read_le(RdbInput& in, size_t bytes, uint64_t* value);
-  // Makes room for `max_bytes` of output, after at least the last `window` bytes.
+  // Makes room for `max_bytes` of output, and keeps at least the last `window` bytes of earlier output before
+  // it.
   void begin_block(size_t window, size_t max_bytes);
   [[nodiscard]] Slice block() const { return {output_.data() + block_, size_ - block_}; }
   // These two return false if the block would get too long, or if the match starts outside the window.

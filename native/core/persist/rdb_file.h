@@ -49,9 +49,9 @@ enum class RdbOpcode : uint8_t {
   kEnd = 255,
 };
 
-// In version 81 this opcode precedes a command that ran during a forkless full sync. Only a replica that
-// announces the capability `inband-repl` is sent such commands, and they stay in its file until its next
-// save.
+// Whether the opcode is the one that, in version 81, precedes a command that ran during a forkless full sync.
+// Only a replica that announces the capability `inband-repl` is sent such commands, and they stay in its RDB
+// file until its next save.
 constexpr bool is_inline_command(uint8_t code, int version) {
   return code == 242 && version == kRdbNewestVersion;
 }

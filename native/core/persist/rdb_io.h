@@ -49,7 +49,7 @@ class RdbWriter {
   }
   void length(uint64_t n);
   void string(Slice s);
-  // Writes a whole buffer as a string. When writing to chunks, a long buffer is pinned.
+  // Writes a whole buffer as a string. When writing to chunks, a long buffer is referenced instead of copied.
   void string(const StrBuf* b);
   // Writes an already LZF-compressed string whose original length is `size`.
   void packed_string(Slice lzf, size_t size);

@@ -313,7 +313,7 @@ RdbLoader::Step RdbLoader::read_library() {
     libraries_.push_back(std::move(text));
   } else if (!options_.replace_duplicates) {
     log(LogLevel::kWarning, "Failed creating the library: it exists already");
-    // Reading could continue, but the result would be incomplete.
+    // Reading could continue, but the data set would be incomplete, so the load fails.
     step_result_ = RdbLoadResult::kFailed;
     return Step::kResult;
   }

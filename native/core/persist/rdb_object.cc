@@ -32,7 +32,7 @@ bool type_from(uint8_t byte, int version, Type* type) {
   return false;
 }
 
-// A value of a type that no codec reads.
+// Loads a value whose RDB type no codec reads: translates it, or reports it as unsupported or corrupt.
 RdbLoaded load_other_value(RdbInput& in, uint8_t type, Slice key, int64_t expire_ms,
                            const EncodingLimits& limits, Entry** out) {
   if (!is_translated_redis_type(type, in.version)) {

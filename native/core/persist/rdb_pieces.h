@@ -17,7 +17,7 @@ namespace kvasir {
 
 class RdbPieces;
 
-// The destination of such records.
+// The destination of RdbPieces records.
 class RdbRecords {
  public:
   virtual ~RdbRecords() = default;

@@ -1,7 +1,7 @@
 // Serializes a snapshot as an RDB file.
 //
 // Records go straight to the writer, unless a large one is being written in pieces (persist/rdb_pieces.h).
-// Then only that record does, and all others queue behind it. The order in the file is
+// Then only that record goes to the writer, and all others queue behind it. The order in the file is
 //
 //   whole records | first record in pieces | whole records serialized since it began | second | ...
 //

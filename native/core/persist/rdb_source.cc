@@ -103,7 +103,8 @@ bool RdbSource::read_magic(Slice* magic) {
   return bytes(kMagicBytes, magic);
 }
 
-// Hands the input and the window to an inner source.
+// Hands the input and the window to an inner source. From then on, this source's window holds the decoder's
+// output.
 void RdbSource::begin_frame(std::unique_ptr<FrameDecoder> decoder) {
   CHECK(!compressed_ && window_offset_ == 0 && crc_done_ == 0);
   decoder_ = std::move(decoder);
@@ -118,7 +119,7 @@ void RdbSource::begin_frame(std::unique_ptr<FrameDecoder> decoder) {
 
 bool RdbSource::decode_block() {
   Slice block;
-  // A reader may try again after a failed read, but the decoder cannot.
+  // The caller may try again after a failed read, but the decoder must not be called again after a failure.
   if (ended_ || decoder_->done()) return false;
   if (decoder_->next(*compressed_, &block) && (block.empty() || append(block))) return pacer_.pause(false);
   ended_ = true;

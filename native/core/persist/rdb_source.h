@@ -39,9 +39,10 @@ class RdbSource final : public RdbInput {
   bool push(Slice bytes);
   void push_end() { (compressed_ ? *compressed_ : *this).ended_ = true; }
 
-  // The first read: the nine bytes that begin an RDB, from inside the frame if it is compressed.
+  // Must be the first read. Reads the nine bytes that begin an RDB, from inside the frame if the RDB is
+  // compressed.
   bool read_magic(Slice* magic);
-  // The last read: the rest of the frame, if there is one, which must hold no more data.
+  // Must be the last read. Reads the rest of the compressed frame, if any, which must hold no more data.
   bool finish();
   // Whether the compressed frame has its own checksum. If so, Valkey does not verify the RDB's checksum.
   [[nodiscard]] bool has_frame_checksum() const;

@@ -12,7 +12,8 @@ namespace kvasir {
 
 inline constexpr char kDeleteKeyRemedy[] = "Delete the key on the source or store it as another type";
 
-// Whether a type that is not known counts as an unsupported value, and not as damage.
+// Whether an unknown type number may come from a newer server, and so counts as unsupported instead of as
+// damage.
 constexpr bool rdb_is_newer_type(uint8_t type, int version) {
   return type >= kFirstForeignType && (is_recent_redis_version(version) || version == kRdbNewestVersion);
 }

@@ -84,7 +84,7 @@ class ReplicationLog::Reader {
 
   [[nodiscard]] uint64_t offset() const { return offset_; }
   [[nodiscard]] uint64_t pending() const { return stream_->offset_ - offset_; }
-  // The blocks that hold those bytes.
+  // The number of blocks that hold the pending() bytes.
   [[nodiscard]] uint32_t pending_blocks() const {
     return pending() == 0 ? 0 : stream_->tail_->number - block_->number + 1;
   }

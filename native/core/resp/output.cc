@@ -11,7 +11,8 @@ constexpr size_t kArenaChunk = 256 * 1024;
 constexpr size_t kKeptChunks = 4;
 // The size of Valkey's reply block, so that limits and sizes are comparable.
 constexpr size_t kMinBlock = 16 * 1024;
-// A reference is usually followed only by the next one's framing, which would not fill a normal block.
+// A referenced string is usually followed only by the RESP framing of the next one, which would not fill a
+// normal block.
 constexpr size_t kMinBlockAfterRef = 512;
 // settle() copies shorter referenced strings, because the block that follows a reference would cost more.
 constexpr size_t kMinSettledRef = 4096;
@@ -83,7 +84,7 @@ void Output::splice(Output& from) {
   from.blocks_ = 0;
 }
 
-// Appends to the last block while it is the last range and has room, then to a new one.
+// Appends to the last block if that block is the last range and has room. The rest goes to a new block.
 void Output::append_owned(const char* p, size_t n) {
   owned_bytes_ += n;
   if (!ranges_.empty() && ranges_.back().kind == Kind::kOwned && head_ < ranges_.size()) {

@@ -41,8 +41,8 @@ class ReplyArena {
   }
   void commit(size_t n) { cur_ += n; }
   [[nodiscard]] const char* position() const { return cur_; }
-  // A second arena of the turn, for frames that several outputs refer to. Keeping them apart from the replies
-  // lets consecutive frames merge into one range.
+  // A second arena of the turn, for frames, such as Pub/Sub messages, that several outputs refer to. Keeping
+  // them apart from the replies lets consecutive frames merge into one range.
   ReplyArena& shared() {
     if (!shared_) shared_ = std::make_unique<ReplyArena>();
     return *shared_;
@@ -127,8 +127,8 @@ class Output {
   void relocate_turn_bytes(char* storage);
   void clear();
 
-  // A placeholder for fill(), for a length that is known only after the elements. Only a mark at the very
-  // beginning stays valid across settle().
+  // A position in the output at which fill() later inserts a length that is known only after the elements.
+  // Only a mark at the very beginning stays valid across settle().
   struct Mark {
     size_t range;
   };

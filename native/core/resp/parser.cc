@@ -484,9 +484,9 @@ ParseResult RequestParser::resume(const Limits& limits, ArgArena* args, Request*
         memcpy(big_->data(), p, have);
         big_filled_ = have;
         size_ = scan_;
-        // Only headers remain in the buffer. Shrinking it is cheap next to a long argument, and keeps a
-        // client's memory independent of how reads split its input. It is not shrunk while earlier requests
-        // of this read refer to it.
+        // Only headers remain in the buffer. Shrinking the buffer is cheap compared with reading a long
+        // argument, and keeps a client's memory independent of how reads split its input. The buffer is not
+        // shrunk while earlier requests of this read refer to it.
         if (pos_ == 0 && static_cast<size_t>(bulk_) / 3 > cap_ - size_ && cap_ - size_ > kMaxSpare) {
           buf_ = static_cast<char*>(mem_realloc(buf_, std::max(size_, size_t{1024})));
           cap_ = mem_usable(buf_);

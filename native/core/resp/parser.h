@@ -70,7 +70,7 @@ struct Request {
   bool alike = false;       // came from parse_alike()
   uint64_t wire_bytes = 0;  // encoded size
 
-  // Gives up the references to the arguments that are buffers.
+  // Releases the arguments that have a StrBuf of their own.
   void release_buffers() const {
     if (bufs == nullptr) [[likely]]
       return;
@@ -221,10 +221,10 @@ class RequestParser {
   }
 
   enum class Adopted : uint8_t { kRequest, kMore, kWrongGuess };
-  // Checks a guessed read, which put shape.head bytes at p and `got` more, at most shape.bulk + 2, into
-  // `value`. If they match the shape so far, takes over the reference to `value` and returns kRequest, as
-  // parse() does, or kMore if the rest is pending. kWrongGuess: nothing was taken. Precondition:
-  // !has_pending().
+  // Checks a read that guessed the request's Shape. That read put shape.head bytes at p, and `got` more, at
+  // most shape.bulk + 2, into `value`. If the bytes match the shape so far, takes over the reference to
+  // `value` and returns kRequest, as parse() does, or kMore if the rest is pending. kWrongGuess: nothing was
+  // taken. Precondition: !has_pending().
   Adopted adopt(const char* p, Shape shape, StrBuf* value, size_t got, const Limits& limits, ArgArena* args,
                 Request* out);
 

@@ -55,7 +55,8 @@ void Reply::errorf(const char* format, ...) {
 
 void Reply::bulk(const StrBuf* buf, Slice s) {
   const size_t from = arena_->reference_from;
-  // A client is charged for the bytes that it is sent, so a small part must not keep a large buffer alive.
+  // A small part of a large buffer is copied. A reference would keep the whole buffer alive, while the client
+  // is charged only for the bytes that it is sent.
   if (from == 0 || s.size < from || s.size < buf->size() / 2 || muted) {
     bulk(s);
     return;

@@ -19,8 +19,8 @@ class Reply {
 
   uint8_t resp = 2;    // 2 or 3
   bool muted = false;  // CLIENT REPLY OFF / SKIP: everything is dropped
-  // If set and empty, receives the text of the first error, even when muted. For clients that expect no
-  // errors.
+  // If this points to an empty string, that string receives the text of the first error, even when muted. For
+  // clients that expect no errors.
   std::string* first_error = nullptr;
 
   // Bytes written so far by this writer (commandlog large-reply, tot-net-out of a command).
@@ -100,7 +100,7 @@ class Reply {
     resp == 2 ? end_header(m, '*', pairs * 2) : end_header(m, '%', pairs);
   }
   void end_set(Output::Mark m, int64_t n) { end_header(m, resp == 2 ? '*' : '~', n); }
-  // The same for a string of n bytes that was written with raw().
+  // Like end_array(), for a bulk string of n bytes that was written with raw().
   void end_bulk(Output::Mark m, size_t n) {
     end_header(m, '$', static_cast<int64_t>(n));
     raw({"\r\n", 2});

@@ -122,7 +122,8 @@ KVASIR_TARGET inline __m512i load_block(const uint8_t* dense, size_t at) {
 }
 
 // Unpacks 64 registers to one byte each: spreads six bytes to each 64-bit lane, then extracts eight bits per
-// byte. Six are the register and two are garbage from its neighbours; `shifts` decides which.
+// byte. Six of those bits are the register and two are garbage from its neighbours; `shifts` decides whether
+// the register is in the low or the high six.
 KVASIR_TARGET inline __m512i unpack_unmasked(__m512i block, __m512i shifts) {
   const __m512i spread =
       _mm512_set_epi8(63, 63, 47, 46, 45, 44, 43, 42, 63, 63, 41, 40, 39, 38, 37, 36, 63, 63, 35, 34, 33, 32,
@@ -132,7 +133,7 @@ KVASIR_TARGET inline __m512i unpack_unmasked(__m512i block, __m512i shifts) {
 }
 // Puts the register in the low six bits: shifts by 0, 6, 12, ... 42.
 KVASIR_TARGET inline __m512i low_shifts() { return _mm512_set1_epi64(0x2a241e18120c0600); }
-// Puts it in the high six bits, where taking a maximum needs no masking: each shift is two less.
+// Puts the register in the high six bits, where taking a maximum needs no masking: each shift is two less.
 KVASIR_TARGET inline __m512i high_shifts() { return _mm512_set1_epi64(0x28221c16100a043e); }
 
 KVASIR_TARGET void hll_merge(uint8_t* raw, const uint8_t* const* dense, size_t n) {
@@ -175,8 +176,8 @@ KVASIR_TARGET void hll_pack(uint8_t* dense, const uint8_t* raw) {
   }
 }
 
-// Bit j of 64 registers in 64-bit lane j: an 8x8 bit transposition in every lane, then one of bytes between
-// them. The order of the registers changes, the same way in all lanes.
+// Returns bit j of all 64 registers in 64-bit lane j. Transposes the 8x8 bits within every lane, then the
+// bytes between lanes. The order of the registers changes, but is the same in all lanes.
 KVASIR_TARGET inline __m512i bit_planes(__m512i registers) {
   const __m512i gather =
       _mm512_set_epi8(63, 55, 47, 39, 31, 23, 15, 7, 62, 54, 46, 38, 30, 22, 14, 6, 61, 53, 45, 37, 29, 21,

@@ -26,7 +26,7 @@ X86Features detect_x86_features() {
   cpu.sse42 = has(c, bit_SSE4_2 | bit_POPCNT);
   if (!cpu.sse42 || !has(c, bit_OSXSAVE | bit_AVX) || __get_cpuid_count(7, 0, &a, &b, &c, &d) == 0)
     return cpu;
-  // XCR0 lists the registers that the kernel saves.
+  // XCR0 lists the registers that the operating system saves.
   constexpr unsigned kYmmState = 0x06, kZmmState = 0xe6;
   unsigned xcr0 = 0;
   asm volatile("xgetbv" : "=a"(xcr0), "=d"(d) : "c"(0));

@@ -1,10 +1,10 @@
 // The loops over bits and HyperLogLog registers, one set per instruction set: portable code, SSE4.2 with
 // POPCNT, AVX2, AVX-512 (BW, VL, VBMI, VPOPCNTDQ, GFNI) and NEON.
 //
-// The set is chosen at process start from the CPU's features (AVX counts as absent if the kernel does not
-// save its registers); select() overrides the choice. All sets give identical results for any alignment and
-// length, and never access bytes outside their arguments. Nothing here is synchronized, so call select() only
-// on the thread that runs commands.
+// The set is chosen at process start from the CPU's features (AVX counts as absent if the operating system
+// does not save its registers); select() overrides the choice. All sets give identical results for any
+// alignment and length, and never access bytes outside their arguments. Nothing here is synchronized, so call
+// select() only on the thread that runs commands.
 //
 // Dense registers are 16,384 numbers of 6 bits, packed without gaps from the lowest bit of each byte upwards;
 // raw ones are a byte each.
@@ -28,7 +28,7 @@ struct Kernels {
   uint64_t (*popcount)(const uint8_t* p, size_t n);
   // The number of leading bytes that equal `value`.
   size_t (*prefix_of)(const uint8_t* p, size_t n, uint8_t value);
-  // out = a op b; out may be a or b, but not overlap one in part.
+  // out = a op b; out may be a or b, but must not partly overlap either.
   void (*bit_and)(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n);
   void (*bit_or)(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n);
   void (*bit_xor)(uint8_t* out, const uint8_t* a, const uint8_t* b, size_t n);

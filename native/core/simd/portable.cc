@@ -133,7 +133,7 @@ void hll_count_dense(const uint8_t* dense, uint32_t* histogram) {
 void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
   DCHECK(std::all_of(raw, raw + kGroups * 8, [](uint8_t value) { return value < kHllValues; }));
   Histograms h;
-  // Counts the registers in all-zero groups of eight. Most groups are all zero if the sources were sparse.
+  // The number of registers in all-zero groups of eight. Most groups are all zero if the sources were sparse.
   uint32_t zeros = 0;
   for (size_t g = 0; g < kGroups; g++) {
     const uint64_t eight = load64(raw + g * 8);

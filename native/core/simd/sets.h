@@ -21,10 +21,11 @@ extern const Kernels kNeon;
 #endif
 
 // Inputs of this size exceed the caches, and are read as several interleaved streams. The CPU prefetches each
-// separately, and a single stream cannot saturate memory bandwidth.
+// stream separately, and a single stream cannot saturate memory bandwidth.
 inline constexpr size_t kStreamsFrom = size_t{16} << 20;
-// The length of each of n streams, a multiple of 4096 / n. It is an odd number of pages plus a fraction, so
-// that streams neither compete for the same cache sets nor cross page boundaries at the same time.
+// The length of each of n streams, a multiple of 4096 / n. The length is an odd number of pages plus a
+// fraction of a page, so that streams neither compete for the same cache sets nor cross page boundaries at
+// the same time.
 constexpr size_t stream_bytes(size_t size, size_t n) {
   constexpr size_t kPage = 4096;
   return ((size / n / kPage - 2) | 1) * kPage + kPage / n;

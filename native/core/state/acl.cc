@@ -33,8 +33,8 @@ bool AclPattern::matches_by_text(Slice s) const {
 
 namespace {
 
-// Commands in these categories access the selected database even if they name no keys. The bits are keyspace,
-// read and write of ACL_CATEGORY in src/commands/spec.ts.
+// Commands in these categories access the selected database even if they name no keys. The bits stand for the
+// categories keyspace, read and write; see ACL_CATEGORY in src/commands/spec.ts.
 constexpr uint64_t kTouchesData = 0b111;
 
 // A pattern subscription needs an identical pattern in the ACL, since globs cannot be tested for inclusion.
@@ -121,7 +121,7 @@ class Check {
       }
       if (command_.db_args == DbArgs::kSelect || command_.db_args == DbArgs::kSwapdb) return {};
     }
-    // EXEC has keys only in its conditions.
+    // The argc() test is for EXEC, which has keys only if it is given conditions.
     const bool touches = (command_.acl_categories & kTouchesData) != 0 || (has_keys(command_) && argc() > 1);
     if (touches && !contains(s, db_)) return {Denied::kDatabase, 0};
     return {};
@@ -192,7 +192,7 @@ const char* context_name(AclContext context) {
   }
 }
 
-// An entry for ACL LOG, which the control plane keeps.
+// Sends an ACL LOG entry to the control plane, which keeps the log.
 void log_denied(Core& core, const Client& c, Denied reason, AclContext context, Slice user, Slice object) {
   // Any client can fill the log, so the size of an entry is limited.
   constexpr size_t kMaxLoggedBytes = 64 << 10;

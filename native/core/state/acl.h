@@ -105,9 +105,10 @@ class Users {
   [[nodiscard]] User* find(Slice name) const;
   // The default user, which new connections get. It always exists.
   [[nodiscard]] User& standard() const { return *standard_; }
-  // Creates or replaces a user. Closes its clients that have subscriptions which are no longer permitted.
+  // Creates or replaces a user. Closes the user's clients whose subscriptions are no longer permitted.
   void set(Core& core, User user);
-  // Removes a user and closes its clients. False if it does not exist. Must not be the default user.
+  // Removes a user and closes its clients. Returns false if the user does not exist. Must not be called for
+  // the default user.
   bool remove(Core& core, Slice name);
 
  private:
@@ -146,10 +147,10 @@ enum class AclContext : uint8_t { kToplevel, kMulti, kScript };
 // Counts a denial and adds it to ACL LOG. Returns the error message without its error code.
 std::string acl_denied(Core& core, const Client& c, const Command& command, std::span<const Slice> argv,
                        AclVerdict verdict, AclContext context);
-// The same for a failed authentication as `user`.
+// Counts a failed authentication as `user`, and adds it to ACL LOG.
 void acl_auth_denied(Core& core, const Client& c, Slice user, Slice command);
 
-// The same for a certificate whose name matches no user.
+// Counts a certificate whose name matches no user, and adds it to ACL LOG.
 void acl_certificate_denied(Core& core, const Client& c, Slice name);
 
 // For ACL DRYRUN: describes the missing permission.

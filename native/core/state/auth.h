@@ -15,11 +15,11 @@ struct Client;
 // logs the failure, and leaves the client unchanged.
 bool authenticate(Core& core, Client& c, Slice user, Slice password);
 
-// Authenticates the client as the first existing user named by its certificate. Without one, its user is
-// unchanged.
+// Authenticates the client as the first existing user named by its certificate. If the certificate names
+// none, the client keeps its user.
 void authenticate_by_certificate(Core& core, Client& c, std::span<const std::string> names);
 
-// The state of a client that has just connected: the default user, authenticated when that needs no password.
+// Gives a new client the default user. The client is authenticated if that user needs no password.
 void set_default_user(Core& core, Client& c);
 
 }  // namespace kvasir

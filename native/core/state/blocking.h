@@ -2,9 +2,10 @@
 // timeouts.
 //
 // A command that finds nothing to do calls Call::block() and returns without a reply. The request is kept and
-// run again, whole, when one of its keys may serve it; if it still finds nothing it blocks again, with the
-// deadline and the place in the queues that it had. Clients are served in the order in which they blocked,
-// right after the command, transaction or script that made the key ready and before anything else runs.
+// run again, whole, when one of its keys may have data for it; if the command still finds nothing it blocks
+// again, with the deadline and the place in the queues that it had. Clients are served in the order in which
+// they blocked, right after the command, transaction or script that made the key ready and before anything
+// else runs.
 #pragma once
 
 #include <cstdint>
@@ -67,7 +68,7 @@ class BlockedClients final : private KeyObserver {
   // Removes the client from all queues and returns its wait state.
   std::unique_ptr<BlockedOnKeys> unblock(Client* c);
 
-  // The keys that may serve a blocked client, or that were deleted, since the last take_ready().
+  // A key is ready if it may serve a blocked client, or was deleted, since the last take_ready().
   [[nodiscard]] bool any_ready() const { return !ready_.empty(); }
   std::vector<DbKey> take_ready() { return std::exchange(ready_, {}); }
   // The clients blocked on the key, in the order in which they are served.

@@ -74,7 +74,7 @@ struct ClientFlags {
   bool slot_import : 1;  // the source of a slot import: its commands are applied and propagated
   bool slot_export : 1;  // the link to the target of a slot export
   bool fake : 1;         // has no socket: AOF loading, scripts
-  // Its last HELLO named it as a connection of the console or /metrics. RESET keeps this flag.
+  // Its last HELLO identified it as a connection of the web console or of /metrics. RESET keeps this flag.
   bool http_service : 1;
   bool protected_from_eviction : 1;
   bool protocol_error : 1;  // it sent a malformed request
@@ -165,11 +165,12 @@ struct Client {
   [[nodiscard]] bool waiting() const { return blocked != Blocked::kNo && blocked != Blocked::kPostponed; }
   // Up to this many unsent bytes do not count against client-output-buffer-limit, as in Valkey.
   static constexpr size_t kExemptOutput = size_t{16} * 1024;
-  // Memory of the replies that counts against that limit. `ignore_exemption` drops the exemption.
+  // Memory of the replies that counts against client-output-buffer-limit. With `ignore_exemption`, output
+  // below kExemptOutput counts too.
   [[nodiscard]] size_t limited_output(bool ignore_exemption = false) const;
   // Bytes of the replication log that a replica has yet to be sent. Replicas share that memory.
   [[nodiscard]] size_t unsent_log() const;
-  // Bytes of the arguments that it executes or waits to execute (argv-mem).
+  // Bytes of the arguments of the client's running and waiting requests (argv-mem).
   [[nodiscard]] size_t argv_memory() const;
   // Memory of queued commands and watched keys (multi-mem).
   [[nodiscard]] size_t transaction_memory() const;

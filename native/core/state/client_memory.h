@@ -1,9 +1,9 @@
-// The memory of clients, for INFO and maxmemory-clients. A client is measured at the end of each turn that
-// touched it, and under maxmemory-clients also after each command.
+// The memory of clients, for INFO and maxmemory-clients. A client is measured at the end of each event loop
+// turn in which its memory may have changed, and under maxmemory-clients also after each command.
 //
-// Each client's last measured size is part of the sum for its group. An evictable client is also in a list
-// for its size, a power of two. So reading a sum, updating a client and finding one of the largest (within a
-// factor of two) take constant time.
+// Each client's last measured size is part of the sum for its group. An evictable client is also in one of
+// several lists, one for each power of two in size. So reading a sum, updating a client and finding one of
+// the largest (within a factor of two) take constant time.
 #pragma once
 
 #include <array>

@@ -6,8 +6,9 @@ namespace kvasir {
 class Core;
 struct Client;
 
-// Removes the client from those indexes. It is idempotent, and runs both when a client is closed and before
-// it is freed: a client that is closed during its own command may register again in the rest of it.
+// Removes the client from all of these indexes. Idempotent. It is called when a client is closed and again
+// before the client is freed, because a client that is closed during its own command may register again
+// before that command ends.
 void unregister_client(Core& core, Client& c);
 
 // Aborts unless the indexes hold only open clients and the memory sums equal the clients' accounts. It takes

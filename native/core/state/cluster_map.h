@@ -1,5 +1,5 @@
 // The slot owners as published by the control plane (src/cluster), so that requests are routed without
-// calling it.
+// calling into JavaScript.
 #pragma once
 
 #include <bitset>

@@ -50,7 +50,8 @@ enum CommandFlag : uint64_t {
   kCmdAllDbs = 1ULL << 29,
 };
 
-// Commands that run a script (engine/scripts.h), by the meaning of their first argument.
+// Whether a command runs a script (engine/scripts.h) and, if so, whether its first argument is source code, a
+// SHA-1 digest or a function name.
 enum class Program : uint8_t { kNone, kSource, kDigest, kFunction };
 
 // How to find keys that the key specs do not fully describe (key_access.h). The values match GET_KEYS_NAMES
@@ -136,7 +137,7 @@ class CommandTable {
       if (equals_nocase({c->name.data(), c->name.size()}, name)) return c;
     }
   }
-  // Follows argv[1] for a container. nullptr: unknown command or subcommand.
+  // Returns the container's subcommand with this name (argv[1]), or nullptr if it is unknown.
   static Command* find_sub(const Command* container, Slice name);
   [[nodiscard]] const std::vector<std::unique_ptr<Command>>& all() const { return all_; }
 

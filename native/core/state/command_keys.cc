@@ -26,8 +26,9 @@ OptionKeys sort_option_keys(std::span<const Slice> argv) {
   return with_destination(store);
 }
 
-// The last STORE or STOREDIST wins. Argument 5 is the first option of GEORADIUSBYMEMBER and the unit of
-// GEORADIUS; neither a unit nor a count can be spelt like these options.
+// The last STORE or STOREDIST wins. The search starts at argument 5, which is the first option of
+// GEORADIUSBYMEMBER but the unit of GEORADIUS. That is safe: neither a unit nor a count can be spelt like
+// these options.
 OptionKeys georadius_option_keys(std::span<const Slice> argv) {
   size_t store = 0;
   for (size_t i = 5; i + 1 < argv.size(); i++) {

@@ -41,7 +41,8 @@ inline bool has_option_keys(const Command& command) {
          rule == KeyRule::kMigrate;
 }
 
-// Agrees with the command's handler on every request that the handler accepts.
+// Finds the keys by parsing the options. Agrees with the command's handler on every request that the handler
+// accepts.
 OptionKeys find_option_keys(const Command& command, std::span<const Slice> argv);
 
 // The number of arguments of the EXEC condition that begins at argv[at], whose key is the next argument.

@@ -10,11 +10,11 @@ namespace kvasir {
 class CommitOffsets {
  public:
   bool enabled = false;
-  // On a replica: the primary announces its commit offset, so replies can wait for it.
+  // On a replica: the primary announces its commit offset, so replies can wait for that offset to advance.
   bool primary_announces = false;
-  // On a replica: the offset that it or a chained replica waits for; -1: none.
+  // On a replica: the offset that this server or a chained replica waits for; -1: none.
   int64_t awaited = -1;
-  // On a primary: a replica waits for an announcement.
+  // On a primary: a replica waits for the commit offset to be announced.
   bool announcement_requested = false;
 
   [[nodiscard]] int64_t committed() const { return committed_; }
@@ -30,9 +30,9 @@ class CommitOffsets {
     last_write(begin);
     classified_ = end;
   }
-  // Counts the whole log as written.
+  // Treats the whole log as writes, including ranges given to skip(), so that replies wait for all of it.
   void mark_written(int64_t log_end) { last_write_ = classified_ = log_end; }
-  // The data is uncommitted, even at offset 0, until `log_end` is committed again.
+  // Makes the current data count as uncommitted until `log_end` is committed again, even if `log_end` is 0.
   void restart(int64_t log_end) {
     mark_written(log_end);
     committed_ = log_end - 1;

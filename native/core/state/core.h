@@ -226,7 +226,8 @@ class Executor {
   virtual bool enforce_output_limit(Client& c) = 0;
   // Asks whether the running command, which is long, can run in slices.
   virtual Slicing request_slices(const Call& call) = 0;
-  // Ends the handler's part of the command. Returns the Reply that SlicedWork::body will write to.
+  // Called by the handler to leave the rest of the command to `work`, which runs in slices. Returns the Reply
+  // that SlicedWork::body will write to.
   virtual Reply& start_slices(const Call& call, SlicedWork work) = 0;
   // The number of writes so far that went to the AOF but not to the replication log.
   [[nodiscard]] virtual uint64_t aof_inserts() const = 0;
@@ -284,13 +285,14 @@ class Core {
   ClientMemory client_memory;
 
   // --- time ---
-  // Called once a turn, and after a long execution. A running execution keeps its own time.
+  // Updates the cached clocks. Called once a turn, and after a long execution. A running execution keeps its
+  // own time.
   void update_clock();
   uint64_t last_ticks = 0;  // when the previous command of this turn ended, and so the next one begins
   int64_t wall_s = 0;
   int64_t wall_ms = 0;
   int64_t wall_us = 0;
-  // Intervals and timeouts use these.
+  // The cached monotonic clock, which intervals and timeouts use.
   int64_t mono_s = 0;
   int64_t mono_ms = 0;
   uint64_t mono_us = 0;

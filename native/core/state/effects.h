@@ -28,17 +28,17 @@ class Propagation {
   // Replaces the command.
   void rewrite(std::span<const Slice> argv);
   void rewrite(std::initializer_list<Slice> argv) { rewrite(std::span(argv.begin(), argv.size())); }
-  // Adds a command after it.
+  // Adds a command to propagate after this one.
   void also(std::span<const Slice> argv);
   void also(std::initializer_list<Slice> argv) { also(std::span(argv.begin(), argv.size())); }
-  // Adds a command before it, in database `db`.
+  // Adds a command to propagate before this one, in database `db`.
   void before(int db, std::span<const Slice> argv);
   void before(int db, std::initializer_list<Slice> argv) { before(db, std::span(argv.begin(), argv.size())); }
   // Omits the command itself. Added commands are still propagated.
   void suppress() { suppressed_ = true; }
   // Propagates the command even if it changed nothing.
   void force() { forced_ = true; }
-  // The same, but not to the AOF.
+  // Like force(), but only to replicas and not to the AOF.
   void force_to_replicas() { forced_ = replicas_only_ = true; }
 
   [[nodiscard]] bool suppressed() const { return suppressed_; }
@@ -46,12 +46,12 @@ class Propagation {
   [[nodiscard]] bool replicas_only() const { return replicas_only_; }
   [[nodiscard]] bool rewritten() const { return rewritten_; }
   [[nodiscard]] std::span<const Item> items_before() const { return all().first(before_); }
-  // The rewritten command, if any, and those after it.
+  // The rewritten command, if any, followed by the commands added with also().
   [[nodiscard]] std::span<const Item> items() const { return all().subspan(before_); }
   [[nodiscard]] bool empty() const { return items_ == nullptr; }
 
  private:
-  // Not inline, so that a command without items pays only for a null check.
+  // The deleter is not inline, so that a command without items pays only for a null check.
   struct DeleteItems {
     void operator()(std::vector<Item>* items) const;
   };
@@ -87,7 +87,7 @@ class EffectGroup {
   }
 
  private:
-  // In a chunk, followed by each argument's length and bytes.
+  // The header of one effect in a chunk. Each argument's length and bytes follow it.
   struct Header {
     int32_t db;
     uint32_t argc;

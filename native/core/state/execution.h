@@ -1,5 +1,5 @@
-// The state of running commands. It lives on the stack, so none of it can outlast its command or reach
-// another.
+// The state of running commands. It lives on the stack, so none of it can outlast its command or leak into
+// another command.
 //
 //   Execution   one request with everything that runs inside it: the commands of a transaction or script
 //   Call        one command of an execution
@@ -97,14 +97,15 @@ struct Call {
   [[nodiscard]] uint64_t known_hash(int i) const { return i == command.element ? element_hash : 0; }
   // The key at argument i with its hash and slot.
   [[nodiscard, gnu::always_inline]] inline KeyRef key(int i) const;
-  // The argument's own buffer, if it came in one, with a reference for the caller. The request keeps its own
-  // reference, so the arguments stay readable for propagation and logs whatever happens to the key.
+  // Returns a new reference to the argument's own buffer, or nullptr if it has none. The request keeps its
+  // own reference, so the arguments stay readable for propagation and logs whatever happens to the key.
   [[nodiscard]] StrBuf* take_buffer(int i) const {
     return bufs == nullptr || bufs[i] == nullptr ? nullptr : bufs[i]->retain();
   }
-  // The command must succeed as it did at its origin: no local limit applies.
+  // Whether the command has already run elsewhere. It must then succeed here too, so no local limit applies.
   [[nodiscard]] bool is_replay() const { return execution.origin != Origin::kClient; }
-  // Whether the command's effects have a reader. If not, a handler need not prepare a rewritten form.
+  // Whether the command's effects have a reader, such as the AOF or a replica. If not, a handler need not
+  // prepare a rewritten form.
   [[nodiscard]] bool propagating() const { return has_readers; }
   Propagation& propagation() const { return effects; }
   // Hides an argument from MONITOR and the command log.

@@ -12,7 +12,7 @@ namespace kvasir {
 
 namespace {
 
-// A script counts through the commands that it calls. OBJECT and MEMORY only inspect a key.
+// A script is not counted itself: the commands that it calls are. OBJECT and MEMORY only inspect a key.
 bool is_key_access(const Command& command) {
   if ((command.flags & (kCmdReadonly | kCmdWrite)) == 0 || command.program != Program::kNone) return false;
   return command.parent == nullptr ||
@@ -52,8 +52,8 @@ void HotKeys::rotate_if_due(uint64_t now_us) {
   start_window(now_us);
 }
 
-// Geometric gaps are equivalent to a random choice for each command. A fixed gap could fall in step with a
-// periodic workload.
+// Draws the gap to the next sample from a geometric distribution, which is equivalent to a random choice for
+// each command. A fixed gap could fall in step with a periodic workload.
 void HotKeys::draw_next_sample() {
   calls_until_sample_ = 1;
   if (mean_gap_ > 0) calls_until_sample_ += static_cast<uint64_t>(-std::log(1 - rng_.unit()) * mean_gap_);

@@ -41,7 +41,7 @@ class HotKeys final : private KeyObserver {
   // Forgets the keys in the hash slots that match.
   void forget_slots(const std::function<bool(int)>& matches);
 
-  // For each command that has run while detection is on.
+  // Called after each command while detection is on.
   void observe(const Call& call) {
     if (--calls_until_sample_ == 0) [[unlikely]]
       sample(call);

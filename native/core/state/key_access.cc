@@ -157,7 +157,8 @@ bool is_checked_and_routed(const Command& command, std::span<const Slice> argv, 
   // Unit tests declare their commands without key specs.
   if (command.key_specs.empty()) return true;
   if (command.lone_key_flags != 0) return at == command.first_key;
-  // A handler triggers this check once per key, so the key positions are cached for the duration of the call.
+  // A handler may run this check for each of its keys, so the key positions are cached for the duration of
+  // the call.
   using CallId = std::tuple<const Command*, uint64_t, const Slice*, size_t>;
   static thread_local CallId last_call;
   static thread_local std::vector<bool> is_key;

@@ -4,8 +4,9 @@
 //   net/migrate_links.cc     sends it and collects the replies
 //   engine/key_migration.cc  postpones requests that could touch the keys in flight, then deletes the keys
 //
-// At most one migration is in flight (Core::migration). It outlives its client: a key that the target has
-// accepted must leave the source. Inside EXEC or a script, MIGRATE blocks the server instead, as in Valkey.
+// At most one migration is in flight (Core::migration). It continues even if its client disconnects, because
+// a key that the target has accepted must leave the source. Inside EXEC or a script, MIGRATE blocks the
+// server instead, as in Valkey.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Client pauses: CLIENT PAUSE, a shutdown that waits for replicas, a failover, a slot migration, an expired
-// write lease. Each reason has one pause, and the strictest active one applies.
+// write lease (write_lease.h). Each reason has one pause, and the strictest active one applies.
 #pragma once
 
 #include <array>

@@ -5,8 +5,9 @@
 // blocks at the end of the turn. A long body (ReplyArena::reference_from) is instead held in a StrBuf that
 // all outputs reference, so that a slow subscriber causes no copy either.
 //
-// This also holds outside a turn (expiry in the cron). The frame stays in the arena until the next turn
-// resets it, and that turn first flushes and settles every client queued by Client::output_added().
+// Pushes can also be made outside a turn (expiry in the cron). The frame stays in the arena until the next
+// turn resets it, and that turn first sends or copies the output of every client queued by
+// Client::output_added().
 //
 // A push to the running command's own client must follow the outermost command's reply, so it waits in
 // `deferred_`.
@@ -58,10 +59,10 @@ struct PushFrame {
 
 class Pushes {
  public:
-  // A frame encoded for one client can be sent to any other with the same protocol, since they share an
-  // arena.
+  // A frame encoded for one client can be sent to any other with the same protocol, since all clients share
+  // one arena.
   //
-  // A push (RESP3) or array (RESP2) of these bulk strings, then the body as a bulk string.
+  // Encodes a push (RESP3) or array (RESP2) of these bulk strings, then the body as a bulk string.
   PushFrame message(const Client& to, std::initializer_list<Slice> bulks, PushBody& body);
   // The head, followed by the body verbatim.
   PushFrame frame(const Client& to, Slice head, PushBody& body) { return encode(to, head, body, {}); }

@@ -1,9 +1,10 @@
 // The data plane's replication state: offsets, the backlog, the replicas and the clients in WAIT. The control
 // plane (src/replication) decides how replicas are synchronised and which history this server follows.
 //
-// Offsets. The replication log counts its own bytes. A history spans several servers: its offset is the log's
-// plus a constant that changes only when a new history begins. Without a backlog, the history's offset grows
-// by one for each command written to the AOF, as in Valkey, so that diverged servers have different offsets.
+// Offsets. The replication log counts its own bytes. A history, the sequence of writes that a replication id
+// names, spans several servers. Its offset (the replication offset) is the log's offset plus a constant that
+// changes only when a new history begins. Without a backlog, the history's offset grows by one for each
+// command written to the AOF, as in Valkey, so that diverged servers have different offsets.
 //
 // The backlog is a reader that trails the log. The bytes that it retains serve partial resynchronization.
 #pragma once
@@ -59,8 +60,8 @@ class Replication {
   }
   // repl-backlog-size. More is kept while a replica still needs it.
   uint64_t backlog_size = 10 << 20;
-  // One trim of the backlog frees at most this much plus an eighth of the excess, which can be gigabytes
-  // after a slow replica is dropped.
+  // One trim of the backlog frees at most this much plus an eighth of the excess over backlog_size. The work
+  // is limited because the excess can be gigabytes after a slow replica is dropped.
   static constexpr uint64_t kMinTrimBytes = 4 << 20;
   void trim();
   // The backlog has the bytes (first_offset(), offset()].
@@ -107,7 +108,8 @@ class Replication {
   // The log's offset when a full sync last replaced this server's data.
   uint64_t replaced_at = 0;
   // Whether the write that ends at `stream_offset` may have been lost in a full sync, even if replicas reach
-  // its offset. Without a backlog the answer is false, because later writes do not move a client's offset.
+  // its offset. Without a backlog the answer is false, because later writes then do not advance a client's
+  // offset, and the client would be refused forever.
   [[nodiscard]] bool precedes_full_sync(uint64_t stream_offset) const {
     return recording() && stream_offset != 0 && stream_offset <= replaced_at;
   }

@@ -1,5 +1,5 @@
-// A command whose result comes later: MIGRATE, or a TypeScript handler that returns a promise. It calls
-// Call::start_task() and returns without a reply; its client waits while other clients go on. After
+// A command whose result comes later: MIGRATE, or a TypeScript handler that returns a promise. Its handler
+// calls Call::start_task() and returns without a reply; its client waits while other clients go on. After
 // Waits::answer() the handler runs again and finds the answer in the client's task.
 //
 // The work goes on if the client disconnects; the answer is then dropped.

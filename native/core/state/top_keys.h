@@ -1,6 +1,6 @@
 // The most frequent keys of a stream of accesses, in a fixed number of counters: the Space-Saving algorithm
-// (Metwally, Agrawal and El Abbadi, 2005). A key without a counter takes over the lowest one. Every key with
-// more than total() / capacity accesses therefore has a counter.
+// (Metwally, Agrawal and El Abbadi, 2005). A key without a counter takes over the counter with the lowest
+// count. Every key with more than total() / capacity accesses therefore has a counter.
 #pragma once
 
 #include <cstddef>

@@ -125,8 +125,8 @@ bool Tracking::overlap(const Client& c, std::span<const Slice> prefixes, Overlap
   std::sort(sorted.begin(), sorted.end(), [](const Slice& a, const Slice& b) { return compare(a, b) < 0; });
   const bool given = std::adjacent_find(sorted.begin(), sorted.end(), overlaps) != sorted.end();
   for (size_t i = 0; i < prefixes.size(); i++) {
-    // Tests the client's first prefix separately: it may be the empty prefix, which overlaps all others. That
-    // is the default prefix, and is added without an overlap check.
+    // Tests the client's first prefix separately: it may be the empty prefix, which overlaps all others. The
+    // empty prefix is the default, and is added without an overlap check.
     auto at = own.begin();
     if (at != own.end() && !overlaps((*at)->first, prefixes[i])) {
       at = std::lower_bound(own.begin(), own.end(), prefixes[i],

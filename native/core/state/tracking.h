@@ -5,9 +5,9 @@
 // records only prefixes: changed keys are collected under each matching prefix, and its clients get one
 // message per prefix and turn.
 //
-// Above tracking-table-max-keys, random keys are invalidated in slices. A client that stops tracking keeps
-// its ids in the table, so it gets those invalidations if it resumes. The table is dropped once no such
-// client is connected. Ids are never reused.
+// Above tracking-table-max-keys, random keys are invalidated in slices. The id of a client that stops
+// tracking stays in the table, so the client gets later invalidations for those keys if it resumes. The table
+// is dropped once no current or former tracking client is connected. Ids are never reused.
 //
 // Invalidations that a command causes for its own client follow its reply; see push.h.
 #pragma once
@@ -39,7 +39,8 @@ struct TrackingOptions {
 
 struct TrackedPrefix {
   // Sorted by id. Only one pointer per client is stored, because a client may have thousands of prefixes,
-  // which count against maxmemory-clients. That keeps the memory per prefix below Valkey's estimate for it.
+  // which count against maxmemory-clients. The memory per prefix thus stays below what Valkey counts for a
+  // prefix.
   std::vector<Client*> clients;
   bool add(Client* c);  // false: already present
   void remove(const Client* c);
@@ -86,14 +87,14 @@ class Tracking final : private KeyObserver {
   // Whether changes must be reported: a client is tracking, or a former one may be in the table.
   [[nodiscard]] bool interested() const { return !trackers_.empty() || !order_.empty(); }
   // Finds the first of `prefixes` that overlaps another, so that one key would match both. `existing`: the
-  // other is already registered for the client. Returns false if there is no overlap.
+  // overlapping prefix, `with`, is already registered for the client. Returns false if there is no overlap.
   struct Overlap {
     Slice prefix, with;
     bool existing;
   };
   static bool overlap(const Client& c, std::span<const Slice> prefixes, Overlap* found);
 
-  // The client has read the keys of this request.
+  // Records that the client has read the keys of this request.
   void remember(Client& tracker, const Command& command, std::span<const Slice> argv);
   // `writer` is the client whose command changed the key, or nullptr.
   void key_modified(Slice key, const Client* writer);

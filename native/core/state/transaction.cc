@@ -104,9 +104,9 @@ void WatchedKeys::flushed(int db, int with) {
         // Removing a key that had already expired at WATCH is not a change.
         k->was_due = false;
       } else if (k->was_due && there_due) {
-        // An expired key replaces an expired key.
+        // An expired key replaces an expired key, which is not a change.
       } else if (!k->was_due && !here && there_due) {
-        // An expired key replaces a missing key.
+        // An expired key replaces a missing key, which is not a change.
         k->was_due = true;
       } else {
         // The keys stay watched, as in Valkey; CLIENT LIST shows this.

@@ -59,7 +59,8 @@ class WatchedKeys final : private KeyObserver {
   void unwatch(Client* c);
   // Whether EXEC must not run: a watched key has changed, or has expired since WATCH.
   [[nodiscard]] bool broken(const Client& c) const;
-  // A load has added keys without reporting each. Every watched key that exists counts as changed.
+  // Called after a load, which adds keys without reporting each one. Every watched key that exists counts as
+  // changed.
   void loaded() { flushed(-1); }
 
  private:

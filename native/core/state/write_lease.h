@@ -1,6 +1,6 @@
 // The time for which a cluster primary may accept writes without hearing from the other primaries. The
-// cluster bus renews it (src/cluster/bus/write-lease.ts). The core compares it with the clock, because after
-// a freeze it may serve clients before the bus runs.
+// cluster bus renews this lease (src/cluster/bus/write-lease.ts). The core checks the lease against the clock
+// itself, because after the process was frozen, clients may be served before the bus runs.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,8 @@
 // collection held at opening exactly once. Opening copies nothing except a list's chain of nodes. Several
 // walks may be open on one collection, each at its own position.
 //
-// Elements behind the cursor have been delivered. Mutators notify the walks, to keep this invariant:
+// Elements behind the cursor have been delivered. A walk's side set lists the elements ahead of the cursor
+// that it must skip. Mutators notify the walks, to keep this invariant:
 //
 //   (I1) An element ahead of the cursor is unchanged and undelivered, unless it is in the walk's side set.
 //
@@ -43,7 +44,7 @@ struct CollectionView;
 struct ListNodeView;
 struct StreamId;
 
-// Receives a walk's output. It must not keep references to its arguments, but may pin a StrBuf.
+// Receives a walk's output. A sink must not keep references to its arguments, but may retain a StrBuf.
 class CollectionSink {
  public:
   virtual ~CollectionSink() = default;
@@ -150,7 +151,7 @@ class Walks {
       w->close();
     }
   }
-  // Closes all walks, when the value is being destroyed and they no longer need it.
+  // Closes all walks, when the value is being destroyed and the walks no longer need it.
   void close() {
     while (first_ != nullptr) first_->close();
   }

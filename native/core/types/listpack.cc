@@ -227,7 +227,7 @@ bool ListpackView::equals(Pos at, const ListpackNeedle& needle) const {
   return is_text ? item.text == needle.text_ : item.number == needle.number_;
 }
 
-// Steps over elements. Neighbours often have the same size, so it reuses the previous size when the first
+// Steps over elements. Neighbours often have the same size, so the previous size is reused when the first
 // byte matches. That branch is predicted, so the CPU need not wait for the load.
 class ListpackView::Stepper {
  public:
@@ -290,7 +290,8 @@ Listpack::Pos ListpackView::at(int64_t index) const {
 
 // ------------------------------------------------------------------ writing
 
-// Resizes the range at `at` from old_size to new_size bytes and updates the total size. The caller fills it.
+// Resizes the range at `at` from old_size to new_size bytes and updates the total size. The caller fills the
+// range.
 void Listpack::resize_at(Pos at, size_t old_size, size_t new_size) {
   const size_t total = bytes();
   const size_t wanted = total - old_size + new_size;

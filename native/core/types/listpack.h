@@ -130,7 +130,7 @@ class ListpackView {
   [[nodiscard]] Pos find(Pos from, Slice text, unsigned skip = 0) const {
     return find(from, ListpackNeedle(text), skip);
   }
-  // Where insert_before() appends.
+  // The position after the last element. insert_before() at this position appends.
   [[nodiscard]] Pos end_pos() const { return static_cast<Pos>(bytes() - 1); }
 
  protected:
@@ -187,7 +187,7 @@ class Listpack : public ListpackView {
   // --- untrusted input ---
   // Checks the structure: every element is within bounds, and forward and backward lengths agree.
   static bool valid(Slice image);
-  // As valid(), and also calls `each` for every item. Returning false from it rejects the listpack.
+  // As valid(), and also calls `each` for every item. The listpack is rejected if `each` returns false.
   template <class F>
   static bool valid(Slice image, F&& each) {
     if (!valid(image)) return false;

@@ -50,7 +50,7 @@ class Member {
   static Member* make(Slice bytes) {
     return write(static_cast<char*>(mem_alloc(LengthPrefixed::size_for(bytes))), bytes);
   }
-  // Constructs it at p, which must have room for LengthPrefixed::size_for(bytes) bytes.
+  // Constructs a Member at p, which must have room for LengthPrefixed::size_for(bytes) bytes.
   static Member* write(char* p, Slice bytes) {
     LengthPrefixed::write(p, bytes);
     return reinterpret_cast<Member*>(p);

@@ -97,17 +97,19 @@ struct CollectionOps {
   size_t (*bytes)(CollectionView c, size_t samples);
   // Mixes the collection into a DEBUG DIGEST, as Valkey does.
   void (*mix)(CollectionView c, Sha1::Digest* digest);
-  // The cost of delivering it to a snapshot, roughly in hash table elements. 0: it does not support walks
-  // (types/collection_walk.h).
+  // The cost of delivering the collection to a snapshot, roughly in hash table elements. 0: it cannot be
+  // delivered in pieces by a walk (types/collection_walk.h).
   size_t (*walk_effort)(CollectionView c);
   // Opens a walk over the current contents. Precondition: walk_effort() is not 0.
   std::unique_ptr<CollectionWalk> (*open_walk)(const Collection& c);
-  // Whether a walk is open on it. If so, it must not be destroyed.
+  // Whether a walk is open on the collection. If so, the collection must not be destroyed.
   bool (*walked)(CollectionView c);
   // Relocates a bounded number of its allocations, and returns false after the last. Precondition: !walked().
-  // The caller relocates the allocation at c.data, so no part of a collection may point back to that.
+  // The caller relocates the allocation at c.data, so no part of a collection may point back to that
+  // allocation.
   bool (*defrag)(const Collection& c, DefragCursor& cursor, Relocator& relocator);
-  // DEBUG HTSTATS-KEY of its hash table; false if it has none now. nullptr: it never has one.
+  // DEBUG HTSTATS-KEY. Returns false if the collection has no hash table now. nullptr: the type never has
+  // one.
   bool (*table_stats)(CollectionView c, bool chains, std::string* out) = nullptr;
   // Prefetches the memory that a command will read, in steps (keyspace/value_prefetch.h). The memory at
   // c.data has been prefetched already. `hash` is that of the element to be looked up, or 0 for none.

@@ -8,9 +8,10 @@
 
 namespace kvasir::bitmap {
 
-// Ranges are of bits, both ends included, within the string.
+// Counts the set bits from `first` to `last`. Ranges are in bits, include both ends, and must lie within the
+// string.
 uint64_t count(Slice s, uint64_t first, uint64_t last);
-// The first bit of that value, or -1.
+// The position of the first bit in the range that equals `value`, or -1.
 int64_t find(Slice s, uint64_t first, uint64_t last, bool value);
 
 // Integers of 1 to 64 bits. Bits beyond the end read as 0. set_field() must stay within the string.
@@ -31,7 +32,7 @@ inline int64_t read_as(FieldType t, uint64_t bits) {
 }
 
 // Computes value + increment for a field of type t, applying the overflow policy. For SET the increment is 0
-// and value is any number, taken as unsigned if t is. Returns false on overflow with kFail.
+// and value is any number, taken as unsigned if t is unsigned. Returns false on overflow with kFail.
 bool fit(FieldType t, int64_t value, int64_t increment, Overflow policy, int64_t* result);
 
 }  // namespace kvasir::bitmap

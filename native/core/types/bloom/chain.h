@@ -1,5 +1,6 @@
 // A scalable Bloom filter as the value of a key: a chain of filters, of which the last takes new items.
-// Collection::data is the Chain. Each hash scheme is a type of its own, because its name in files differs.
+// Collection::data is the Chain. The two hash schemes, valkey-bloom's and RedisBloom's, are separate value
+// types, because RDB files store them under different module type names.
 #pragma once
 
 #include <memory>
@@ -30,7 +31,7 @@ struct Extent {
   uint64_t capacity = 0;  // at most INT64_MAX
   uint64_t bytes = 0;     // with the bookkeeping
 
-  // False, without a change, if the filter does not fit.
+  // Adds a filter to the totals. Returns false, without a change, if the filter would exceed a limit.
   bool add(const Shape& shape, uint64_t max_bytes);
 };
 
@@ -69,7 +70,8 @@ class Chain {
   // *added is false for an item that seems present. Any status but kOk leaves the chain unchanged.
   Status add(Slice item, uint64_t max_bytes, bool* added);
 
-  // The bytes from `offset` in the concatenated bitmaps to the end of that filter; empty beyond the last.
+  // Treats the bitmaps of all filters as one sequence, and returns the bytes from `offset` to the end of the
+  // filter that holds it. Empty if `offset` is beyond the last filter.
   [[nodiscard]] Slice bits_from(uint64_t offset) const;
   // Precondition: `bits` fits into bits_from(offset).
   void overwrite_bits(uint64_t offset, Slice bits);

@@ -1,5 +1,6 @@
-// The properties of a chain of Bloom filters, and the size of each filter that follows from them.
-// The arithmetic repeats that of each module step by step, because a replica must reach the same sizes.
+// The properties of a chain of Bloom filters, and the size of each filter that follows from them. The
+// arithmetic repeats that of valkey-bloom and RedisBloom step by step, because a replica must compute the
+// same sizes.
 #pragma once
 
 #include <bit>

@@ -1,4 +1,4 @@
-// The byte strings that hold a chain or a part of it. See docs/internals/formats.md.
+// The byte strings that hold a chain of Bloom filters or a part of it. See docs/internals/formats.md.
 #pragma once
 
 #include <string>

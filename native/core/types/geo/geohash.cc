@@ -71,7 +71,7 @@ struct Projection {
     return low < axis.start_of(strip(-1, level), level) || high > axis.start_of(strip(1, level) + 1, level);
   }
   // Whether the shape ends before the neighbouring strip on `side`. Always false at level 1, because a shape
-  // that large may pass over a pole.
+  // that needs so coarse a level may pass over a pole.
   [[nodiscard]] bool stops_short_of(int side, int level) const {
     if (side == 0 || level == 1) return false;
     const uint32_t own = strip(0, level);
@@ -158,7 +158,8 @@ Point point_of(double score) {
 }
 
 void text_of(const Point& p, char out[11]) {
-  // Standard geohashes reach the poles. Ten characters take 50 of the 52 bits, and the last is padding.
+  // Standard geohashes reach the poles. Ten characters take 50 of the 52 bits, and the eleventh character is
+  // padding.
   uint64_t code = morton_code(kColumns.strip_of(p.longitude), Axis{-90, 90}.strip_of(p.latitude)) >> 2 << 5;
   for (size_t i = 11; i-- > 0; code /= 32) out[i] = "0123456789bcdefghjkmnpqrstuvwxyz"[code % 32];
 }

@@ -28,7 +28,7 @@ uint64_t score_of(const Point& p);
 Point point_of(double score);
 // The standard 11-character geohash.
 void text_of(const Point& p, char out[11]);
-// Metres.
+// The great-circle distance in metres.
 double distance(const Point& a, const Point& b);
 
 struct Shape {
@@ -53,7 +53,8 @@ struct ScoreInterval {
   bool operator==(const ScoreInterval&) const = default;
 };
 
-// Up to nine distinct cells to search for the shape: that of its centre, then the neighbours that it reaches.
+// Up to nine distinct cells to search for the shape: the cell of the shape's centre, then the neighbouring
+// cells that the shape reaches.
 std::vector<ScoreInterval> cover(const Shape& shape);
 
 }  // namespace kvasir::geo

@@ -409,7 +409,8 @@ size_t DeadlineTree::take_before(int64_t time, void** out, size_t max, DeadlineO
     Leaf leaf((*page)[0].word);
     const bool left = take(&leaf);
     (*page)[0].word = leaf.word();
-    // Raise the bound, so that the leaf is not scanned again until an item expires.
+    // Raises the leaf's lower bound to its earliest deadline, so that the leaf is not scanned again until an
+    // item expires.
     if (left && n < max) (*page)[0].from = (*top)[0].from = leaf.least(of);
     settle(0, 0);
     if (left) break;

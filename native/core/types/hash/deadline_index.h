@@ -15,9 +15,10 @@
 //   together they would fill more than three quarters of one.                                         (I3)
 //
 // Items are ordered by (deadline, address), so even a million items with the same deadline spread over many
-// leaves. Leaves are unordered so that only a split reads the items' deadlines, which amortizes to two cache
-// misses per item added; searching a leaf for a pointer costs none. When the last leaf is full and a later
-// item arrives, a new leaf is started instead, so ascending deadlines fill their leaves.
+// leaves. Leaves are unordered, so adding an item reads the other items' deadlines only when the leaf splits.
+// That amortizes to two cache misses per item added. Searching a leaf for a pointer reads no item. When the
+// last leaf is full and a later item arrives, a new leaf is started instead of splitting, so ascending
+// deadlines fill their leaves.
 //
 // Three levels are enough: with a million items the root is about 10 KB, and one change in a thousand shifts
 // part of it.
@@ -61,7 +62,8 @@ class DeadlineTree {
   size_t take_before(int64_t time, void** out, size_t max, DeadlineOf of);
   // The earliest deadline; kNever if there is none.
   int64_t earliest(DeadlineOf of) const;
-  // Relocates one page with its leaves and advances *page_at. At the end it resets it and returns false.
+  // Relocates one page with its leaves and advances *page_at. After the last page, resets *page_at and
+  // returns false.
   bool defrag(size_t* page_at, Relocator& relocator);
 
  private:
@@ -113,7 +115,7 @@ class DeadlineIndex {
   size_t take_before(int64_t time, T** out, size_t max) {
     return tree_.take_before(time, reinterpret_cast<void**>(out), max, &of);
   }
-  // Reads at most 64 items.
+  // The earliest deadline; DeadlineTree::kNever if there is none. Reads at most 64 items.
   int64_t earliest() const { return tree_.earliest(&of); }
   bool defrag(size_t* page_at, Relocator& relocator) { return tree_.defrag(page_at, relocator); }
 

@@ -281,7 +281,7 @@ void hash_set_filed_ms(const Collection& c, int64_t ms) {
 
 namespace {
 
-// Copies hidden fields too: they then expire in the copy as in the original, here and on replicas.
+// Copies hidden (expired) fields too: they then expire in the copy as in the original, here and on replicas.
 Collection duplicate(CollectionView c) {
   if (!is_big(c)) return {c.encoding, PackedHash::copy_of(packed(c)).data()};
   const BigHash& h = big(c);

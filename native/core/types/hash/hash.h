@@ -8,7 +8,8 @@
 //   kPackedTable      PackedHash   "hashtable", but within kPackedTableFields and kPackedTableBytes
 //   kHashtable        BigHash      "hashtable"
 //
-// A hash only moves down this list, so a scan that got a cursor from a BigHash continues in one.
+// A hash is only ever converted to an encoding further down this list. So a scan that got a cursor from a
+// BigHash continues in a BigHash.
 //
 // An expired field is hidden until the expiry cycle removes it (keyspace/field_expiry.cc): it is not found,
 // visited or removed, but hash_size() counts it. The caller's FieldClock gives the current time.
@@ -67,8 +68,8 @@ enum class HashStored : uint8_t {
   kRevived,  // overwrote an expired field; counts as added
 };
 
-// Every access to a PackedHash is a linear search. These limits bound its length where no config parameter
-// does.
+// Every access to a PackedHash is a linear search. These limits bound the size of a kPackedTable, to which no
+// config parameter applies.
 inline constexpr size_t kPackedTableFields = 128, kPackedTableBytes = 4096;
 
 // An empty hash in the encoding for `fields` fields with names and values of at most `longest` bytes. A
@@ -78,8 +79,8 @@ Collection hash_make(const EncodingLimits& limits, size_t fields, size_t longest
 Collection hash_make_table(const EncodingLimits& limits, size_t fields, size_t room = 0);
 // An empty BigHash with room for `fields` fields.
 Collection hash_make_big(size_t fields);
-// Converts a listpack of distinct fields, each followed by its value. Their lengths do not affect the
-// encoding.
+// Converts a listpack of distinct fields, each followed by its value. The lengths of fields and values do not
+// affect the encoding.
 Collection hash_of_listpack(const ListpackView& lp, const EncodingLimits& limits);
 // Converts the encoding ahead of adding `fields` fields, with strings of up to `longest` bytes and `bytes`
 // bytes in total.
@@ -113,7 +114,7 @@ size_t hash_take_due(Collection* c, int64_t time, HashField** out, size_t max);
 int64_t hash_earliest_deadline(CollectionView c);
 
 // The deadline under which the keyspace's expiry index holds the hash (keyspace/field_expiry.cc), or
-// kNoExpiry. It survives a change of encoding.
+// kNoExpiry. This deadline survives a change of encoding.
 inline int64_t hash_filed_ms(CollectionView c) {
   return c.encoding == Encoding::kHashtable ? static_cast<const BigHash*>(c.data)->filed_ms
                                             : PackedHashView(c.data).filed_ms();

@@ -51,7 +51,8 @@ class HashField {
   // Copies a field, sharing its value's buffer if it has one.
   static HashField* copy_of(const HashField& f);
   static void destroy(HashField* f);
-  // Sets f's value and deadline, and returns its new address. If that differs, f has been freed.
+  // Sets f's value and deadline, and returns the field's new address. If the address differs, f has been
+  // freed.
   static HashField* assign(HashField* f, const HashInput& value, int64_t deadline);
   // Like assign(), but keeps the value.
   static HashField* redate(HashField* f, int64_t deadline);

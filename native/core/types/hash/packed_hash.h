@@ -13,8 +13,8 @@
 // Text that is the canonical form of an int64 is stored as an integer, and every part has its shortest form,
 // so equal names have equal bytes.
 //
-// The classes are handles of one pointer. A change may move the memory, so the owner stores data() again, and
-// it invalidates all positions.
+// The classes are handles of one pointer. A change may move the memory, so the owner must store data() again.
+// A change also invalidates all positions.
 #pragma once
 
 #include <cstdint>
@@ -49,7 +49,7 @@ class PackedHashView {
   [[nodiscard]] bool has_deadlines() const { return header().dated && deadlines().earliest != kNoExpiry; }
   // kNever if no field has a deadline.
   [[nodiscard]] int64_t earliest() const { return has_deadlines() ? deadlines().earliest : kNever; }
-  // See hash_filed_ms().
+  // The deadline under which the keyspace's expiry index holds the hash; see hash_filed_ms() in hash.h.
   [[nodiscard]] int64_t filed_ms() const { return header().dated ? deadlines().filed_ms : kNoExpiry; }
 
   [[nodiscard]] Pos begin() const { return sizeof(Header) + (header().dated ? sizeof(Deadlines) : 0); }
@@ -92,7 +92,8 @@ class PackedHashView {
   }
   // The signed number in the `size` bytes after the head at `at`.
   [[nodiscard]] int64_t integer(Pos at, unsigned size) const {
-    // The eight bytes that end with the number lie inside the allocation, because the header precedes it.
+    // Loads the eight bytes that end with the number. They lie inside the allocation, because the Header
+    // comes first.
     int64_t word;
     memcpy(&word, p_ + at + 1 + size - sizeof word, sizeof word);
     return word >> (64 - 8 * size);

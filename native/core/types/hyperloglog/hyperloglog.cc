@@ -218,7 +218,8 @@ void cache_cardinality(uint8_t* data, uint64_t cardinality) { memcpy(data + 8, &
 void invalidate_cardinality(uint8_t* data) { data[15] |= kInvalidCache; }
 
 uint8_t dense_register(const uint8_t* registers, size_t index) {
-  // The last register ends with the last byte.
+  // Reads a second byte only if the register extends into it, so that the last register reads nothing past
+  // the end.
   const size_t bit = index * 6;
   unsigned v = registers[bit / 8];
   if (bit % 8 > 2) v |= static_cast<unsigned>(registers[bit / 8 + 1]) << 8;

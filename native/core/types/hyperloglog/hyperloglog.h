@@ -56,7 +56,7 @@ enum class Change : int8_t { kCorrupt = -1, kNone = 0, kChanged = 1 };
 // Adds an element. Sparse strings turn dense when they would become longer than sparse_max_bytes, or a value
 // is too large for them.
 Change add(String& s, Slice element, size_t sparse_max_bytes);
-// Sets a register unless it is larger already.
+// Sets a register to `value`, unless the register is larger already.
 Change raise(String& s, size_t index, uint8_t value, size_t sparse_max_bytes);
 // False: corrupt, and nothing was changed.
 bool to_dense(String& s);

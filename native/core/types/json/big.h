@@ -1,4 +1,5 @@
-// The containers that are too large to be packed. Each child has its own Cell, so changing it moves no other.
+// The JSON containers that are too large to be packed (value.h). Each child has its own Cell, so changing one
+// child moves no other.
 #pragma once
 
 #include <span>
@@ -14,7 +15,7 @@ inline size_t child_text_size(Value name, Value value) {
   return (name ? text_size(name) + 1 : 0) + text_size(value) + 1;
 }
 
-// A big container with copies of the children of any container.
+// Makes a big container that holds copies of the children of `container`, which may be packed or big.
 Cell make_big(Value container);
 
 // A B-tree that is indexed by position. Its operations are O(log n).
@@ -72,7 +73,7 @@ class BigObject {
   [[nodiscard]] size_t text_size() const { return content_ + (size() == 0 ? 2 : 1); }
   [[nodiscard]] const Member* first() const { return first_; }
   [[nodiscard]] const Member* find(Slice name) const { return index_.find(name, hash_bytes(name)); }
-  // Also accepts a position from the time when the object was packed.
+  // `step` is a Member's address, or a position from the time when the object was packed.
   [[nodiscard]] const Member& at(Step step) const;
   // A change through the result must be reported with child_resized().
   Member& at(Step step) { return const_cast<Member&>(std::as_const(*this).at(step)); }

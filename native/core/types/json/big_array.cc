@@ -55,8 +55,8 @@ size_t count_cells(Node* node) {
   return count;
 }
 
-// Returns the branch that holds a position, and makes the position relative to it. The node has `count`
-// cells.
+// Returns the index of the branch that holds position *index, and makes *index relative to that branch. The
+// node has `count` cells.
 size_t find_branch(Node* node, size_t count, size_t* index) {
   const std::span<Branch> branches = node->branches();
   if (const size_t before_last = count - branches.back().count; *index >= before_last) {

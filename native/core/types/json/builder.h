@@ -1,4 +1,4 @@
-// Makes a value from its parts, in the order of its text. All parsers use it.
+// Builds a JSON value from its parts, in the order in which they appear in the text. All parsers use it.
 #pragma once
 
 #include <vector>
@@ -25,7 +25,7 @@ class Builder {
   void number(Slice text);
   // Adds a string value, or the name that precedes a value in an object.
   void string(Slice bytes);
-  // The same for bytes that need no escapes.
+  // Like string(), for bytes that need no escapes.
   void plain_string(Slice bytes) {
     bytes.size < kTagShortNumber ? put(static_cast<uint8_t>(bytes.size))
                                  : long_header(kTagLongString, bytes.size);
@@ -53,7 +53,7 @@ class Builder {
   Owned take_as_big(const Open& container);
 
   Buffer bytes_;
-  // The big values that kTagPending stands for in bytes_, in order.
+  // The big values, in order. Each has a kTagPending byte as its placeholder in bytes_.
   std::vector<Owned> pending_;
 };
 

@@ -46,8 +46,8 @@ class DocumentDigest {
   Sha1::Digest sequence_{}, all_{};
 };
 
-// Visits a bounded number of values, from the position that the cursor has for each level of big containers.
-// The methods return true when their container is finished.
+// Visits a bounded number of values, resuming at the cursor, which holds one position for each nesting level
+// of big containers. The methods return true when their container is finished.
 class DocumentDefrag {
  public:
   DocumentDefrag(DefragCursor& cursor, Relocator& relocator)

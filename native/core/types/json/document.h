@@ -15,8 +15,8 @@ namespace json {
 inline Value root_of(CollectionView c) { return Value(c.data); }
 inline Collection make_document(Owned root) { return {Encoding::kRaw, root.release().allocate()}; }
 
-// The bytes of memory that a value of a document takes. For a container with more than `samples` children, it
-// is extrapolated from a sample.
+// The bytes of memory that a value of a document takes. For a container with more than `samples` children,
+// the size is extrapolated from a sample.
 size_t memory_size(Value v, size_t samples);
 
 }  // namespace json

@@ -9,11 +9,12 @@
 
 namespace kvasir::json {
 
-// The steps from the root to a value. An edit invalidates every Value of the document, but only the locations
-// inside a replaced or erased value, and those through the later siblings of an inserted or erased one.
+// The steps from the root to a value. An edit invalidates every Value of the document. It invalidates a
+// Location only if that leads into a replaced or erased value, or through a later sibling of an inserted or
+// erased value.
 using Location = std::span<const Step>;
 
-// No edit can fail, so the caller checks the limits first.
+// Edits do not check the limits on a document and cannot fail, so the caller must check the limits first.
 class Editor {
  public:
   explicit Editor(Collection& document) : document_(document) {}

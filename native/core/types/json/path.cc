@@ -146,8 +146,8 @@ class Path::Parser {
     return true;
   }
 
-  // Single quotes have fewer escape sequences, as in valkey-json. Any other backslash there stands for
-  // itself.
+  // As in valkey-json, single-quoted strings have fewer escape sequences than double-quoted ones. In them,
+  // any other backslash stands for itself.
   bool quoted(Slice* out) {
     if (!at_quote()) return fail();
     const char quote = *at_++;
@@ -213,7 +213,7 @@ class Path::Parser {
     return literal(&out->literal);
   }
 
-  // Not inlined, to keep its buffers out of the recursion.
+  // Not inlined, so that its buffers do not enlarge the stack frames of the recursive parser.
   [[gnu::noinline]] bool literal(Owned* out) {
     if (Slice text; at_quote()) {
       if (!quoted(&text)) return false;

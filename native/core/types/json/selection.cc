@@ -33,15 +33,16 @@ bool satisfies(Value a, Filter::Op op, Value b) {
 
 }  // namespace
 
-// Applies one segment at a time to all current matches. After a descent it keeps them distinct, so the work
-// of several descents adds up instead of multiplying.
+// Applies one segment at a time to all current matches. After a recursive descent (..) it removes duplicate
+// matches, so the work of several descents adds up instead of multiplying.
 class Selection::Evaluator {
  public:
   // Without a trail, the matches have no locations.
   Evaluator(Value root, Budget& budget, std::vector<Link>* trail)
       : root_(root), budget_(budget), trail_(trail) {}
 
-  // `creates`: objects that lack the last name match as parents.
+  // `creates`: an object that lacks the member named by the last segment matches too, with Match::is_parent
+  // set.
   Miss run(Value start, std::span<const Segment> segments, bool creates, Matches* out) {
     Match at{start};
     for (; !segments.empty() && segments[0].is_definite(); segments = segments.subspan(1)) {
@@ -97,7 +98,8 @@ class Selection::Evaluator {
     }
   }
 
-  // Why the segment matches nothing in v. A definite segment is assumed to have found no match.
+  // Why the segment matches nothing in v, or kNone if it may match. For a definite segment (one name or
+  // index), the caller must have looked it up and found nothing.
   static Miss miss_reason(Value v, const Segment& segment) {
     switch (segment.op == Op::kUnion ? segment.choices[0].op : segment.op) {
       case Op::kName:
@@ -185,8 +187,8 @@ class Selection::Evaluator {
     }
   }
 
-  // Selects among the elements of an array, or tests any other value itself. The elements are grouped by the
-  // first alternative that they satisfy.
+  // Selects among the elements of an array, or tests any other value itself. The selected elements are
+  // ordered by the first alternative of an OR that they satisfy.
   void filter(const Match& from, const Filter& condition, Matches* out) {
     if (!from.value.is_array()) {
       if (test(from.value, condition)) add(from, out);
@@ -201,7 +203,7 @@ class Selection::Evaluator {
     for (const auto& entry : selected) add(entry.second, out);
   }
 
-  // Returns the offset of the satisfied alternative in the path.
+  // If v satisfies the condition, returns the offset in the path's text of the first alternative that holds.
   std::optional<size_t> test(Value v, const Filter& condition) {
     if (!budget_.spend(1)) return {};
     if (condition.op == Filter::Op::kOr) {

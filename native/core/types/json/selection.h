@@ -55,7 +55,7 @@ class Selection {
   // Why a path matched nothing, if it failed before its first segment that can match several values.
   enum class Miss : uint8_t { kNone, kNoMember, kNotObject, kNotArray, kOutOfBounds, kNotContainer };
 
-  // The result is incomplete if the budget is exhausted afterwards.
+  // The matches are incomplete if the budget is exhausted when the constructor returns.
   Selection(Value root, const Path& path, Purpose purpose, Budget& budget);
 
   [[nodiscard]] const std::vector<Match>& matches() const { return matches_; }

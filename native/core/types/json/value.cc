@@ -11,7 +11,8 @@ namespace kvasir::json {
 
 namespace {
 
-// The value of a number that overflows or underflows. The power of ten of its first digit tells which.
+// Returns infinity for a number that overflows a double, and zero for one that underflows. The power of ten
+// of its first digit tells which case applies.
 double saturate(std::string_view text) {
   const std::string_view digits = text.substr(0, text.find_first_of("eE"));
   int64_t exponent = 0;

@@ -169,7 +169,7 @@ class Children : public Child {
 size_t text_size(Value v);
 // The length of a string's text without its quotes.
 size_t escaped_size(Slice bytes);
-// A size between a sixth of text_size() and three times it, in O(1).
+// An O(1) estimate of text_size(): at least a sixth of the true size, and at most three times the true size.
 size_t rough_size(Value v);
 // The number of containers around the deepest value, counting an empty one too.
 size_t nesting(Value v);

@@ -10,7 +10,8 @@ struct Layout {
   Slice indent, newline, space;
 };
 
-// Writes values, and containers of the caller's own: open(), item() or member() before each child, close().
+// Writes values. To write a container that is not a Value, call open(), then item() or member() before each
+// child, then close().
 class Writer {
  public:
   // Writing stops soon after the text exceeds `max_bytes`.

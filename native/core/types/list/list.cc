@@ -40,7 +40,7 @@ void mix(CollectionView c, Sha1::Digest* digest) {
   while (reader.next()) digest_mix(digest, reader.item().str(tmp));
 }
 
-// The cost of copying a node, in hash table elements.
+// The cost of copying a node for a snapshot, as the number of hash table elements that cost as much.
 constexpr size_t kNodeEffort = 16;
 
 size_t walk_effort(CollectionView c) { return is_listpack(c) ? 0 : quicklist(c)->nodes() * kNodeEffort; }

@@ -22,8 +22,8 @@ class ListWalk final : public OpenWalk<ListWalk> {
  public:
   explicit ListWalk(Quicklist* list);
 
-  // Before the elements of a node change or it is deleted. For a deletion, `taken` says whether a walk has
-  // taken over the node's data.
+  // Called before a node's elements change or the node is deleted. For a deletion, *taken says whether a walk
+  // has taken over the node's data.
   void before_change(const Quicklist::Node* n, bool* taken = nullptr);
   bool step(uint64_t until_us) override;
 
@@ -47,8 +47,9 @@ class ListWalk final : public OpenWalk<ListWalk> {
 
   std::vector<const Quicklist::Node*> nodes_;  // in list order; nullptr: see images_
   size_t at_ = 0;                              // index of the next node to deliver
-  // Indexes into nodes_, hashed by node with linear probing. It is built in one step, for which a map with an
-  // allocation per node is too slow. An index below at_ may refer to a freed node.
+  // A hash table with linear probing that maps a node to its index in nodes_. The whole table is built at
+  // once, and a map with one allocation per node would be too slow for that. An index below at_ may refer to
+  // a freed node.
   std::vector<uint32_t> places_;
   std::unordered_map<size_t, Image> images_;  // by index in nodes_
 };

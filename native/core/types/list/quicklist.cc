@@ -18,7 +18,8 @@ namespace {
 constexpr size_t kSafeBytes = 8192;
 // Estimated upper bound of a listpack element's overhead.
 constexpr size_t kElementOverhead = 8;
-// From this many nodes on, a half-empty node is negligible, so a new node is allocated at its expected size.
+// Once a list has this many nodes, the waste of one half-empty node is negligible, so a new node is allocated
+// at its expected final size.
 constexpr size_t kManyNodes = 32;
 // The minimum size of a node to compress, and the minimum saving.
 constexpr size_t kMinCompress = 48;

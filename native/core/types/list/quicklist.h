@@ -71,7 +71,7 @@ class Quicklist {
     bool compressed : 1;
     bool incompressible : 1;  // compression failed since the last change
   };
-  // An element: its node, its index in it, and its position in the (unpacked) listpack.
+  // An element's place: its node, its index in that node, and its position in the (unpacked) listpack.
   struct Place {
     Node* node = nullptr;
     size_t offset = 0;
@@ -108,7 +108,8 @@ class Quicklist {
   // If the list is a single packed node within `limit`, destroys the quicklist and returns the listpack,
   // which the caller then owns. Otherwise returns nullptr and changes nothing.
   static void* dissolve(Quicklist* q, const ListNodeLimit& limit);
-  // Relocates the first node, or the one after that of the previous call. Returns false after the last.
+  // Relocates the first node, or, unless `first`, the node after the one relocated last. Returns false after
+  // the last.
   bool defrag_node(bool first, Relocator& relocator);
 
   Walks<ListWalk> walks;

@@ -13,7 +13,7 @@
 
 namespace kvasir {
 
-// Delivers the paths in byte order; types/collection_walk.h has the protocol.
+// Delivers the paths to a snapshot in byte order; types/collection_walk.h describes the protocol.
 class PathHashWalk final : public OpenWalk<PathHashWalk> {
  public:
   PathHashWalk(Walks<PathHashWalk>* walks, const PathHash* value)

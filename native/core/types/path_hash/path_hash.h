@@ -1,7 +1,7 @@
 // Path hashes: binary paths in byte order, each with a hash of fields.
 //
-// The paths are whole strings in a B+-tree. Their hashes are never empty, have no deadlines, and are never
-// opened by a snapshot themselves: a snapshot takes a large path hash one path at a time.
+// The paths are whole strings in a B+-tree. Their hashes are never empty, have no deadlines, and are always
+// serialized whole: a snapshot takes a large path hash one path at a time.
 #pragma once
 
 #include <cstddef>
@@ -48,7 +48,7 @@ class PathHash {
   [[nodiscard]] Place find(Slice path) const { return tree_.find(path); }
   [[nodiscard]] Place at_or_after(Slice path) const { return tree_.at_or_after(path); }
   [[nodiscard]] Place after(Slice path) const;
-  // The longest path that `query` starts with, which may be all of it.
+  // The longest stored path that is a prefix of `query`, or equal to it.
   [[nodiscard]] Place longest_prefix_of(Slice query) const;
   // The first place after all paths that start with `prefix`.
   [[nodiscard]] Place end_of(Slice prefix) const;

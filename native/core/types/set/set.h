@@ -69,8 +69,8 @@ inline size_t intset_limit(const EncodingLimits& limits) {
 // The maximum decimal length of an integer in [min, max].
 size_t longest_number(int64_t min, int64_t max);
 
-// Calls visit(const SetItem&) for each member, in order in an intset, until it returns false. The set must
-// not change meanwhile.
+// Calls visit(const SetItem&) for each member, until visit returns false. An intset is visited in ascending
+// order. The set must not change meanwhile.
 template <class F>
 void set_for_each(CollectionView c, F&& visit) {
   SetItem item;

@@ -37,8 +37,8 @@ class SetBatch {
   [[nodiscard]] size_t size() const { return n_; }
   [[nodiscard]] bool empty() const { return n_ == 0; }
   SetCandidate& operator[](size_t i) { return at_[i]; }
-  // Reads the members of a table, as late as possible to let their prefetch finish. Computes hashes if
-  // needed.
+  // Fills in each candidate's text and, with `hashes`, its hash. This reads the members of a hash table, so
+  // call it as late as possible to let their prefetch finish.
   void resolve(bool hashes);
 
  private:
@@ -94,7 +94,8 @@ class SetProbe {
 
   // Whether keep() needs hashes.
   [[nodiscard]] bool hashes() const { return dict_ != nullptr; }
-  // Keeps the candidates of a resolved batch that are in the set, or those that are not.
+  // Keeps the candidates that are in the set (if `present`) or those that are not. The batch must be
+  // resolved.
   void keep(SetBatch* batch, bool present);
 
  private:
@@ -109,7 +110,7 @@ class SetProbe {
 
 namespace set_algebra_detail {
 
-// Calls pass(SetBatch*) for each batch of the set, resolved, until it returns false.
+// Resolves each batch of the set and calls pass(SetBatch*), until pass returns false.
 template <class F>
 void for_each_batch(CollectionView c, bool hashes, F&& pass) {
   SetBatch batches[2];
@@ -130,7 +131,7 @@ inline bool any_hashes(const std::vector<SetProbe>& probes) {
 }  // namespace set_algebra_detail
 
 // Calls visit(const SetCandidate&) for the members of `from` that are in all of `others` (if `present`) or in
-// none of them, until it returns false. `others` are probed in the given order.
+// none of them, until visit returns false. `others` are probed in the given order.
 template <class F>
 void set_select(CollectionView from, std::span<const CollectionView> others, bool present, F&& visit) {
   std::vector<SetProbe> probes;
@@ -170,8 +171,9 @@ void set_subtract_all(CollectionView from, std::span<const CollectionView> other
 }
 
 // Calls visit(const SetCandidate&) once for each member of the union. The sets should be ordered largest
-// first. A member is new if no earlier set has it. The first few earlier sets that have fast lookups are
-// probed directly; the members of the rest are collected in one MemberIndex.
+// first. A member is new if no earlier set has it. To test that, the member is looked up directly in the
+// first few sets that have fast lookups, and in one MemberIndex that collects the members of all other
+// earlier sets.
 template <class F>
 void set_unite(std::span<const CollectionView> sets, F&& visit) {
   constexpr size_t kAsked = 4;

@@ -62,7 +62,7 @@ inline SetItem item_of(const Member* m) {
   item.text = m->bytes();
   return item;
 }
-// Notifies open walks before a member is removed.
+// Notifies the snapshots that are reading the set (types/collection_walk.h) before a member is removed.
 inline void leave(const BigSet& set, Member* m) {
   if (set.walks) [[unlikely]]
     set.walks.before_change(m, hash_bytes(m->bytes()));
@@ -174,7 +174,8 @@ template <class F>
 void set_pop(Collection* c, const EncodingLimits& limits, Rng& rng, size_t n, F&& f) {
   using namespace set_random_detail;
   const size_t size = set_size(*c);
-  // From this ratio on Valkey builds a new set, which OBJECT ENCODING can reveal.
+  // As in Valkey, the set is rebuilt if at least this many members are popped for each one that stays.
+  // Clients can see the difference in OBJECT ENCODING.
   constexpr size_t kRebuildRatio = 5;
   if ((size - n) * kRebuildRatio <= n) return pop_by_rebuilding(c, limits, rng, n, f);
   if (n == 1) return set_pop(c, rng, f);

@@ -105,7 +105,7 @@ class BTree {
     return at > 0 ? Place(leaf, at - 1) : Place();
   }
 
-  // The number of elements from `from` up to `to`, which is not before it. Visits only leaf headers.
+  // The number of elements from `from` up to `to`, which must not precede `from`. Visits only leaf headers.
   [[nodiscard]] size_t distance(const Place& from, const Place& to) const {
     size_t n = to.at_;
     for (const Leaf* leaf = from.leaf_; leaf != to.leaf_; leaf = leaf->next) n += leaf->count;
@@ -118,8 +118,8 @@ class BTree {
   Place insert(const Key& key, const Value& value, bool* inserted = nullptr);
   // Returns false if the key is not present.
   bool erase(const Probe& probe);
-  // Replaces a key that is there by the equal one that make() returns. make() may invalidate the old key and
-  // the probe.
+  // Replaces an existing key by the equal key that make() returns. make() may invalidate the old key and the
+  // probe.
   template <class F>
   void replace_key(const Probe& probe, const F& make) {
     Path path;
@@ -128,7 +128,8 @@ class BTree {
     leaf->keys()[at] = make();
     if (at == 0 && height_ > 0) set_key(&path, height_ - 1, leaf->keys()[0]);
   }
-  // Relocates the leaf of the probe with its ancestors. Returns its first element and that of the next leaf.
+  // Relocates the leaf that holds the probe, and that leaf's ancestors. Returns the first element of the leaf
+  // and the first element of the next leaf.
   std::pair<Place, Place> defrag_leaf(const Probe& probe, Relocator& relocator) {
     if (root_ == nullptr) return {};
     void** link = &root_;
@@ -382,8 +383,8 @@ template <class Traits>
 typename BTree<Traits>::Place BTree<Traits>::insert_at(Path* path, Leaf* leaf, unsigned at, const Key& key,
                                                        const Value& value) {
   size_++;
-  // A window at the end of its arrays is moved to the front only if that frees at least a quarter of the
-  // leaf.
+  // If the elements reach the end of the leaf's arrays, they are moved to the front only if that frees at
+  // least a quarter of the leaf.
   const bool appends = at == leaf->count;
   const bool full =
       leaf->count == leaf->capacity ||
@@ -542,7 +543,7 @@ void BTree<Traits>::erase_at(Path* path, Leaf* leaf, unsigned at) {
   }
   if (at <= leaf->count / 2U) {
     leaf->first++;
-    // The window moved up by one, so shift the elements before `at` into it.
+    // The window moved up by one, so shift the elements before `at` up by one too.
     memmove(leaf->keys(), leaf->keys() - 1, at * sizeof(Key));
     if constexpr (kValueSize != 0) memmove(leaf->values(), leaf->values() - 1, at * sizeof(Value));
   } else {

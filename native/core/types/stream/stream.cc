@@ -18,7 +18,7 @@ size_t max_bytes(const EncodingLimits& limits) {
   return n == 0 || n > Listpack::kMaxBytes ? Listpack::kMaxBytes : n;
 }
 
-// A node's capacity doubles up to this size. Beyond it, it grows only as needed.
+// A node's capacity doubles up to this size. Beyond this size, the node grows only as needed.
 constexpr size_t kSlackUpTo = 4096;
 // Bytes reserved for an entry's encoding, in addition to its text.
 constexpr size_t kEntryRoom = 64;
@@ -157,7 +157,8 @@ void Stream::free_node(const StreamNodes::Place& place) {
 StreamEntry Stream::mark_deleted(StreamNode* node, Listpack* lp, const StreamEntry& e) {
   const size_t bytes = lp->bytes();
   const StreamEntry next = node->mark_deleted(lp, e);
-  // Flags written by another implementation may use a wider encoding, so entries may have moved.
+  // Rewriting the entry's flags can shrink the listpack, if another implementation wrote them in a wider
+  // encoding. Later entries have then moved, so front_ is stale.
   if (lp->bytes() != bytes) front_ = {};
   return next;
 }
@@ -209,8 +210,8 @@ uint64_t Stream::trim_node(const StreamNodes::Place& place, const StreamTrim& ru
   walks.before_change(place.id(), lp);
   StreamNode node(lp, place.id());
   uint64_t gone = 0;
-  // Trimming by id stops at the first id that is high enough, even that of a deleted entry, so it cannot skip
-  // to front().
+  // Trimming by id stops at the first id that is high enough, even that of a deleted entry, so it must start
+  // at the node's first entry. Trimming by length can skip the deleted entries with front().
   for (StreamEntry e = rule.by == StreamTrim::By::kLength ? front(place, node) : node.first(); e;) {
     if (rule.by == StreamTrim::By::kLength ? length <= rule.length : e.id >= rule.least) break;
     if (e.deleted) {
@@ -387,7 +388,7 @@ void destroy(Collection c) {
 size_t free_effort(CollectionView c) { return Stream::of(c).free_effort(); }
 size_t bytes(CollectionView c, size_t samples) { return Stream::of(c).bytes(samples); }
 
-// The cost of copying a node, in hash table elements.
+// The cost of copying a node for a snapshot, as the number of hash table elements that cost as much.
 constexpr size_t kNodeEffort = 8;
 
 size_t walk_effort(CollectionView c) {

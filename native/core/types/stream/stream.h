@@ -2,9 +2,9 @@
 // (types/stream/stream_nodes.h), plus the consumer groups that read them (types/stream/stream_group.h).
 //
 // An empty stream keeps its key. Nodes are filled and freed as in Valkey, because DUMP exposes them. An entry
-// is appended to the last node unless that has stream-node-max-entries entries, including deleted ones, or
-// would reach stream-node-max-bytes. A node is freed when its last live entry is deleted or trimming covers
-// all of it.
+// is appended to the last node unless that node has stream-node-max-entries entries, including deleted ones,
+// or would reach stream-node-max-bytes. A node is freed when its last live entry is deleted or trimming
+// covers all of it.
 #pragma once
 
 #include <cstddef>
@@ -111,13 +111,14 @@ class Stream {
   uint64_t trim_node(const StreamNodes::Place& place, const StreamTrim& rule);
   // StreamNode::mark_deleted(), keeping front_ valid.
   StreamEntry mark_deleted(StreamNode* node, Listpack* lp, const StreamEntry& e);
-  // The first entry of the first node that may be live.
+  // In the first node, returns the first entry that is not known to be deleted.
   [[nodiscard]] StreamEntry front(const StreamNodes::Place& place, const StreamNode& node) const;
   void free_node(const StreamNodes::Place& place);
   void insert_group(StreamGroup* g);
 
-  // Where exact trimming resumes: in `node`, the first node, all entries before `at` are deleted. `begin` is
-  // where the entries started at that time, to correct `at` if the node header has changed size.
+  // Remembers where exact trimming resumes: in the first node, whose id is `node`, all entries before
+  // position `at` are deleted. `begin` is the position of the first entry when `at` was saved. It is used to
+  // correct `at` if the node's header has changed size since.
   struct Front {
     StreamId node;
     Listpack::Pos at = Listpack::kNone;  // kNone: not known

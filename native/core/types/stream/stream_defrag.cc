@@ -17,14 +17,15 @@ enum StreamDefragStage : uint8_t {
   kAtConsumerPending
 };
 
-// A consumer with more pending entries is not moved: each entry points to its consumer, and all of those
-// pointers must be updated in one step.
+// A consumer with more pending entries than this is not moved. Each entry points to its consumer, and all of
+// those pointers would have to be updated in one step.
 constexpr size_t kMaxPendingOfMovedConsumer = 256;
 
 // A stream node can take tens of microseconds to move.
 constexpr uint64_t kMaxNodeMovesPerStep = 8;
 
-// Handles the leaf of *id, or a part of it, and advances *id. After the last, resets *id and returns false.
+// Relocates the leaf that holds *id, visits some or all of its elements from *id on, and advances *id. After
+// the last element, resets *id and returns false.
 template <class Tree, class Visit>
 bool defrag_id_leaf(Tree& tree, StreamId* id, Relocator& relocator, const Visit& visit) {
   auto [place, end] = tree.defrag_leaf(*id, relocator);

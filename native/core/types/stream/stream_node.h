@@ -6,9 +6,9 @@
 //
 // ms and seq are deltas from the node's id, which is that of its first entry. With the same-fields flag, the
 // entry has the header's fields and its data are only values. Otherwise the data are alternating fields and
-// values, preceded by the field count. `elements` is the number of listpack elements before it in the entry;
-// a backward reader steps back by it, and stops at the header's 0. A deleted entry is only flagged. The node
-// is freed when its last live entry is deleted (types/stream/stream.h).
+// values, preceded by the field count. `elements` is the number of listpack elements that precede it in the
+// entry; a backward reader steps back by that number, and stops at the header's 0. A deleted entry is only
+// flagged. The node is freed when its last live entry is deleted (types/stream/stream.h).
 //
 // The ids of live entries increase. Those of deleted ones need not, since XSETID can lower the last id.
 //
@@ -47,15 +47,15 @@ class StreamNode {
 
   // Where the first entry is.
   [[nodiscard]] Pos begin() const { return lp_.skip(fields_at_, static_cast<uint64_t>(fields_) + 1); }
-  // These include deleted entries, and return a false StreamEntry if there is none. `at` must be the position
-  // of an entry or the end.
+  // These functions also return deleted entries. If there is no such entry, the result converts to false.
+  // `at` must be the position of an entry or the end.
   [[nodiscard]] StreamEntry entry(Pos at) const;
   [[nodiscard]] StreamEntry first() const { return entry(begin()); }
   [[nodiscard]] StreamEntry last() const { return before(lp_.end_pos()); }
   [[nodiscard]] StreamEntry next(const StreamEntry& e) const { return entry(behind(e)); }
   [[nodiscard]] StreamEntry prev(const StreamEntry& e) const { return before(e.at); }
-  // The first live entry that is not below the id, or the last one that is not above it. Searched from the
-  // end that is nearer to it.
+  // The first live entry that is not below the id, or the last one that is not above it. The search starts at
+  // the end of the node that is nearer to the id.
   [[nodiscard]] StreamEntry at_or_after(const StreamId& id) const;
   [[nodiscard]] StreamEntry at_or_before(const StreamId& id) const;
   // The first live entry from `e` on, towards the end or the beginning.

@@ -1,8 +1,8 @@
 // The nodes of a stream, indexed by the id of their first entry.
 //
-// The last node, which takes the appends, is stored separately: most streams have no other, and the rest
-// reach it without a search. The other nodes are in a B+-tree. Nodes are added at the end, except from an RDB
-// file or after XSETID lowered the last id, and are mostly removed at the front.
+// The last node, which takes the appends, is stored separately: most streams have no other node, and longer
+// streams can append without a search. The other nodes are in a B+-tree. Nodes are added at the end, except
+// from an RDB file or after XSETID lowered the last id, and are mostly removed at the front.
 //
 // XINFO STREAM reports how many nodes Valkey's radix tree would have for the same ids. That count is
 // maintained incrementally.
@@ -84,7 +84,7 @@ class StreamNodes {
   [[nodiscard]] Place last() const { return {last_ == nullptr ? nullptr : this, {}}; }
   // The last node that does not begin above the id.
   [[nodiscard]] Place at_or_before(const StreamId& id) const;
-  // The first one that begins above it.
+  // The first node that begins above the id.
   [[nodiscard]] Place after(const StreamId& id) const;
 
   // Takes ownership of the listpack as a new node. Returns false if a node with that id exists.

@@ -1,9 +1,10 @@
 // The CollectionWalk of a stream (types/collection_walk.h): its nodes in id order and its groups
 // (types/stream/group_walk.h), in the order that the sink asks for. left() counts nodes.
 //
-// It covers the ids up to the last node at opening. A node in that range is copied before it changes or is
-// removed, and the copy is delivered when the cursor reaches its id. A new node in that range is marked to be
-// skipped. The walk does not deliver the stream's metadata, such as its length and last id.
+// The walk covers the ids up to the node that was last when the walk opened. A node in that range is copied
+// before it changes or is removed, and the copy is delivered when the cursor reaches its id. A new node in
+// that range is marked to be skipped. The walk does not deliver the stream's metadata, such as its length and
+// last id.
 #pragma once
 
 #include <map>

@@ -102,7 +102,8 @@ class OrderedMembers {
     return count_below(
         [m](double score, const ScoredMember* x) { return before(score, x, m->score, m->bytes()); });
   }
-  // How many members satisfy below(score, member), which must hold up to a point and not after it.
+  // How many members satisfy below(score, member). It must be true for some prefix of the sorted members and
+  // false for the rest.
   template <class Below>
   size_t count_below(Below&& below) const;
 
@@ -200,7 +201,7 @@ inline void OrderedMembers::Place::prev() {
 
 inline void OrderedMembers::Place::prefetch_member(unsigned distance, bool back) const {
   const Leaf* leaf = leaf_;
-  // Past either end of the leaf, continue in the neighbour, unless that is too short.
+  // Past either end of the leaf, continues in the neighbouring leaf, unless that leaf is too short.
   unsigned at = back ? at_ - distance : at_ + distance;
   if (at >= leaf->count) {
     if (!back) at -= leaf->count;

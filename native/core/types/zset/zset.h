@@ -118,7 +118,8 @@ void zset_expect(Collection* c, const EncodingLimits& limits, size_t members, si
 void zset_make_skiplist(Collection* c);
 // Converts to a listpack if it is within the limits.
 void zset_settle(Collection* c, const EncodingLimits& limits);
-// Takes ownership of a listpack of members and scores. Converts it only if it has too many members.
+// Takes ownership of a listpack of members and scores. Converts it to a skiplist only if it has too many
+// members.
 Collection zset_of(Listpack lp, const EncodingLimits& limits);
 // Whether every member is followed by a score that is not NaN.
 [[nodiscard]] bool zset_has_scores(const ListpackView& lp);
