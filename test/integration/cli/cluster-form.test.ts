@@ -1,8 +1,10 @@
 /** `kvasir cluster form` and `hand-over`, in the cases that the tests of the Kubernetes manifests do not reach. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { MessageType } from '../../../src/cluster/bus/wire.js';
 import { type Member, memberOptions, nodesOf } from '../../support/cluster.js';
 import { freePort, startKvasir } from '../../support/kvasir.js';
 import { addressOf, createCluster, slotCount, startNode, tool } from '../../support/tool-cluster.js';
+import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
 const startNodes = (count: number, ...options: string[]) =>
   Promise.all(Array.from({ length: count }, () => startNode(...options)));
@@ -110,6 +112,34 @@ describe('hand-over', () => {
     await target.client.send('CLUSTER', 'SETSLOT', 0, 'NODE', target.id);
     expect([await slotCount(source), await slotCount(target)]).toEqual([8192, 8193]);
     expect(await tool(0, 'hand-over', addressOf(source), '--dry-run')).toContain('Handing over the slots');
+  });
+
+  test('begins no further attempt after --wait', async () => {
+    const [primary] = await createCluster(1, 1);
+    await primary.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MessageType.mfstart);
+    const output = await tool(1, 'hand-over', addressOf(primary), '--wait', 1);
+    expect(output.match(/failing over to/g)).toHaveLength(1);
+    expect(output).toContain('did not take over in 1 s');
+  });
+
+  test('hands over again if the slots return before every node has heard of the failover', async () => {
+    const [primary, successor, deaf] = await createCluster(
+      1,
+      2,
+      '--cluster-manual-failover-timeout',
+      '60000',
+    );
+    // The last replica stays out of sync and hears nothing, so the command keeps waiting for it.
+    await deaf.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -2);
+    await deaf.client.send('CONFIG', 'SET', 'primaryauth', 'wrong', 'primaryuser', 'unknown');
+    await deaf.client.send('CLIENT', 'KILL', 'TYPE', 'primary');
+    const command = new ToolProcess([...KVASIR, 'cluster', 'hand-over', addressOf(primary), '--wait', 600]);
+    await command.printed('has not heard of the failover');
+    expect(await primary.client.send('CLUSTER', 'FAILOVER')).toBe('OK');
+    await expect.poll(() => command.stdout.match(/failing over to/g)).toHaveLength(2);
+    await deaf.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -1);
+    expect((await command.exited).code).toBe(0);
+    expect(await primaryOf(primary)).toBe(successor.id);
   });
 
   test('fails without a replica', async () => {

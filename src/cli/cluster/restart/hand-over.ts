@@ -2,6 +2,7 @@
  * `kvasir cluster hand-over`: has a replica take a node's slots, so that the node can stop. Unlike `restart`, it does not
  * need a healthy cluster, because the node stops in any case.
  */
+import { monotonicMs } from '../../../base/clock.js';
 import type { Address } from '../../../client/address.js';
 import { NodeError, ToolError } from '../../../client/errors.js';
 import { readInfo } from '../../../client/info.js';
@@ -16,9 +17,13 @@ import { ClusterWatcher } from './watcher.js';
  */
 const CONNECT_MS = 10_000;
 
-/** @throws ToolError if the node still has slots */
+/**
+ * All waits share one deadline, because the caller has a grace period. Only a failover that has begun runs past it.
+ * @throws ToolError if the node still has slots
+ */
 export async function runHandOver(context: Context, address: Address): Promise<boolean> {
-  const { report } = context;
+  const { report, waitMs } = context;
+  const deadline = monotonicMs() + waitMs;
   const watcher = new ClusterWatcher(context, await ClusterView.load(address, context.access));
   const { id, name } = watcher.view.members[0]!;
   try {
@@ -27,10 +32,15 @@ export async function runHandOver(context: Context, address: Address): Promise<b
       return true;
     }
     report.step(`Handing over the slots of ${name}`);
-    for (let attempt = 1; ; attempt++) {
-      const successor = await waitForSuccessor(context, watcher, id);
-      if (successor === null) break;
-      if (attempt > FAILOVER_ATTEMPTS)
+    for (let attempts = 0; ; ) {
+      const successor = await waitForSuccessor(watcher, id, deadline);
+      if (successor === null) {
+        if (await waitUntilKnown(context, watcher, id, deadline)) break;
+        continue;
+      }
+      if (attempts > 0 && monotonicMs() > deadline)
+        throw new ToolError(`${successor.name} did not take over in ${waitMs / 1000} s. See its log.`);
+      if (++attempts > FAILOVER_ATTEMPTS)
         throw new ToolError(
           `${successor.name} did not take over in ${FAILOVER_ATTEMPTS} attempts. See its log.`,
         );
@@ -43,10 +53,6 @@ export async function runHandOver(context: Context, address: Address): Promise<b
         report.warning(error.message);
       });
     }
-    // Wait until all nodes know the new primary. Until then they redirect clients to the node that is about
-    // to stop.
-    const problem = await watcher.until(async (view) => unawareNode(view, id), context.waitMs);
-    if (problem !== null) report.warning(problem);
     report.ok(`${name} has handed over its slots.`);
     return true;
   } finally {
@@ -69,6 +75,26 @@ function ownsSlots(view: ClusterView, id: string): boolean {
   return first !== undefined && !promoted.some((other) => other.slots.has(first) && other.epoch > epoch);
 }
 
+/**
+ * Waits until all nodes know the new primary. Until then they redirect clients to the node that is about to stop.
+ * False if the slots have returned to that node, as they do when its successor stops too.
+ */
+async function waitUntilKnown(
+  { report }: Context,
+  watcher: ClusterWatcher,
+  id: string,
+  deadline: number,
+): Promise<boolean> {
+  const hasSlotsAgain = (view: ClusterView): boolean =>
+    view.members.some((member) => member.id === id) && ownsSlots(view, id);
+  const problem = await watcher.until(
+    async (view) => (hasSlotsAgain(view) ? null : unawareNode(view, id)),
+    deadline - monotonicMs(),
+  );
+  if (problem !== null) report.warning(problem);
+  return !hasSlotsAgain(watcher.view);
+}
+
 function unawareNode({ members }: ClusterView, id: string): string | null {
   const node = members.find(({ lines }) => lines.some((line) => line.id === id && line.slots.count > 0));
   return node === undefined ? null : `${node.name} has not heard of the failover`;
@@ -76,9 +102,9 @@ function unawareNode({ members }: ClusterView, id: string): string | null {
 
 /** Null if the node has lost its slots meanwhile. @throws ToolError */
 async function waitForSuccessor(
-  { waitMs }: Context,
   watcher: ClusterWatcher,
   id: string,
+  deadline: number,
 ): Promise<Member | null> {
   const { name } = watcher.view.member(id);
   const fail = (problem: string): never => {
@@ -97,9 +123,9 @@ async function waitForSuccessor(
     if (successor !== null) return null;
     return connected ? 'no replica is in sync' : 'no replica is connected';
   };
-  let problem = await watcher.until(look, Math.min(CONNECT_MS, waitMs));
-  if (problem !== null && connected && waitMs > CONNECT_MS)
-    problem = await watcher.until(look, waitMs - CONNECT_MS);
+  let problem = await watcher.until(look, Math.min(CONNECT_MS, deadline - monotonicMs()));
+  if (problem !== null && connected && monotonicMs() < deadline)
+    problem = await watcher.until(look, deadline - monotonicMs());
   return problem === null ? successor : fail(problem);
 }
 
