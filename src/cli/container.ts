@@ -18,6 +18,8 @@ export function inContainer(start: ServerStart): ServerStart {
     ...start,
     bare: false,
     defaults: DEFAULTS,
+    // The pid can change at each restart. With a fixed name, a save overwrites the file that a kill has left.
+    tempTag: '1',
     // A container ends with its first process, even if a mounted file asks for a daemon.
     options: `daemonize no\n${start.options}`,
     complete: (setup) => {

@@ -29,6 +29,8 @@ export interface ServerStart {
   defaults?: readonly (readonly string[])[];
   /** Adjusts and checks the configuration once all of it is read. @throws ConfigError to refuse the start */
   complete?: (setup: ServerSetup) => void;
+  /** Replaces the pid in the names of temporary files. */
+  tempTag?: string;
   /** No argument was given. */
   bare: boolean;
   /** The program's path as it was called, for the process title and messages. */

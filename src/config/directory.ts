@@ -22,7 +22,8 @@ export interface WorkingDirectory {
 
 export class ProcessDirectory implements WorkingDirectory {
   readonly scratch = null;
-  readonly tempTag: string = String(process.pid);
+
+  constructor(readonly tempTag: string = String(process.pid)) {}
 
   resolve(path: string): string {
     return path;

@@ -13,6 +13,8 @@ spec:
         app.kubernetes.io/name: kvasir-form
     spec:
       restartPolicy: Never
+      # As PID 1 the command would ignore SIGTERM, and run on after the Job is deleted.
+      shareProcessNamespace: true
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

@@ -20,6 +20,8 @@ spec:
     spec:
       # Covers the preStop hook and the final save.
       terminationGracePeriodSeconds: 600
+      # Makes the pause container PID 1. The kernel discards a signal to PID 1 that has no handler.
+      shareProcessNamespace: true
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:

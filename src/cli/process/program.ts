@@ -80,13 +80,14 @@ export async function serve(start: ServerStart): Promise<void> {
   daemon?.ready();
 }
 
-function readConfiguration({ configFile, stdin, options, defaults, complete }: ServerStart): ServerSetup {
+function readConfiguration(start: ServerStart): ServerSetup {
+  const { configFile, stdin, options, defaults, complete, tempTag } = start;
   const sources = {
     arguments: { file: configFile === null ? null : fromUtf8(configFile), stdin: stdin !== null, options },
     readStdin: () => stdin ?? '',
   };
   try {
-    const setup = configure(new ProcessDirectory(), (config, directives) => {
+    const setup = configure(new ProcessDirectory(tempTag), (config, directives) => {
       if (defaults !== undefined) {
         for (const name of loadDirectives(config, defaults, directives)) config.presets.add(name);
       }

@@ -1,7 +1,7 @@
 /** The entry point and the health check of the Dockerfile, run on plain processes. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
@@ -178,6 +178,19 @@ test.skipIf(!canUnshare)('as PID 1 it obeys a stop that arrives while it starts'
   const { pid } = server.child;
   process.kill(Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')), STOPSIGNAL);
   expect([0, 143]).toContain((await server.finish()).code);
+});
+
+test('kills during a save do not pile up temporary files', async () => {
+  const { volume, start, cli } = await createContainer();
+  const temporaryFiles = () => readdirSync(volume).filter((name) => name.startsWith('temp-'));
+  for (let kills = 0; kills < 2; kills++) {
+    const server = await start('--rdb-key-save-delay', 1_000_000);
+    await cli('eval', 'for n = 1, 1000 do redis.call("set", n, n) end', '0');
+    expect(await cli('bgsave')).toContain('started');
+    await expect.poll(temporaryFiles).toContain('temp-1.rdb');
+    await server.kill('SIGKILL');
+  }
+  expect(temporaryFiles()).toEqual(['temp-1.rdb']);
 });
 
 test('a replica logs in with the password, and is healthy only when it is in sync', async () => {

@@ -206,6 +206,11 @@ test('a primary that has lost its volume is not ready until the Job has made it 
   expect(check.stdout).not.toContain('does not answer');
 });
 
+test.each(['StatefulSet', 'Job'])('the program of the %s is not PID 1, which ignores signals', (name) => {
+  const { template } = loadObjects('cluster').find(({ kind }) => kind === name).spec;
+  expect(template.spec.shareProcessNamespace).toBe(true);
+});
+
 test("the Job lists every pod, and the hook leaves time for the server's shutdown", () => {
   const [set, job] = ['StatefulSet', 'Job'].map(
     (name) => loadObjects('cluster').find(({ kind }) => kind === name).spec,
