@@ -1,7 +1,10 @@
 /** Converts between byte strings and the text that people read and type. */
 import type { Bytes } from '../http/api/contract.js';
 
-/** Invisible or ambiguous: controls, direction overrides, line separators and the backslash. */
+/**
+ * Characters that must be escaped because they are invisible or ambiguous: controls, direction overrides,
+ * line separators and the backslash.
+ */
 const NEEDS_ESCAPE = /[\p{C}\p{Zl}\p{Zp}\\]/u;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '\n': '\\n',
@@ -43,7 +46,10 @@ function unescapeByte(sequence: string, hexDigits: string | undefined): string |
     : Object.keys(SHORT_ESCAPES).find((char) => SHORT_ESCAPES[char] === sequence);
 }
 
-/** Reads the escapes of printable() in a glob pattern. The backslash stays, so that the byte matches literally. */
+/**
+ * Converts the escapes of printable() in a glob pattern to bytes. Each byte keeps its backslash, so that the
+ * pattern matches it literally.
+ */
 export function parsePattern(text: string): Bytes {
   return encodeUtf8(text).replace(/\\(?:x([\da-fA-F]{2})|.)/g, (match, digits?: string) => {
     const byte = unescapeByte(match, digits);

@@ -6,7 +6,10 @@ export const AXIS_COLOR = '#7d8598';
 export const GRID_COLOR = '#7d859826';
 export const ALERT_COLOR = '#e5484d';
 
-/** Beyond the palette, the golden angle keeps neighbours apart. */
+/**
+ * Returns the colour of a series. Beyond the palette, each hue is a golden angle from the previous one, so
+ * that neighbouring series look different.
+ */
 export function seriesColor(index: number): string {
   return PALETTE[index] ?? `hsl(${(index * 137.5) % 360} 55% 52%)`;
 }

@@ -5,7 +5,7 @@ const RETRY_MS = 2000;
 const SETTINGS_POLL_MS = 5000;
 
 export interface Query<T> {
-  /** The latest result. It stays during a later failure. */
+  /** The latest successful result. It is kept if a later load fails. */
   readonly data: T | undefined;
   readonly error: ApiError | undefined;
   readonly refresh: () => void;

@@ -45,8 +45,8 @@ export function Shell({ session, onSignIn }: { session: SessionInfo; onSignIn: (
     [node],
     POLL_MS,
   );
-  // Polling the statistics also checks the connection. A separate heartbeat is needed only if they are
-  // refused or come from another node.
+  // Polling the statistics also checks the connection. A separate heartbeat is needed only if the server
+  // refuses the statistics, or if they come from another node.
   const needsHeartbeat = node !== '' || history.error?.temporary === false;
   const heartbeat = useQuery(
     async () => needsHeartbeat && call('session', {}),

@@ -19,8 +19,8 @@ export interface InstanceSpec {
   /** The base directory for relative paths. */
   readonly cwd: string;
   /**
-   * The directory for the files that commands write on a server that has no file options. The caller removes
-   * it.
+   * The directory where commands write their files if the server has no file options. The caller removes this
+   * directory.
    */
   readonly scratch: string;
 }
@@ -112,7 +112,10 @@ export class LocalInstance implements Instance {
     return checkDescriptor(this.#server.native.reactor.connectLocal(), 'socketpair');
   }
 
-  /** Subsystems log the cause of a failure, and the application may never see that log. */
+  /**
+   * Appends the latest log warnings to an error. Subsystems report the cause of a failure only in the log,
+   * which the application may never see.
+   */
   #withWarnings(error: Error): Error {
     if (!(error instanceof ServerError)) return error;
     return new ServerError(error.code, [error.message, ...this.#warnings].join('\n  '));

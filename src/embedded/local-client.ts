@@ -11,7 +11,7 @@ import type { CommandArgument } from './types.js';
 
 const DRAIN_POLL_MS = 5;
 const DRAIN_IDLE_POLLS = 50;
-/** A socket pair has no address and needs no login. */
+/** Placeholders for Connection, because a socket pair has no address and needs no login. */
 const ADDRESS = { host: 'embedded', port: 0 };
 const ACCESS = { user: null, password: null, timeoutMs: 0 };
 

@@ -80,7 +80,8 @@ function linesOf(name: string, values: readonly unknown[]): string[][] {
   const parameter = findParameter(name);
   if (parameter !== null) return [isMultiple(parameter) ? words.flatMap(split) : words];
   if (name === 'include') return words.map((path) => [path]);
-  // Names of users and commands contain no spaces, so a first element with a space is a whole line.
+  // Names of users and commands contain no spaces. So if the first element has a space, each element is a
+  // whole line. Otherwise the elements are the words of one line.
   return words.length === 0 || words[0]!.includes(' ') ? words.map(split) : [words];
 }
 

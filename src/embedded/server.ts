@@ -146,7 +146,7 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
       run.restart = undefined;
     }
     if (restart === undefined) return;
-    // A listen() was queued before this call, so its run is closed too.
+    // A listen() was queued before this close(). Wait until it has restarted the server, and close again.
     await restart;
     await this.close({ save });
   }
@@ -197,7 +197,8 @@ export class EmbeddedServer extends EventEmitter<{ listening: [Address]; close: 
 
   /** Avoids needless awaits, because programs call close() in an 'exit' listener or just before process.exit(). */
   async #stop({ client, instance, started, listened, ended }: Run, save: boolean): Promise<void> {
-    // Wait for a pending start, unless it may be loading data: only such a start is slow enough to interrupt.
+    // Let a pending start finish. The exception is a start that may be loading data files: it can take long,
+    // so stop() interrupts it.
     if (!listened && !this.#usesFiles) await Promise.allSettled([started]);
     if (client !== undefined && this.#operations > 0) await client.drain();
     await instance.stop(save);

@@ -6,12 +6,12 @@ import { ServerError } from '../base/server-error.js';
 export type WorkerRequest =
   | { readonly method: 'start' | 'connect' }
   /**
-   * The worker stops only if it is the first to claim() `ticket`. The application's thread claims it to
-   * withdraw the request.
+   * Both threads race to claim() `ticket`, and the worker stops only if it wins. The application's thread
+   * claims the ticket to withdraw the request.
    */
   | { readonly method: 'stop'; readonly save: boolean; readonly ticket: Int32Array };
 
-/** Structured cloning would drop an Error's `code`. */
+/** An error as it is sent between threads. Structured cloning of an Error would drop its `code`. */
 export interface WireError {
   readonly code: string;
   readonly message: string;

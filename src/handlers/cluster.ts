@@ -149,8 +149,8 @@ const setSlot = handler((cluster, call, args) => {
   const { primarySide } = call.server.replication;
   const capable = primarySide.copies.filter(({ version }) => version > SETSLOT_BY_PRIMARY);
   if (cluster.bus.myself.isReplica || (capable.length === 0 && primarySide.copies.length > 0)) return run();
-  // Replicate it even to replicas that are syncing or disconnected: one that missed IMPORTING would delete
-  // the slot's keys when promoted.
+  // Replicate the command even to replicas that are syncing or disconnected. A replica that missed IMPORTING
+  // would delete the slot's keys when promoted.
   call.server.native.cluster.replicateCommand();
   // Online replicas apply the change first, so that a promoted replica knows of it if this primary dies afterwards.
   const replicas = capable.filter(({ stage }) => stage === 'online');
@@ -158,7 +158,8 @@ const setSlot = handler((cluster, call, args) => {
   const { native } = call.server;
   return primarySide.acks.waitFor(replicas.length, timeout).then((all) => {
     if (!all) return new ErrorReply('NOREPLICAS Not enough good replicas to write.');
-    // A full sync that began meanwhile has the change neither in its snapshot nor in the log that follows it.
+    // A full sync that began during the wait has the change neither in its snapshot nor in the replication
+    // log after the snapshot. So append the command to the log again.
     const hasNewReplica = primarySide.copies.some(({ id }) => !replicas.some((online) => online.id === id));
     if (hasNewReplica && cluster.bus.commands.checkSetSlot(slot, order, fromPrimary) === null)
       native.replication.append(args);

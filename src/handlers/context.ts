@@ -52,9 +52,13 @@ export interface ClientContext {
   readonly db: number;
   /** Connected through a Unix socket or the loopback interface. */
   readonly local: boolean;
-  /** It can wait for its reply: the command is not part of a transaction or a script. */
+  /**
+   * The client can wait for a deferred reply, because the command is not part of a transaction or a script.
+   */
   readonly mayBlock: boolean;
-  /** The transport; in a script, that of its caller. */
+  /**
+   * Whether the connection uses TLS. In a script, this and `ipv6` describe the client that called the script.
+   */
   readonly tls: boolean;
   readonly ipv6: boolean;
 }

@@ -31,7 +31,10 @@ interface Subcommand {
   readonly help: string;
 }
 
-/** A little less than 4 GiB: an element that is not plain must fit into a listpack. */
+/**
+ * The limit of DEBUG QUICKLIST-PACKED-THRESHOLD. A list element below the threshold must fit into a listpack,
+ * which holds a little less than 4 GiB.
+ */
 const MAX_PACKED_THRESHOLD = 2n ** 32n - 2n ** 20n;
 
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');

@@ -173,8 +173,8 @@ export function bindHandlers(table: CommandTable): (TsHandler | undefined)[] {
 }
 
 /**
- * Commands that clients and monitoring send routinely. They create no work for the cron, so they do not count
- * as activity.
+ * Commands that clients and monitoring send routinely. They create no work for the cron, so they do not wake
+ * it from its idle rate (src/server/loop.ts).
  */
 export const ROUTINE_QUERIES =
   /^(info|role|lastsave|config\|get|memory\|stats|(command|commandlog|slowlog|latency)(\|.*)?|cluster\|(info|nodes|slots|shards))$/;

@@ -33,7 +33,10 @@ function replied({ text, error }: ReplyEffect): Reply {
   return text === '' ? FAILED : new ErrorReply(`ERR ${text}`);
 }
 
-/** A replica blocks while it reloads, because its primary's writes would get LOADING errors. */
+/**
+ * Whether a reload may serve clients between slices of work. A replica must block instead, because its
+ * primary's writes would get LOADING errors.
+ */
 const reloadsInSlices = ({ server, client }: CommandCall): boolean =>
   client.mayBlock && !server.replication.following;
 

@@ -183,7 +183,8 @@ export const functionRestore: TsHandler = (call, args) =>
     const sources = call.server.native.scripts.parseDump(args[2]!);
     if (typeof sources === 'string') return new ErrorReply(`ERR ${sources}`);
     call.server.programs.functions.restore(sources, policy satisfies RestorePolicy);
-    // Valkey 9.1 refuses the RDB versions of other products and later releases, so replicas get the result in our format.
+    // Valkey 9.1 refuses a payload with the RDB version of another product or a later release. So instead of
+    // such a payload, replicas get a dump of the resulting libraries in our own RDB version.
     const { native, replication } = call.server;
     const version = Buffer.from(args[2]!.slice(-10), 'latin1').readUInt16LE();
     if (version < 12 || version === 80 || replication.following) propagate(call);

@@ -21,8 +21,8 @@ export function shutdown({ server, client }: CommandCall, args: string[]): Reply
   if (flags.has('failover') && !server.config.bool('cluster-enabled'))
     return new ErrorReply('ERR SHUTDOWN FAILOVER is only supported in cluster mode.');
   if (abort) return server.shutdown.abort() ? OK : new ErrorReply('ERR No shutdown in progress.');
-  // During a script, SHUTDOWN can come only from another client in the BUSY state. A save would then hold
-  // half of the script's writes.
+  // If a script is running, this SHUTDOWN comes from another client while the server is BUSY. Require NOSAVE
+  // then, because a save would hold only part of the script's writes.
   const script = flags.has('nosave') ? undefined : server.native.scripts.calledBy();
   if (script !== undefined) {
     const kill = asciiLower(script[0]!).startsWith('fcall') ? 'FUNCTION KILL' : 'SCRIPT KILL';

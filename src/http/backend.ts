@@ -15,7 +15,10 @@ export interface Backend {
   peerTls(): ConnectionOptions | null;
   /** Names that the Host header may have, besides `localhost` and IP addresses. */
   allowedHosts(): readonly string[];
-  /** Classifies the commands that users type. Only the table of a server in this process knows `rename-command`. */
+  /**
+   * Classifies the commands that users type. The table reflects `rename-command` only if the server runs in
+   * this process.
+   */
   readonly commands: CommandTable;
   /**
    * Why the console may not edit keys or run commands; null if it may.

@@ -2,7 +2,9 @@
 import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-/** Requests that wait behind another one on their connection, over all connections. */
+/**
+ * The limit on requests that wait behind an earlier request on their connection, summed over all connections.
+ */
 const MAX_PIPELINED = 128;
 
 /**

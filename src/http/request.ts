@@ -25,7 +25,10 @@ export function checkHost({ headers }: IncomingMessage, allowed: readonly string
   throw new HttpError(403, 'Unknown host name. Use an IP address, or add the name to http-allowed-hosts.');
 }
 
-/** Refuses what a browser sends on behalf of another site. Only a link to the page may come from there. */
+/**
+ * Refuses requests that a browser sends on behalf of another site. Another site may only link to the
+ * console's page.
+ */
 export function checkOrigin({ headers }: IncomingMessage, isPage: boolean): void {
   const { origin, host, 'sec-fetch-site': site = 'none' } = headers;
   // The scheme is not compared, because a proxy may terminate TLS.
@@ -47,7 +50,8 @@ export function readCredentials({ headers: { authorization } }: IncomingMessage)
 }
 
 export async function readJson(request: IncomingMessage): Promise<unknown> {
-  // A form cannot send this type, and a script of another origin would need a preflight.
+  // Requiring JSON blocks cross-site requests: an HTML form cannot send this type, and a script of another
+  // origin would need a CORS preflight.
   if (!/^application\/json *(;|$)/i.test(request.headers['content-type'] ?? ''))
     throw new HttpError(415, 'The Content-Type must be application/json.');
   const chunks: Buffer[] = [];

@@ -12,7 +12,10 @@ import { checkHost, checkOrigin, readCredentials, readJson } from './request.js'
 import { Session } from './session.js';
 import { socketOf } from './sliced-socket.js';
 
-/** Also bounds the client connections to each node. Probes do not count. */
+/**
+ * The limit on concurrent requests, not counting health probes. It also bounds the client connections to each
+ * node.
+ */
 const MAX_ACTIVE_REQUESTS = 32;
 
 interface Response {
@@ -75,7 +78,8 @@ export class Router {
       if (!reads) return wrongMethod('GET, HEAD');
       return path === '/' ? this.#page : this.#metrics(session);
     });
-    // The page holds no data. It asks for a password, or waits for the server.
+    // Serve the page even if the session failed, because the page holds no data. It then asks for a password,
+    // or waits for the server.
     return path === '/' ? response.catch((error) => ({ ...this.#failure(error), ...this.#page })) : response;
   }
 

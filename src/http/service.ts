@@ -79,7 +79,8 @@ export class HttpService {
       ...current,
       handshakeTimeout: RECEIVE_TIMEOUT_MS,
       requestCert: Boolean(current.ca?.length),
-      // Backend.admit checks the client's certificate, because probes need none.
+      // Accept a handshake without a certificate, because health probes need none. Backend.admit checks the
+      // certificate for all other requests.
       rejectUnauthorized: false,
     });
     const reload = (): void => {
@@ -101,7 +102,8 @@ export class HttpService {
       acceptedWith.set(key, current);
       socket.once('close', () => acceptedWith.delete(key));
     });
-    // CLIENT KILL cannot end an HTTP connection, so one that predates a reload has to repeat its handshake.
+    // CLIENT KILL cannot end an HTTP connection. So close a connection that predates a certificate reload
+    // after its response, which forces a new handshake.
     return listener.on('request', (request, response) => {
       reload();
       if (acceptedWith.get(addressesOf(socketOf(request))) !== current)

@@ -99,7 +99,10 @@ export class Session {
     return this.#nodes;
   }
 
-  /** Connects to a node, or with '' to the server itself. Requests name only ids, so they can reach no other host. */
+  /**
+   * Connects to a node, or with '' to the server itself. An HTTP request names a node only by id, so it
+   * cannot make the service connect to a host outside the cluster.
+   */
   async connect(id: string): Promise<Connection> {
     if (id === '') return this.home;
     const node = (await this.nodes()).find((candidate) => candidate.id === id);

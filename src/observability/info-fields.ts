@@ -19,7 +19,7 @@ import { cached, formatFields, humanBytes, ratio, twoDecimals } from './format.j
 import type { ObservedServer } from './source.js';
 
 export interface InfoSection {
-  /** The names that select it in INFO, in lower case. */
+  /** The arguments of INFO that select this section, in lower case. */
   readonly names: readonly string[];
   readonly title: string;
   /** Shown only when it is asked for by name. */

@@ -106,7 +106,8 @@ export class AofFiles {
       if (errorCode(error) === 'EEXIST' && this.directoryExists) return true;
       const reason = errorCode(error) === 'EEXIST' ? 'Not a directory' : strerror(error);
       this.#log.warning(`Can't open or create append-only dir ${appenddirname}: ${reason}`);
-      // A retried fsync would prove nothing, so remove the directory and let the next attempt create it again.
+      // A retried fsync can succeed without having written anything. So remove the directory, and let the
+      // next attempt create and sync it again.
       if (created) this.#attempt(`Can't remove the AOF directory ${appenddirname}`, () => rmdirSync(path));
       return false;
     }
@@ -276,8 +277,9 @@ export class AofFiles {
   }
 
   /**
-   * @throws AofInaccessible. A server that treated an inaccessible file as missing would start empty and
-   * overwrite it.
+   * Returns null for a missing file.
+   * @throws AofInaccessible if the file cannot be examined. A server that treated such a file as missing
+   * would start empty and overwrite it.
    */
   #stat(path: string): Stats | null {
     try {

@@ -85,9 +85,9 @@ function* loadAll(manifest: Manifest, deps: AofLoadDependencies, now: boolean): 
   let outcome: AofLoaded = 'ok';
   try {
     for (const [i, file] of list.entries()) {
-      // Only the last file with contents may be truncated. A rewrite adds its increment to the manifest
-      // before the previous increment is complete on disk, and leaves it empty until then. A base is complete
-      // before any increment is added after it.
+      // Only the last file with contents may be truncated. It need not be the last in the manifest: a rewrite
+      // lists a new increment early, and leaves that file empty until the previous increment is complete on
+      // disk. A base that has increments after it is always complete.
       const last = file.type === 'b' ? list.length === 1 : i >= lastWithContents;
       const began = performance.now();
       outcome = yield* loadFile(file, deps, now, last);

@@ -32,7 +32,10 @@ export class AofStore {
   readonly #log: Log;
   readonly #native: NativeServer;
   readonly #name: string;
-  /** The value of `dir` at the last claim(). The files stay there until the next claim(), since the lock covers only them. */
+  /**
+   * The value of `dir` at the last claim(). The AOF stays in that directory until the next claim(), because
+   * the lock protects no other.
+   */
   #root: string | null = null;
   #manifest = Manifest.empty;
   /** The value of `dir` when the manifest was read. */
@@ -125,7 +128,10 @@ export class AofStore {
     this.#manifestSynced = false;
   }
 
-  /** Adopts the manifest on disk if another server has changed it. One that is damaged is left to be overwritten. */
+  /**
+   * Adopts the manifest on disk if another server has changed it. A damaged manifest is ignored, and
+   * overwritten later.
+   */
   refreshManifest(): void {
     // In a new directory, start from an empty manifest, so that the first base has the name that
     // recoverManifest() expects.
@@ -232,14 +238,17 @@ export class AofStore {
     this.#log.notice(`${continued ? 'Opening' : 'Creating'} AOF incr file ${name} on server start`);
   }
 
-  /** Sends the writes from now on to a new increment. While `waiting` it is temporary, since it has no base yet. */
+  /**
+   * Sends later writes to a new increment. In the mode `waiting` the AOF has no base yet, so the increment is
+   * a temporary file outside the manifest.
+   */
   startIncrement(mode: Exclude<AofMode, 'off'>): boolean {
     const { files } = this;
     const { aof } = this.#native;
     const previous = this.#manifest;
     const manifest = mode === 'on' ? previous.withIncrement(this.#name) : null;
     const name = manifest === null ? files.temporaryIncrement : manifest.increments.at(-1)!.name;
-    // This fsync overlaps with those of the manifest.
+    // Start the fsync of the current increment now, so that it overlaps with the fsyncs of the manifest.
     aof.startSync();
     const fd = files.openIncrement(name, true);
     if (fd === null) return false;
@@ -325,7 +334,8 @@ export class AofStore {
     if (history.length === 0 || this.#config.bool('aof-disable-auto-gc')) return;
     if (!this.#manifestSynced && !this.#commit(this.#manifest)) return;
     for (const { name } of history) {
-      // Keep a file whose name is in use again. Numbering restarts after a manifest without increments.
+      // Keep a history file whose name a live file has taken again. That can happen because numbering
+      // restarts after a manifest without increments.
       if (files.some((file) => file.name === name)) continue;
       this.#log.notice(`Removing the history file ${name} in the background`);
       this.files.remove(this.files.inside(name));
@@ -336,8 +346,8 @@ export class AofStore {
   }
 
   /**
-   * Replaces the manifest, and returns whether the new one is durable. One that is in place but unsynced is adopted all the
-   * same, so that its files are kept and their names are not reused.
+   * Replaces the manifest, and returns whether the new manifest is durable. A manifest that was written but
+   * not synced still takes effect, so that its files are kept and their names are not reused.
    */
   #commit(manifest: Manifest): boolean {
     // The entries of new files must reach the disk before a manifest that names them.

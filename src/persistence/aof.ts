@@ -130,7 +130,7 @@ export class AppendOnlyFile {
     return this.#state.rewriting;
   }
 
-  /** The AOF is on, and its files begin with a base of the present data. */
+  /** The AOF is on and its first rewrite has finished, so its files can restore the current data. */
   get hasBase(): boolean {
     return this.#state.mode === 'on';
   }
@@ -182,7 +182,8 @@ export class AppendOnlyFile {
   /** DEBUG LOADAOF. Returns false if it failed. */
   async reload(): Promise<boolean> {
     this.#deps.slots.loadBegins();
-    // The commands that loadBegins() propagates reach the log only after the handler has returned.
+    // Yield first: the commands that loadBegins() propagates reach the AOF only after the command handler has
+    // returned.
     await Promise.resolve();
     const deps = this.#prepareReload();
     return this.#reloaded(deps && (await loadAof(this.#store.manifest, deps)));
@@ -375,7 +376,8 @@ export class AppendOnlyFile {
         this.#running?.cancel('command');
         break;
       case 'stop-writing':
-        // After an error under `appendfsync always` the writer stays open, so that the server exits before it replies.
+        // If the flush fails, keep the writer open. Under `appendfsync always` its error then makes the
+        // server exit before it replies.
         if (this.#deps.native.aof.flush()) this.#store.stopWriting();
         break;
       case 'drop-increment':

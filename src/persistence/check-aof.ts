@@ -115,7 +115,7 @@ function isEmptyFile(path: string): boolean {
   try {
     return statSync(path).size === 0;
   } catch {
-    // The check of that file reports the error.
+    // The error is reported later, when this file is checked.
     return false;
   }
 }

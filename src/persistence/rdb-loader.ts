@@ -66,7 +66,10 @@ export class RdbLoader {
     return Promise.resolve(this.#load(file, { aofBase: true })).then(end);
   }
 
-  /** Waits for the end of a diskless load that has been started. With `aside`, swappedIn() completes it. */
+  /**
+   * Waits for the end of a diskless load that has already started. With `aside`, the data goes into a second
+   * keyspace, and swappedIn() completes the load.
+   */
   awaitPushed(aside: boolean): Promise<RdbLoaded> {
     this.#kind = aside ? 'aside' : 'all';
     this.#fromPrimary = true;
@@ -85,7 +88,7 @@ export class RdbLoader {
     slots.loadEnded();
   }
 
-  /** Called when a partly loaded data set has been deleted, with the sources of the libraries. */
+  /** Called after a partly loaded data set and the sources of its function libraries have been deleted. */
   cleared(): void {
     this.#compileLibraries();
   }

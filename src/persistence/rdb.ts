@@ -48,7 +48,7 @@ export interface SaveStats {
   readonly currentSeconds: number;
   /** Snapshots started, of any kind. */
   readonly walks: number;
-  /** How long starting the last of them blocked the event loop. */
+  /** How long starting the last snapshot blocked the event loop. */
   readonly lastStartUs: number;
 }
 
@@ -339,7 +339,10 @@ export class Rdb {
     });
   }
 
-  /** Leaves a diskless sync running: it does not touch the file, and later changes reach its replicas in the log. */
+  /**
+   * Cancels a running save to disk. A diskless sync keeps running: it does not touch the file, and its
+   * replicas get later changes from the replication log.
+   */
   #cancelFileSave(reason: CancelReason, message: string): void {
     if (this.#running?.target !== 'disk') return;
     this.#deps.log.warning(message);

@@ -165,7 +165,10 @@ function directoryChanged(state: RewriteState): Transition {
   return { state: { ...waiting, scheduled: true }, effects: [{ type: 'stop-writing' }, ...effects] };
 }
 
-/** Enters `waiting`. A running rewrite has no temporary increment, so its base would lack the writes since it began. */
+/**
+ * Enters `waiting` and cancels any running rewrite. That rewrite began without a temporary increment, so the
+ * writes since its start would be in no file.
+ */
 function awaitBase(state: RewriteState): Transition {
   return {
     state: { ...state, mode: 'waiting', rewriting: false },
@@ -211,7 +214,10 @@ function tick(state: RewriteState, event: Extract<RewriteEvent, { type: 'tick' }
   return { state: limited.state, effects: [...effects, START] };
 }
 
-/** The server is waiting to take writes again, so the delay between attempts grows much more slowly than in limit(). */
+/**
+ * Schedules a rewrite of a damaged AOF. Writes are refused until the rewrite succeeds, so the delay between
+ * attempts grows much more slowly than in limit().
+ */
 function repair(state: RewriteState, now: number): Transition {
   if (now < state.repairNotBefore) return { state, effects: [] };
   const delay = Math.min(1 + Math.floor(state.failures / 4), LONGEST_REPAIR_DELAY_SECONDS);

@@ -12,7 +12,7 @@ export type CancelReason =
   | 'command'
   /** FLUSHALL, a foreground save or a full sync has superseded the snapshot or its file. */
   | 'replaced'
-  /** The last replica that waited for it has disconnected. */
+  /** The last replica that waited for the snapshot has disconnected. */
   | 'unneeded'
   | 'shutdown';
 
@@ -141,7 +141,10 @@ export class SnapshotJobs {
     return job;
   }
 
-  /** For no-appendfsync-on-rewrite. A diskless sync does not compete for the disk. */
+  /**
+   * Tells the AOF whether a snapshot is being written to disk, for no-appendfsync-on-rewrite. A diskless sync
+   * does not count.
+   */
   #updateAofSaving(): void {
     this.#native.aof.setSaving([...this.#running.values()].some((job) => job !== this.#diskless));
   }

@@ -40,7 +40,8 @@ export class AckWaits {
   }
 
   /**
-   * Called at a demotion. A later replication history could reach the same offsets without these commands.
+   * Fails all waits when this primary is demoted. Otherwise a later replication history could reach the
+   * awaited offsets without containing these commands.
    */
   failAll(): void {
     for (const { done } of this.#waits) done(false);

@@ -16,9 +16,9 @@ export interface DurableStatus {
   readonly mode: 'pending' | 'in-force' | 'not-in-force' | 'standalone';
   /** Why durability is not guaranteed, or not yet. */
   readonly reason: string | null;
-  /** On a primary. */
+  /** The size of the in-sync set (in-sync-set.ts). Applies only to a primary. */
   readonly inSyncReplicas: number;
-  /** On a replica of a cluster. */
+  /** Whether this server is in its primary's in-sync set. Applies only to a replica in a cluster. */
   readonly inSync: boolean | null;
   isInSync(replica: ReplicaInfo): boolean;
 }
@@ -116,7 +116,8 @@ export class DurableReplication {
       .filter(({ stage, acknowledged, port }) => stage === 'online' && acknowledged && port > 0);
     this.#keys = assignKeys(replicas, this.#keys);
     const links = replicas.map(({ id, ackOffset }) => ({ key: this.#keys.get(id)!, client: id, ackOffset }));
-    // A replica that disconnects may have been promoted, so it gets the whole timeout.
+    // A disconnected replica may have been promoted, and would then lack any write acknowledged without it.
+    // So writes wait for that replica for the full cluster-node-timeout before it leaves the in-sync set.
     const policy = { timeout, reconnectTimeout: timeout, isGone: () => false, mayJoin: () => true };
     inSync.update(now, native.durable.stats(), links, policy);
     for (const key of inSync.confirm([])) log.warning(`Replica ${key} is no longer in sync.`);
@@ -126,8 +127,9 @@ export class DurableReplication {
   }
 
   /**
-   * Stops waiting for commit announcements that never come. A primary without durable-replication sends none,
-   * but its replication log can still contain those of an earlier primary.
+   * A replica learns the commit offset from announcements in its primary's replication log. This stops the
+   * wait for announcements that never come: a primary without durable-replication sends none, although its
+   * log can still contain those of an earlier primary.
    */
   #checkAnnouncements(): void {
     const { native } = this.#deps;

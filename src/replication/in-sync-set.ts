@@ -1,6 +1,8 @@
 /**
- * The replicas that a primary with `durable-replication` waits for. A replica is waited for before it becomes a member, and
- * until its removal is confirmed, so every member has all committed writes. No I/O: the simulator runs this too.
+ * The in-sync set: the replicas whose acknowledgement a primary with `durable-replication` needs to commit a
+ * write. The primary starts waiting for a replica before it becomes a member, and stops only once its removal
+ * is confirmed. So every member has all committed writes. This class does no I/O, so that the simulator can
+ * run it too.
  */
 
 /** A replica's connection, once it has loaded the data. */
@@ -79,14 +81,17 @@ export class InSyncSet {
       .map(({ client }) => client);
   }
 
-  /** The connected replicas that a new write would reach. */
+  /** The number of connected replicas that are members or joining, and so would get a copy of a new write. */
   get copies(): number {
     const counts = ({ state, client }: Entry) =>
       (state === 'joining' || state === 'member') && client !== NO_CLIENT;
     return [...this.#entries.values()].filter(counts).length;
   }
 
-  /** The caller must pass `required` to the core before the core commits beyond `progress`. */
+  /**
+   * Updates the state of each replica. The caller must then pass `required` to the core, before the core
+   * commits any write beyond `progress`.
+   */
   update(
     now: number,
     progress: CommitProgress,
@@ -141,7 +146,11 @@ function newEntry(state: Entry['state'], now: number): Entry {
   return { state, client: NO_CLIENT, ackOffset: -1, joinOffset: 0, awaited: null, connectedAt: now };
 }
 
-/** Returns how long the timed write took, once it is acknowledged, and starts timing the last write. */
+/**
+ * Measures a replica's lag by timing one write at a time. Once that write is acknowledged, returns the time
+ * it took and starts timing `lastWrite`. Returns 0 if the replica has every write, and null while there is no
+ * result.
+ */
 function measureLag(entry: Entry, lastWrite: number, now: number, stall: number): number | null {
   const { awaited, ackOffset } = entry;
   if (ackOffset >= lastWrite) {

@@ -68,7 +68,7 @@ export type PrimaryEvent =
   | { type: 'save-ended'; outcome: SnapshotOutcome }
   /** The whole RDB file has been sent to a replica. */
   | { type: 'sent'; client: number }
-  /** The first ACK of a replica for which the log is held back. */
+  /** The first ACK of a replica that gets no replication log until it has sent an ACK. */
   | { type: 'acknowledged'; client: number };
 
 export type PrimaryEffect =

@@ -120,8 +120,8 @@ export class PrimarySide {
         return;
       }
       if (wanted.id[0] !== '?') this.stats.partialFailed++;
-      // Diverged data gets no dual-channel sync, because the main channel could not continue from the ID of
-      // #snapshotId().
+      // If this server's data has diverged from its own primary's, #snapshotId() gives the snapshot a random
+      // ID. The main channel could not continue from that ID, so offer no dual-channel sync then.
       if (link.dualChannel && !native.replication.state().diverged) {
         log.notice(
           `Dual channel replication: Replica ${name} is capable of dual channel synchronization, and partial sync isn't possible. ` +
@@ -253,7 +253,8 @@ export class PrimarySide {
     if (replica.stage === 'online' && !replica.oldProtocol && replica.silentFor > timeout) {
       disconnect('streaming sync');
     } else if ((replica.stage === 'saving' || replica.stage === 'sending') && replica.stuckFor > timeout) {
-      // In a dual-channel sync, a slow replica sends its newlines on the main channel.
+      // In a dual-channel sync, a slow replica sends its keepalive newlines on the main channel, so check
+      // that channel too.
       const main = replicas.find(({ rdbClientId }) => rdbClientId === replica.id);
       if (main === undefined || main.silentFor > timeout) disconnect('full sync');
     }
@@ -262,11 +263,12 @@ export class PrimarySide {
   #freeIdleBacklog(now: number, replicas: number): void {
     const { native, config, log, history, following } = this.#deps;
     const ttl = config.int('repl-backlog-ttl');
-    // The TTL counts from the promotion, so that the other replicas can still do a partial sync.
+    // While this server is a replica, keep restarting the backlog's TTL. The TTL thus counts from a
+    // promotion, so that the other replicas can still do a partial sync.
     if (following()) this.#idleSince = now;
     if (replicas > 0 || ttl === 0 || !native.replication.state().recording) return;
-    // Keep the backlog with durable-replication. Without it, writes do not advance the offset, so they would
-    // not wait for an in-sync replica.
+    // Keep the backlog while durable-replication is on. Without a backlog, writes do not advance the offset,
+    // so they would not wait for an in-sync replica.
     if (now - this.#idleSince <= ttl * 1000 || config.bool('durable-replication')) return;
     // Later writes no longer advance the offset, so the old ID must not be accepted again.
     history.renew();
@@ -362,7 +364,8 @@ export class PrimarySide {
   #startSave(plan: SavePlan): void {
     const { native, history } = this.#deps;
     const offset = history.offset;
-    // A new replica needs a SELECT. A forwarded log cannot be changed, so there the RDB names the database.
+    // A new replica must learn the selected database, so a primary adds a SELECT to the replication log. A
+    // replica forwards its primary's log unchanged, so its own replicas get the database from the RDB.
     if (!this.#deps.following()) native.replication.forceSelect();
     const snapshot = plan.target === 'disk' ? this.#saveToDisk() : this.#saveToSockets(plan);
     if (snapshot === null) {
@@ -405,8 +408,9 @@ export class PrimarySide {
   }
 
   /**
-   * The replication ID for a snapshot. Diverged data gets an ID that no primary knows, so that a replica that
-   * copies the data cannot do a partial sync with any primary.
+   * The replication ID for a snapshot. If this server has failed to apply a write of its primary
+   * (`diverged`), the ID is random. A replica that copies such data then cannot do a partial sync with any
+   * primary.
    */
   #snapshotId(): string {
     const { native, history } = this.#deps;

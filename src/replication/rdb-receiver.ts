@@ -118,8 +118,8 @@ export class RdbReceiver {
   }
 
   /**
-   * Installs the received file. If it might fail to load (a foreign format, or a sync after a failed write of
-   * the primary), it is checked first, before it replaces any keys.
+   * Installs the received file. A file that might fail to load is checked before it replaces any keys. That
+   * applies to a foreign format, and to a sync after this replica failed to apply a write of its primary.
    */
   checkAndInstall(): void {
     const { native, config, log } = this.#deps;

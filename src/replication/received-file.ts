@@ -43,6 +43,6 @@ export async function findRefusal(
   }
 }
 
-/** The reason, redacted if hide-user-data-from-log requires it. */
+/** Removes the key name from a refusal, for hide-user-data-from-log. */
 export const withoutKeyName = (refusal: string): string =>
   refusal.replace(/^Key '.*' in database/, 'A key in database');

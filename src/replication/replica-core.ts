@@ -135,7 +135,8 @@ class Step extends FullSyncStep {
     this.state.backoff = 0;
     if (unrelated) {
       this.discardCached();
-      // The age of another shard's data must not qualify this replica for an election.
+      // Our data is from another shard. Forget when its link went down, so that this replica does not look
+      // recent enough for an election.
       this.state.downSince = 0;
     } else if (wasPrimary) {
       this.#cacheOwnPosition();

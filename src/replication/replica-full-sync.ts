@@ -271,8 +271,9 @@ export class FullSyncStep extends LinkStep {
   }
 
   /**
-   * A complete RDB is still loaded, because the old data is gone and the primary may be too. The sync then ends with
-   * a lost link, from which a partial sync is tried.
+   * Handles the loss of the main channel. If the RDB has fully arrived, its load continues, because the old
+   * data is gone and the primary may be gone too. The sync then ends with a lost link, and the replica tries
+   * a partial sync.
    */
   protected onMainChannelLost(): void {
     const { data, stage } = this.state;

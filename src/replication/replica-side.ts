@@ -43,7 +43,7 @@ export interface ReplicaDependencies {
   primaryNode: () => PrimaryNode | null;
   /** Disconnects this server's own replicas. */
   dropReplicas: () => void;
-  /** Also frees the backlog. */
+  /** Disconnects this server's own replicas and frees the backlog. */
   forgetHistory: () => void;
   /** Called before a full sync changes the data or the files. */
   discardsData: () => void;

@@ -89,7 +89,7 @@ export class LinkStep {
     this.state.phase = 'connect';
   }
 
-  /** Every attempt costs the primary a snapshot, so the wait doubles. */
+  /** Doubles the wait before the next sync, because every attempt costs the primary a snapshot. */
   protected backOff(): void {
     this.state.retriedAt = this.now;
     this.state.backoff = Math.min(MAX_BACKOFF_MS, Math.max(RETRY_INTERVAL_MS, 2 * this.state.backoff));

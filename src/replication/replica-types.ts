@@ -64,9 +64,12 @@ export interface Position {
 /** The cluster node that this server must replicate. Its address may have passed to another server. */
 export interface PrimaryNode {
   readonly id: string;
-  /** It has answered on the current bus connection to its address. */
+  /** The node has answered on the current cluster bus connection, which confirms its address. */
   readonly confirmedByBus: boolean;
-  /** This replica is in sync and the node does not lead the shard, so the replica's data may be the last copy. */
+  /**
+   * With durable-replication: refuse a full sync, because our data may be the last copy. See mayDiscardData()
+   * in src/cluster/bus/durable/rules.ts for the condition.
+   */
   readonly keepsData?: boolean;
 }
 
@@ -130,10 +133,16 @@ export type ReplicaEvent =
   | { readonly type: 'unwritable'; readonly error: string }
   /** The received file was renamed to `dbfilename`, or the failure has been logged. */
   | { readonly type: 'installed'; readonly ok: boolean }
-  /** Another sync would probably fail in the same way. Precedes a failed `installed` or `loaded`. */
+  /**
+   * The primary's RDB cannot be loaded, and that of another sync probably could not either. Precedes a failed
+   * `installed` or `loaded`.
+   */
   | { readonly type: 'unloadable' }
   | { readonly type: 'loaded'; readonly outcome: LoadOutcome }
-  /** The primary's client connection has closed. `broken`: a partial sync would fail in the same way. */
+  /**
+   * The primary's client connection has closed. `broken`: it closed on a protocol error, which rules out a
+   * partial sync.
+   */
   | { readonly type: 'gone'; readonly broken: boolean };
 
 export type ReplicaEffect =
@@ -181,8 +190,8 @@ export type ReplicaEffect =
   /** Disconnects our replicas, so that they learn the new ID. */
   | { readonly type: 'drop-replicas' }
   /**
-   * Converts the link into the primary's client. Its database is `db`, the one in the RDB (`file`), or the last one
-   * (`kept`).
+   * Converts the link into the primary's client. `db` is the database to select: a number, `file` for the
+   * database recorded in the RDB, or `kept` for the database selected at the cached replication position.
    */
   | { readonly type: 'start-streaming'; readonly db: number | 'file' | 'kept' }
   | { readonly type: 'acknowledge' }

@@ -130,7 +130,10 @@ export class Replication {
     return this.replicaSide.primary !== null;
   }
 
-  /** The offset by which the cluster ranks this node. A diverged replica reports 0. */
+  /**
+   * The offset by which the cluster ranks this node in a failover. A replica that has failed to apply a write
+   * of its primary (`diverged`) reports 0.
+   */
   get clusterOffset(): number {
     if (!this.following) return this.history.offset;
     // Report 0 until the first sync. Otherwise a restarted primary would fail over to this replica's stale

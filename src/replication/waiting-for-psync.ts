@@ -41,7 +41,10 @@ export class WaitingForPsync {
     );
   }
 
-  /** Releases the log, which the main channel now holds itself. */
+  /**
+   * Called when the main channel has sent PSYNC. That channel now retains the replication log, so the RDB
+   * channel no longer has to.
+   */
   onPsync(client: number, name: string): void {
     if (!this.#clients.has(client)) return;
     this.#debug(
@@ -65,7 +68,7 @@ export class WaitingForPsync {
     );
   }
 
-  /** Releases the log for all of them. */
+  /** Stops retaining the replication log for all waiting replicas. */
   clear(): void {
     for (const client of [...this.#clients.keys()]) this.#forget(client);
   }

@@ -141,7 +141,8 @@ export class Execution implements ScriptSupervisor {
   interrupt(): boolean {
     if (this.#entered || !this.#isActive) return false;
     const now = performance.now();
-    // A killed script is unwinding by itself, and will report its line.
+    // Do not terminate a killed script yet. It gets time to stop at its next tick(), where it can report its
+    // line.
     if (this.#stop !== null && now < this.#nextAnswer + OVERDUE_MS) return false;
     this.#stop ??= this.#memoryRefusal(0);
     if (now > (this.#compileDeadline ?? Infinity) + LOAD_GRACE_MS) this.#stop ??= LOAD_TIMEOUT;

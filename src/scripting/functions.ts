@@ -107,7 +107,7 @@ export class Functions {
       return null;
     }
     try {
-      // A merge may leave two libraries with the same name. The later one wins.
+      // Merging a file into the existing data may leave two libraries with the same name. The later one wins.
       const byName = new Map<string, Library>();
       for (const library of sources.map((source) => this.#compile(source, true))) {
         byName.delete(library.name);

@@ -11,7 +11,10 @@ export const MB = 1024 * 1024;
  */
 const USABLE_SHARE = 0.7;
 
-/** V8's limit includes the young generation, which newer versions make larger. Long-lived values cannot use that. */
+/**
+ * V8's heap limit includes the young generation, which long-lived values cannot use. Newer versions of V8
+ * make that generation larger.
+ */
 const YOUNG_GENERATION = 48 * MB;
 
 /** The size that a flag of Node gives the heap, or Infinity. The last flag wins. */

@@ -113,7 +113,8 @@ export class Programs {
     }
     // Skip the source and the number of keys, if the arguments include them.
     const first = number < 0 ? 2 : 0;
-    // A library can keep values between calls. A script cannot.
+    // A library can keep values between calls, but a script cannot. So only a function is refused when the
+    // heap is full, and only its strings must be fit to outlive the command.
     const isFunction = program.kind === 'function';
     if (isFunction && this.retained.isHeapFull()) return { encoded: HEAP_FULL };
     const strings = isFunction ? cutDetached : cut;

@@ -21,7 +21,8 @@ import {
 /** The server's own code and tables stay below this, and are not counted. */
 const SERVER_HEAP = 24 * MB;
 /**
- * Heap growth is measured once it has exceeded this size for this long, which garbage and buffers rarely do.
+ * A measurement is due once the heap has grown by `bytes` and stayed that large for `ms`. Garbage and buffers
+ * rarely last that long.
  */
 const MEASURED_GROWTH = { bytes: 48 * MB, ms: 1000 };
 /** Repeated measurements take at most this share of the time. */
@@ -53,7 +54,10 @@ export class RetainedMemory {
     return this.#measured;
   }
 
-  /** For reports. It does not count in used_memory, since no key should be evicted for garbage. */
+  /**
+   * The resident size of the heap, for reports only. It includes garbage, for which no key should be evicted,
+   * so it does not count in used_memory.
+   */
   get residentHeap(): number {
     return heapResident();
   }

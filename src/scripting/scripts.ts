@@ -32,7 +32,7 @@ const CACHE_FULL = 'not enough memory in the script cache. SCRIPT FLUSH empties 
  * because that may exceed a limit.
  */
 const MAX_DEFERRED_BYTES = 64 * 1024;
-/** A script's digest and its entries in the maps, here and in the core. */
+/** The estimated overhead of a script: its digest and its entries in the maps, here and in the core. */
 const ENTRY_BYTES = 400;
 
 const NOT_COMPILED: CompiledScript = {
@@ -146,7 +146,7 @@ export class Scripts {
     const isDeferred = !evaluated && source.length <= MAX_DEFERRED_BYTES && this.compiler.parses(body);
     const program = isDeferred ? NOT_COMPILED : this.compiler.compile(body);
     const size = { source: ENTRY_BYTES + source.length, compiled: program.compiledBytes };
-    // EVAL works even with a full cache. Its script stays until the next one arrives.
+    // EVAL works even with a full cache. Its script then stays cached only until the next script arrives.
     if (!this.#makeRoom(bytesOf(size)) && !evaluated) throw new LibraryError(CACHE_FULL);
     const script: Script = { kind: 'script', name, program, source, size, evaluated, repeated: false };
     const number = this.table.add(script, flags ?? SILENT);

@@ -69,7 +69,8 @@ function createBackend(server: HttpDependencies): Backend {
       };
     },
     connect: async () => connectLocal(server),
-    // CLUSTER NODES has the ports for plain-text clients. Like a migration, this picks the port by `tls-cluster` instead.
+    // The port in CLUSTER NODES is the one for plain-text clients. Choose the port by `tls-cluster` instead,
+    // as a slot migration does.
     peerAddress({ id }): Address | null {
       const node = cluster?.bus.table.find(id);
       return node?.ip ? { host: node.ip, port: tls.peer === null ? node.tcpPort : node.tlsPort } : null;

@@ -20,13 +20,17 @@ import { cutDetached } from '../native/joined.js';
 
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
 /**
- * The rate of the TypeScript cron while TypeScript is idle, if `hz` is higher. Code that runs so rarely is never in the CPU
- * caches, and ten rounds a second would show in every client's p99.
+ * The rate of the TypeScript cron while TypeScript is idle, if `hz` is higher. The cron's code has left the
+ * CPU caches by the next round, so each round is slow, and ten rounds a second would show in every client's
+ * p99.
  */
 const IDLE_HZ = 2;
 /** TypeScript counts as idle after this long without a command or event to handle. */
 const IDLE_AFTER_MS = 1000;
-/** The argument limit of a script or a TypeScript command. Memory is committed only for the most arguments seen so far. */
+/**
+ * The argument limit of a script or a TypeScript command. #offsets has this size, but the system commits only
+ * the part that has been used.
+ */
 const MAX_ARGUMENTS = 1024 * 1024;
 /** Smaller replies are sent without checking the free heap. */
 const LARGE_REPLY = 4 * 1024 * 1024;

@@ -102,7 +102,10 @@ function pushSpillDirectory(native: NativeServer, { directory }: Config): void {
   native.settings.setSpillDirectory(directory.scratch === null ? directory.path : '');
 }
 
-/** A configured locale must exist; the environment's may be missing. */
+/**
+ * Sets the collation locale. An unknown configured locale is an error. An unknown locale from the environment
+ * only logs a warning.
+ */
 function selectLocale(native: NativeServer, locale: string, log: Log): void {
   if (native.settings.setCollation(locale)) return;
   if (locale !== '') {
@@ -116,7 +119,10 @@ function selectLocale(native: NativeServer, locale: string, log: Log): void {
   );
 }
 
-/** A shorter log loses its oldest entries at once; one that is switched off keeps them. */
+/**
+ * Drops the oldest entries of a command log whose maximum length was reduced. A log that was switched off
+ * keeps its entries.
+ */
 function trimCommandlogs(native: NativeServer, config: Config, changed: readonly ParameterName[]): void {
   for (const [type, [threshold, length]] of COMMANDLOGS.entries()) {
     if (!changed.includes(threshold) && !changed.includes(length)) continue;

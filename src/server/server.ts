@@ -325,7 +325,8 @@ export class Server implements ServerContext {
       case 'dataset-read':
         return () => this.replication.primarySide.dropReplicas();
       default:
-        // The other events replace the data set or move slots, which must not be left half done.
+        // An error in any other event stops the server. Those events replace the data set or move slots,
+        // which must not be left half done.
         return 'stop';
     }
   }

@@ -77,7 +77,10 @@ export class Shutdown implements ShutdownControl {
     }
   }
 
-  /** @param client Describes the client that sent SHUTDOWN. Null is the host, whose NOW also ends a drain in progress. */
+  /**
+   * @param client Describes the client that sent SHUTDOWN; null for a signal or close(). Only in the null
+   * case does NOW also end a wait for replicas that is in progress.
+   */
   request(flags: ShutdownFlags, client: string | null): ShutdownOutcome {
     const { log, onRequested, now, timeoutMs, drain } = this.#hooks;
     if (this.draining && !(client === null && flags.has('now'))) return 'draining';

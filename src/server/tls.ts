@@ -210,7 +210,10 @@ export class Tls {
     return this.#config.bool('tls-cluster') ? this.#peer!() : null;
   }
 
-  /** The result follows changes of the CA folder without a reload, as OpenSSL does in the core. */
+  /**
+   * Reads the files, and returns a function that gives the current options. That function notices changes in
+   * the CA folder without a reload, as OpenSSL does in the core.
+   */
   #readPeer(): () => PeerTls {
     const { server, client, caFile, caDirectory, protocols, ciphers, ciphersuites, preferServerCiphers } =
       this.#options();
@@ -249,7 +252,7 @@ export class Tls {
         server: { ...accepting, ca },
         client: {
           secureContext: createSecureContext({ ...connecting, ca }),
-          // The default depends on NODE_TLS_REJECT_UNAUTHORIZED.
+          // Set explicitly, because the default depends on NODE_TLS_REJECT_UNAUTHORIZED.
           rejectUnauthorized: true,
           // A cluster node's certificate need not name its address.
           checkServerIdentity: () => undefined,

@@ -49,7 +49,7 @@ export function Filters({
   const [value, setValue] = useState('');
   const operators = name === 'IDLE' || name === 'MAXAGE' ? ['is at least'] : ['is', 'is not'];
   const add = (operator: string): void => {
-    // The server takes each filter once.
+    // CLIENT LIST accepts each filter only once, so a new value replaces the old one.
     const others = filters.filter((filter) => filter.name !== name || filter.operator !== operator);
     onChange([...others, { name, operator, value: value.trim() }]);
     setValue('');

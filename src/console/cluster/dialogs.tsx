@@ -1,4 +1,7 @@
-/** Moving and rebalancing: a form, a preview of the moves, and then exactly those moves. */
+/**
+ * The dialogs that move and rebalance slots. Each shows a form, previews the moves, and then starts exactly
+ * the previewed moves.
+ */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { SlotMove, SlotRange } from '../../http/api/contract.js';

@@ -3,7 +3,7 @@ import type { SlotLoad } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { type Query, useQuery } from '../hooks.js';
 
-/** Reading all slots is the console's most expensive request. */
+/** Polling is slow, because reading the load of all slots is the console's most expensive request. */
 const POLL_MS = 20_000;
 
 export interface Load {

@@ -1,4 +1,6 @@
-/** Runs one command at a time. The server says which ones need a confirmation. */
+/**
+ * The screen that runs typed commands, one at a time. The server decides which commands need a confirmation.
+ */
 import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { splitWords } from '../../config/quoting.js';

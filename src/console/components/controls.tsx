@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 
 interface ButtonProps {
-  /** Without it, the button submits its form. */
+  /** Without an `onClick`, the button submits its form. */
   onClick?: () => void;
   primary?: boolean;
   /** For an action that destroys data. */

@@ -1,4 +1,7 @@
-/** Edits one element. It is loaded whole, and saved only if it is still what was loaded. */
+/**
+ * Edits one element of a key. The element is loaded whole, and saved only if no other client has changed it
+ * since.
+ */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { type ElementName, MAX_WHOLE_BYTES, type WholeElement } from '../../http/api/contract.js';

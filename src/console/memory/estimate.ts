@@ -2,7 +2,10 @@
 import type { Bytes, SampledKey } from '../../http/api/contract.js';
 import type { NodeSample } from './sampler.js';
 
-/** Numbers, hexadecimal strings and UUIDs, also as a hash tag. */
+/**
+ * Matches a part of a key name that is an ID: a number, a hexadecimal string or a UUID, with or without the
+ * braces of a hash tag.
+ */
 const IDENTIFIER = /^\{?(\d+|[\da-f-]{16,}|(?=[a-f]*\d)[\da-f]{8,})\}?$/i;
 const ANY_IDENTIFIER = '<id>';
 const MAX_SKIPPED_DEPTH = 8;

@@ -17,7 +17,7 @@ import { HottestKeys, LargestKeys } from './top-keys.js';
 const SIZES = Object.fromEntries(
   [1000, 10_000, 100_000].map((size) => [size, `Sample ${plural(size, 'key')}`]),
 );
-/** Each rendering groups and sorts the whole sample. */
+/** Limits how often the screen renders, because each rendering groups and sorts the whole sample. */
 const RENDER_INTERVAL_MS = 500;
 
 function useSample(db: number, size: number, clustered: boolean): Query<Sample> & { stop: () => void } {

@@ -73,7 +73,10 @@ function plotOptions(
   };
 }
 
-/** A value without neighbours has no line, so it gets a dot. */
+/**
+ * Returns the indices of values whose neighbours are both missing. No line reaches such a value, so the chart
+ * draws a dot.
+ */
 function isolatedIndices(values: ArrayLike<number | null | undefined>): number[] {
   const has = (index: number): boolean => typeof values[index] === 'number';
   return Array.from(values, (_, i) => i).filter((i) => has(i) && !has(i - 1) && !has(i + 1));

@@ -33,7 +33,7 @@ export interface History {
   readonly latency: Stats['latency'];
   /** Never empty. */
   readonly points: readonly Point[];
-  /** In the latest interval, the most frequent first. */
+  /** The commands that ran between the last two samples, the most frequent first. */
   readonly commands: readonly CommandRate[];
 }
 

@@ -87,7 +87,10 @@ async function inspect(session: Session, line: NodeLine, withMigrations: boolean
   }
 }
 
-/** Both nodes list a job. The source has more detail, but drops the job when it has given away its last slot. */
+/**
+ * Merges the jobs that the source and the target of a migration both list. The source's entry is preferred
+ * for its detail, but a source drops the job when it has given away its last slot.
+ */
 function mergeMigrations(reports: readonly NodeReport[]): MigrationStatus[] {
   const byName = new Map<string, Migration>();
   for (const job of reports.flatMap(({ jobs }) => jobs ?? [])) {

@@ -24,7 +24,10 @@ export interface Api {
   replace(input: ElementName & { digest: string; value: string }): null;
   delete(input: { db: number; key: Bytes }): null;
   expire(input: { db: number; key: Bytes; seconds?: number; persist?: boolean }): null;
-  /** `confirmedNode` is the `node` of the warning. Another node refuses the command. */
+  /**
+   * To confirm a command, pass the `node` of its warning as `confirmedNode`. Any other node refuses the
+   * command.
+   */
   command(input: {
     node: NodeId;
     db: number;
@@ -88,7 +91,10 @@ export interface LogEntry {
 export interface LogPage {
   readonly threshold: number | null;
   readonly entries: LogEntry[];
-  /** Entries of the console's own polling that were left out. Valkey records them; Kvasir does not. */
+  /**
+   * The number of entries that were left out because they are the console's own polling. Valkey logs such
+   * commands; Kvasir does not.
+   */
   readonly hidden: number;
 }
 
@@ -169,7 +175,10 @@ export interface WholeElement {
   readonly digest: string;
 }
 
-/** An array has its first items and its whole length. An integer beyond 2^53 is a string. */
+/**
+ * A reply for display. A long array is cut to its first items, but reports its whole length. An integer
+ * beyond 2^53 is a string.
+ */
 export type CommandReply =
   | null
   | number

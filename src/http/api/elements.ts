@@ -61,7 +61,7 @@ const set: Editor = {
   async replace({ node, key, element }, value) {
     if ((await node.ask(['SISMEMBER', key, value])) === 1)
       throw new HttpError(400, 'The set already has this member. Nothing was changed.');
-    // In this order the set is never empty, which would delete the key and its TTL.
+    // Add before removing, so that the set is never empty. An empty set would be deleted, and lose its TTL.
     return [
       ['SADD', key, value],
       ['SREM', key, required(element)],

@@ -64,7 +64,10 @@ export class Input<T> {
     return this.#array(name).map((item) => new Input(item));
   }
 
-  /** Refuses a slot that is in `taken` already, and adds the others to it. This also bounds the work. */
+  /**
+   * Reads slot ranges and adds their slots to `taken`. A slot that is already in `taken` is refused, which
+   * also bounds the work for a long list of ranges.
+   */
   slots(name: keyof T, taken = new SlotSet()): SlotSet {
     const slots = new SlotSet();
     for (const range of this.#array(name)) {

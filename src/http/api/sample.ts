@@ -12,7 +12,7 @@ import { excerpt, nodesWithKeys, openDatabase } from './keys.js';
 
 /** The server serves other clients between two steps, so these sizes bound how long the sample delays them. */
 const SCAN_STEP_KEYS = 50;
-/** In a cluster, RANDOMKEY walks the slots. */
+/** Smaller than a SCAN step, because in a cluster each RANDOMKEY iterates over the slots. */
 const RANDOM_STEP_KEYS = 10;
 const REQUEST_KEYS = 250;
 const MAX_HOT_KEYS = 100;

@@ -84,7 +84,7 @@ function withoutPolling(entries: readonly LogEntry[]): LogEntry[] {
   );
   return entries.filter(({ args, client, clientName }) => {
     const [name = '', subcommand] = args.slice(0, 2).map((arg) => arg.toLowerCase());
-    // RESET has removed the client's name by the time it is logged.
+    // RESET clears the client's name before the command is logged, so recognize the console by its address.
     if (name === 'reset') return !own.has(client);
     const polls = [name, `${name}|${subcommand}`].some(
       (full) => MONITORING_COMMAND.test(full) || SAMPLING_COMMAND.test(full),

@@ -1,4 +1,4 @@
-/** The metrics of `durable-replication`. With the mode off there is only the mode. */
+/** The metrics of `durable-replication`. While it is off, only the metric for its mode is reported. */
 import { type Fields, infoRows } from '../../base/info-text.js';
 import type { Exposition } from './exposition.js';
 

@@ -30,7 +30,10 @@ export class StallMonitor {
     }
   }
 
-  /** The histogram exposes only percentiles, so this is an exponential search over ranks, from the last result. */
+  /**
+   * Counts the timer intervals longer than `ns`. The histogram exposes only percentiles, so this is an
+   * exponential search over ranks. It starts at `known`, the previous count.
+   */
   #countAbove(ns: number, known: number): number {
     const { count } = this.#intervals;
     let found = known;

@@ -15,8 +15,8 @@ import { type Callback, type HostApi, type Packed, type Program, type Realm, rea
 const FIRST_STEPS = 8;
 const LOAD_LIMIT_MS = 500;
 /**
- * A V8 array holds at most 2^27 elements. This limit stays below that, with growth by doubling and up to three elements per two
- * characters.
+ * The longest string that a library may split into an array. A V8 array holds at most 2^27 elements. The
+ * limit allows for up to three elements per two characters, and for an array that grows by doubling.
  */
 const MAX_PARTS = 2 ** 25;
 

@@ -16,7 +16,7 @@ import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
 
 /** The server functions that a library's context can call. They throw only on stack overflow. */
 export interface HostApi {
-  /** Runs a command; see JsHost. Strings in the reply are text, too. */
+  /** Runs a command; see JsHost in engine.ts. Strings in the arguments and the reply are text, not bytes. */
   call(argv: readonly CommandArgument[]): ReplyValue;
   readonly words: readonly string[];
   /** Called about every millisecond while a function runs. Returns false if the function must stop. */
@@ -325,7 +325,7 @@ export function realm(library: string, hostApi: HostApi): Realm {
     return `${name}: ${message}${place}`;
   }
 
-  /** Converting the thrown value to a string may itself throw. */
+  /** Returns stringify(thrown), or a fallback text if that conversion throws too. */
   function safely(stringify: (thrown: unknown) => string, thrown: unknown): string {
     try {
       return stringify(thrown);
@@ -426,7 +426,7 @@ export function realm(library: string, hostApi: HostApi): Realm {
     },
     status: (text: unknown) => new Status(`${text}`),
     error: (text: unknown) => new ReplyError(`${text}`),
-    /** Convert between a string and its bytes. */
+    /** encode() and decode() convert between a string and its bytes. */
     encode(text: unknown): Uint8Array {
       const bytes = bytesOf(`${text}`);
       const array = new BytesClass(bytes.length);

@@ -1,4 +1,7 @@
-/** Checks before an operation that allocates much at once. Gradual growth is left to the watchdog (../execution.ts). */
+/**
+ * Memory checks for operations that allocate a lot at once. Gradual growth is left to the watchdog
+ * (../execution.ts).
+ */
 
 import { LuaError } from './value.js';
 

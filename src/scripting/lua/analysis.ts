@@ -25,7 +25,10 @@ export function unwrapped(expression: Expression): Expression {
 /** Globals that a script can store its own functions in, or reach them through. */
 const WRITABLE_GLOBALS = ['KEYS', 'ARGV', '_G'];
 
-/** Whether an expression is a call of anything but a built-in, such as `type` or `server.call`. Scripts cannot define globals. */
+/**
+ * Whether an expression is a call that may reach a Lua function. A call through a global, such as `type` or
+ * `server.call`, normally reaches a built-in, because scripts cannot define globals.
+ */
 export function mayCallLua(expression: Expression): boolean {
   if (expression.type !== 'call') return false;
   let root = expression.callee;

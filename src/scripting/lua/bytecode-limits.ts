@@ -16,7 +16,7 @@ const MAX_DECLARATIONS = 2 ** 15 - 1;
 const INLINE_CONSTANTS = 256;
 /** A table constructor keeps this many items in registers before it stores them. */
 const ITEMS_PER_STORE = 50;
-/** The state of a `for` loop. */
+/** The registers that hold the internal state of a `for` loop. */
 const LOOP_REGISTERS = 3;
 
 export class BytecodeLimit {
@@ -135,7 +135,7 @@ class FunctionCounter {
     this.#instructions += count;
   }
 
-  /** Emits a jump. Pending jumps to it are redirected to its target. */
+  /** Emits a jump. Pending jumps, which would land on this jump, go to its target instead. */
   #jump(): Jumps {
     const jumps = Math.min(this.#pendingJumps, this.#instructions);
     this.#emit();
@@ -199,7 +199,7 @@ class FunctionCounter {
     if (operand.kind === 'comparison') {
       jump = operand.jump;
     } else if (operand.kind !== 'constant' || isTruthy(operand.value) === when) {
-      // A negation becomes the test.
+      // Lua replaces a `not` instruction with the test, so a negation needs no further instruction.
       if (operand.kind !== 'negation') this.#test(operand);
       jump = this.#jump();
     }
@@ -315,7 +315,7 @@ class FunctionCounter {
     if (operator === '..') {
       this.#push(first);
       const second = this.#evaluate(right);
-      // One instruction joins a whole chain.
+      // Lua joins a whole chain of `..` with one instruction.
       if (second.kind === 'concatenation' && !hasJumps(second)) this.#release(TEMPORARY);
       else this.#operation(TEMPORARY, this.#push(second));
       return { kind: 'concatenation' };
@@ -418,7 +418,7 @@ class FunctionCounter {
         break;
       case 'for in':
         this.#pushAll(statement.values, LOOP_REGISTERS);
-        // The call of the iterator copies the state.
+        // Calling the iterator needs registers for a copy of the loop's state.
         this.#reserve(LOOP_REGISTERS);
         this.#registers -= LOOP_REGISTERS;
         this.#forBody(statement.locals.length, statement.body);

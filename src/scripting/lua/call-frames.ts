@@ -60,7 +60,10 @@ export class CallFrame {
     return this.#variables();
   }
 
-  /** Called by compiled code before a statement. Statements on one line are one stop, unless a loop jumped back to it. */
+  /**
+   * Called by compiled code before a statement. The debugger stops only once for the statements on one line,
+   * unless a loop has jumped back to that line.
+   */
   at(line: number, last: number, variables: () => readonly Variable[], isBack = false): void {
     this.#variables = variables;
     if (line === this.line && !isBack) return;

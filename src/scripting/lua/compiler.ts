@@ -390,7 +390,7 @@ class FunctionCompiler {
     });
     const adjusted = this.#adjust(values, targets.length);
     source += adjusted.source;
-    // Lua assigns the last one first.
+    // Lua assigns the last target first.
     for (let i = targets.length - 1; i >= 0; i--)
       source += this.#store(targets[i]!, adjusted.names[i]!, places[i]![0], places[i]![1], line);
     return source;
@@ -596,8 +596,9 @@ class FunctionCompiler {
   }
 
   /**
-   * Evaluates an operand before the operation. Returns an assignment, if one is needed, and the expression for the value. As with
-   * Lua's registers, a local is read when the operation runs, and an upvalue before the next operand.
+   * Evaluates an operand before the operation. Returns an assignment to a temporary, if needed, and the
+   * expression for the value. The order of reads matches Lua's: a local is read only when the operation runs,
+   * but an upvalue is read before the next operand is evaluated.
    */
   #operand(expression: Expression, next?: Expression): { before: string; name: string } {
     const inner = unwrapped(expression);

@@ -132,7 +132,7 @@ export class LuaEngine implements FunctionEngine {
     server.isReadonly = true;
     globals.set('server', server);
     globals.set('redis', server);
-    // Set for each run. Scripts cannot replace them.
+    // The slots of KEYS and ARGV are filled for each run. Scripts cannot assign to these globals.
     this.#keys = globals.slot('KEYS');
     this.#argv = globals.slot('ARGV');
     protect(globals);

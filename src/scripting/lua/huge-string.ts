@@ -15,7 +15,10 @@ export class HugeString extends LuaObject {
     super('string');
   }
 
-  /** Equal strings are the same object, which makes them equal as operands and as table keys. */
+  /**
+   * Returns the existing object for equal bytes. Equal huge strings are thus identical, so they compare equal
+   * as operands and as table keys.
+   */
   static of(bytes: Buffer): HugeString {
     interned = interned.filter((each) => each.deref() !== undefined);
     const known = interned.find((each) => each.deref()!.bytes.equals(bytes));

@@ -39,7 +39,10 @@ export class TableIteration implements Iteration {
   value: LuaValue = undefined;
   #index = 0;
   #place = 0;
-  /** The sizes at the start of the loop. Entries appended later are not visited, or the loop might never end. */
+  /**
+   * The table's sizes at the start of the loop. Entries appended later are skipped, because otherwise the
+   * loop might never end.
+   */
   readonly #indices: number;
   readonly #places: number;
 

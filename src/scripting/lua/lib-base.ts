@@ -82,7 +82,10 @@ export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
   pairs(table: LuaValue) {
     return [next, checkTable(table, 1, 'pairs', arguments.length), undefined];
   },
-  /** Valkey's variant: an error table yields its `err` text. Any other table is returned, followed by its `err` field. */
+  /**
+   * Valkey's variant of pcall. If the error is a table with an `err` text, it returns that text. Any other
+   * error table is returned itself, followed by its `err` field.
+   */
   pcall(...args: LuaValue[]) {
     const [called, ...given] = args;
     const depth = protectedCalls.depth++;
@@ -181,7 +184,10 @@ export const baseFunctions: Readonly<Record<string, LuaFunction>> = {
   },
 };
 
-/** The function to call for `error(...)` at this line. Knowing the position saves a stack trace. */
+/**
+ * Returns the function to call for `error(...)` at this line. It has its position built in, which saves
+ * capturing a stack trace.
+ */
 export function errorAt(callee: LuaValue, chunkName: string, line: number): LuaValue {
   if (callee === undefined || callee !== baseFunctions.error) return callee;
   // The position is created outside the closure, because V8 never optimizes a function that always throws.

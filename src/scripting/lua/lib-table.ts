@@ -100,7 +100,8 @@ function sort(t: LuaValue, comparison?: LuaValue): LuaResult {
 /** Fast path for arrays of only numbers or only strings, whose order is unique. Returns false if it does not apply. */
 function sortHomogeneous(items: LuaValue[]): boolean {
   if (items.every((item) => typeof item === 'string')) {
-    // The built-in sort cannot be interrupted, and allocates the bytes of every concatenation that it compares.
+    // Use the built-in sort only for little data. It cannot be interrupted, and it allocates memory to
+    // flatten every concatenated string that it compares.
     if (items.reduce((bytes, item) => bytes + item.length, 0) > UNCHECKED_BYTES) return false;
     items.sort();
     return true;

@@ -9,7 +9,8 @@ import { checked } from './allocation.js';
 export const AT_ONCE = 1 << 20;
 const BLOCK_PIECES = 1024;
 /**
- * A longer block is not flattened: its pieces are so long that saving their rope nodes is not worth a copy.
+ * LongText flattens a block of pieces only up to this length. In a longer block the pieces are so long that
+ * freeing their rope nodes is not worth a copy.
  */
 const MAX_COPIED_BLOCK = 256 * BLOCK_PIECES;
 

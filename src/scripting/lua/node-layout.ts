@@ -7,8 +7,8 @@
 import type { LuaValue } from './value.js';
 
 /**
- * The limits of the simulation, whose resizes each read the whole table. Beyond them, free nodes are only
- * counted, which needs fewer resizes.
+ * The limits of the simulation, which reads the whole table at each resize. Beyond these limits, table.ts
+ * only counts the free nodes, and that needs fewer resizes.
  */
 export const MAX_LAYOUT_ENTRIES = 256;
 export const MAX_LAYOUT_RESIZES = 64;

@@ -113,7 +113,8 @@ function roundedExponential(value: number, digits: number): string {
   const next = value.toExponential(digits + 1);
   const at = next.indexOf('e');
   if (next.charCodeAt(at - 1) !== 53) return text;
-  // An exact half has only zeros after the 5. Any other double differs from it by a relative 1e-35 or more, roughly.
+  // An exact half has only zeros after the 5. Checking 100 digits is enough, because any other double differs
+  // from the half by a relative 1e-35 or more, roughly.
   const all = value.toExponential(100);
   const end = all.indexOf('e');
   for (let i = at; i < end; i++) if (all.charCodeAt(i) !== 48) return text;

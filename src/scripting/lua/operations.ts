@@ -60,7 +60,10 @@ const MAX_PLACES = 500;
 const LONGEST_NAME = 100;
 const NO_SLOT: Slot = { key: undefined, value: undefined, place: 0, pinned: true };
 
-/** The slot where compiled code looks up a global first. Slots are never freed, so those for undefined names are limited. */
+/**
+ * Returns the slot where compiled code first looks for a global. Slots are never freed, so only a limited
+ * number of undefined names get one.
+ */
 export function globalSlot(globals: LuaTable, name: string): Slot {
   const isKept =
     (globals.places < MAX_PLACES && name.length <= LONGEST_NAME) || globals.getField(name) !== undefined;
@@ -160,7 +163,7 @@ export function checkWrite(table: LuaTable, key: LuaValue): void {
 export function callable(value: LuaValue, name?: string): LuaFunction {
   const handler = metamethod(value, '__call');
   if (typeof handler !== 'function') return () => wrongType('call', value, name);
-  // `this` is passed on for tail-calls.ts.
+  // Pass `this` on, because it carries the length of a chain of tail calls (tail-calls.ts).
   const call: LuaFunction = function (this: unknown, ...args) {
     return handler.call(this, value, ...args);
   };

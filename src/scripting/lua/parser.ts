@@ -38,7 +38,7 @@ const UNARY_BINDING = 8;
 const MAX_LEVELS = 200;
 const MAX_LOCALS = 200;
 const MAX_UPVALUES = 60;
-/** Keeps every list of the compiler below the length at which V8 aborts. */
+/** Limits a chunk, so that no array in the compiler reaches the length at which V8 aborts. */
 const MAX_TOKENS = 2 ** 24;
 
 /** Throws a LuaError with Lua's message on a syntax error. */

@@ -9,7 +9,7 @@ import { numberText } from './number-text.js';
 import { LuaError, type LuaValue, type Position } from './value.js';
 
 const structured = (_: Error, sites: NodeJS.CallSite[]) => sites;
-/** The application's settings while callSites() replaces them. */
+/** The application's stack trace settings, saved while callSites() replaces them. */
 let prepareStackTrace = Error.prepareStackTrace;
 let stackTraceLimit = Error.stackTraceLimit;
 
@@ -70,7 +70,7 @@ interface Frame {
   readonly site: Site;
 }
 
-/** The frame of a library function. `bounds` marks those in BOUNDS. */
+/** The frame of a library function. `bounds` is true if the function is in BOUNDS. */
 interface Native {
   readonly bounds: boolean;
 }
@@ -190,7 +190,8 @@ export function raised(value: LuaValue, level: number): LuaError {
     return new LuaError(value, protectedCalls.depth > 0 ? undefined : positionOf(frames(level + 1)));
   const found = frames(level + 1);
   const frame = found[level];
-  // A tail call leaves no caller frame. Calls of library functions are never tail calls.
+  // In Lua, a tail call replaces the caller's frame, so the message gets no position from that frame. Calls
+  // of library functions are never tail calls.
   const called = found[level - 1];
   const replaced = frame && 'site' in frame && frame.site.isTail && called && 'site' in called;
   return new LuaError((replaced ? '' : prefix(frame)) + message, positionOf(found));

@@ -16,7 +16,10 @@ function fields(name: string, value: LuaValue): LuaTable {
   return table;
 }
 
-/** A command's error. It is already in the error statistics, and must not be counted again if the script returns it. */
+/**
+ * Returns the table for a command's error. The error statistics have counted that error already, so the table
+ * is marked not to count again if the script returns it.
+ */
 export function errorTable(text: string): LuaTable {
   const table = fields('err', text);
   table.setField('ignore_error_stats_update', true);
@@ -169,7 +172,8 @@ export class ResultWriter {
     let count = table.isSequence ? table.items.length : 0;
     while (table.get(count + 1) !== undefined) count++;
     out.add(`*${count}`);
-    // Most arrays hold only strings, which take two pieces each.
+    // A fast path for leading strings, because most arrays hold nothing else. It appends only two pieces of
+    // text per string.
     let i = 1;
     for (let item = table.get(i); typeof item === 'string'; item = table.get(++i)) {
       const { length } = item;

@@ -48,7 +48,8 @@ function scan(lexer: Lexer): SourceShape | undefined {
     if (kind === '<string>' || kind === '<number>') {
       const value = kind === '<string>' ? detach(token.text) : token.number;
       const isNegated = previous === '-';
-      // A constant -0 changes the sign of its function's other zeros.
+      // A source with -0 cannot share code, because that constant changes the sign of the other zeros in its
+      // function.
       if (isNegated && value === 0) return undefined;
       literals.push(value);
       if (afterLiteral || (isNegated && kind === '<string>')) list = undefined;

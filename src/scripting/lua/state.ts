@@ -44,7 +44,10 @@ const MAX_CHUNK_NAME = 4096;
 
 const CHUNK_PARAMETERS = ['imports', 'globals', 'tick', 'chunkName', 'literals'];
 
-/** A debugged chunk reports to its frames. */
+/**
+ * How to compile a chunk. For debugging, this is the CallFrames to which the chunk reports its lines and
+ * calls.
+ */
 type ChunkMode = Exclude<ChunkKind, 'debugged'> | CallFrames;
 
 /** Compiled code that is not yet bound to globals and literals. */

@@ -42,9 +42,14 @@ export class LuaTable {
   /** The text of a status reply. Scripts rarely read it, so the `ok` field is created on first access. */
   #status: string | undefined = undefined;
 
-  /** The size of Lua's array part and the free nodes of its hash part (table-shape.ts). They only decide length(). */
+  /**
+   * The size that the array part would have in Lua (table-shape.ts). This and #hashRoom affect only length().
+   */
   #arraySize = 0;
-  /** A small hash part that has only ever had numeric keys is simulated node by node. */
+  /**
+   * The number of free nodes that the hash part would have in Lua. A small hash part that has only ever had
+   * numeric keys has a NodeLayout instead, which simulates each node.
+   */
   #hashRoom: number | NodeLayout = 0;
   /** The array may have holes, or the hash part may hold indices. */
   #isSparse = false;
@@ -116,7 +121,8 @@ export class LuaTable {
     }
     const { items } = this;
     if (value !== undefined && !this.#isSparse && this.#order === undefined) {
-      // A plain array stays one when an element is replaced or appended.
+      // A fast path: replacing or appending an element leaves the table an array without holes or a hash
+      // part.
       if (key > 0 && key <= items.length && Number.isInteger(key)) {
         items[key - 1] = value;
         return;
@@ -179,7 +185,10 @@ export class LuaTable {
     else if (value !== undefined) this.#insert(key, value);
   }
 
-  /** To be called before an assignment outside Lua's array part. A new key needs a free node there, even for nil. */
+  /**
+   * Updates #hashRoom before an assignment outside Lua's array part. In Lua, a new key needs a free node in
+   * the hash part even if its value is nil.
+   */
   #countInHashPart(key: LuaValue, old: LuaValue, value: LuaValue): void {
     if (typeof this.#hashRoom !== 'number') {
       if (typeof key !== 'number') this.#hashRoom = this.#hashRoom.freeNodes;

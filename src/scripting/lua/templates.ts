@@ -51,7 +51,10 @@ export class Templates<Code> {
     literals: LiteralValues,
     fixed: (SourceLiteral | undefined)[],
   ): Code {
-    /** For each literal that the parser will see; undefined keeps it as a constant. */
+    /**
+     * The node that replaces each literal that the parser will see. Undefined keeps the literal as a
+     * constant.
+     */
     const parameters: (Literal | Vararg | undefined)[] = [];
     let edited = '';
     let copied = 0;
