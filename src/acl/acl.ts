@@ -61,8 +61,9 @@ export class Acl {
   }
 
   /**
-   * Makes `requirepass` the default user's only password, or sets `nopass` if it is empty. Setting the same value again keeps the
-   * passwords that ACL rules have given the user since, but not `nopass`.
+   * Makes `requirepass` the default user's only password, or sets `nopass` if `requirepass` is empty. Does
+   * nothing if the value is unchanged, so that passwords added by ACL rules stay, unless the user has
+   * `nopass`.
    */
   followPassword(): void {
     const password = this.#options.config.str('requirepass');
@@ -251,7 +252,7 @@ export class Acl {
     return null;
   }
 
-  /** False: it failed, and the log says why. */
+  /** Writes the ACL file. Returns false on failure, and logs the reason. */
   save(): boolean {
     const path = this.#path(this.#options.config.str('aclfile'));
     const error = writeAclFile(path, `${this.#fileLines().join('\n')}\n`);
@@ -289,9 +290,11 @@ export class Acl {
   }
 
   /**
-   * Like Valkey, the data plane keeps a subscriber while any selector has its channel. With roles, a publisher role or
-   * the `&*` of `acl-pubsub-default allchannels` would defeat every revocation. So this first pushes the user without
-   * the channels of selectors that cannot subscribe. No command runs before the caller pushes the complete user.
+   * Ends the subscriptions that a user with roles may no longer have. Like Valkey, the data plane keeps a
+   * subscriber while any selector allows its channel. A role that can only publish, or the `&*` of
+   * `acl-pubsub-default allchannels`, would thus keep every subscription alive. So this first pushes the user
+   * without the channels of selectors that cannot subscribe. No command runs before the caller pushes the
+   * complete user.
    */
   #revokeSubscriptions(user: User, compiled: CompiledUser): void {
     const all = user.allSelectors(this.#roles);

@@ -24,7 +24,10 @@ export interface Declared {
   requirepassWins?: boolean;
 }
 
-/** Redacts a rule for an error message. The word after a password may be part of it, if the quotes were forgotten. */
+/**
+ * Redacts a rule for an error message. The word after a password may be part of the password, if the quotes
+ * were forgotten.
+ */
 function shownRule(rules: readonly string[], at: number): string {
   const isSecret = /(^|[ ("'])[><#!]/.test(rules[at]!);
   const continuesSecret = /^[><]/.test(rules[at - 1] ?? '') && !/^[-+~%&(]/.test(rules[at]!);

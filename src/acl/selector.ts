@@ -24,7 +24,7 @@ export interface RuleContext {
 const READ = 1;
 const WRITE = 2;
 
-/** By kind of access. */
+/** The prefix of a key pattern, indexed by its READ and WRITE bits. */
 const KEY_PREFIXES = ['', '%R~', '%W~', '~'];
 
 const SUBSCRIBE_COMMANDS = ['subscribe', 'psubscribe', 'ssubscribe'];

@@ -66,7 +66,10 @@ export function oneLine(bytes: string): string {
   return TO_ONE_LINE.apply(bytes);
 }
 
-/** Removes `characters` from both ends. A regular expression for the end takes quadratic time. */
+/**
+ * Removes `characters` from both ends. Uses loops, because a regular expression anchored at the end takes
+ * quadratic time.
+ */
 export function trimBytes(bytes: string, characters: string): string {
   let from = 0;
   let to = bytes.length;

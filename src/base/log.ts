@@ -75,7 +75,7 @@ function pad(n: number, width: number): string {
   return String(n).padStart(width, '0');
 }
 
-/** `+01:00` for the local zone at `date`, daylight saving included. */
+/** The UTC offset of the local time zone at `date`, such as `+01:00`. Includes daylight saving. */
 export function timezoneOffset(date: Date): string {
   const minutes = -date.getTimezoneOffset();
   const abs = Math.abs(minutes);
@@ -107,7 +107,10 @@ export function escapeJson(text: string): string {
   return `"${escaped}"`;
 }
 
-/** As in Valkey, a double quote becomes a single one and a line end a space. A backslash could hide the closing quote. */
+/**
+ * As in Valkey, a double quote becomes a single one and a line end a space. Backslashes are doubled, because
+ * one could otherwise escape the closing quote.
+ */
 export function filterLogfmt(text: string): string {
   const filtered = text.replace(/["\n\r]/g, (c) => (c === '"' ? "'" : ' '));
   return escapeControls(filtered).replaceAll('\\', '\\\\');

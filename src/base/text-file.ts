@@ -33,7 +33,10 @@ export function readTextFile(path: string): string {
   return normalizeText(readFileSync(toPath(path), 'latin1'));
 }
 
-/** After a failure of `syncDirectory` the new file is in place. After the others, the old one is. */
+/**
+ * The step at which replaceTextFile() failed. If `syncDirectory` failed, the new file is in place. If another
+ * step failed, the old file is.
+ */
 export type ReplaceStep = 'open' | 'write' | 'sync' | 'rename' | 'syncDirectory';
 
 /** The new file gets the owner, group, mode and POSIX ACL of the old one. */
@@ -49,7 +52,7 @@ export interface ReplaceOptions {
   readonly temporary: string;
   /** Fail if the temporary file exists. */
   readonly exclusive?: boolean;
-  /** Before the umask. */
+  /** The mode of the new file, before the umask is applied. */
   readonly mode?: number;
   /** Overrides `mode`. */
   readonly access?: KeptAccess;

@@ -12,7 +12,10 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Resolves in the event loop's next check phase, which is never inside a turn of the reactor. */
+/**
+ * Resolves in the event loop's next check phase, which is never inside the native core's processing of socket
+ * events.
+ */
 export function nextIteration(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

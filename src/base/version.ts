@@ -13,7 +13,7 @@ import { packageRoot } from './package-root.js';
 export const VALKEY_VERSION = '9.1.2';
 /**
  * The version that a replica announces with REPLCONF VERSION. The primary sends the newest RDB version that
- * this release reads.
+ * the announced version can read.
  */
 export const REPLICA_VERSION = '9.2.0';
 /** The version that Valkey 9 reports as `redis_version`. */

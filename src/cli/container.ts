@@ -49,7 +49,10 @@ function applyPassword({ config, acl }: ServerSetup, password: string, options: 
   if (!isArgument) config.assign('requirepass', password);
 }
 
-/** HTTP gives access to the data, so by default it is no easier to reach than the client port. The health check needs loopback. */
+/**
+ * Sets the default of `http-bind` from `bind`, because HTTP gives access to the data and must be no easier to
+ * reach than the client port. Adds the loopback address, which the health check needs.
+ */
 function deriveHttpBind(config: Config): void {
   if (config.wasLoaded('http-bind')) return;
   const hasEqualPort = config.int('port') !== 0 || (config.int('tls-port') !== 0 && config.bool('http-tls'));

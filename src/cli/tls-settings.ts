@@ -66,7 +66,7 @@ function readAuthorities(directory: string): Buffer[] {
 /** Node takes one cipher list for all TLS versions. TLS 1.3 cipher names start with TLS_. */
 function cipherList({ tlsCiphers, tlsCiphersuites }: TlsOptions): string | undefined {
   if (tlsCiphers === undefined && tlsCiphersuites === undefined) return undefined;
-  // Node would take any other name for a cipher of TLS 1.2, and turn TLS 1.3 off.
+  // Node would treat a name without TLS_ as a TLS 1.2 cipher, and turn TLS 1.3 off.
   if (tlsCiphersuites?.split(':').some((name) => !name.startsWith('TLS_')))
     throw new ToolError('Invalid --tls-ciphersuites: expected names such as TLS_AES_256_GCM_SHA384.');
   const defaults = (tls13: boolean) =>

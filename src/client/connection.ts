@@ -200,7 +200,10 @@ export function dial(address: Address, { timeoutMs, tls = null }: Access): Promi
   });
 }
 
-/** Unless the settings say otherwise, the certificate must name the node's hostname, its address or the seed. */
+/**
+ * Unless the settings say otherwise, the certificate must name the node's hostname, its address or
+ * `seedHost`.
+ */
 function withServerName({ host, hostname }: Address, { seedHost, ...tls }: TlsSettings): ConnectionOptions {
   if (tls.servername !== undefined) return tls;
   const names = [hostname, host, seedHost].filter((name) => name !== undefined);

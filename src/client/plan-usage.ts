@@ -114,8 +114,8 @@ function narrowGap(bins: readonly Bin[], costs: ArrayLike<number>, tolerance: nu
 }
 
 /**
- * The first slots whose total cost fits into `amount`, plus the slots without cost that join them into
- * ranges.
+ * Picks slots in order, skipping those whose cost no longer fits into `amount`. Slots without cost are
+ * included where they join the picked ones into ranges.
  */
 function fill(slots: readonly number[], costs: ArrayLike<number>, amount: number): number[] {
   const taken: number[] = [];

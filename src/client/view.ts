@@ -98,7 +98,10 @@ export class ClusterView {
     );
   }
 
-  /** The ID of the node that the members list at this address. The seed node may have been reached under another name. */
+  /**
+   * The ID of the node that the members list at this address. This also finds the seed node, which we may
+   * have reached under another name.
+   */
   #idAt(text: string): string | undefined {
     const lines = this.members.flatMap((member) => member.lines);
     return lines.find(({ address }) => address !== null && formatAddress(address) === text)?.id;

@@ -47,7 +47,10 @@ export class BusSockets {
   /** Performs the TLS handshake on accepted connections. `tls` holds the settings it was created with. */
   #secured: { server: TlsServer; tls: PeerTls } | null = null;
 
-  /** `settleSoon` is called after an event was reported to the bus. `tls` returns the settings for new connections. */
+  /**
+   * `settleSoon` schedules the end of the turn, and is called after an event was reported to the bus. `tls`
+   * returns the settings for new connections.
+   */
   constructor(links: BusLinks, settleSoon: () => void, tls: () => PeerTls | null, boundary: ErrorBoundary) {
     this.#boundary = boundary;
     this.#links = links;

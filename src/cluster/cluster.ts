@@ -160,7 +160,8 @@ export class Cluster {
       }
       if (!names.some(isBusParameter)) return;
       this.bus.configured(this.settings());
-      // The bus itself changes parameters mid-turn when it switches primaries, so defer the settle.
+      // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
+      // settle() to avoid re-entering it.
       this.#settleSoon();
     });
   }
@@ -184,7 +185,10 @@ export class Cluster {
     return parsed.saved;
   }
 
-  /** Moves nodes.conf along with `dir`; otherwise a start there would assign the data to a new node. Returns an error, if any. */
+  /**
+   * Moves nodes.conf along with `dir`. Otherwise a server started in the new directory would give the data a
+   * new node ID. Returns an error, if any.
+   */
   #moveNodesConf(): string | undefined {
     // This save removes `durability` from the file in the old directory. Its failure is ignored, so that
     // `dir` can be moved off a broken disk.
@@ -362,7 +366,10 @@ export class Cluster {
     this.ticker.wakeIfBusy();
   }
 
-  /** After a failure here, the slot map or nodes.conf might contradict what the bus tells other nodes. */
+  /**
+   * Runs the bus's pending work. An exception stops the server, because the slot map or nodes.conf might then
+   * contradict what the bus tells other nodes.
+   */
   #decide(): void {
     if (!this.#closed) this.#deps.boundary.run('a cluster state change', 'stop', () => this.#applyChanges());
   }
@@ -418,7 +425,7 @@ export class Cluster {
     return !this.#restored || this.#deps.native.rdb.loading().active;
   }
 
-  /** A sync could replace a replica's data with older data. */
+  /** Whether to refuse syncs, because one could replace a replica's data with older data. */
   get refusesSyncs(): boolean {
     return !this.#restored || this.bus.recovering || this.bus.durable.refusesSyncs;
   }
@@ -565,14 +572,20 @@ export class Cluster {
     lookup(hostname, { all: true }, this.#deps.boundary.wrap('a host lookup', 'continue', done));
   }
 
-  /** Ignores the rounding of the two clocks, so that replies show the same Unix time for the same event. */
+  /**
+   * Returns Unix time minus bus time. Changes of up to a tick are ignored as rounding, so that replies show
+   * the same Unix time for the same event.
+   */
   #readWallOffset(): number {
     const offset = Date.now() - BUS_CLOCK_START - monotonicMs();
     if (Math.abs(offset - this.#wallOffset) > TICK) this.#wallOffset = offset;
     return this.#wallOffset;
   }
 
-  /** A load must end in the role in which it began, and no sync may replace the data meanwhile. */
+  /**
+   * Defers a change of role until the load at start-up has ended. A load must end in the role in which it
+   * began, and no sync may replace the data meanwhile.
+   */
   #afterLoad(change: () => void): void {
     if (this.#restored) change();
     else this.#deferred.push(change);

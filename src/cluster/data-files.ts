@@ -25,9 +25,15 @@ interface DataFilesDependencies {
 
 export class DataFiles {
   readonly #deps: DataFilesDependencies;
-  /** Until the files are loaded, this is the value from the previous run. */
+  /**
+   * The `durability` variable of nodes.conf. Until the files are loaded, it has the value from the previous
+   * run.
+   */
   #durability: string | null;
-  /** While #unconfirmed, the highest offset that the data have in the shard's history. */
+  /**
+   * The highest offset that we may report while #unconfirmed: our data match the shard's history only up to
+   * here.
+   */
   #offsetLimit: number;
   /** While the RDB file predates a diskless sync, the highest offset that it can have. */
   #offsetBeforeSync = 0;
@@ -63,7 +69,8 @@ export class DataFiles {
 
   /** Called after the load, before any change of role. */
   limitToLoadedOffset(): void {
-    // The current offset also counts the deletions of keys that expired while the server was down.
+    // Take the loaded offset from `secondOffset`. The current offset also counts the deletions of keys that
+    // expired while the server was down.
     const { secondOffset } = this.#deps.replication.history;
     if (secondOffset > 0)
       this.#loadedOffset = this.#offsetLimit = Math.min(this.#offsetLimit, secondOffset - 1);

@@ -30,8 +30,8 @@ export function runningDurability(config: Config): string | null {
 }
 
 /**
- * The `durability` value to record if the file in use has every write at shutdown. It says whether that is
- * the AOF, because the next start may be configured to load the other kind of file.
+ * The `durability` value to record if the file in use has every write at shutdown. The value says whether
+ * that file is the AOF, because the next start may be configured to load the other kind of file.
  */
 export function cleanShutdown(config: Config, hasKeys: boolean): string {
   return `clean-shutdown${config.bool('appendonly') ? '-aof' : ''}${hasKeys ? '' : '-empty'}`;

@@ -26,7 +26,7 @@ export class DurableNode {
   #closed = false;
   /** The copy ID that the core puts in acknowledgements. */
   #presented = 0;
-  /** The AOF still has its base, but is about to lose it. */
+  /** True while the data is being discarded: the AOF still has its base file, but is about to lose it. */
   #discarding = false;
 
   constructor(deps: DurableNodeDependencies) {

@@ -11,7 +11,9 @@ const BASE_CONCURRENCY = 2;
 const QUEUED_PER_EXTRA_HANDSHAKE = 64;
 /** A connection stops counting against the limit if TCP has not connected within this time. */
 const REACHED_WITHIN_MS = 200;
-/** The same, for a TLS handshake that has stalled. */
+/**
+ * A connection also stops counting against the limit if its TLS handshake has not finished within this time.
+ */
 const SECURED_WITHIN_MS = 2_000;
 
 export class Handshakes {

@@ -17,7 +17,10 @@ interface CachedSlots {
 }
 
 export class TopologyReplies {
-  /** One for each kind of client, so that different kinds do not displace each other. */
+  /**
+   * The cached CLUSTER SLOTS replies, one for each kind of client, so that different kinds do not displace
+   * each other.
+   */
   readonly #slots: CachedSlots[] = [];
   #generation = 0;
   readonly #ranges = new WeakMap<readonly SlotRange[], Raw>();

@@ -151,7 +151,7 @@ function countedKeys(args: readonly string[], countAt: number): KeyReference[] {
 
 function setKeys(args: readonly string[]): KeyReference[] {
   if (hasWord(args, 3, ['get'])) return [{ position: 1, flags: READ_UPDATE }];
-  // IFEQ is left out, because Valkey reports it as an overwrite.
+  // IFEQ is not in this list, because Valkey reports SET ... IFEQ as an overwrite.
   const compares = hasWord(args, 3, ['ifne', 'ifdeq', 'ifdne']);
   return [{ position: 1, flags: compares ? KEY_FLAG.RW | KEY_FLAG.update : OVERWRITE }];
 }

@@ -211,7 +211,10 @@ export interface Argument {
 /** A handler in C++, known by its symbol. */
 export interface NativeHandler {
   readonly native: string;
-  /** The argument that names a member or field of the first key's collection; the first one if there are several. */
+  /**
+   * The position of the argument that names a member or field of the first key's collection; the first one if
+   * there are several.
+   */
   readonly element?: number;
 }
 
@@ -220,7 +223,10 @@ export interface CommandSpec {
   readonly name: string;
   readonly summary: string;
   readonly since: string;
-  /** Set where Valkey 9.1 lacks it; `since` is then a version of Redis, or of the module (see modules.ts). */
+  /**
+   * Set where Valkey 9.1 lacks the command; `since` is then a version of Redis, or of the module (see
+   * modules.ts).
+   */
   readonly origin?: 'redis' | 'module';
   readonly complexity?: string;
   /** Number of arguments including the name; negative: at least that many. */

@@ -195,7 +195,7 @@ export class Config implements ValidationContext {
     return this.#values.get(name) as ChoiceValue<N>;
   }
 
-  /** The words that are set, in table order; none stands for "default". */
+  /** The words that are set, in table order. The value "default" gives an empty list. */
   flags<N extends FlagSetName>(name: N): readonly FlagName<N>[] {
     return this.#values.get(name) as readonly FlagName<N>[];
   }

@@ -70,8 +70,8 @@ export class PrivateDirectory implements WorkingDirectory {
   }
 
   /**
-   * A relative path starts at `dir`, or at the initial directory if its folder exists only there, as with `{
-   * dir: 'data', logfile: 'data/log' }`.
+   * Resolves a relative path against `dir`. If the path's parent directory exists only under the initial
+   * working directory, resolves it against that instead, as for `dir: 'data'` with `logfile: 'data/log'`.
    */
   resolve(path: string): string {
     if (path === '') return '';

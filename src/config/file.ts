@@ -258,7 +258,8 @@ class Loader {
       if (reason !== null) throw new ConfigError(reason, place);
     }
     this.#finish();
-    // Back in the text that included this one, `save` replaces instead of adding, as in Valkey.
+    // As in Valkey, after an `include` has ended, a `save` line in the including file replaces the save
+    // points instead of adding to them.
     this.#reading = false;
   }
 

@@ -130,7 +130,8 @@ export const parameters = [
   int('tcp-backlog', 0, INT_MAX, 511, IMMUTABLE),
   int('tcp-keepalive', 0, INT_MAX, 300),
   int('timeout', 0, INT_MAX, 0),
-  // Valkey has it only where it is built to log requests (LOG_REQ_RES); its test suite sets it for --force-resp3.
+  // Valkey has client-default-resp only where it is built to log requests (LOG_REQ_RES); its test suite sets
+  // it for --force-resp3.
   int('client-default-resp', 2, 3, 2, IMMUTABLE | HIDDEN, { unsigned: true }),
   int('tracking-table-max-keys', 0, INT64_MAX, 1000000, 0, { unsigned: true }),
   int('unixsocketperm', 0, 0o777, 0, IMMUTABLE, { unit: 'octal', unsigned: true }),

@@ -2,7 +2,10 @@
 import { isSensitive } from './config.js';
 import { splitWords } from './quoting.js';
 
-/** The hashes are unsalted, so a reader can guess the passwords offline. */
+/**
+ * Whether ACL rules contain a password hash. It counts as a secret: the hashes are unsalted, so a reader can
+ * guess the passwords offline.
+ */
 export function hasPasswordHash(rules: string): boolean {
   return / #[0-9a-f]{64}/.test(rules);
 }

@@ -193,7 +193,8 @@ export const keyspaceEvents: Codec<number> = {
       return { error: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'." };
     let bits = letters.includes('A') ? ALL_KEYSPACE_EVENTS : 0;
     for (const [letter, bit] of Object.entries(keyspaceEventBits)) if (letters.includes(letter)) bits |= bit;
-    // A list of all classes of Valkey 9.1, which lacks `p`, still means `A`.
+    // Valkey 9.1 has no class `p`. A value that lists all the other classes still means `A`, so it gets `p`
+    // too.
     if (((bits | keyspaceEventBits.p) & ALL_KEYSPACE_EVENTS) === ALL_KEYSPACE_EVENTS)
       bits |= keyspaceEventBits.p;
     return { value: bits };

@@ -43,8 +43,9 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
   const { report } = context;
   const found = showFindings(context, view);
   if (found.inDoubt > 0) {
-    // Resolving the slots in doubt may need an answer from an unreachable primary. That primary's own slots
-    // are not in doubt, so they can be reassigned.
+    // A slot is in doubt after an interrupted migration (src/cluster/bus/doubtful.ts). Resolving it may need
+    // an answer from an unreachable primary. That primary's own slots are not in doubt, so they can be
+    // reassigned.
     if (options.withUnreachable && found.uncovered.count > 0)
       return fixSlots(context, view, found, [...found.uncovered], options);
     return (await waitForSlotsInDoubt(context, view)) && fix(context, await view.refresh(), options);
@@ -98,7 +99,10 @@ async function fixSlots(
   return showFindings(context, now).errors.length === 0;
 }
 
-/** Views differ for a while after each change, until the cluster bus has spread it. */
+/**
+ * Waits until the nodes agree on slot ownership. Their views differ until the cluster bus has spread a
+ * change.
+ */
 async function agree(context: Context, view: ClusterView): Promise<boolean> {
   if (context.dryRun) return true;
   context.report.step('Waiting for the nodes to agree');

@@ -68,7 +68,7 @@ async function importKeys(
     report.warning(
       `This deletes ${counted(moving, 'key')} from ${source.name}. To keep the source as it is, add --copy or use kvasir import.`,
     );
-    // Scripts written for valkey-cli expect no question.
+    // Ask only on a terminal, because scripts written for valkey-cli expect no question.
     const ask = process.stdin.isTTY && !context.yes && !context.dryRun;
     if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
   }

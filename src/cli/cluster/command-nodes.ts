@@ -72,7 +72,7 @@ export function meetAddress(view: ClusterView, member: Member): Address {
   return { host: member.connection.ip, port: member.address.port };
 }
 
-/** All primaries must have the same functions. */
+/** Copies the function libraries to a new primary, because all primaries must have the same ones. */
 async function copyFunctions({ report }: Context, from: Member, to: Member): Promise<void> {
   const dump = await from.connection.request(['FUNCTION', 'DUMP']);
   if (dump instanceof ReplyError) {

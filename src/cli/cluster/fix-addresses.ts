@@ -56,7 +56,10 @@ export async function fixAddresses(context: Context, addresses: readonly Address
   }
 }
 
-/** CLUSTER MEET would merge two clusters, and the one with lower epochs would delete its keys. */
+/**
+ * Refuses nodes of different clusters. CLUSTER MEET would merge the clusters, and the nodes with lower epochs
+ * would delete their keys.
+ */
 function requireOneCluster([first, ...others]: readonly Member[]): void {
   const knows = (node: Member, { id }: Member): boolean => node.lines.some((line) => line.id === id);
   const outsider = others.find((other) => !knows(first!, other) || !knows(other, first!));

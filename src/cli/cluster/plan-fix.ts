@@ -38,8 +38,8 @@ export function slotPlan(slot: number, holders: readonly Holder[]): FixStep[] {
   if (claimants.length === 1) {
     const owner = claimants[0]!.node;
     const others = holders.filter(({ node }) => node !== owner);
-    // Close the slot on the owner first: while migrating, it would redirect the keys that are moved back to
-    // it.
+    // Close the slot on the owner first. In the migrating state, the owner would answer with a redirect when
+    // the other nodes move keys back to it.
     return [...closed(slot, owner), ...cleaned(slot, others, owner)];
   }
   const keyed = holders.filter(({ keys }) => keys > 0);

@@ -1,6 +1,6 @@
 /**
- * The plan of a reshard or rebalance, kept in a file until it is finished. It names slots, not amounts, so the cluster's
- * slot map shows what remains, and continuing can never move more than was planned.
+ * The plan of a reshard or rebalance, kept in a file until it is finished. It names slots, not amounts, so
+ * the cluster's slot map shows which moves remain, and continuing can never move more than was planned.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';

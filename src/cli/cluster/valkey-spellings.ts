@@ -24,7 +24,8 @@ export function addValkeySpellings(command: Command): void {
     const aliases = [...(PREFIXED.includes(name) ? [name] : []), ...(RENAMED[name] ?? [])];
     for (const alias of aliases) addAlias(command, name, `cluster-${alias}`);
   }
-  // These flags are accepted and ignored, because the commands always behave that way.
+  // These flags are accepted and ignored, because the commands are always verbose and never warn about a
+  // password argument.
   for (const flag of ['--no-auth-warning', '--verbose']) command.addOption(new Option(flag).hideHelp());
   if (!names.includes('yes')) command.addOption(new Option('--cluster-yes').hideHelp());
   if (names.includes('legacy')) {

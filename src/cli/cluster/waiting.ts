@@ -37,7 +37,7 @@ export function waitForAgreement(context: Context, view: ClusterView): Promise<b
   return until(context, view, ({ members }) => agreed(members));
 }
 
-/** Waits until no node has slots in doubt. */
+/** Waits until no node has slots whose owner is unknown after an interrupted migration ("slots in doubt"). */
 export function waitForNoDoubt(context: Context, view: ClusterView): Promise<boolean> {
   return until(context, view, ({ members }) => members.every(({ slotsInDoubt }) => !slotsInDoubt));
 }

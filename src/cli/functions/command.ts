@@ -81,7 +81,10 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
 
 const libraryLine = ({ name }: Requester, library: Library) => `${name}: ${describeLibrary(library)}\n`;
 
-/** Replicas get functions from their primaries, but the primaries of a cluster do not share them. */
+/**
+ * Runs `work` on the server, or on every primary of its cluster. Replicas get functions from their primary,
+ * but primaries do not share them.
+ */
 async function eachPrimary(
   options: ServerOptions,
   work: (server: Requester) => Promise<void>,

@@ -8,7 +8,7 @@ import type { Source } from './source.js';
 
 /** A key's share of the hash table, which MEMORY USAGE leaves out. */
 const KEY_OVERHEAD_BYTES = 16;
-/** A deadline and its place in the expiry index. */
+/** The memory for a key's expiry time and its entry in the expiry index. */
 const DEADLINE_BYTES = 28;
 /** The range of the actual memory use, as multiples of the estimate. */
 const MEASURED = { low: 0.9, high: 1.25 };

@@ -12,7 +12,10 @@ import { expandWildcard, isWildcard } from '../../config/include.js';
 import { splitWords } from '../../config/quoting.js';
 import { configure } from '../../server/configure.js';
 
-/** Applying these would touch files or the system log of this machine, which need not be the server's. */
+/**
+ * These parameters are not applied: they would touch files or the system log, and the server may run on
+ * another machine.
+ */
 const NOT_APPLIED = new Set(['dir', 'logfile', 'syslog-enabled']);
 
 /** The messages leave out the values, which may be passwords. */

@@ -116,7 +116,10 @@ export class Shard {
     return rows.map(([db, { keys, expires }]) => [Number(db), Number(keys), Number(expires)]);
   }
 
-  /** A key can come more than once. Batches shrink when the caller reads large values, which bounds its memory. */
+  /**
+   * Yields all keys in batches, possibly with repeats. Batches shrink when the caller reads large values,
+   * which bounds the caller's memory use.
+   */
   async *scan(): AsyncGenerator<KeyName[]> {
     const { socket } = this.connection;
     for (const [db] of await this.databases()) {
@@ -140,7 +143,7 @@ export class Deployment {
   info: Fields = {};
   /** The longest that readKey() has taken, which bounds the error of a deadline computed from a TTL. */
   longestReadMs = 0;
-  /** By slot; null for a standalone server. */
+  /** The shard that owns each slot; null for a standalone server. */
   #owners: (Shard | undefined)[] | null = null;
   readonly #databases = new Map<number, boolean>([[0, true]]);
 

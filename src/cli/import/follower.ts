@@ -45,7 +45,7 @@ export class Follower {
     this.#acks = setInterval(() => this.link.acknowledge(Math.max(0, this.#applied)), ACK_INTERVAL_MS);
   }
 
-  /** The time since the snapshot began, which bounds the delay of any change. */
+  /** The time since the snapshot began. No change can have taken longer than this to reach the target. */
   get ageMs(): number {
     return monotonicMs() - this.#startMs;
   }
@@ -73,13 +73,19 @@ export class Follower {
     while (this.#applied < offset) await once(this.#events, 'applied');
   }
 
-  /** Stops the target at `offset`, or at once if it is beyond that. Infinity lets it continue. */
+  /**
+   * Stops applying the replication log at `offset`, or at once if the target is already past it. Infinity
+   * resumes.
+   */
   stopAt(offset: number): void {
     this.#limit = offset;
     this.#events.emit('limit');
   }
 
-  /** Takes another snapshot of the source, and stops the target at its offset while the caller reads it. */
+  /**
+   * Takes another snapshot of the source. While the caller reads the snapshot, the target is held at the
+   * snapshot's replication offset.
+   */
   async *currentSnapshot(): AsyncGenerator<DataRecord[]> {
     this.stopAt(0);
     try {

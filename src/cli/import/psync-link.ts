@@ -12,7 +12,10 @@ import { Spool } from './spool.js';
 /** A snapshot with the log that follows it, a snapshot alone, or the log from `offset` on. */
 export type SyncRequest = 'full' | 'snapshot' | { readonly id: string; readonly offset: number };
 
-/** Announced so that CLUSTER SETSLOT does not wait for the importer. Valkey waits only for later versions. */
+/**
+ * The version that is announced so that CLUSTER SETSLOT on the source does not wait for the importer. Valkey
+ * waits only for replicas of later versions.
+ */
 const VERSION_NOT_AWAITED = '7.2.0';
 
 export class PsyncLink {

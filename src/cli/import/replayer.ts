@@ -146,7 +146,10 @@ export class Replayer {
     else for (const part of parts) this.#send((part[1] as Buffer).toString('latin1'), part);
   }
 
-  /** A key that only the target has was absent when the source ran the command, so it must be absent on the target too. */
+  /**
+   * Deletes the keys that the command writes and that only the target has. They were absent when the source
+   * ran the command, so the result would differ. Throws if the command only reads such a key.
+   */
   #replaceOwnKeys(name: string, words: string[], keys: KeyReference[]): void {
     const { ownKeys } = this.context.writer;
     const destination = destinationOf(name, words, this.db);
@@ -193,7 +196,7 @@ export class Replayer {
     this.#skip(key, `Key ${describeKey({ db: this.db, key })} was changed by ${cause}.`);
   }
 
-  /** An outdated copy must not stay on the target. */
+  /** Marks the key as skipped and deletes it on the target, where its copy is now outdated. */
   #skip(key: string, reason: string): void {
     const { writer } = this.context;
     if (writer.isSkipped({ db: this.db, key })) return;

@@ -14,12 +14,15 @@ import { PsyncLink, type SyncRequest } from './psync-link.js';
 
 const POLL_INTERVAL_MS = 100;
 const DEFAULT_MAX_LAG = 10;
-/** Sentinel remembers every replica that INFO has ever listed, unless its port is invalid. */
+/**
+ * The listening port to announce if Sentinel monitors the source. Sentinel remembers every replica that INFO
+ * has ever listed, unless the replica's port is invalid.
+ */
 const PORT_HIDDEN_FROM_SENTINEL = -1;
 const NEEDED_FOR_WRITES = 'would accept writes only because it counts the importer for min-replicas-to-write';
 
 export class SourceGuard {
-  /** The fewest replicas that the source may need, if it forbids CONFIG GET. */
+  /** The assumed min-replicas-to-write of a source that forbids CONFIG GET. */
   #assumedMinReplicas: number | undefined;
   #warnedOfFailover = false;
   #closed = false;

@@ -180,7 +180,8 @@ export class Transfer {
     const failed = Promise.race([
       this.#sourceAtRisk,
       ...this.#followers.map((follower) => follower.run(advance)),
-      // While the source is idle, no write would reveal that the target has restarted without its data.
+      // Watch for closed connections to the target. While the source is idle, no write would reveal that the
+      // target has restarted without its data.
       ...this.target.shards.map(async (shard) => Promise.reject(await shard.closed)),
     ]);
     const synchronize = async (): Promise<void> => {
@@ -203,7 +204,8 @@ export class Transfer {
     }
     await this.#requireNoEvictions();
     await this.#importMode.requireOn();
-    // While the source is idle, no write is refused by a target that has been demoted.
+    // Check the target's role. While the source is idle, no refused write would reveal that the target has
+    // become a replica.
     await this.target.each(async (shard) => {
       if ((await shard.info('replication')).role !== 'master')
         throw new NodeError(shard.name, 'the target has become a replica');

@@ -178,7 +178,10 @@ export class Verifier {
     return difference;
   }
 
-  /** A relative TTL is off by the time that it took to read, or to reach the target through the replication log. */
+  /**
+   * How far deadlines may differ. A relative TTL is off by the time that it took to read, or to reach the
+   * target through the replication log.
+   */
   get #tolerance(): DeadlineTolerance {
     const { source, followers } = this;
     if (typeof source === 'string' || !hasRelativeTtls(source)) return EXACT;

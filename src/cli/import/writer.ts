@@ -15,7 +15,10 @@ export interface WritePolicy {
   readonly skipUnsupported?: boolean;
 }
 
-/** A larger value is sent as commands, because the target limits the size of one request. */
+/**
+ * A larger value is built with ordinary commands instead of RESTORE, because the target limits the size of
+ * one request.
+ */
 const MAX_RESTORE_BYTES = 32 << 20;
 const COMMAND_BATCH_BYTES = 256 << 10;
 
@@ -32,8 +35,8 @@ export class Writer {
   readonly #targetIsValkey9: boolean;
 
   /**
-   * @param following whether the replication log is applied after the records. It may extend a deadline that
-   * has passed.
+   * @param following whether the replication log is applied after the records. The log may extend a deadline
+   * that has passed.
    */
   constructor(
     readonly target: Deployment,
@@ -116,7 +119,8 @@ export class Writer {
     this.ownKeys.delete(record);
     const restorable = data.length <= MAX_RESTORE_BYTES && (this.#targetIsValkey9 || !needsValkey9(data));
     if (await (restorable ? this.#restore(record) : this.#build(record))) this.copied++;
-    // The key exists. In a one-time copy SCAN may have repeated it, and verification checks its value.
+    // The key exists. That is no error in a one-time copy: SCAN may have returned the key twice, and
+    // verification checks its value.
     else if (this.following)
       throw new ToolError(`Key ${describeKey(record)} has appeared on the target during the import.`);
   }

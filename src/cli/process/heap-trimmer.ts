@@ -28,7 +28,9 @@ export class HeapTrimmer {
   /** Each stage after the first lasts one period. */
   #stage: 'idle' | 'watching' | 'collecting' | 'trimming' = 'idle';
   #dueMs = 0;
-  /** The lowest overhead since trimming last gave up. */
+  /**
+   * The overhead against which growth is measured: the lowest one since trimming last reached MAX_ATTEMPTS.
+   */
   #baseline = Infinity;
   /**
    * The overhead at start, a lower limit for the baseline: allocated pages that were never written make the

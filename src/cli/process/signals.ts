@@ -43,7 +43,10 @@ export function installSignalHandlers(
   target.on('SIGUSR2', ignore);
 }
 
-/** The server outlives its terminal. At exit Node restores the terminal's settings, and aborts if it has hung up. */
+/**
+ * Closes the standard streams at exit if their terminal has hung up. Otherwise Node would try to restore the
+ * terminal's settings, and abort.
+ */
 export function closeLostTerminalsAtExit(): void {
   const terminals = [0, 1, 2].filter((fd) => isatty(fd));
   process.on('exit', () => {

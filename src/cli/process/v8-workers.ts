@@ -5,7 +5,9 @@ const DEFAULT_POOL_SIZE = 4;
 /** The main thread and the platform's timer thread are created before the workers. */
 const FIRST_WORKER = 2;
 
-/** In the order of their creation, which readdirSync() would not keep. */
+/**
+ * Returns the IDs of this process's threads in order of creation. readdirSync() would not keep that order.
+ */
 function threadIds(): number[] {
   const directory = opendirSync('/proc/self/task');
   try {
@@ -18,7 +20,7 @@ function threadIds(): number[] {
   }
 }
 
-/** Returns their thread IDs, or none if they cannot be told from other threads. */
+/** Returns the thread IDs of V8's workers, or none if they cannot be told from other threads. */
 export function findV8Workers(): number[] {
   try {
     const ids = threadIds();

@@ -244,7 +244,8 @@ export class Session {
       this.#endTransaction();
       for (const [i, result] of itemsOf(reply).entries()) this.#track(queued[i] ?? [], result);
     } else if (queued !== null && (failed || textOf(reply) === 'QUEUED')) {
-      // Record a refused command too: it has aborted the transaction, which a redirect must not undo.
+      // Record a refused command too. It has aborted the transaction, and a non-empty queue prevents a
+      // redirect, which would start the transaction afresh on another node.
       queued.push(args);
     } else if (!failed) {
       this.#applyEffect(name, args);

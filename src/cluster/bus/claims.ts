@@ -40,10 +40,11 @@ export class Claims {
   }
 
   /**
-   * Applies the complete set of slots that our primary withholds (holds without claiming), which it reports
-   * once it is settled under durable-replication. Any other slot that we list as its unclaimed slot is
-   * unassigned: an earlier primary took it without this one's knowledge. The current primary lacks its keys,
-   * so we must not hold it in doubt when we are promoted.
+   * Applies the complete set of slots that our primary withholds (holds without claiming). With
+   * durable-replication, it reports that set once it is settled (durable/state.ts). Any other slot that we
+   * list as unclaimed by our primary becomes unassigned: an earlier primary took that slot without the
+   * current one's knowledge. The current primary lacks the slot's keys, so we must not hold the slot in doubt
+   * when we are promoted.
    */
   withholdsOnly(primary: ClusterNode, slots: Uint8Array): void {
     const { context } = this;
@@ -192,8 +193,9 @@ class Claim {
     if (owner === context.myself) this.#given.push([first, last]);
     if (owner !== null && owner === this.#ours) this.#lost += last - first + 1;
     // A slot that is migrated key by key needs no fsync: if we lose the change, the claimer repeats its
-    // claim. A granted slot needs one. After a power loss it would be in doubt, and if its new owner had
-    // meanwhile offered it to a third shard, we would take it back without its keys.
+    // claim. A granted slot (handover.ts) needs an fsync. Otherwise the slot would be in doubt after a power
+    // loss. If its new owner had meanwhile offered it to a third shard, no node would claim it, and we would
+    // take it back without its keys.
     const given = table.migrating.get(first) === claimer;
     if (context.granted.size > 0) for (let slot = first; slot <= last; slot++) context.granted.delete(slot);
     this.#endMoves(first);
@@ -206,8 +208,9 @@ class Claim {
   }
 
   /**
-   * Whether we granted the slot to the claimer, or to the primary that it replaced. A target takes slots with an epoch newer
-   * than ours at the grant. Any other claim is stale: it comes from a former owner that has lost its disk.
+   * Whether we granted the slot to the claimer, or to the primary that the claimer replaced. A target takes
+   * slots with an epoch newer than ours at the grant. Any other claim is stale: it comes from a former owner
+   * that has lost its disk.
    */
   #granted(slot: number): boolean {
     const granted = this.context.granted.get(slot);
@@ -329,7 +332,10 @@ class Claim {
     context.world.deleteKeys(dirty, (slot) => `Deleting keys in dirty slot ${slot} ${where}`);
   }
 
-  /** The current primary of our shard. We may have kept a slot that it migrated away before we learned of its promotion. */
+  /**
+   * Returns a newer primary of our shard, if there is one. It is not always the claimer: the new primary may
+   * have migrated our last slot to another shard before we learned of its promotion.
+   */
   #successor(): ClusterNode | undefined {
     const { myself, table } = this.context;
     const { configEpoch } = this.#ours!;

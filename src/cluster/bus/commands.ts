@@ -75,7 +75,7 @@ export class Commands {
   /** Assigns all of the slots to this node, or none on an error. Slots are in [0, 16383]. */
   addSlots(slots: readonly number[]): Refusal {
     const { myself } = this.context;
-    // A replica would delete its copy of the keys when its primary claims the slot.
+    // Refuse on a replica, which would delete its copy of the slot's keys once its primary claims the slot.
     if (myself.isReplica) return 'Please use ADDSLOTS only with masters.';
     return this.#setOwners(slots, myself);
   }
@@ -114,8 +114,9 @@ export class Commands {
   }
 
   /**
-   * A replica may have the keys that we lack, and would sync from us if we gave up our slots (recovery.ts). Unreachable
-   * replicas do not count, so that the last node of a cluster can be reset.
+   * Whether we must keep our slots for now. After our restart, a replica may have keys that we lack
+   * (recovery.ts), and it would sync from us if we gave up our slots. Unreachable replicas do not count, so
+   * that the last node of a cluster can be reset.
    */
   get #awaitsReplica(): boolean {
     const { recovering, myself } = this.context;
@@ -123,8 +124,8 @@ export class Commands {
   }
 
   /**
-   * Unassigns our slots and withdraws any offers of them, because a restart would treat offered slots as
-   * ours.
+   * Unassigns our slots and withdraws any offers of them to other shards (handover.ts), because a restart
+   * would treat offered slots as ours.
    */
   #dropOwnSlots(): void {
     const { context } = this;

@@ -50,7 +50,7 @@ export class BusContext {
   size = 0;
   /** False while a newly started primary may have an outdated view: see state.ts. */
   safeToVote = false;
-  /** We neither suspect nor have marked as failed a majority of the primaries that own slots. */
+  /** False if we flag a majority of the primaries that own slots as PFAIL or FAIL. */
   reachesMajority = true;
   /** The end of the write lease (write-lease.ts). */
   leaseUntil = Number.POSITIVE_INFINITY;
@@ -65,7 +65,10 @@ export class BusContext {
   readonly election = new Election();
   readonly manual: ManualFailover;
   readonly durable = new DurableState();
-  /** Granted slots, with the target's ID and our epoch at the grant. The target's claim wins even if our epoch grows later. */
+  /**
+   * Slots that a migration's target has been allowed to take (handover.ts), with the target's ID and our
+   * epoch at the time of this grant. The target's claim wins even if our epoch grows later.
+   */
   readonly granted = new Map<number, { readonly id: string; readonly epoch: number }>();
   /** Slots of ours that are granted, or about to be: see handover.ts. */
   readonly offered = new SlotSet();
@@ -105,7 +108,7 @@ export class BusContext {
 
   /**
    * Our write lease has expired, so a replica may have replaced us. If we took a new epoch, we might take the
-   * shard back from it.
+   * shard back from that replica.
    */
   get mayBeReplaced(): boolean {
     return this.now > this.leaseUntil;
@@ -119,8 +122,8 @@ export class BusContext {
   }
 
   /**
-   * Whether the node's slot claim could be lost in a failover, as far as we know. A replica cannot tell
-   * whether its own durable primary is settled, so it assumes not.
+   * Whether the node's slot claim could be lost in a failover, as far as we know. With durable-replication, a
+   * replica cannot tell this for its own primary, so it assumes that the claim could be lost.
    */
   isUnsettled(node: ClusterNode): boolean {
     const { myself, settings, durable } = this;

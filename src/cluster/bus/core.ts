@@ -280,7 +280,10 @@ export class ClusterBus {
     );
   }
 
-  /** The current text of nodes.conf. `durability` is stored for SavedCluster, except while recovering. */
+  /**
+   * The current text of nodes.conf. `durability` is written as the variable of that name (../durability.ts),
+   * except while recovering.
+   */
   nodesConf(durability: string | null = null): string {
     return this.nodesConfBytes(durability).toString('latin1');
   }
@@ -390,7 +393,10 @@ export class ClusterBus {
 
   // ------------------------------------------------------------------ atomic slot migration
 
-  /** A grant has expired without an answer: the slots are not served until their owner is known. */
+  /**
+   * Stops serving the slots until their owner is known (doubtful.ts). Called when the target was allowed to
+   * take them and has not answered in time.
+   */
   doubt(slots: readonly number[]): void {
     this.#doubtful.add(slots);
   }

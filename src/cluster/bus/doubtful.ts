@@ -15,7 +15,11 @@ export const SHORTEST_GRANT = 2000;
 /** The write pause of a handover, in units of cluster-manual-failover-timeout. A grant is valid until it ends. */
 export const HANDOVER_PAUSE = 2;
 
-/** A failed primary is awaited until a replica has replaced it, unless it has neither slots nor a working replica. */
+/**
+ * Whether we must wait for this primary's answer to our ping. We wait for a failed primary until a replica
+ * has replaced it. Without durable-replication, we do not wait for one that has neither slots nor a working
+ * replica.
+ */
 export function isReplyRequired({ table, settings }: BusContext, node: ClusterNode): boolean {
   if (!node.failed) return true;
   if (table.rivalEpoch(node) > node.configEpoch) return false;

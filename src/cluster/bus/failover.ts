@@ -23,9 +23,15 @@ const NO_DATA_DELAY = 500;
 const ORPHANED_FOR = 5000;
 /** A primary's write pause during a manual failover, in manual failover timeouts. */
 const PAUSE_TIMEOUTS = 2;
-/** How long elections wait after another node's TAKEOVER, in ms: the operator may have more commands to send. */
+/**
+ * How long elections wait after another node's TAKEOVER, in ms: the operator may be about to promote more
+ * replicas.
+ */
 const TAKEOVER_GRACE = 1000;
-/** A primary that is silent for this many ticks after its shutdown has exited. Ticks do not advance while we are stalled. */
+/**
+ * After a shutdown request, a primary that stays silent for this many ticks counts as exited. Ticks are used
+ * instead of time because they do not advance while we are stalled.
+ */
 const EXIT_CHECK_TICKS = 10;
 /** The maximum interval between ticks of an idle bus, in ms. */
 const LONGEST_TICK = 1000;
@@ -224,8 +230,8 @@ export class Failover {
   }
 
   /**
-   * The unit of the election delay. With a short node timeout, one rank is less than a tick, so unlike in Valkey the unit grows
-   * with each election that had no winner.
+   * The unit of the election delay. With a short node timeout, the delay between two ranks is shorter than a
+   * tick, so unlike in Valkey the unit grows with each election that had no winner.
    */
   get #delay(): number {
     const { settings, election } = this.context;
@@ -278,11 +284,12 @@ export class Failover {
     context.notice(
       `Starting a failover election for epoch ${context.currentEpoch}, node config epoch is ${myself.epoch}`,
     );
-    // Send our state with a full header. A light message could make the receiver close the link, and the vote
-    // request that follows would be lost.
+    // Send our durable-replication state with a full header. A light header could make the receiver close the
+    // link, and the vote request that follows would be lost.
     if (context.settings.durable)
       sendState(context, this.sender, voters(context), KvasirEvent.durableState, true);
-    // Voters may not have heard yet that our primary failed.
+    // Force the vote in a manual failover, or if we are the best candidate, because voters may not have heard
+    // yet that our primary failed.
     this.sender.requestVotes(manual.active || this.#isBest(primary));
     election.asked = true;
     context.saveAndUpdateState(true);
@@ -392,7 +399,7 @@ export class Failover {
       this.sendUpdate(replica, owner);
       return;
     }
-    // The replica has missed its primary's first slots, and would delete their keys.
+    // The replica does not know yet that its primary has any slots. If promoted, it would delete their keys.
     if (
       primary.configEpoch > request.configEpoch &&
       primary.slots.count > 0 &&
@@ -411,7 +418,7 @@ export class Failover {
   sendUpdate(receiver: ClusterNode, owner: ClusterNode): void {
     const { context } = this;
     // We may know our primary's epoch from the replication log, but not which slots it has handed over since
-    // its last bus message. So only our own shard gets an UPDATE about it.
+    // its last bus message. So only our own shard gets an UPDATE about our primary.
     if (owner === context.myself.primary && !sameShard(receiver, owner)) return;
     context.log(
       'verbose',
@@ -507,7 +514,10 @@ export class Failover {
     context.notice(`Received replication offset for paused primary manual failover: ${primary.offset}`);
   }
 
-  /** Our primary may resume writes before our deadline: it has restarted, or has a shorter timeout. */
+  /**
+   * Makes the manual failover wait for a new pause if our primary no longer reports its writes as paused.
+   * That can happen before our deadline if the primary has restarted or has a shorter timeout.
+   */
   checkStillPaused(sender: ClusterNode, header: Header): void {
     const { manual, myself } = this.context;
     if (manual.primaryOffset === null || myself.primary !== sender) return;

@@ -82,8 +82,9 @@ export class GossipReader {
       const credible = seconds !== 0 && pongAt > node.pongReceived && pongAt <= context.now + CLOCK_TOLERANCE;
       if (credible && this.failures.reports(node) === 0) node.pongReceived = pongAt;
     }
-    // If we cannot reach the node but the sender can, use the sender's address for it. A node that has answered at a new
-    // address stays marked as failed for a while.
+    // If we cannot reach the node but the sender can, use the address that the sender has for the node. A
+    // node stays marked as failed for a while after it has answered at a new address, so check for an answer
+    // too.
     const answers = node.failed && node.link !== null && node.link.pongs > 0 && node.pingSent === 0;
     if (node.is(DOWN | Flag.noaddr) && !answers && (flags & Flag.noaddr) === 0) {
       const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
@@ -110,7 +111,10 @@ export class GossipReader {
     }
   }
 
-  /** Adds an unknown node under its gossiped ID. A handshake with its address could merge us into another cluster. */
+  /**
+   * Adds an unknown node under its gossiped ID, without a handshake. Its address may belong to another
+   * cluster by now, and a handshake would merge the two clusters.
+   */
   #add(gossip: Buffer, at: number): void {
     const { context } = this;
     const { table } = context;

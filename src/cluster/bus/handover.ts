@@ -5,6 +5,8 @@
  * taken them. That includes this node after a restart, and a replica after any kind of failover. So slots are *offered*
  * before they are granted: nodes.conf lists them as doubtful, and pings to our replicas stop claiming them. The next primary
  * of the shard then starts with these slots in doubt (doubtful.ts).
+ *
+ * A *grant* is the source's permission for the target to take the slots (../migration/export.ts).
  */
 import type { BusContext } from './context.js';
 import { electableReplicas } from './durable/rules.js';
@@ -49,8 +51,8 @@ export class Handover {
   }
 
   /**
-   * Whether the target knows our epoch; pings it if not. A claim with an older epoch would be accepted by us and rejected by
-   * all other nodes.
+   * Whether the target knows our epoch; pings the target if not. Otherwise the target could claim the slots
+   * with an older epoch, which we would accept and all other nodes would reject.
    */
   shareEpoch(target: ClusterNode): boolean {
     if (target.currentEpoch >= this.context.myself.configEpoch) return true;

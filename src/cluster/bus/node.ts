@@ -67,7 +67,10 @@ export class ClusterNode {
   /** The epoch for which it last asked for votes. */
   candidacy = 0;
   meetSent = 0;
-  /** 0 for a FAIL flag from nodes.conf or from the gossip that introduced the node: its first PONG clears that. */
+  /**
+   * When the node was marked FAIL. 0 if the flag came from nodes.conf or from the gossip that introduced the
+   * node, so that its first PONG clears the flag.
+   */
   failTime = 0;
   orphanedSince = 0;
   connectAttempt = 0;
@@ -83,13 +86,13 @@ export class ClusterNode {
   unsettled = false;
   /** Its last claim had MessageFlag.withholds. */
   withholds = false;
-  /** We have deferred its last claim to a slot that our shard holds in doubt. */
+  /** We have deferred its last claim to a slot that our shard holds in doubt (claims.ts, doubtful.ts). */
   contests = false;
   /** The copy ID of its data (durable/records.ts), as last reported; 0: none. */
   copyId = 0;
   /** The primaries that report it as unreachable. */
   reports: FailureReports | null = null;
-  /** The number of the last ping that gossiped about it. */
+  /** The sequence number of our last ping that included this node in its gossip. */
   gossipedIn = 0;
   /** Its stable index and its list position in the table (node-table.ts). */
   index = -1;

@@ -1,6 +1,7 @@
 /**
- * Builds the bytes of nodes.conf. Every vote saves the file, which has 370 KB with 2,000 nodes, so the lines of unchanged nodes
- * are copied from the previous version. A line's inputs are compared each time: code that changes a node need not report it.
+ * Builds the bytes of nodes.conf. Every vote saves the file, which has 370 KB with 2,000 nodes, so the lines
+ * of unchanged nodes are copied from the previous version. A line's inputs are compared on every write, so
+ * code that changes a node need not notify this class.
  */
 import type { BusContext } from './context.js';
 import type { ClusterNode } from './node.js';
@@ -78,8 +79,9 @@ export class NodesConfWriter {
 type WrittenLine = ReturnType<typeof writtenLine>;
 
 /**
- * The last file version that contained the line, its offset there, and every node field that savedLine() reads. Loaders only
- * test the ping and pong times for 0, so a later time does not count as a change.
+ * Records a written line: the last file version that contained it, its offset there, and every node field
+ * that savedLine() reads. Loaders only test the ping and pong times for 0, so a later time does not count as
+ * a change.
  */
 function writtenLine(node: ClusterNode, version: number, at: number, length: number) {
   return {

@@ -42,7 +42,10 @@ export interface SavedCluster {
   readonly importing: ReadonlyMap<number, string>;
   readonly currentEpoch: number;
   readonly lastVoteEpoch: number;
-  /** Slots that their owner does not claim, or has offered (doubtful.ts). Those on no node's line are ours. */
+  /**
+   * Slots that their owner does not claim, or has offered (doubtful.ts). Any of them that no node's line
+   * lists belongs to this node.
+   */
   readonly doubtful: readonly number[];
   readonly durability?: string;
   readonly inSync?: StoredDurableState;

@@ -20,7 +20,9 @@ export class PingBarrier {
     private readonly sender: Sender,
   ) {}
 
-  /** Sends the ping if it is due. */
+  /**
+   * Whether the link has answered a ping sent after the barrier was created. Sends that ping if it is due.
+   */
   answered(link: Link | null): boolean {
     if (link === null || link.node === null || !link.up) return false;
     const { now } = this.context;

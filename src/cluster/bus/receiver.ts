@@ -412,9 +412,9 @@ export class Receiver {
         if (primary.isReplica) {
           this.#failedOver(sender, primary, header.configEpoch);
         } else {
-          // Slots that the sender's successor has not claimed moved to another shard while we were down or
-          // unreachable, possibly under an epoch older than the sender's. Valkey leaves such slots assigned
-          // to the replica forever.
+          // If the sender's successor has not claimed a slot, that slot moved to another shard while we were
+          // down or unreachable, possibly under an epoch older than the sender's. Mark it unclaimed, so that
+          // any claim wins. Valkey leaves such slots assigned to the replica forever.
           for (const slot of sender.slots) context.table.unclaim(slot);
         }
       } else {
@@ -443,7 +443,8 @@ export class Receiver {
     sender.primary = primary;
     this.#leaveChain();
     roles.updateShard(sender, primary.shardId);
-    // After a power loss we must know which replicas to ask (recovery.ts).
+    // Sync the file if the sender is our own replica: after a power loss we must know which replicas may have
+    // newer data (recovery.ts).
     context.save(primary === context.myself);
     context.pendingWork.slots = true;
     return true;
@@ -508,7 +509,8 @@ export class Receiver {
   #slots(link: Link, sender: ClusterNode, header: Header, wasReplica: boolean): void {
     const { context, parts } = this;
     if (header.replicaOf !== null) return;
-    // Our primary offers slots on the link that it opened (handover.ts). A claim on the other link may be older than that.
+    // Our primary announces offered slots (handover.ts) on the link that it opened. A claim on the link that
+    // we opened may predate the offer, so it must not clear the unclaimed marks.
     if (link.inbound || sender !== context.myPrimary) parts.claims.reclaimSlots(sender, header.slots);
     if (!wasReplica && sender.slots.equals(header.slots)) return;
     context.notice(
@@ -562,8 +564,9 @@ export class Receiver {
   }
 
   /**
-   * Handles an UPDATE whose epoch we already know second-hand, but which includes slots that we still claim. If their owner is
-   * down, no other message will tell us, and our next epoch would take the slots back from it.
+   * Handles an UPDATE whose epoch we already know from other nodes, but which includes slots that we still
+   * claim. If their owner is down, no other message will tell us that we have lost them, and our next epoch
+   * would take them back.
    */
   #applyMissedClaim(owner: ClusterNode, epoch: number, slots: Uint8Array, unsettled: boolean): void {
     const { context, parts } = this;

@@ -17,7 +17,10 @@ export const RECOVERING = 'This node has restarted and is waiting for its replic
 /** The minimum time in ms for the replicas to answer, and for one of them to win an election. */
 const SHORTEST_INQUIRY = 2000;
 const SHORTEST_HANDOVER = 10_000;
-/** The request is repeated after one to two times this, in ms. Shards that restart together split the votes. */
+/**
+ * The takeover request is repeated after one to two times this, in ms. The delay is random because shards
+ * that restart together would otherwise split the votes.
+ */
 const REQUEST_RETRY = 2000;
 
 export class Recovery {
@@ -61,7 +64,7 @@ export class Recovery {
       return;
     }
     // Restart the timeout while we are in a minority, which can neither elect nor serve. Ending the recovery
-    // there would only overwrite the replicas' data.
+    // in a minority would only overwrite the replicas' data.
     if (!context.reachesMajority || !this.#majorityHasAnswered()) this.#phaseBegan = now;
     const candidates = this.#candidates();
     if (this.#phase === 'inquiry') {
@@ -77,8 +80,9 @@ export class Recovery {
   }
 
   /**
-   * Needed after a start in a minority: unreachable nodes are marked PFAIL only when the inquiry would
-   * already have ended.
+   * Whether a majority of the voting primaries has answered a ping. After a start in a minority,
+   * `reachesMajority` is not enough: unreachable nodes are marked PFAIL only after the wait for the replicas
+   * would have ended.
    */
   #majorityHasAnswered(): boolean {
     const { table, myself, quorum } = this.context;
@@ -133,7 +137,10 @@ export class Recovery {
   }
 }
 
-/** A node connects to others only after loading its data. Until then it answers pings with offset 0. */
+/**
+ * Whether the node has reported the offset of its loaded data. While loading, it answers pings with offset 0
+ * and opens no links, so an inbound link shows that it has finished.
+ */
 function hasReported({ link, inbound }: ClusterNode): boolean {
   return link !== null && link.pongs > 0 && inbound !== null;
 }

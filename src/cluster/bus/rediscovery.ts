@@ -80,7 +80,10 @@ export class Rediscovery {
     search.probes = others.map((ip) => this.links.probe(node, ip, port));
   }
 
-  /** The first message on a probe. */
+  /**
+   * Handles the first message on a probe link: closes the link, and adopts its address if the expected node
+   * has answered.
+   */
   answered(link: Link, header: Header): void {
     const node = link.node!;
     const isFound = header.sender === node.id && needsRediscovery(node);

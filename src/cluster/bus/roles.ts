@@ -110,7 +110,8 @@ export class Roles {
     const { count } = from.slots;
     for (const [first, last] of from.slots.ranges()) {
       context.setOwners(first, last, to);
-      // This is second-hand information: the new primary may not claim slots that were handed to another shard.
+      // We learned of the failover from the old primary. The new one may since have handed some of these
+      // slots to another shard, so mark them unclaimed until it claims them.
       table.unclaim(first, last);
     }
     const redirect = (map: Map<number, ClusterNode>, line: (slot: number) => string) => {
@@ -204,8 +205,9 @@ export class Roles {
   }
 
   /**
-   * Slots that a former primary of our shard has left unclaimed. Our primary may have held them in doubt without telling us.
-   * With durable-replication it tells every replica that can be elected.
+   * Slots that a former primary of our shard has left unclaimed. Our current primary may have held them in
+   * doubt (doubtful.ts) without telling us. With durable-replication the result is empty, because a primary
+   * then reports such slots to every replica that can be elected.
    */
   #slotsOfPredecessors(): number[] {
     const { table, myself, settings } = this.context;

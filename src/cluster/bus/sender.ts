@@ -139,8 +139,8 @@ export class Sender {
   }
 
   /**
-   * Tells a replica which slots we hold without claiming them (offered or in doubt). If it has never seen us
-   * claim such a slot, it would otherwise delete the slot's keys when promoted.
+   * Tells a replica which slots we hold without claiming them (offered or in doubt). Otherwise a replica that
+   * has never seen us claim such a slot would delete the slot's keys when promoted.
    */
   #sendWithheld(link: Link): void {
     const { offered, table, myself } = this.context;
@@ -325,10 +325,10 @@ export class Sender {
   }
 
   /**
-   * Writes the slots that we claim. A granted slot stays ours until we learn that the target took it. But if our epoch has
-   * grown since the grant, because we imported other slots, claiming it would take it back from the target, so it is omitted.
-   * So are slots that our former primary may have granted (doubtful.ts). Messages to our replicas also omit offered slots
-   * (handover.ts).
+   * Writes the slots that we claim. A granted slot stays ours until we learn that the target took it. But if
+   * our epoch has grown since the grant, because we imported other slots, claiming it would take it back from
+   * the target, so it is omitted. Also omitted are slots that our former primary may have granted
+   * (doubtful.ts). Messages to our replicas also omit offered slots (handover.ts).
    */
   #writeClaims(target: Uint8Array, at: number, receiver: ClusterNode | null): void {
     const { granted, offered, myself, table } = this.context;

@@ -122,7 +122,10 @@ export const MessageFlag = {
   durable: 1 << 23,
   /** The claim in this message may not survive a failover, so it takes no slots from other shards. */
   unsettled: 1 << 22,
-  /** The sender may have slots that this message does not claim: they are offered, granted or in doubt. */
+  /**
+   * The sender may have slots that this message does not claim: they are offered, granted (handover.ts) or in
+   * doubt (doubtful.ts).
+   */
   withholds: 1 << 21,
 } as const;
 
@@ -167,13 +170,14 @@ export const KvasirEvent = {
   durableAsk: 4,
   durableState: 5,
   /**
-   * From a primary that is not in sync to a replica that is in sync, without payload: start a forced
-   * failover.
+   * With durable-replication, from a primary outside the in-sync set to a replica in that set, without
+   * payload: start a forced failover.
    */
   stand: 6,
   /**
-   * Sent after `withheld`, on the link that a settled primary has opened. It has the same bitmap, but is sent
-   * even if that is empty, and means that no other slots are withheld.
+   * Sent after `withheld` by a settled primary (durable/state.ts), on the link that the primary has opened.
+   * The message has the same bitmap, is sent even if the bitmap is empty, and means that no other slots are
+   * withheld.
    */
   withheldOnly: 7,
 } as const;

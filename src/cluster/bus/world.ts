@@ -124,8 +124,9 @@ export interface BusWorld {
   /** Opens a connection for a link. `linkUp` or `linkFailed` reports the result. */
   connect(link: Link, host: string, port: number): void;
   /**
-   * Queues complete messages, which must not be modified. A link that is still connecting buffers them. They may be sent only
-   * after the turn has been settled: a vote or an epoch must be on disk before any other node learns of it.
+   * Queues complete messages, which must not be modified. A link that is still connecting buffers them. They
+   * may be sent only after ClusterBus.settle() has run: a vote or an epoch must be on disk before any other
+   * node learns of it.
    */
   send(link: Link, bytes: Buffer): void;
   /** Looks up the addresses of a node's hostname. `ClusterBus.resolved` follows exactly once. */
@@ -174,6 +175,9 @@ export interface BusWorld {
   readonly durable: DurableWorld;
   /** The channel and the message are adjacent ranges of `bytes`. */
   publish(bytes: Buffer, channelAt: number, messageAt: number, end: number, sharded: boolean): void;
-  /** The last step in handling a message, so it may call the core. */
+  /**
+   * Delivers a MODULE message. The bus calls this as the last step in handling a message, so the host may
+   * call into the native core.
+   */
   moduleMessage(sender: string, module: bigint, event: number, payload: Buffer): void;
 }

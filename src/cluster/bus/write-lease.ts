@@ -19,7 +19,7 @@ const UNLIMITED = Number.POSITIVE_INFINITY;
 interface Inquiry {
   readonly began: number;
   readonly barrier: PingBarrier;
-  /** The current epoch when the inquiry began. */
+  /** The cluster's current epoch at the last renewal before the inquiry. */
   readonly epoch: number;
   /** When a majority had answered; 0: not yet. */
   majorityAt: number;
@@ -97,7 +97,7 @@ export class WriteLease {
     const voters = this.#otherVoters();
     const pongTimes = Float64Array.from(voters, (node) => node.pongReceived).sort();
     const until = Math.min(pongTimes[pongTimes.length - (quorum - 1)] ?? 0, lastPong) + this.#duration;
-    // The timeout may have been lowered since the last renewal.
+    // Cap the existing lease, because the node timeout may have been lowered since the last renewal.
     const granted = Math.min(context.leaseUntil, now + this.#duration);
     context.leaseUntil = context.leaseUntil === UNLIMITED ? until : Math.max(granted, until);
     this.#epoch = context.currentEpoch;

@@ -236,7 +236,10 @@ export class ExportJob extends Job {
     this.sendControl('FAILOVER-GRANTED');
   }
 
-  /** Writers are paused only once the slots can be granted. */
+  /**
+   * Offers the slots (bus/handover.ts), then waits for the output to drain. The offer comes first so that
+   * writers are not paused while the slots cannot be granted yet.
+   */
   #preparePause(): void {
     const { world } = this;
     const obstacle = world.offer(this.slots, this.target);

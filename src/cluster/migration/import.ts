@@ -81,7 +81,10 @@ export class ImportJob extends Job {
     this.proceed();
   }
 
-  /** Asks the source for the next step once our shard has the received data. Writers are not paused for the snapshot. */
+  /**
+   * Asks the source for the next step once our shard has the received data. The source's writers keep running
+   * while we wait for the snapshot's data to be safe.
+   */
   #requestOnceSafe(): void {
     const { world } = this;
     if (this.#awaited === null) return;
@@ -170,9 +173,9 @@ export class ImportJob extends Job {
   }
 
   /**
-   * The last moment at which the slots may be taken: the source's writers are still paused, and no replica has replaced it
-   * automatically. Both are counted from our requests, which precede the source's timers. A source that sends no lease is
-   * assumed to have our configuration.
+   * The last moment at which the slots may be taken. Until then the source's writers are still paused, and no
+   * automatic failover can have replaced the source. Both limits are counted from our requests, which precede
+   * the source's timers. A source that sends no LEASE is assumed to have our configuration.
    */
   get #latest(): number {
     const paused =

@@ -228,8 +228,8 @@ export class Migrations {
   }
 
   /**
-   * Finds a slot with keys that are not being deleted, as an abandoned key-by-key migration leaves them. An import would
-   * merge its values into them, and they may be the only copy.
+   * Finds a slot that already has keys which are not being deleted, for example from an abandoned key-by-key
+   * migration. An import would merge its values into those keys, which may be the only copy.
    */
   #findOccupied(slots: readonly number[]): number | undefined {
     const world = this.#world;
@@ -348,7 +348,10 @@ export class Migrations {
     }
   }
 
-  /** The bus has ended a turn, which may have brought the answer that an offer waits for. */
+  /**
+   * Called after the bus has handled a batch of events. It may have received the pong that an export waits
+   * for (bus/handover.ts).
+   */
   busSettled(): void {
     for (const job of this.#jobs) {
       const waits = job.state === 'waiting-to-pause' || job.state === 'failover-paused';
@@ -369,7 +372,7 @@ export class Migrations {
 
   /**
    * Fails all imports at a manual failover. The replica waits to reach our offset, which imports would keep
-   * advancing, and they cannot outlast the failover anyway.
+   * advancing. The failover would end the imports anyway.
    */
   failoverRequested(): void {
     this.#failImports(FAILOVER);

@@ -35,7 +35,10 @@ export interface MigrationBus {
   /** A manual failover of our shard is under way. */
   failingOver(): boolean;
   sameShard(a: string, b: string): boolean;
-  /** Grows when a replica of the node is promoted. */
+  /**
+   * The greatest config epoch among the other primaries of the node's shard. It grows when a replica of the
+   * node is promoted.
+   */
   rivalEpoch(id: string): number;
   /** The source has this epoch: the slots must be taken with a newer one. */
   observeEpoch(epoch: number): void;
@@ -96,7 +99,10 @@ export interface MigrationWorld extends MigrationBus {
   exportSlots(client: number, slots: readonly number[], mark: string): string;
   /** Appends to the pending output. */
   send(client: number, bytes: string): void;
-  /** Calls `low` once at most `bytes` are pending and the target is not far behind. A negative `bytes` waives both conditions. */
+  /**
+   * Calls ExportJob.low() once at most `bytes` are pending and the target is not far behind. A negative
+   * `bytes` waives both conditions.
+   */
   awaitDrain(client: number, bytes: number): void;
   /** The target has applied the export stream up to this position (PROBE in job.ts). */
   applied(client: number, place: number): void;

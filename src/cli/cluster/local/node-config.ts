@@ -58,7 +58,7 @@ export function prepareConfig(configFile: string, overrides: readonly string[]):
 /** Whether a line must be removed from the node's file, because a later line would not override it. */
 function isReplaced(line: string, overrides: readonly string[]): boolean {
   switch (nameOf(line)) {
-    // CONFIG REWRITE adds an absolute path, but a moved or copied cluster must use its own files.
+    // CONFIG REWRITE saves `dir` as an absolute path, but a moved or copied cluster must use its own files.
     case 'dir':
       return true;
     // A later `save` line adds its save points instead of replacing these.

@@ -62,7 +62,10 @@ async function noMigration({ primaries }: ClusterView): Promise<string | null> {
   return job === undefined ? null : `slots ${job.slotRanges} are being migrated`;
 }
 
-/** Shard by shard, replicas first: after an upgrade, no replica is older than its primary. */
+/**
+ * Orders the nodes shard by shard, replicas first, so that during an upgrade no replica runs an older version
+ * than its primary.
+ */
 function restartOrder(view: ClusterView, selection: string | undefined): Member[] {
   const selected = selection?.split(',').map((text) => view.find(text).id);
   return view.primaries

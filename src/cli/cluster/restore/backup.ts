@@ -42,7 +42,7 @@ export class Backup {
   /** Why the backup may lack keys. */
   readonly gaps: string[] = [];
   readonly #snapshots: Snapshot[] = [];
-  /** By slot. */
+  /** The snapshot of each slot's owner, indexed by slot. */
   readonly #owners = new Array<Snapshot | undefined>(SLOTS).fill(undefined);
   /** The keys that are restored from an importing node's file, because the slot owner's file lacks them. */
   readonly #imported = new Map<string, Snapshot>();

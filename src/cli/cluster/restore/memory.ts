@@ -38,8 +38,8 @@ export async function freeMemory(shard: Shard): Promise<number> {
 }
 
 /**
- * Stops the restore before a shard evicts keys. Such a shard reports no error: it accepts every write and
- * drops other keys.
+ * Stops the restore before a shard evicts keys. A shard that evicts reports no error: it accepts every write
+ * and drops other keys.
  */
 export class EvictionGuard {
   private constructor(

@@ -6,7 +6,9 @@ import { NodeError, ToolError } from '../../../client/errors.js';
 import { isReplica, type NodeLine, parseNodes } from '../../../client/nodes-text.js';
 import type { SessionSettings } from '../session.js';
 
-/** With -c and without -t: one node that hangs must not hide the others. */
+/**
+ * The timeout with -c and without -t, so that one node that hangs does not block the report on the others.
+ */
 const CLUSTER_TIMEOUT_MS = 5000;
 const NOT_A_CLUSTER = /cluster support disabled|unknown command/;
 
@@ -109,7 +111,7 @@ export class Servers {
       );
   }
 
-  /** Prints the failures that the previous call did not have. Returns whether there are none. */
+  /** Prints the failures that the previous call did not have. Returns true if no server failed. */
   reportFailures(outcomes: readonly unknown[]): boolean {
     const messages = new Set(outcomes.filter(hasFailed).map(({ message }) => message));
     for (const message of messages) if (!this.#reported.has(message)) process.stderr.write(`${message}\n`);

@@ -1,6 +1,8 @@
 /**
  * A node's role in `durable-replication` (docs/internals/durable-replication.md): it stores the in-sync
  * records and, as a primary, leads its shard.
+ *
+ * The members of a shard are the nodes that its record lists as having every committed write (records.ts).
  */
 import type { BusContext } from '../context.js';
 import type { ClusterNode } from '../node.js';
@@ -68,8 +70,8 @@ export class DurableShard {
   }
 
   /**
-   * Clears the copy ID. The caller must call ClusterBus.settle(), which saves that, before it discards any
-   * data.
+   * Clears the copy ID, which ends this node's membership. Before discarding any data, the caller must save
+   * the change with ClusterBus.settle().
    */
   dataDiscarded(): void {
     const { context } = this;
@@ -82,7 +84,10 @@ export class DurableShard {
     this.context.save(true);
   }
 
-  /** Slots were taken from another shard. Other nodes ignore the claim until our members know of it. */
+  /**
+   * Slots were taken from another shard. Other nodes ignore the claim until our shard's members know of the
+   * change.
+   */
   slotsTaken(): void {
     this.#leadership?.membership?.unsettle();
   }
@@ -158,7 +163,10 @@ export class DurableShard {
     pendingWork.state = true;
   }
 
-  /** Clears the record's members once the mode is off: they soon become outdated, and voters must not rely on them. */
+  /**
+   * Empties the record's member list once durable-replication is off. The members' data soon become outdated,
+   * so voters must not rely on the list.
+   */
   #releaseShard(): void {
     const { context } = this;
     const { durable, myself } = context;
@@ -176,8 +184,8 @@ export class DurableShard {
   }
 
   /**
-   * Asks other nodes for a newer record. Our primary may have added us just before it failed, or may have
-   * become the leader while we were down.
+   * Asks other nodes for a newer record. Our primary may have added us to the record just before it failed,
+   * or may have become the leader while we were down.
    */
   #askForRecord(): void {
     const { context } = this;

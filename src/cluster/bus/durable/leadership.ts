@@ -2,6 +2,8 @@
  * A primary commits writes only while it leads its shard: it has the highest ballot, and its data is listed
  * in the newest record. This class makes the primary the leader, or hands the shard to a member if the
  * primary's data is not listed.
+ *
+ * Ballots, records, members and copy IDs are defined in records.ts.
  */
 import type { BusContext } from '../context.js';
 import type { ClusterNode } from '../node.js';
@@ -27,7 +29,7 @@ export class Leadership {
   #phase: Phase = { name: 'idle', notBefore: 0 };
   #ballot: Ballot | null = null;
   #nextRequest = 0;
-  /** Members that have reported another copy ID. */
+  /** Members that have lost their data: they have reported a copy ID other than the one in the record. */
   readonly #lost = new Set<string>();
   readonly #answered = new Set<ClusterNode>();
   readonly shardId: string;
@@ -166,7 +168,10 @@ export class Leadership {
     );
   }
 
-  /** A quorum has promised our ballot, so we know every record that was confirmed before. */
+  /**
+   * Writes our first record, or steps back if a member has data that we lack. Called once a quorum has
+   * promised our ballot, so we know every record that was confirmed before.
+   */
   #record(promised: Round): void {
     const { context } = this;
     const { durable } = context;

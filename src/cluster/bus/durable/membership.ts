@@ -31,7 +31,10 @@ export class Membership {
   readonly #myKey: string;
   /** For each joining replica, a barrier that confirms that it knows our ballot and our slots. */
   readonly #barriers = new Map<string, PingBarrier>();
-  /** The primary is settled once this offset is committed; null: the log does not have the change yet. */
+  /**
+   * The primary is settled (DurableState.settled) once this offset is committed. Null until the replication
+   * log has the change that unsettle() announced.
+   */
   #settleOffset: number | null = null;
   #voters = '';
   #nextVoterCheck = 0;
@@ -143,8 +146,8 @@ export class Membership {
   #updateRecord(): void {
     const { promise, record } = this.round.entry;
     const members = this.#isEnforced ? [this.#myKey, ...this.#inSync.members].sort() : [];
-    // When the set of shards with slots changes, the record is sent again so that the new set's keepers have
-    // it.
+    // When the set of shards with slots changes, the record is sent again, so that a majority of the new set
+    // has stored it.
     if (!this.#votersChanged() && members.join() === record.members.join()) return;
     const entry = { promise, record: { ballot: promise, version: record.version + 1, members } };
     this.round = new Round(this.context, this.sender, entry);

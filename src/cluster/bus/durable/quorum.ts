@@ -11,7 +11,10 @@ const FIRST_RETRY = 100;
 const LONGEST_RETRY = 1000;
 const LONGEST_RETRY_AFTER_QUORUM = 60_000;
 
-/** The receiver merges the state. It answers `durableAsk` with its own, once that is on disk. */
+/**
+ * Sends our stored state, which the receivers merge into theirs. If the event is `durableAsk`, each receiver
+ * saves the result and replies with its own state.
+ */
 export function sendState(
   { durable }: BusContext,
   sender: Sender,
@@ -58,14 +61,15 @@ export class Round {
     this.tick();
   }
 
-  /** Retries until every node has the entry, so that future keepers have it too. */
+  /** Retries until every node has the entry, because any node may later represent its shard in a quorum. */
   tick(): void {
     const { context } = this;
     const { now, table } = context;
     if (now < this.#nextRequest) return;
     this.#nextRequest = now + this.#interval;
     this.#interval = Math.min(2 * this.#interval, this.#reached ? LONGEST_RETRY_AFTER_QUORUM : LONGEST_RETRY);
-    // An answer is outdated if its shard has had a new ballot since.
+    // Until the quorum is reached, ask voters again even if they have answered. An answer no longer counts if
+    // the voter's shard has had a new ballot since.
     const asked = table.nodes.filter(
       (node) =>
         !node.is(Flag.myself | Flag.handshake) &&
@@ -90,7 +94,9 @@ export class Round {
   }
 
   /**
-   * If no quorum is possible, durable-replication is not enforced. TAKEOVER must also work without a quorum.
+   * Whether the entry may be acted on: it has its quorum, or none is required. None is required if the
+   * operator has waived the guarantee, as with TAKEOVER, or if no quorum is possible, since
+   * durable-replication is then not enforced.
    */
   get confirmed(): boolean {
     return this.reached || this.context.durable.forced || !isQuorumPossible(this.context);

@@ -17,7 +17,10 @@ export class DurableState implements StoredDurableState {
   isKeeper = false;
   predecessor: string | null = null;
   records = new Records();
-  /** A primary whose members have confirmed its data and its slots. */
+  /**
+   * This node is a primary whose data and slots have been confirmed by the members of its shard (the nodes in
+   * the in-sync record, records.ts).
+   */
   settled = false;
   /** This node is a primary that is not a member, and waits for a member to take over. */
   lacksData = false;
