@@ -1,6 +1,7 @@
 /** Queries with INFO and CONFIG GET. */
 import { type Fields, parseInfo } from '../base/info-text.js';
 import type { Requester } from './connection.js';
+import { NodeError } from './errors.js';
 
 /** @throws NodeError */
 export async function readInfo(connection: Requester, ...sections: string[]): Promise<Fields> {
@@ -10,6 +11,16 @@ export async function readInfo(connection: Requester, ...sections: string[]): Pr
 /** @throws NodeError */
 export async function isClusterNode(connection: Requester): Promise<boolean> {
   return (await readInfo(connection, 'cluster')).cluster_enabled === '1';
+}
+
+/** A Sentinel, and a server that has just begun to load, report no keys and would pass for empty. @throws NodeError */
+export function requireDataServer(name: string, info: Fields): void {
+  if ((info.server_mode ?? info.redis_mode) === 'sentinel')
+    throw new NodeError(
+      name,
+      'this is a Sentinel. Name the server that SENTINEL GET-MASTER-ADDR-BY-NAME returns.',
+    );
+  if (info.loading === '1') throw new NodeError(name, 'it is still loading its data. Try again afterwards.');
 }
 
 /** Whether a cluster node reports `cluster_state:ok`. @throws NodeError */

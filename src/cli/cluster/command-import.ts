@@ -4,7 +4,7 @@ import { ReplyError } from '../../base/reply-reader.js';
 import type { Address } from '../../client/address.js';
 import type { Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
-import { isClusterNode } from '../../client/info.js';
+import { isClusterNode, readInfo, requireDataServer } from '../../client/info.js';
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
@@ -17,6 +17,7 @@ import {
   withAskedPassword,
   withoutCredentials,
 } from '../access.js';
+import { libraryName } from '../import/library.js';
 import { requireHealthy } from './command-check.js';
 import { meetAddress } from './command-nodes.js';
 import type { Context } from './context.js';
@@ -44,6 +45,7 @@ export async function runImport(context: Context, seed: Address, options: Import
   const access = accessOf({ ...withoutCredentials(options), ...own, host: options.from.host }, 'from');
   const source = await ReconnectingConnection.open(options.from, access);
   try {
+    requireDataServer(source.name, await readInfo(source));
     if (await isClusterNode(source)) {
       throw new NodeError(source.name, 'the source must be a standalone server');
     }
@@ -61,6 +63,7 @@ async function importKeys(
 ): Promise<boolean> {
   const { report } = context;
   requireHealthy(context, view);
+  await warnOfLibraries(context, view, source);
   const available = await databases(view.members[0]!.connection);
   const counts = await keysByDatabase(source);
   const moving = [...counts].reduce((sum, [db, keys]) => sum + (db < available ? keys : 0), 0);
@@ -106,6 +109,24 @@ async function importKeys(
   if (skipped === 0) report.ok(`${counted(imported, 'key')} imported.`);
   else report.error(`${counted(imported, 'key')} imported, ${skipped} skipped.`);
   return skipped === 0;
+}
+
+/** MIGRATE carries only keys. Names the source's function libraries that some primary lacks, or has with other code. */
+async function warnOfLibraries({ report }: Context, view: ClusterView, source: Requester): Promise<void> {
+  const libraries = await listLibraries(source);
+  if (libraries.length === 0) return;
+  const loaded = await Promise.all(view.primaries.map(({ connection }) => listLibraries(connection)));
+  const missing = libraries.filter((library) => !loaded.every((others) => others.includes(library)));
+  if (missing.length > 0)
+    report.warning(
+      `Function libraries are not imported: ${missing.map(libraryName).sort().join(', ')}. Load them on every primary, or use kvasir import.`,
+    );
+}
+
+/** The code of each function library; none if the server lacks or forbids FUNCTION LIST. */
+async function listLibraries(server: Requester): Promise<string[]> {
+  const reply = await server.request(['FUNCTION', 'LIST', 'WITHCODE']);
+  return Array.isArray(reply) ? reply.map((fields) => String((fields as Value[]).at(-1))) : [];
 }
 
 /** Yields each key with the reply to its MIGRATE. */

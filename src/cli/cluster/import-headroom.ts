@@ -6,6 +6,7 @@
 import type { Requester } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
+import { openAddon } from '../../native/addon.js';
 
 /**
  * The target's memory for a key, as a multiple of its size on the source. The target may encode the key less
@@ -13,6 +14,17 @@ import { readInfo } from '../../client/info.js';
  */
 const SIZE_FACTOR = 3;
 const REMEDY = 'The remaining keys are still on the source. Raise its maxmemory, or add --copy.';
+
+/** The larger of the key's size on the source and in Kvasir. MEMORY USAGE alone may be refused, or count a compressed list. */
+async function keyBytes(source: Requester, key: string): Promise<number> {
+  const [usage, dump] = await Promise.all([
+    source.request(['MEMORY', 'USAGE', key, 'SAMPLES', 0]),
+    source.ask(['DUMP', key]),
+  ]);
+  if (typeof dump !== 'string') return 0;
+  const decoded = openAddon().payloadMemory(Buffer.from(dump, 'latin1'), key) ?? dump.length;
+  return Math.max(decoded, typeof usage === 'number' ? usage : 0);
+}
 
 export class Headroom {
   /** A low estimate of the bytes left below maxmemory. */
@@ -32,8 +44,7 @@ export class Headroom {
 
   /** @throws NodeError if the primary may have to evict keys for this one */
   async reserve(source: Requester, key: string): Promise<void> {
-    const usage = await source.request(['MEMORY', 'USAGE', key]);
-    const bytes = typeof usage === 'number' ? usage * SIZE_FACTOR : 0;
+    const bytes = (await keyBytes(source, key)) * SIZE_FACTOR;
     if (bytes >= this.#free) await this.measure();
     if (bytes >= this.#free)
       throw new NodeError(this.primary.name, `it may have to evict keys to take more. ${REMEDY}`);

@@ -70,3 +70,12 @@ test('it stops before the cluster would evict a key that the source no longer ha
   expect(moved).toBeGreaterThan(0);
   expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('Raise its maxmemory')]);
 });
+
+test('it names the function libraries that stay behind', async () => {
+  const { source, member, args } = await start();
+  const load = ['FUNCTION', 'LOAD', "#!lua name=users\nredis.register_function('f', function() end)"];
+  await run(source.client, load);
+  expect((await runCli([...args, '--dry-run'], {})).stdout).toContain('libraries are not imported: users.');
+  await run(member.client, load);
+  expect(await runCli(args, {})).toMatchObject({ code: 0, stdout: expect.not.stringContaining('libraries') });
+});
