@@ -13,7 +13,10 @@ export async function isClusterNode(connection: Requester): Promise<boolean> {
   return (await readInfo(connection, 'cluster')).cluster_enabled === '1';
 }
 
-/** A Sentinel, and a server that has just begun to load, report no keys and would pass for empty. @throws NodeError */
+/**
+ * Refuses a Sentinel or a server that is loading. Both can report no keys, and would be mistaken for empty.
+ * @throws NodeError
+ */
 export function requireDataServer(name: string, info: Fields): void {
   if ((info.server_mode ?? info.redis_mode) === 'sentinel')
     throw new NodeError(

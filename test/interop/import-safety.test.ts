@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { runCli } from '../support/cluster-cli.js';
 import { freePort, startKvasir } from '../support/kvasir.js';
 import {
   addressOf,
@@ -11,9 +12,11 @@ import {
   runImport,
   type ServerKind,
   startFollowing,
+  startRelay,
   startServer,
   startTool,
 } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
 import { infoField } from '../support/replication.js';
 import { temporaryDirectory } from '../support/tool-process.js';
 import { findValkeyServer } from '../support/valkey.js';
@@ -38,7 +41,92 @@ async function spawnUntil(logLine: string, [program, ...args]: string[]) {
   await expect.poll(() => log).toContain(logLine);
 }
 
+/** A Redis cluster, which does not log SETSLOT. Its second node has no slots yet, so CLUSTER SLOTS does not list it. */
+async function startGrowingCluster() {
+  const startNode = async () => {
+    const bus = await freePort();
+    const node = await startServer('Redis', '--cluster-enabled', 'yes', '--cluster-port', `${bus}`);
+    return { ...node, bus, id: await node.client.send('CLUSTER', 'MYID') };
+  };
+  const [owner, added] = await Promise.all([startNode(), startNode()]);
+  await run(
+    owner.client,
+    'CLUSTER ADDSLOTSRANGE 0 16383',
+    `CLUSTER MEET 127.0.0.1 ${added.port} ${added.bus}`,
+  );
+  for (const { client } of [owner, added])
+    await expect.poll(() => client.send('CLUSTER', 'INFO')).toContain('cluster_state:ok');
+  await expect.poll(() => owner.client.send('CLUSTER', 'NODES')).toContain(added.id);
+  const [slot] = await run(owner.client, 'CLUSTER KEYSLOT moved', 'SET moved 1', 'SET stays 1');
+  return {
+    address: owner.address,
+    async moveKey() {
+      await run(added.client, `CLUSTER SETSLOT ${slot} IMPORTING ${owner.id}`);
+      await run(owner.client, `CLUSTER SETSLOT ${slot} MIGRATING ${added.id}`);
+      await run(owner.client, `MIGRATE 127.0.0.1 ${added.port} moved 0 60000`);
+    },
+    async closeSlot() {
+      for (const { client } of [added, owner]) await run(client, `CLUSTER SETSLOT ${slot} NODE ${added.id}`);
+    },
+  };
+}
+
+describe.skipIf(findRedisServer() === undefined)('kvasir import from a cluster', () => {
+  test('a source with an open slot is refused', async () => {
+    const [source, target] = await Promise.all([startGrowingCluster(), startServer('Kvasir')]);
+    await source.moveKey();
+    await run(target.client, 'SET own 1');
+    const output = await runImport(1, source.address, target.address, '--flush', '--no-follow');
+    expect(output).toContain('is being migrated');
+    expect(await target.client.send('KEYS', '*')).toEqual(['own']);
+  });
+
+  test('fails if the source has begun to move keys to a new node', async () => {
+    const [source, target] = await Promise.all([startGrowingCluster(), startServer('Kvasir')]);
+    const tool = await startFollowing(source.address, target.address);
+    await source.moveKey();
+    tool.child.kill('SIGINT');
+    expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('is being migrated') });
+  });
+
+  test('a copy by SCAN fails if the source has moved a slot to a new node', async () => {
+    const [source, target] = await Promise.all([startGrowingCluster(), startServer('Kvasir')]);
+    await run(target.client, 'CLIENT PAUSE 600000 WRITE');
+    const tool = startTool(['import', source.address, target.address, '--scan', '--flush']);
+    await expect.poll(() => infoField(target.client, 'blocked_clients')).toBe('1');
+    await source.moveKey();
+    await source.closeSlot();
+    await run(target.client, 'CLIENT UNPAUSE');
+    expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('moved slots') });
+  });
+});
+
 describe.skipIf(findValkeyServer() === undefined)('kvasir import', () => {
+  test('a connection lost during PSYNC is not taken for a refusal', async () => {
+    const [source, target] = await startPair();
+    await run(target.client, 'SET own 1');
+    const relay = await startRelay(source.port, (chunk) => {
+      if (chunk.includes('FULLRESYNC')) throw new Error('closes the connection');
+      return chunk;
+    });
+    const output = await runImport(1, relay, target.address, '--flush');
+    expect(output).toContain('connection was lost');
+    expect(output).not.toContain('refuses PSYNC');
+    expect(await target.client.send('KEYS', '*')).toEqual(['own']);
+  });
+
+  test("a library that only the snapshot reveals does not overwrite the target's", async () => {
+    const [source, target] = await startPair();
+    const [, , code] = library('own');
+    await run(source.client, ['FUNCTION', 'LOAD', code!.replace('return 1', 'return 2')]);
+    await run(source.client, 'ACL SETUSER default -function|list');
+    await run(target.client, library('own'));
+    expect(await runImport(1, source.address, target.address, '--no-follow')).toContain("library 'own'");
+    expect(await target.client.send('FCALL', 'own', 0)).toBe(1);
+    await runImport(0, source.address, target.address, '--no-follow', '--replace');
+    expect(await target.client.send('FCALL', 'own', 0)).toBe(2);
+  });
+
   test('--replace does not merge a new key of the source into one that only the target had', async () => {
     const [source, target] = await startPair();
     await run(source.client, 'RPUSH both 1', 'SET moved new', 'SET copied new', 'SET gone 1');
@@ -101,6 +189,10 @@ describe.skipIf(findValkeyServer() === undefined)('kvasir import', () => {
     await spawnUntil('Sentinel ID', [findValkeyServer()!, config, '--sentinel']);
     await run(target.client, 'SET own 1');
     expect(await runImport(1, addressOf({ port }), target.address, '--flush')).toContain('Sentinel');
+    expect(await runCli(['import', target.address, '--from', addressOf({ port })])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('Sentinel'),
+    });
     expect(await target.client.send('KEYS', '*')).toEqual(['own']);
   });
 

@@ -182,6 +182,14 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     expect(await expectEqualData([source], [target])).toBe(2);
   });
 
+  test('--skip-unsupported follows a key that COPY has replaced from another database', async () => {
+    await run(source, 'SELECT 1', 'ARSET copy 0 x', 'SELECT 0', 'SET n 1');
+    const tool = await startFollowing(from, to, '--skip-unsupported');
+    await run(source, 'COPY n copy DB 1 REPLACE', 'SELECT 1', 'INCR copy', 'SELECT 0');
+    await tool.finish();
+    expect(await run(target, 'SELECT 1', 'GET copy', 'SELECT 0')).toEqual(['OK', '2', 'OK']);
+  });
+
   test('copies back into Redis, with a value that exceeds one request', async () => {
     await run(target, ...EVERY_KIND, 'SETRANGE big 34000000 end', 'EXPIRE big 9000');
     await run(source, 'CONFIG SET client-query-buffer-limit 20mb');

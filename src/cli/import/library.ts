@@ -6,6 +6,13 @@ import { NOT_PORTABLE } from '../../scripting/program.js';
 
 export const libraryName = (library: string): string | undefined => /\sname=["']?(\w+)/i.exec(library)?.[1];
 
+/** Says that `library` would replace a different one among the target's libraries, or returns null. */
+export function libraryConflict(library: string, existing: ReadonlySet<string>): string | null {
+  const name = libraryName(library);
+  const taken = [...existing].some((other) => other !== library && libraryName(other) === name);
+  return taken ? `Another function library '${name}' exists on the target.` : null;
+}
+
 /** Earlier releases stored libraries that FUNCTION LOAD now refuses. FUNCTION RESTORE still takes them. */
 export async function copyLibrary(
   target: { ask(args: readonly Argument[]): Promise<unknown> },

@@ -2,16 +2,17 @@
 import type { Fields } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { requireDataServer } from '../../client/info.js';
 import { builtInModule } from '../../commands/modules.js';
 import { CommandTable } from '../../commands/registry.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
-import { Deployment, infoFields, type Reply, type Shard, text } from './deployment.js';
+import { Deployment, infoFields, type Reply, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
-import { libraryName } from './library.js';
-import { readRecords, type Source, sourceReplication } from './source.js';
+import { libraryConflict, libraryName } from './library.js';
+import { readRecords, requireNoOpenSlots, type Source, sourceReplication } from './source.js';
 import { TargetTypes } from './target-types.js';
 import { missingDatabase, type WritePolicy } from './writer.js';
 
@@ -33,10 +34,14 @@ export async function preflight(
   report: Report,
 ): Promise<number> {
   report.step('Checking the source');
-  for (const side of [source, target]) if (side instanceof Deployment) await side.each(requireDataServer);
+  for (const side of [source, target])
+    if (side instanceof Deployment)
+      await side.each(async (shard) => requireDataServer(shard.name, await shard.info('default')));
   const replication = typeof source === 'string' ? [] : await source.each(sourceReplication);
   if (target !== null) await checkTarget(replication, target);
   if (typeof source !== 'string') {
+    if (!(await requireNoOpenSlots(source)))
+      report.warning('The source refuses CLUSTER NODES. Make sure that none of its slots is being migrated.');
     for await (const warning of serverWarnings(source, target)) report.warning(warning);
   }
   if (target !== null) {
@@ -105,20 +110,6 @@ async function needsPayloads(source: Source, target: Deployment | null, forSizes
   return !source.readsTouchKeys && (forSizes || (await target.lacksCommand('HSETEX')));
 }
 
-/**
- * Refuses a Sentinel or a server that is loading. Both can report no keys, and would be mistaken for empty.
- */
-async function requireDataServer(shard: Shard): Promise<void> {
-  const info = await shard.info('default');
-  if ((info.server_mode ?? info.redis_mode) === 'sentinel')
-    throw new NodeError(
-      shard.name,
-      'this is a Sentinel. Name the server that SENTINEL GET-MASTER-ADDR-BY-NAME returns.',
-    );
-  if (info.loading === '1')
-    throw new NodeError(shard.name, 'it is still loading its data. Try again afterwards.');
-}
-
 /** @param sources INFO replication of each source shard. */
 async function checkTarget(sources: readonly Fields[], target: Deployment): Promise<void> {
   if (target.version < OLDEST_TARGET)
@@ -142,18 +133,12 @@ async function conflictFinder(
   target: Deployment,
   { flush }: PreflightOptions,
 ): Promise<(record: DataRecord) => Promise<string | null>> {
-  const libraries = [...(await target.libraries())];
+  const libraries = await target.libraries();
   const occupied = new Set(
     flush ? [] : (await target.each((shard) => shard.databases())).flat().map(([db]) => db),
   );
   return async (record) => {
-    if (record.kind === 'library') {
-      const library = record.data.toString('latin1');
-      const taken = libraries.some(
-        (other) => other !== library && libraryName(other) === libraryName(library),
-      );
-      return taken ? `Another function library '${libraryName(library)}' exists on the target.` : null;
-    }
+    if (record.kind === 'library') return libraryConflict(record.data.toString('latin1'), libraries);
     if (record.kind !== 'key' || !occupied.has(record.db) || hasExpired(record.deadline)) return null;
     return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
   };

@@ -18,6 +18,9 @@ export type SyncRequest = 'full' | 'snapshot' | { readonly id: string; readonly 
  */
 const VERSION_NOT_AWAITED = '7.2.0';
 
+/** The source has answered PSYNC with an error. */
+export class SyncRefusedError extends NodeError {}
+
 export class PsyncLink {
   readonly input: Spool;
   /** The words of the reply to PSYNC: FULLRESYNC with an ID and an offset, or CONTINUE. */
@@ -61,7 +64,8 @@ export class PsyncLink {
       const position = typeof request === 'string' ? ['?', -1] : [request.id, request.offset];
       const answered = link.#request(['PSYNC', ...position]);
       const reply = await (cancel === undefined ? answered : Promise.race([cancel, answered]));
-      if (!/^\+(FULLRESYNC \w+ \d+|CONTINUE)/.test(reply)) throw new NodeError(link.name, reply.slice(1));
+      if (!/^\+(FULLRESYNC \w+ \d+|CONTINUE)/.test(reply))
+        throw new SyncRefusedError(link.name, reply.slice(1));
       link.reply = reply.slice(1).split(' ');
       return link;
     } catch (error) {

@@ -175,15 +175,20 @@ export class Replayer {
    */
   #dependsOnSkipped(name: string, words: string[], keys: KeyReference[]): boolean {
     const skipped = this.context.writer.skippedKeys(this.db);
+    const destination = destinationOf(name, words, this.db);
+    if (destination !== null && destination.db !== this.db) {
+      if (skipped.has(words[1]!))
+        throw new ToolError(
+          `Cannot follow ${name.toUpperCase()} of the skipped key ${describeKey({ db: this.db, key: words[1]! })}.`,
+        );
+      this.context.writer.skippedKeys(destination.db).delete(destination.key);
+      return false;
+    }
     const affected = keys.filter(({ position }) => skipped.has(words[position]!));
     if (affected.every(({ flags }) => flags & (KEY_FLAG.OW | KEY_FLAG.RM))) {
       for (const { position } of affected) skipped.delete(words[position]!);
       return false;
     }
-    if (name === 'move' || (name === 'copy' && words.slice(3).some((word) => /^db$/i.test(word))))
-      throw new ToolError(
-        `Cannot follow ${name.toUpperCase()} of the skipped key ${describeKey({ db: this.db, key: words[1]! })}.`,
-      );
     for (const { position, flags } of keys) {
       if (!(flags & KEY_FLAG.RO))
         this.#skipChanged(words[position]!, `${name.toUpperCase()} from a skipped key`);

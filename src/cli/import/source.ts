@@ -1,7 +1,9 @@
 /** The records of a source: from an RDB file, or from a server by SCAN and DUMP. */
 import { errorCode, strerror } from '../../base/errno.js';
 import type { Fields } from '../../base/info-text.js';
+import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { parseNodes } from '../../client/nodes-text.js';
 import { openAddon } from '../../native/addon.js';
 import type { DataRecord } from '../../native/import.js';
 import { RdbFormatError, readRdbFile } from '../../persistence/rdb-records.js';
@@ -34,6 +36,29 @@ export async function sourceReplication(shard: Shard): Promise<Fields> {
 
 export const sourceOffset = async (shard: Shard): Promise<number> =>
   Number((await sourceReplication(shard)).master_repl_offset);
+
+/**
+ * The keys that have left an open slot may be on a node without slots, which the importer does not read. Returns false if a shard
+ * refuses CLUSTER NODES. @throws NodeError
+ */
+export async function requireNoOpenSlots(source: Deployment): Promise<boolean> {
+  if (!source.clustered) return true;
+  const checked = await source.each(async (shard) => {
+    const reply = await shard.request(['CLUSTER', 'NODES']);
+    if (reply instanceof ReplyError) return false;
+    const [slot] = parseNodes(text(reply)).flatMap((node) => [
+      ...node.migrating.keys(),
+      ...node.importing.keys(),
+    ]);
+    if (slot !== undefined)
+      throw new NodeError(
+        shard.name,
+        `slot ${slot} is being migrated. Let the migration finish, or close the slot with kvasir cluster fix.`,
+      );
+    return true;
+  });
+  return checked.every(Boolean);
+}
 
 async function* fileRecords(path: string, payloads: boolean): AsyncGenerator<DataRecord[]> {
   try {

@@ -11,8 +11,9 @@ import { Follower } from './follower.js';
 import { ImportMode, requireNoOtherImport } from './import-mode.js';
 import { libraryName } from './library.js';
 import type { PreflightOptions } from './preflight.js';
+import { SyncRefusedError } from './psync-link.js';
 import { SLOTS_MOVED } from './replayer.js';
-import { readRecords, type Source, sourceOffset } from './source.js';
+import { readRecords, requireNoOpenSlots, type Source, sourceOffset } from './source.js';
 import { SourceGuard } from './source-guard.js';
 import { Verifier } from './verify.js';
 import { Writer } from './writer.js';
@@ -62,6 +63,9 @@ export class Transfer {
       this.#evictionGuards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
       if (writer === null) await Promise.race([stopped.then(interrupted), this.#copyOnce()]);
       else await this.#replicate(source as Deployment, writer, stopped);
+      // No change may be applied after the last check.
+      this.#detach();
+      if (typeof source !== 'string' && source.clustered) await requireUnmovedSlots(source);
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       if (!this.#written) throw new ToolError(`${error.message}\nNothing was written.`);
@@ -119,11 +123,14 @@ export class Transfer {
         this.#followers.push(new Follower(context, guard, await guard.openLink('full', cancel)));
       }),
     );
-    const refusal = attempts.find((attempt) => attempt.status === 'rejected');
-    if (refusal === undefined) return writer;
-    if (!(refusal.reason instanceof NodeError)) throw refusal.reason;
+    const errors = attempts.flatMap((attempt) => (attempt.status === 'rejected' ? [attempt.reason] : []));
+    if (errors.length === 0) return writer;
+    const failure = errors.find((error) => !(error instanceof SyncRefusedError));
+    if (failure instanceof NodeError)
+      throw new ToolError(`${failure.message}\nTry again. If the source allows no replication, add --scan.`);
+    if (failure !== undefined) throw failure;
     this.#detach();
-    return this.#fallBackToScan(source, `The source refuses PSYNC (${refusal.reason.message}).`);
+    return this.#fallBackToScan(source, `The source refuses PSYNC (${errors[0].message}).`);
   }
 
   #detach(): void {
@@ -277,6 +284,14 @@ export class Transfer {
     this.#progress?.end();
     this.report[level](line);
   }
+}
+
+/** A key that has moved to a new node is missed by the copy and by the verification alike. @throws ToolError */
+function requireUnmovedSlots(source: Deployment): Promise<void> {
+  return Deployment.use(source.endpoint, async (current) => {
+    if (!current.hasSameSlots(source)) throw new ToolError(SLOTS_MOVED);
+    await requireNoOpenSlots(current);
+  });
 }
 
 function interrupted(): never {

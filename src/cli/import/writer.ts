@@ -8,7 +8,7 @@ import { type Deployment, explain, type KeyName } from './deployment.js';
 import type { Findings } from './findings.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
-import { copyLibrary } from './library.js';
+import { copyLibrary, libraryConflict } from './library.js';
 
 export interface WritePolicy {
   readonly replace?: boolean;
@@ -33,6 +33,8 @@ export class Writer {
   /** The names of the keys that were left out, by database. */
   readonly #skippedKeys = new Map<number, Set<string>>();
   readonly #targetIsValkey9: boolean;
+  /** The target's function libraries before the first one was copied. */
+  #ownLibraries: Promise<Set<string>> | null = null;
 
   /**
    * @param following whether the replication log is applied after the records. The log may extend a deadline
@@ -62,8 +64,7 @@ export class Writer {
   async write(records: readonly DataRecord[]): Promise<number> {
     for (const record of records) {
       const { kind, data } = record;
-      // The preflight has refused a different library of the same name, and every shard of a source repeats its libraries.
-      if (kind === 'library') await this.target.each((shard) => copyLibrary(shard, data));
+      if (kind === 'library') await this.#writeLibrary(data);
       else if (kind === 'unsupported-key') this.skip(data.toString('latin1'), record);
       else if (kind === 'unsupported-data') this.skip(data.toString('latin1'));
     }
@@ -108,6 +109,16 @@ export class Writer {
     if (!(reply instanceof ReplyError)) return true;
     if (reply.code === tolerated) return false;
     throw new NodeError(shard.name, `${args[0]} of key ${describeKey(name)} failed: ${explain(reply)}`);
+  }
+
+  /** Every shard of a source repeats its libraries. A snapshot can have some that the preflight could not list. */
+  async #writeLibrary(source: Buffer): Promise<void> {
+    if (this.following && !this.policy.replace) {
+      this.#ownLibraries ??= this.target.libraries();
+      const conflict = libraryConflict(source.toString('latin1'), await this.#ownLibraries);
+      if (conflict !== null) throw new ToolError(`${conflict} --replace overwrites it.`);
+    }
+    await this.target.each((shard) => copyLibrary(shard, source));
   }
 
   async #writeKey(record: DataRecord): Promise<void> {
