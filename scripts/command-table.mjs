@@ -3,9 +3,10 @@
  *
  *   node scripts/command-table.mjs > commands.tsv
  *
- * One line per native command, parents before their subcommands, with tab-separated fields: name, full name, the container's full
- * name or '', handler ('' for a container), arity, flags, first key, last key, key step, the space-separated argument keywords,
- * and the argument that names an element. Reads dist/.
+ * One line per native command, parents before their subcommands, with tab-separated fields: name, full name,
+ * the container's full name or '', handler ('' for a container), arity, flags, first key, last key, key step,
+ * the space-separated argument keywords, and the position of the argument that names a member or field of the
+ * key's collection (0 if there is none, -1 outside the collection command groups). Reads dist/.
  */
 import { CommandTable } from '../dist/commands/registry.js';
 

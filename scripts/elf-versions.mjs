@@ -38,7 +38,7 @@ export function parseVersion(name) {
 
 /**
  * Whether version `name` is above the highest version that `floors` allows for its family. False if the
- * family has no entry.
+ * family (such as GLIBC) has no entry.
  */
 export function isAbove(name, floors) {
   const [family, numbers] = parseVersion(name);

@@ -1,4 +1,4 @@
-/** The name patterns of --only. */
+/** Splits the value of --only into name patterns. */
 
 export function words(list: string): string[] {
   return list.split(',').map((word) => word.trim());

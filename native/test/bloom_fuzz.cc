@@ -1,5 +1,6 @@
-// Any input is refused as a BF.LOAD blob and as a BF.LOADCHUNK header, or gives a chain that encodes to the
-// same bytes, finds the items added to it, and stays within its limit. rdb_value_fuzz covers the RDB forms.
+// Checks that any input, as a BF.LOAD blob and as a BF.LOADCHUNK header, is either refused or gives a valid
+// chain of filters. A valid chain encodes to the same bytes, finds the items added to it, and stays within
+// its limit. rdb_value_fuzz covers the RDB forms.
 #include "types/bloom/serialized.h"
 
 using namespace kvasir;

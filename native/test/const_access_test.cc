@@ -43,7 +43,8 @@ constexpr bool has_public_mutator() {
 }
 static_assert(!has_public_mutator<Keyspace>());
 
-// A writer gives mutable access only through the functions that demand a declaration.
+// The plain accessors of a KeyWriter are read-only. Mutable access needs a function such as edit(), after
+// which the caller must declare the change.
 void check_writer(KeyWriter& key) {
   ASSERT_READ_ONLY(key.entry());
   ASSERT_READ_ONLY(key.view().data);

@@ -1,4 +1,4 @@
-// Integer strings, which an entry stores in four or eight bytes, against a model under seeded random
+// Tests integer strings, which an entry stores in four or eight bytes, against a model under seeded random
 // commands.
 #include <string>
 

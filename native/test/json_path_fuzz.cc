@@ -1,5 +1,5 @@
-// The input is a path, then optionally a newline and a document. Every match of a valid path has a location
-// that leads to it, and the document is sound after an edit of each match.
+// The input is a path, then optionally a newline and a document. Checks that the location of every match of a
+// valid path leads to that match, and that the document is still valid after an edit of each match.
 #include "json_fixture.h"
 #include "types/json/document.h"
 #include "types/json/selection.h"

@@ -1,4 +1,5 @@
-// Any input is refused with a position inside it, or gives a value that survives a round trip.
+// Checks that any input is either refused with an error position inside the input, or gives a value that
+// survives a round trip.
 #include "json_fixture.h"
 
 using namespace kvasir;

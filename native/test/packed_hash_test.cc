@@ -351,19 +351,20 @@ TEST(outgrowing_the_packed_form_keeps_the_place_in_the_expiry_index) {
     bool looked;
     CHECK_EQ(ks.expire_fields(ks.db(0), 10, &looked), 1U);
     CHECK_EQ(ks.db(0).dated_hashes(), 0U);
-    // It stays big, so a scan's cursor keeps its meaning.
+    // The hash stays a hash table, so a scan's cursor keeps its meaning.
     CHECK(b.entry("h")->encoding() == Encoding::kHashtable);
   }
 }
 
-// A scan that began on a big hash ends on the small one that replaced it, with all of its fields.
+// A scan may have begun on a hash table that a packed hash has since replaced. So any cursor returns all
+// fields and ends the scan.
 TEST(a_packed_hash_ends_any_scan) {
   CommandBench b;
   b.run("HSETEX h PX 10 FIELDS 2 a 1 b 2");
   CHECK_EQ(b.run("HSCAN h 12345 COUNT 1 NOVALUES"), "*2 $1 0 *2 $1 a $1 b");
 }
 
-// The key of a sliced COPY holds this value until the copy is complete.
+// While a long COPY runs in slices, its destination key holds this value.
 TEST(the_empty_value_of_the_type_is_a_packed_hash) {
   const HeapScope heap;
   const Collection c = descriptor_of(Type::kHash).make_empty();

@@ -133,7 +133,7 @@ TEST(pins_of_different_ages_are_read_while_the_string_changes) {
 TEST(long_strings_are_compressed_in_blocks) {
   Rng rng(2);
   const std::string random = noise(rng, (size_t{5} << 20) + 1), text = noise(rng, size_t{2} << 20, 2);
-  // Incompressible; compressed in one pass; compressed in two.
+  // The three values are incompressible, compressed in one pass, and compressed in two passes.
   for (const std::string& value : {random, text, random + text}) {
     const auto memory = budget(1);
     Chunk chunk(memory.get());

@@ -21,7 +21,10 @@ import { execute, installSystemPackages } from './apt.js';
 import { parseResults, type UnitResult } from './results.js';
 import type { Unit } from './units.js';
 
-/** The cluster bus uses the ports 10,000 higher, which must stay below the ephemeral range (32,768). */
+/**
+ * The cluster bus uses ports 10,000 above the client ports. With more jobs, those would reach the ephemeral
+ * range (32,768).
+ */
 export const MAX_JOBS = 4;
 const FIRST_PORT = 18_500;
 const PORTS_PER_JOB = 1000;

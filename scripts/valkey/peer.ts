@@ -1,7 +1,7 @@
 /**
  * Installs the Valkey that tests compare with: programs in `bin`, the source tree with its tests in `src`.
- * Stable Debian has no Valkey 9.1, so the programs come from a newer suite together with that suite's libraries.
- * They refer to those by absolute path, so the directory cannot be moved.
+ * Stable Debian has no Valkey 9.1, so the programs come from a newer suite together with that suite's
+ * libraries. The programs refer to the libraries by absolute path, so the directory cannot be moved.
  */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -128,7 +128,8 @@ async function contents(client: RespClient) {
       for (const field of ((await send(client, `HKEYS ${key}`)) as string[]).sort())
         reads.push(`ECHO ${field}`, `HGET ${key} ${field}`, `HPEXPIRETIME ${key} FIELDS 1 ${field}`);
     } else reads.push(READERS[type]!.replace('@', key));
-    // No command can set a consumer's times or the layout of a stream's nodes.
+    // Ignore a consumer's times and the layout of a stream's nodes, because no command can reproduce them on
+    // a copy.
     values[key] = String(await client.pipeline(reads.map((line) => line.split(' ')))).replace(
       /(seen-time|active-time|radix-tree-\w+),-?\d+/g,
       '$1',

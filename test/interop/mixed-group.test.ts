@@ -84,7 +84,8 @@ describe.skipIf(binary === undefined)('a group of Kvasir and Valkey', () => {
         const load = new Load(primary.client);
         await load.waitForCommands(500);
         await load.stop();
-        // Neither server may add anything to the replication stream that the other has not received.
+        // Before the roles swap, stop expiry and PINGs from adding to the replication stream, so that both
+        // servers have the same offset.
         await expired(primary.client);
         await primary.client.send('CONFIG', 'SET', 'repl-ping-replica-period', '3600');
         await same(primary.client, replica.client);

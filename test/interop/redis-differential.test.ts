@@ -52,7 +52,10 @@ async function finishRound(server: Awaited<ReturnType<typeof start>>, replicas: 
   return events;
 }
 
-/** ACKED trimming raises max-deleted-entry-id, from which entries-read is estimated. See docs/redis-commands.md. */
+/**
+ * Ignores max-deleted-entry-id, which ACKED trimming raises, and entries-read, which is estimated from it.
+ * See docs/redis-commands.md.
+ */
 const redisTolerance: Tolerance = (aspect, expected, actual) =>
   clockTolerance(true)(aspect, expected, actual) ||
   (aspect === 'counters' && expected.startsWith('max-deleted')) ||

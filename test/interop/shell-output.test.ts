@@ -83,7 +83,8 @@ test.skipIf(valkey === undefined)('the diagnostic modes print what valkey-cli pr
   const outputs = (...args: string[]) =>
     Promise.all(start(...args).map(async (tool) => (await tool.finish()).stdout));
 
-  // valkey-cli's --bigkeys changes the counters, so it comes last. It lists the types in no fixed order.
+  // valkey-cli's --bigkeys changes the keys' access counters, so it comes last. It lists the types in no
+  // fixed order.
   for (const mode of [
     '--hotkeys-count 2',
     '--memkeys',

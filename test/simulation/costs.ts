@@ -15,12 +15,15 @@ export function messageCost(bytes: number): number {
 /** The assumed time for a local SSD to fsync the file and its directory. */
 const FSYNC_WAIT = 2;
 
-/** Derived from the measured cost of a vote. */
+/** The cost of saving nodes.conf, derived from the measured cost of a vote. */
 export function saveCost(nodes: number, fsync: boolean): number {
   return 0.5 + 0.0015 * nodes + (fsync ? FSYNC_WAIT : 0);
 }
 
-/** Derived from the cost of writing one claim to the core's slot map. A real server batches the claims of a tick. */
+/**
+ * The cost of updating the core's slot map, derived from the cost of writing one node's slots to it. A real
+ * server batches the updates of a tick.
+ */
 export function slotMapCost(nodes: number): number {
   return 0.002 * nodes;
 }

@@ -4,7 +4,7 @@ import { NO_COMMITS } from './commits.js';
 import type { End, Holder } from './network.js';
 import { BUS_PORT, type SimNode } from './node.js';
 
-/** The part of BusWorld that concerns the data. */
+/** The part of BusWorld (the cluster bus's interface to the server) that concerns the data. */
 export type DataWorld = Pick<
   BusWorld,
   | 'offset'
@@ -25,7 +25,7 @@ export type DataWorld = Pick<
 
 export interface NodeData {
   readonly world: DataWorld;
-  /** The time, on the node's own clock, until which it may accept writes. */
+  /** The time, on the node's own clock, until which the node may accept writes. */
   readonly leaseUntil: number;
   /** Called at process start: begin() before the bus exists, loaded() after. */
   begin(): void;
@@ -103,7 +103,10 @@ export class CountedData implements NodeData {
 
   slotsChanged(): void {}
 
-  /** Advances a primary's offset as if it were written to. A replica follows its primary's offset while it can reach it. */
+  /**
+   * Advances a primary's offset as if it were written to. A replica follows its primary's offset while the
+   * primary is reachable.
+   */
   tick(): void {
     const { node } = this;
     const { simulation } = node;

@@ -1,6 +1,6 @@
 /**
- * Injects one fault at the moment when the source grants the slot to the target, while the target is cut off
- * from the source's shard.
+ * Injects one fault at the moment when a migration's source allows the target to take the slot (the grant),
+ * while the target is cut off from the source's shard.
  */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Claims } from '../../src/cluster/bus/claims.js';
@@ -111,7 +111,7 @@ describe('a migration that is interrupted after the grant', () => {
 
 describe('a replica that was down when its primary gained a slot, and is promoted while the slot is offered', () => {
   function ownsSlotAfterPromotion(): boolean {
-    // Simulates a full sync, which does not carry the record that the primary took the slot.
+    // Simulates a full sync: it does not tell the replica that its primary took the slot.
     vi.spyOn(Claims.prototype, 'applyPrimaryClaim').mockReturnValue();
     const { simulation, ledger, source, target, migrations, begin } = start();
     const replica = simulation.nodes.find((node) => node.bus!.myself.primary?.id === target.id)!;

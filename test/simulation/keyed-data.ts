@@ -13,12 +13,12 @@ import type { SlotExport } from './slot-export.js';
 /** The interval between deleting the keys of one slot and the next, in ms. */
 const SWEEP_EVERY = 10;
 
-/** All replicas have the write that was executed at time `at`. */
+/** The answer to a write that was executed at time `at`, once all replicas have it. */
 export interface Confirmed {
   readonly type: 'confirmed';
   /** The previous value. */
   readonly before: number | null;
-  /** No other node of the shard had a newer claim at the time of the write (ledger.ts). */
+  /** Whether the write must survive, as decided by `Ledger.counts` (ledger.ts) at the time of the write. */
   readonly counts: boolean;
   readonly at: number;
 }
@@ -65,7 +65,7 @@ export class KeyedData implements NodeData {
   /** We were promoted without the previous primary's data. */
   #empty = false;
   readonly #sweeping = new Set<number>();
-  /** Writes blocked by a migration's write gate or by a pause. */
+  /** Writes that are blocked by a slot migration or by a pause. */
   #waiting: Write[] = [];
   /** Writes that the replicas have not acknowledged yet, with their offsets. */
   #unconfirmed: { offset: number; write: Write; answer: Confirmed }[] = [];
@@ -346,8 +346,8 @@ export class KeyedData implements NodeData {
   replicated(offset: number): boolean {
     if (this.node.simulation.settings.bus.durable) return this.#commits.committed >= offset;
     const { myself, table } = this.node.bus!;
-    // A real client passes a fixed count to WAIT. That count includes a replica that has just been promoted
-    // or still follows a former primary.
+    // Also wait for the shard's other nodes. A real client passes a fixed count to WAIT, and that count
+    // includes a replica that has just been promoted or still follows a former primary.
     const others =
       table.shards
         .get(myself.shardId)

@@ -34,12 +34,12 @@ export interface Entry {
 
 export type Excuse = 'doomed' | 'handover' | 'files' | 'empty' | 'stale';
 
-/** A replica that does not know that its primary has taken slots. */
+/** A replica that does not know that its primary has taken over slots in a migration. */
 interface UnawareReplica {
   readonly replica: SimNode;
   readonly primary: string;
   readonly epoch: number;
-  /** The replication offset from which the replica has the migrated keys. */
+  /** The replication offset that the replica must reach to have the migrated keys. */
   readonly offset: number;
   /** The replica's replication ID, if its history has diverged from its primary's. */
   readonly divergedId: string | null;
@@ -106,7 +106,10 @@ export class Ledger {
     this.excuses[excuse]++;
   }
 
-  /** A source has granted slots. It does not wait for replicas that are marked as failed. */
+  /**
+   * Records that a migration's source has allowed the target to take the slots. The source does not wait for
+   * replicas that are marked as failed, so they may miss this grant.
+   */
   granted(source: SimNode, slots: readonly number[]): void {
     for (const { id, failed } of source.bus!.myself.replicas) {
       const node = this.simulation.nodes.find((one) => one.id === id)!;
@@ -129,7 +132,7 @@ export class Ledger {
     });
   }
 
-  /** A migration target has taken the slots. */
+  /** Records that a migration's target has taken the slots. */
   took(node: SimNode, slots: readonly number[]): void {
     this.handovers++;
     const { myself, table } = node.bus!;
@@ -171,7 +174,7 @@ export class Ledger {
     });
   }
 
-  /** The node was promoted without its shard's data. */
+  /** Records that the node was promoted without its shard's data, which excuses the keys of its slots. */
   lost(node: SimNode): void {
     const { slots } = node.bus!.myself;
     for (const entry of this.entries.values()) if (slots.has(entry.slot)) this.#excuse(entry, 'empty');
@@ -214,8 +217,8 @@ export class Ledger {
   }
 
   /**
-   * Whether no other node of its shard has a newer claim, including a dead node's claim on disk. A newer claim from another
-   * shard excuses nothing: that is a migration.
+   * Whether no other node of the same shard has a newer claim to the slot, including a dead node's claim on
+   * disk. A newer claim from another shard is a migration, which must not lose writes.
    */
   #newest(node: SimNode, slot: number): boolean {
     const { myself, table } = node.bus!;
@@ -227,7 +230,7 @@ export class Ledger {
     );
   }
 
-  /** Checks the keys of a settled cluster. Returns the first violation, or null. */
+  /** Checks the keys once the cluster has recovered. Returns the first violation, or null. */
   findViolation(owners: (slot: number) => SimNode): string | null {
     for (const [key, { slot, value, open, excused }] of this.entries) {
       if (excused !== null) continue;

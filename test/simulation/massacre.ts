@@ -23,7 +23,7 @@ export interface Massacre {
   readonly messages: number;
   /** From the kill until all survivors see all slots served again; null if that did not happen. */
   readonly recovered: number | null;
-  /** The same, measured from the first PFAIL. */
+  /** Like `recovered`, but measured from the first PFAIL. */
   readonly sinceSuspicion: number | null;
 }
 
@@ -68,7 +68,8 @@ export function massacre(settings: MassacreSettings): Massacre | null {
   say(
     `${nodes} nodes, ${shards} shards, made after ${wall()}, ${Math.round(process.memoryUsage().rss / 2 ** 20)} MB`,
   );
-  // At the start every primary pings every node. If nodes took time to read those pings, they would not fit in memory.
+  // At the start every primary pings every node. If reading those pings took simulated time, the queued pings
+  // would not fit in memory.
   simulation.chargesCosts = false;
   const formed = simulation.until(() => simulation.covered(simulation.live.slice(0, 5)), 60_000);
   if (formed === null) {

@@ -26,7 +26,7 @@ export interface MigrationOutcome {
   readonly handovers: number;
   readonly acknowledged: number;
   readonly keys: number;
-  /** Counts of keys excused from the checks, by reason (ledger.ts). */
+  /** The number of keys whose loss is allowed, by reason (ledger.ts). */
   readonly excuses: Readonly<Record<Excuse, number>>;
   /** The time from the end of the faults until the cluster settled, in ms. */
   readonly settleMs: number | null;
@@ -166,8 +166,8 @@ export class MigrationScenario {
     const exporting = text.includes('operation: export');
     if (exporting && state === 'success') this.#succeeded++;
     if (this.#faultsEnded || !this.#random.chance(this.faultProbability)) return;
-    // A node cannot die mid-turn. Inject the fault right after the turn, or a little later when the peer has received the
-    // message.
+    // A node cannot die while it handles an event. Inject the fault right after this event, or a little
+    // later, when the peer has received the message.
     const other = /(?:source|target)_node_id: (\w+)/.exec(text)?.[1];
     const pair = [node, ...this.simulation.nodes.filter(({ id }) => id === other)];
     const replicas = pair.flatMap((one) => this.#replicasOf(one));
@@ -323,8 +323,8 @@ export class MigrationScenario {
   }
 
   /**
-   * Whether another node has a copy of the data: a node that the shard's newest in-sync record lists, and
-   * that still has its files. The durability guarantee needs one surviving copy.
+   * Whether another node has a copy of the data, which durable-replication needs to lose no write. Such a
+   * node is in the shard's newest saved in-sync set, and still has its files.
    */
   #hasOtherCopy(node: SimNode): boolean {
     if (node.bus === null) return false;

@@ -57,7 +57,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
       data.change(what);
       return;
     }
-    // Replies from a node that no longer knows the job.
+    // Ignore anything but commands, such as replies from a node that no longer knows the job.
     if (!what.startsWith('*')) return;
     const argv = words(what);
     const word = argv[2]!.toLowerCase();
@@ -234,7 +234,7 @@ export function migrationWorld(data: KeyedData): { world: MigrationWorld; accept
   return { world, acceptor };
 }
 
-/** CLUSTER MIGRATESLOTS */
+/** Runs CLUSTER MIGRATESLOTS on a simulated node. */
 export function migrate(
   data: KeyedData,
   ranges: readonly (readonly [number, number])[],

@@ -18,7 +18,7 @@ export interface NetworkSettings {
 }
 
 const SYN_RETRY = 1000;
-/** A shared empty queue: few among millions of connections have queued messages. */
+/** A shared empty queue. It saves memory, since few of the millions of connections have queued messages. */
 const NOTHING: readonly unknown[] = [];
 
 /** The event handler of a non-bus connection, which carries arbitrary values instead of bytes. */
@@ -40,13 +40,13 @@ export interface End {
   target: SimNode | undefined;
   /** The other end; null until the connection is accepted. */
   peer: End | null;
-  /** The arrival time of the last message sent, which preserves order. */
+  /** The arrival time of the last message sent. No later message may arrive before it. */
   arrives: number;
   /** Messages that wait for the connection to be established, or for a cut to be healed. */
   waiting: readonly unknown[];
   waitingBytes: number;
   closed: boolean;
-  /** Its own process has closed it, and reads no more. */
+  /** This end's own process has closed it, and reads no more from it. */
   shut: boolean;
 }
 
@@ -190,7 +190,7 @@ export class Network {
       return;
     }
     // Drop the message, because the connection will be refused. With half of a large cluster down, queueing
-    // would copy gigabytes.
+    // such messages would copy gigabytes.
     if (end.peer === null && end.target !== undefined && refuses(end.target)) return;
     this.#keep(end, this.ring === null ? bytes : Buffer.from(bytes));
     end.waitingBytes += bytes.length;

@@ -35,7 +35,8 @@ export class SimNode {
   #missed: (() => void)[] | null = null;
   #thawsAt = 0;
   /**
-   * The messages that the current turn (see `turn`) sends while the disk is slow. They leave after the fsync.
+   * The messages that the current turn (one event, see `turn`) sends while the disk is slow. They leave after
+   * the fsync.
    */
   #outbox: (() => void)[] = [];
   /**
@@ -201,8 +202,8 @@ export class SimNode {
   }
 
   /**
-   * Handles the queued events. As in a real server, bus.settle() runs once per batch, but KeyedData needs a
-   * separate turn for each event.
+   * Handles the queued events. As in a real server, bus.settle() runs once per batch. The exception is a node
+   * with KeyedData, which needs a separate turn for each event.
    */
   #readInbox(): void {
     const events = this.#inbox;

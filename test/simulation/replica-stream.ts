@@ -46,7 +46,10 @@ export class ReplicaStream {
   source: PrimaryAddress | null = null;
   #link: End | null = null;
   #connected = false;
-  /** Whether our data is believed to belong to our primary's replication history, or to our own. */
+  /**
+   * Whether we believe that our data belong to our primary's replication history or, on a primary, to our
+   * own.
+   */
   #related = true;
   #heard = 0;
   #downSince = 0;
@@ -177,13 +180,13 @@ export class ReplicaStream {
     if (ack.copyId === 0) {
       send();
     } else {
-      // With durable-replication, the change's effect on nodes.conf is saved before the ACK.
+      // With durable-replication, first save any change to nodes.conf, and only then send the ACK.
       node.settle();
       node.emit(send);
     }
   }
 
-  /** Every 100 ms. */
+  /** Called every 100 ms. */
   tick(timeout: number): void {
     const { node } = this;
     for (const [end, fed] of this.#feeds) if (fed.online) this.#send(end, { type: 'ping' });

@@ -1,6 +1,7 @@
 /**
- * A ring buffer for messages. A large cluster sends gigabytes per second, and every garbage collection traverses millions of
- * entries. A message is overwritten when the ring wraps around; `check` throws if it is read after that.
+ * A ring buffer for bus messages, which avoids garbage collections: a large cluster sends gigabytes per
+ * second, and every collection traverses millions of entries. A message is overwritten when the ring wraps
+ * around; `check` throws if the message is read after that.
  */
 /** An upper bound on the size of a ping. */
 const LONGEST = 2 ** 20;

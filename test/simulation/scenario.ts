@@ -34,8 +34,8 @@ export function realisticSettings(random: Random, ...slower: readonly Delay[]) {
 }
 
 /**
- * From this many nodes on, the node timeout is Valkey's default or near it. Each node pings all others twice per timeout, so
- * with 2 s, hundreds of nodes would spend most of their time on pings.
+ * From this many nodes on, the node timeout is Valkey's default or near it. Each node pings all others twice
+ * per timeout, so with a 2 s timeout, a large cluster would spend most of its time on pings.
  */
 const LARGE = 200;
 
@@ -50,7 +50,8 @@ export function settingsOf(seed: number, nodes: number): SimulationSettings {
     replicas,
     bus: { nodeTimeout, allowReplicaMigration: random.chance(0.5) },
     ...realisticSettings(random, [20, 300]),
-    // With a buffer for each message, garbage collection would take half of the time.
+    // Large clusters use a ring buffer (ring.ts). With a buffer for each message, garbage collection would
+    // take half of the time.
     messageRing: nodes < LARGE ? 0 : 3 * 2 ** 30,
     // If all nodes started at once, the messages in flight would overflow the ring.
     startWithin: nodes < LARGE ? 0 : 5000,

@@ -66,7 +66,7 @@ export class Simulation {
   readonly random: Random;
   readonly network: Network;
   readonly ring: Ring | null;
-  /** Whether work keeps a node busy (costs.ts). */
+  /** Whether bus work takes simulated time (costs.ts). */
   chargesCosts = true;
   readonly nodes: SimNode[] = [];
   /** By "ip:bus port". */
@@ -78,7 +78,7 @@ export class Simulation {
   /** A scratch bitmap for one node's slots. */
   readonly #bitmap = new Uint8Array(BITMAP_BYTES);
   trace: ((node: SimNode, level: Level, text: string) => void) | null = null;
-  /** Receives the log lines of migrations. */
+  /** A callback that receives the log lines of migrations. */
   onMigrationLog: ((node: SimNode, text: string) => void) | null = null;
   ledger: Ledger | null = null;
 
@@ -175,9 +175,10 @@ export class Simulation {
   // ------------------------------------------------------------------ invariants
 
   /**
-   * Checks that no two nodes ever use the same epoch, because primaries vote once per epoch, and that one of two primaries
-   * serving the same slot yields in time. A migration target takes an epoch without a vote, so with migrations two nodes may
-   * pick the same one, and need only resolve the collision (`epochsDiffer`).
+   * Checks two invariants. No two nodes ever use the same epoch, because primaries vote once per epoch. If
+   * two primaries serve the same slot, one yields in time. With migrations the first is relaxed: a target
+   * takes an epoch without a vote, so two nodes may pick the same epoch, and need only resolve the collision
+   * (`epochsDiffer`).
    */
   check(): void {
     const serving: SimNode[] = [];

@@ -16,11 +16,14 @@ const SLICE_EVERY = 10;
 /** A backlog of this many changes is sent in one slice and applied quickly. */
 const SMALL_BACKLOG = 4;
 const PROBE_INTERVAL = 4;
-/** How long the write gate stays closed each time before its final closing, in ms. */
+/** How long writers are blocked at a time while the export tries to catch up, in ms. */
 const CLOSING = 30;
 
 export class SlotExport {
-  /** Writers are blocked: for CLOSING ms at a time once a pause is requested, then until the export ends. */
+  /**
+   * Whether writers are blocked. Once a pause is requested, they are blocked for CLOSING ms at a time, and
+   * after closeGate() until the export ends.
+   */
   gate = false;
   #closed = false;
   #snapshot: Change[] | null;
@@ -81,7 +84,7 @@ export class SlotExport {
     this.gate = true;
   }
 
-  /** The connection is gone. After closeGate(), the gate stays closed. */
+  /** Called when the connection is gone. Unblocks writers, unless closeGate() has been called. */
   forget(): void {
     this.#gone = true;
     this.#queue = [];

@@ -1,4 +1,4 @@
-/** Frozen processes, restarts with old files and new addresses, one at a time. */
+/** Tests with one fault each: a frozen process, a restart with old files, or a new address. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Claims } from '../../src/cluster/bus/claims.js';
 import { Failover } from '../../src/cluster/bus/failover.js';

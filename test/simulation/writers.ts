@@ -58,7 +58,7 @@ export class Writers {
     const end = (known: boolean) => {
       if (ended) return;
       ended = true;
-      // After a write with an unknown outcome, the client abandons the key.
+      // After a write with an unknown outcome, the client moves on to a new key.
       if (known) this.#later(GAP, () => this.#write(key, entry, left - 1));
       else this.#takeKey();
     };

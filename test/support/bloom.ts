@@ -10,8 +10,8 @@ export function bitmapWith(bytes: number, positions: readonly number[]): string 
 }
 
 /**
- * A default filter with the fixed seed that holds "item". The bits come from valkey-bloom's hash library; the
- * framing here and below is assembled from the format's description.
+ * A filter that holds "item", with default settings and the fixed seed. The bits come from valkey-bloom's
+ * hash library; the framing here and below is assembled from the format's description.
  */
 export const VALKEY_BITMAP =
   fromHex('01 7800000000000000 07000000 590ff522ea7811daa714d8093b3e7bd91d898a733e988887307f97cd28073383') +

@@ -17,7 +17,7 @@ export interface BusNode {
   readonly done: string[];
   /** The simulated replication offset. */
   offset: number;
-  /** Runs an operation on the bus, then processes its effects. */
+  /** Runs an operation on the bus, then processes the operation's effects. */
   order<T>(run: (bus: ClusterBus) => T): T;
   stop(): Promise<void>;
 }
@@ -32,7 +32,7 @@ export async function startBusNode(
   const done: string[] = [];
   const sockets = new Set<Socket>();
   const node = { log, published, done, offset: 0 };
-  // Packets are queued here and written when the bus settles.
+  // Packets are queued here and written after bus.settle(), which finishes the work of an event.
   const outgoing: [Socket, Buffer][] = [];
   const settle = () => {
     bus.settle();

@@ -9,7 +9,7 @@ export interface LaunchedServer {
   readonly ended: Promise<'clean' | 'failed'>;
   /** Stops the server cleanly: with SIGTERM, or with close(). */
   stop(): Promise<void>;
-  /** Ends it without saving. */
+  /** Ends the server without saving. */
   discard(): Promise<void>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A cluster whose nodes can be killed, stopped, partitioned and healed. It has two shards of a primary and a replica, and a third
- * primary that only provides a majority. Acknowledged writes are in files, which is durable enough when only processes die.
+ * A cluster whose nodes can be killed, stopped, partitioned and healed. It has two shards of a primary and a
+ * replica, and a third primary that only provides a majority. Acknowledged writes reach the nodes' files,
+ * which is enough because only processes die, not the machine.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -23,7 +24,7 @@ const SHARDS = [
 ] as const;
 const ENDS = ['success', 'failed', 'cancelled'];
 const ANSWER_MS = 3000;
-/** Allows for a loaded test machine. */
+/** The timeout of waits, in ms. It allows for a loaded test machine. */
 const PATIENCE = 45_000;
 
 /** Polls for up to PATIENCE ms. */
@@ -48,7 +49,7 @@ export class FaultyNode {
   constructor(
     readonly name: string,
     readonly port: number,
-    /** The relay ports by which other nodes reach it. */
+    /** The relay ports by which other nodes reach this node. */
     readonly relayed: { port: number; bus: number },
     private readonly directory: string,
     private readonly options: readonly string[],
@@ -104,7 +105,7 @@ export class FaultyNode {
     return (await infoField(this.#client!, name)) ?? '';
   }
 
-  /** Newest first. */
+  /** The node's slot migrations, newest first. */
   async migrations(): Promise<Migration[]> {
     const rows = (await this.send('CLUSTER', 'GETSLOTMIGRATIONS')) as string[][];
     return rows.map((row) => {
@@ -234,8 +235,8 @@ export class FaultyCluster {
   // ------------------------------------------------------------------ roles
 
   /**
-   * A shard's current primary and replica. Shard membership changes: a returning primary that has lost all its slots replicates
-   * the node that took the last one, and a surplus replica migrates.
+   * Returns a shard's current primary and replica. Nodes can change shards: a returning primary that has lost
+   * all its slots replicates the node that took its last slot, and a surplus replica migrates.
    */
   async shard(which: 0 | 1): Promise<{ primary: FaultyNode; replica: FaultyNode }> {
     const lines = await this.#lines(this.nodes[4]!);

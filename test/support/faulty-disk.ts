@@ -54,7 +54,7 @@ export interface Fault {
 export interface DiskCall {
   /** `fsync`, `fdatasync`, `sync_file_range`, `directory-sync` or `rename`; any other operation only if it failed or was held. */
   call: string;
-  /** A held call appears again when it ends. */
+  /** A call that `hold` has blocked is listed a second time when it ends. */
   outcome: 'ok' | 'failed' | 'held';
   path: string;
   /** For a sync, the size of the file when the call began. */
@@ -160,7 +160,7 @@ export class FaultyDisk {
     fs.mkdirSync(join(this.#home, 'inodes'));
     fs.writeFileSync(join(this.#home, 'journal'), '');
     this.env = {
-      // A sanitizer runtime has to come first.
+      // A sanitizer runtime has to come first in LD_PRELOAD.
       LD_PRELOAD: `${process.env.LD_PRELOAD ?? ''} ${buildLibrary()}`.trim(),
       FAULTY_DISK: this.#home,
       // File calls through io_uring would bypass the library.
@@ -200,7 +200,10 @@ export class FaultyDisk {
     return [...this.#calls];
   }
 
-  /** Makes the present contents durable, as sync(1) does: for files that a test has put there. No process may be writing. */
+  /**
+   * Makes the present contents durable, as sync(1) does. Use it for files that a test has written to the
+   * directory. No process may be writing.
+   */
   syncAll(): void {
     this.#readJournal();
     const visit = (directory: string) => {
@@ -310,8 +313,8 @@ export class FaultyDisk {
       const [call, outcome, inode, from, to, ...path] = line.split(' ');
       const event = { call, outcome, inode, from: Number(from), to: Number(to), path: path.join(' ') };
       pendingBytes += line.length + 1;
-      // In the journal, a directory's entries precede its sync record. They count as read only once that
-      // record has been read.
+      // In the journal, a directory's entries precede its sync record. Do not advance the read position past
+      // the entries until that record has been read too.
       if (call === 'entry') {
         listing.set(event.path, outcome === 'file' ? inode! : null);
         continue;

@@ -13,7 +13,10 @@ export const ENTRYPOINT = execForm('ENTRYPOINT');
 export const HEALTHCHECK = execForm('HEALTHCHECK');
 export const STOPSIGNAL = /^STOPSIGNAL (\w+)$/m.exec(DOCKERFILE)![1] as NodeJS.Signals;
 
-/** Has only the files that the last stage copies, and no development dependency. Lasts for one test. */
+/**
+ * The image has only the files that the Dockerfile's last stage copies, and no development dependency. It is
+ * removed when the test ends.
+ */
 export class Image {
   readonly #root = temporaryDirectory();
 

@@ -107,7 +107,8 @@ export class Kubernetes {
       this.#volume(ordinal),
       env,
     );
-    // Runs before ToolProcess's SIGTERM, which would wait for replicas.
+    // Registered so that the kill precedes ToolProcess's SIGTERM, after which the server would wait for
+    // replicas.
     onTestFinished(async () => void (await process.kill('SIGKILL')));
     this.pods.set(ordinal, { ip, env, process });
     this.#publish();
@@ -148,7 +149,10 @@ export class Kubernetes {
     rmSync(this.#volume(ordinal), { recursive: true });
   }
 
-  /** The body of the answer, or the code of the connection's error. The kubelet has no certificate, and verifies none. */
+  /**
+   * Runs a probe. Returns the response body, or the code of the connection's error. Like the kubelet, it
+   * presents no certificate and verifies none.
+   */
   async probe(ordinal: number, kind: 'liveness' | 'readiness'): Promise<string> {
     const { path, port, scheme } = this.#container[`${kind}Probe`].httpGet;
     const tls = scheme === 'HTTPS' && { ...this.#certificates!.client(null), rejectUnauthorized: false };

@@ -16,7 +16,7 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 export const KVASIR_SERVER = join(root, 'bin/kvasir-server');
 
 const READY = 'Ready to accept connections';
-/** Below the ephemeral ports of any usual system. */
+/** The port range of each test worker. All lie below the ephemeral ports of any usual system. */
 const PORTS = { first: 24_000, workers: 4, each: 2_100 };
 const WORKER = Number(process.env.VITEST_POOL_ID ?? 0);
 
@@ -86,14 +86,14 @@ export class KvasirProcess {
     return new KvasirProcess(directory, options, settings.port ?? (await freePort()), settings);
   }
 
-  /** Waits until it serves. */
+  /** Starts a server and waits until it serves. */
   static async start(directory: string, options: readonly string[]): Promise<KvasirProcess> {
     const server = await KvasirProcess.launch(directory, options);
     await server.ready();
     return server;
   }
 
-  /** Everything it has written to standard output and standard error. */
+  /** Everything the process has written to standard output and standard error. */
   get log(): string {
     return this.#log;
   }

@@ -38,7 +38,7 @@ export class RunningKvasir {
     process: KvasirProcess,
     /** The Unix socket; '' without one. */
     readonly path: string,
-    /** Its working directory, removed at the end. */
+    /** The server's working directory, removed at the end. */
     readonly directory: string,
     private readonly options: readonly string[],
     private readonly settings: ProcessSettings,
@@ -72,7 +72,7 @@ export class RunningKvasir {
     return this.#process.pid;
   }
 
-  /** Everything it has written to standard output and standard error, over all restarts. */
+  /** Everything the server has written to standard output and standard error, over all restarts. */
   get log(): string {
     return this.#before + this.#process.log;
   }
@@ -108,7 +108,7 @@ export class RunningKvasir {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  /** Ends it and starts it again: same address, same options, same directory. */
+  /** Stops the server and starts it again with the same address, options and directory. */
   async restart({ crash = false } = {}): Promise<void> {
     this.#relaunched = this.#relaunch(crash);
     await this.#relaunched;
@@ -121,7 +121,7 @@ export class RunningKvasir {
     this.#process = await KvasirProcess.launch(this.directory, this.options, this.settings);
   }
 
-  /** Resolves with [code, signal] once it has ended by itself. */
+  /** Resolves with [code, signal] once the server has exited by itself. */
   async exit(): Promise<[number | null, NodeJS.Signals | null]> {
     return [await this.#process.exited, this.#process.signal];
   }

@@ -15,7 +15,7 @@ export const byte = String.fromCharCode;
 /** An RDB string of less than 64 bytes. */
 export const string = (text: string): string => byte(text.length) + text;
 
-/** As an RDB string. The numbers are below 128. */
+/** Encodes a listpack as an RDB string. The numbers must be below 128. */
 export function listpack(...items: (string | number)[]): string {
   const body = items
     .map((item) =>

@@ -22,7 +22,7 @@ class Stream {
   readonly #waiting: Buffer[] = [];
   #ended = false;
   #held = false;
-  /** The last bytes seen, which may be the start of the word. */
+  /** The last bytes seen, which may be the start of the word that `Hold` waits for. */
   #last = '';
 
   constructor(
@@ -131,7 +131,7 @@ export class Network {
 
   // ------------------------------------------------------------------ holding
 
-  /** Sets the hold. There is at most one at a time. */
+  /** Holds a connection when the given word appears on it. There is at most one hold at a time. */
   hold(hold: Hold): void {
     this.#hold = hold;
     this.#reached = false;

@@ -53,8 +53,9 @@ export async function same(primary: RespClient, replica: RespClient): Promise<vo
 }
 
 /**
- * Waits until a Load's keys with a TTL are gone. They are queried by name, because KEYS hides expired keys that the digest still
- * counts, and a later expiry would add to the replication log. Leaves the client in database 0.
+ * Waits until the keys with a TTL that `Load` wrote are gone, because a later expiry would add to the
+ * replication log. The keys are queried by name, because KEYS hides expired keys that DEBUG DIGEST still
+ * counts. Leaves the client in database 0.
  */
 export async function expired(client: RespClient): Promise<void> {
   const timed = Array.from({ length: 100 }, (_, i) => `load timed:${i}`);

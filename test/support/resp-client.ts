@@ -44,7 +44,7 @@ export class RespError {
   constructor(readonly message: string) {}
 }
 
-/** A `+` reply, where `statuses` is set. */
+/** A `+` reply, if the option `statuses` is set. */
 export class SimpleString {
   constructor(readonly text: string) {}
 }

@@ -7,7 +7,10 @@ export async function passMilliseconds(ms: number): Promise<void> {
   await expect.poll(Date.now).toBeGreaterThan(Date.now() + ms + 1);
 }
 
-/** The server's Unix time `seconds` lies between `beforeMs` and now, allowing for rounding and its cached clock. */
+/**
+ * Asserts that the server's Unix time `seconds` lies between `beforeMs` and now, allowing for rounding and
+ * for the server's cached clock.
+ */
 export function expectTimeSince(beforeMs: number, seconds: unknown): void {
   expect(seconds).toBeGreaterThanOrEqual(Math.floor(beforeMs / 1000) - 1);
   expect(seconds).toBeLessThanOrEqual(Date.now() / 1000 + 1);

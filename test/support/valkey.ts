@@ -12,10 +12,10 @@ export { findValkeyServer } from '../../scripts/peers.js';
 
 export interface RunningValkey {
   readonly port: number;
-  /** Its working directory, removed at the end. */
+  /** The server's working directory, removed at the end. */
   readonly directory: string;
   connect(options?: { timeoutMs?: number; statuses?: boolean }): Promise<RespClient>;
-  /** Stops it with SIGTERM, or SIGKILL for `kill`, and starts it again on the same files. */
+  /** Stops the server with SIGTERM, or SIGKILL for `kill`, and starts it again on the same files. */
   restart(how?: 'shutdown' | 'kill'): Promise<void>;
   stop(): Promise<void>;
 }

@@ -1,4 +1,7 @@
-/** Bloom filters of both hash schemes. Servers must use the fixed seed, so that a replay gives the same bits. */
+/**
+ * Random commands on Bloom filters of both hash schemes. Servers must use the fixed seed, so that a replay
+ * gives the same bits.
+ */
 import {
   type Entry,
   entry,

@@ -25,8 +25,8 @@ async function meet(node: Server, other: Server): Promise<void> {
 }
 
 /**
- * Deletes keys by pattern. It replaces a slot flush on the shadow (shadow.ts), which is standalone and has no
- * slots.
+ * A script that deletes keys by pattern. The reference server (shadow.ts) is standalone and has no slots, so
+ * it runs this script in place of CLUSTER FLUSHSLOT.
  */
 const DELETE_MATCHING = `for _, db in ipairs({${DATABASES}}) do
   server.call('SELECT', db)
@@ -68,15 +68,18 @@ export class Cluster {
     return cluster;
   }
 
-  /** Call before the first slot moves. Until then the workload is pipelined to the first node, which is faster. */
+  /**
+   * Makes the workload follow redirections. Call this before the first slot moves. Until then the workload is
+   * pipelined to the first node, which is faster.
+   */
   followRedirections(): void {
     this.round.execute = (operations) => this.#execute(operations);
   }
 
   async addReplica(primary: Server): Promise<Server> {
     const replica = await this.round.createServer('replica', await nodeOptions()).start();
-    // The scenarios rely on fixed roles. Without this, a primary that restarts without keys would hand over
-    // to the replica.
+    // The scenarios rely on fixed roles. Without this, a primary that restarts without keys would hand its
+    // shard over to the replica.
     await replica.configure({ 'cluster-replica-no-failover': 'yes' });
     for (const node of this.nodes) await meet(replica, node);
     const id = await nodeId(primary);
@@ -112,7 +115,10 @@ export class Cluster {
     return TAGS.filter((_, i) => owned.some(({ first, last }) => first <= slots[i]! && slots[i]! <= last));
   }
 
-  /** One CLUSTER FLUSHSLOT per tag. The EXISTS in its transaction gets it redirected to the slot's owner. */
+  /**
+   * Returns one CLUSTER FLUSHSLOT operation per hash tag. Each is a transaction with an EXISTS, whose key
+   * causes a redirection to the slot's owner.
+   */
   slotFlushes(): Promise<Operation[]> {
     return Promise.all(
       TAGS.map(async (tag) => {

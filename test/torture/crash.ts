@@ -4,7 +4,7 @@ import type { Round } from './round.js';
 import type { Server } from './server.js';
 import { paceSnapshots } from './snapshots.js';
 
-/** A database that the grammar does not use. */
+/** A database that the randomly generated commands do not use. */
 const PROGRESS_DB = '7';
 
 /** The restarted server must hold a prefix of the transactions that includes all acknowledged ones. */
@@ -16,8 +16,8 @@ export async function crashAndRecover(round: Round, subject: Server): Promise<vo
   await subject.call(random.pick(['BGREWRITEAOF', 'BGREWRITEAOF', 'BGSAVE']));
   await round.write(random.int(1, 6));
 
-  // Skip calls that the shadow can only repeat from their reply (`mirror`), because the kill may lose the
-  // reply.
+  // Skip calls that the reference server (shadow.ts) can repeat only given their reply (`mirror`), because
+  // the kill may lose the reply.
   const operations = round
     .draw(600, { withoutFlushAll: true })
     .filter(({ calls }) => !calls.some((call) => call.mirror));

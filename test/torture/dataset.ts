@@ -1,4 +1,7 @@
-/** Initial values for the grammar's keys, so that its commands meet every encoding and size. */
+/**
+ * Initial values for the keys of the random command generator (test/interop/differential/grammar), so that
+ * its commands meet every encoding and size.
+ */
 import { createHash } from 'node:crypto';
 import type { Random } from '../interop/differential/random.js';
 import { FAR_FUTURE_MS } from './determinism.js';
@@ -30,7 +33,10 @@ const KEY = 'template';
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
-/** Commands that build a value of `size` elements, by the first letter of the grammar's keys of that type. */
+/**
+ * Commands that build a value of `size` elements, indexed by the letter that begins the key names of its
+ * type.
+ */
 const BUILDERS: Record<string, (random: Random, size: number) => string[][]> = {
   k: (random, size) => [['SET', KEY, blob(random, size, size * 30)]],
   l: (random, size) => [['RPUSH', KEY, ...times(size, () => blob(random, 0, 60))]],
@@ -84,7 +90,7 @@ export async function buildTemplates(
 
 /**
  * The operations that create the initial data. With `cache`, they write many medium strings instead of a few
- * huge ones, which would make the eviction check imprecise.
+ * huge ones, because huge values would make the check in eviction.ts imprecise.
  */
 export function fill(random: Random, templates: Templates, cache: boolean): Operation[] {
   const operations = NAMESPACES.flatMap((namespace) => [

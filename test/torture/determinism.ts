@@ -6,9 +6,9 @@ import type { Call } from './operation.js';
 import type { Tolerance } from './state.js';
 
 const HOUR_MS = 3_600_000;
-/** Absolute deadlines lie after this time, relative ones before it. */
+/** Generated absolute expiry times lie after this time, and relative ones end before it. */
 export const FAR_FUTURE_MS = 5_000_000_000_000;
-/** The latest of the times that the grammar uses as "already expired". */
+/** The latest of the times that the command generator uses as "already expired". */
 const PAST_MS = 1_000_000_000_000;
 
 /**
@@ -41,8 +41,9 @@ export class Deadlines {
 }
 
 /**
- * The shadow runs each command later than the subject, which shifts relative deadlines and delivery times.
- * MIGRATE transfers a key's remaining time to live, which shifts absolute deadlines too.
+ * Returns the allowed differences in times. The shadow runs each command later than the subject, which shifts
+ * relative deadlines and delivery times. MIGRATE transfers a key's remaining time to live, which shifts
+ * absolute deadlines too.
  */
 export function clockTolerance(afterMigrate: boolean): Tolerance {
   return (aspect, expected, actual) => {
@@ -53,8 +54,8 @@ export function clockTolerance(afterMigrate: boolean): Tolerance {
 }
 
 /**
- * Returns the calls to send in place of `call`, or none if the shadow cannot reproduce its effect. They must
- * run atomically.
+ * Returns the calls to send in place of `call`, or none if the shadow cannot reproduce its effect. The
+ * returned calls must run atomically.
  */
 export function withMirror(name: string, call: Call): Call[] {
   const { args, keys } = call;
@@ -69,7 +70,8 @@ export function withMirror(name: string, call: Call): Call[] {
     case 'xautoclaim':
       return Number(args[4]) > 0 && Number(args[4]) < HOUR_MS ? [] : [call];
     case 'xreadgroup':
-      // A reload changes the order of entries that were delivered in the same millisecond.
+      // A reload changes the order of entries that were delivered in the same millisecond, so CLAIM with
+      // COUNT may select different entries on the two servers.
       return has('CLAIM') && has('COUNT') ? [] : [call];
     case 'xadd':
     case 'xtrim': {

@@ -1,7 +1,8 @@
 /**
  * Runs the workload under `maxmemory`. Every operation publishes a marker in its transaction, so a subscriber
- * sees evictions and operations in their true order, and the shadow deletes the same keys at the same points.
- * The shadow's memory then shows whether an eviction or an OOM error was necessary.
+ * sees evictions and operations in their true order, and the shadow (the reference server, see shadow.ts)
+ * deletes the same keys at the same points. The shadow's memory then shows whether an eviction or an OOM
+ * error was necessary.
  */
 import type { RespClient } from '../support/resp-client.js';
 import { megabytes } from './memory.js';
@@ -27,7 +28,7 @@ export class MemoryLimit {
     private readonly shadow: Shadow,
     private readonly events: RespClient,
     private readonly maxmemory: number,
-    /** The shadow's `used_memory` when it holds as much data as fits into the subject. */
+    /** The shadow's `used_memory` when it holds as much data as fits into the server under test. */
     private readonly capacity: number,
   ) {}
 
@@ -53,7 +54,10 @@ export class MemoryLimit {
     await this.subject.configure({ maxmemory: this.maxmemory });
   }
 
-  /** Removes the memory limit. Call this before reading the state, because large replies cause evictions. */
+  /**
+   * Removes the memory limit. Call this before reading the whole data set, because large replies cause
+   * evictions.
+   */
   async lift(): Promise<void> {
     await this.subject.configure({ maxmemory: 0 });
     await this.execute([]);

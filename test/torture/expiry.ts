@@ -1,4 +1,7 @@
-/** Lets keys and hash fields really expire on the subject. The shadow deletes them instead. */
+/**
+ * Lets keys and hash fields really expire on the server under test. The reference server (shadow.ts) deletes
+ * them instead.
+ */
 import type { Random } from '../interop/differential/random.js';
 import { LARGE_NAMESPACE, NAMESPACES } from './dataset.js';
 import { type Call, send } from './operation.js';

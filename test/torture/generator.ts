@@ -1,4 +1,7 @@
-/** Draws operations from the differential grammar and spreads them over the namespaces. */
+/**
+ * Draws random operations from test/interop/differential/grammar, and spreads them over databases and hash
+ * tags.
+ */
 import { getKeys } from '../../src/commands/keys.js';
 import { type Command, CommandTable } from '../../src/commands/registry.js';
 import { COMMAND_FLAG } from '../../src/commands/spec.js';
@@ -89,7 +92,8 @@ export class Generator {
     const context: Context = { random, commands: [], anyCommand: () => ({ args: ['PING'] }) };
     const size = random.chance(0.1) ? random.int(2, 5) : 1;
     const calls: Call[] = [];
-    // A sequence stays atomic: the grammar's transactions contain commands that would otherwise block forever.
+    // If the grammar returns several commands, run them in a transaction: some would block forever outside
+    // one.
     let transaction = false;
     while (calls.length < size) {
       const steps = grammar.next(context);

@@ -1,4 +1,7 @@
-/** Additions to the differential grammar: the write commands that it lacks, large values, and cache traffic. */
+/**
+ * Additions to the random command generator of test/interop/differential/grammar: the write commands that it
+ * lacks, large values, and cache traffic.
+ */
 import {
   type Entry,
   entry,
@@ -83,7 +86,7 @@ const wideDocument = drawn((random) => {
   return JSON.stringify({ a: items, b: Object.fromEntries(items) });
 });
 
-/** Documents that are too large to be packed, and the commands for whole keys on them. */
+/** JSON documents that are too large for the packed encoding, and generic key commands on those documents. */
 export const jsonGrowth: Group = {
   name: 'large documents',
   weight: 2,

@@ -19,8 +19,8 @@ async function moveKeys(round: Round, source: Server, target: Server, namespace:
       random.pick([1, 5, 10, 100]),
     )) as string[];
     if (keys.length === 0) return;
-    // Put the operations on the migrating keys first. An operation that is redirected to the stalled target
-    // would delay them until the stall ends.
+    // Send the operations on the migrating keys first. Otherwise an operation that is redirected to the
+    // stalled target would delay them until the stall ends.
     const contending = round
       .draw(150, options)
       .filter(({ calls }) => calls.every((call) => call.keys.every((key) => keys.includes(key))));

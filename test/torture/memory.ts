@@ -24,7 +24,7 @@ const withoutBuffers = (info: Info): number =>
   BUFFERS.reduce((used, name) => used - Number(info[name]), Number(info.used_memory));
 
 export class MemoryBound {
-  /** The subject's highest memory use in excess of the largest data set. */
+  /** The highest memory use of the server under test, in excess of the largest data set. */
   peakOverhead = 0;
   #largestDataset = 0;
 

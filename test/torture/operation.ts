@@ -7,11 +7,17 @@ export interface Call {
   readonly keys: readonly string[];
   /** The reply may differ between equal servers. */
   readonly unstableReply?: boolean;
-  /** For a nondeterministic command: the command that has the same effect on the shadow, given the reply. */
+  /**
+   * For a nondeterministic command: given its reply, returns a command that has the same effect on the
+   * reference server (shadow.ts).
+   */
   readonly mirror?: (reply: RespValue) => readonly string[];
 }
 
-/** A database and a hash tag. Each namespace has its own copy of the grammar's keys. */
+/**
+ * A database and a hash tag. Each namespace has its own copy of the keys that the random command generator
+ * (test/interop/differential/grammar) uses.
+ */
 export interface Namespace {
   readonly db: number;
   readonly tag: string;

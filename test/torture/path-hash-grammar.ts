@@ -1,4 +1,4 @@
-/** Path hashes, with paths that are prefixes of each other. */
+/** Random commands on path hashes (the PH* commands), with paths that are prefixes of each other. */
 import {
   type Entry,
   entry,

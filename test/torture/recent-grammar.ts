@@ -1,4 +1,7 @@
-/** The options of Valkey 9.2 and the commands of Redis 8.10, which no installed peer has. */
+/**
+ * Random uses of the options of Valkey 9.2 and the commands of Redis 8.10. The installed Valkey and Redis are
+ * too old to have them.
+ */
 import {
   type Entry,
   entry,

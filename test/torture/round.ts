@@ -22,7 +22,7 @@ export interface Settings {
   readonly serverOptions: readonly string[];
   /** The path of valkey-server, if the machine has it. */
   readonly valkey: string | undefined;
-  /** The names of the actions to exclude from walks. */
+  /** The names of the actions to exclude from walks (rounds of random actions, see walk/walk.ts). */
   readonly without: readonly string[];
   /** How long a walk waits before it reports a hang. */
   readonly patienceMs: number;
@@ -150,7 +150,7 @@ export class Round {
     return subject;
   }
 
-  /** Refills the data set, runs `disturb`, and compares the subjects with the shadow. */
+  /** Refills the data set, runs `disturb`, and compares the servers under test with the shadow. */
   async step(name: string, disturb: () => Promise<void>): Promise<void> {
     if (this.stepName !== 'setup' && performance.now() > this.settings.deadline) return;
     this.stepName = name;

@@ -17,12 +17,17 @@ import { Finding } from './walk/process.js';
 import { ACTIONS, takeSteps } from './walk/steps.js';
 import { Walk } from './walk/walk.js';
 
-/** Round 0 checks the generator, rounds 10, 20, ... are scripted, rounds 5, 15, ... are clusters, and the others are walks. */
+/**
+ * Round 0 checks the command generator. Rounds 10, 20, ... are scripted (scenarios.ts), rounds 5, 15, ...
+ * test a cluster (cluster-rounds/), and the others are walks of random actions (walk/).
+ */
 const SCRIPTED_EVERY = 10;
 const FIRST_CLUSTER = 5;
 const WALK = 'walk';
 const CLUSTER = 'cluster';
-/** The number of episodes in a cluster round. `short` is for the single cluster round of a mixed run. */
+/**
+ * The number of periods of faults in a cluster round. `short` is for the single cluster round of a mixed run.
+ */
 const EPISODES = { full: 8, short: 2 };
 
 /** A round of any kind. */
@@ -120,7 +125,10 @@ const clusterCounts = noCounts();
 const coverage = new Coverage(ACTIONS);
 const totals = { passed: 0, failed: 0, walks: 0 };
 
-/** Undefined unless the round is scripted. The seed decides which scenario comes first, since a short run does not reach them all. */
+/**
+ * Returns the scenario of a scripted round, or undefined for other rounds. The seed decides which scenario
+ * comes first, since a short run does not reach them all.
+ */
 function scenarioOf(index: number): Scenario | undefined {
   if (index === 0) return COVERAGE;
   if (index % SCRIPTED_EVERY !== 0) return undefined;
@@ -279,5 +287,5 @@ if (options.round !== undefined) {
 }
 if (onlyClusters) console.log(`total (${clusterMode}): ${describeCounts(clusterCounts)}`);
 console.log(`${totals.passed} passed, ${totals.failed} failed`);
-// The steps of a failed walk may still be waiting.
+// Exit explicitly, because the steps of a failed walk may still be waiting.
 process.stdout.write('', () => process.exit(totals.failed === 0 && totals.passed > 0 ? 0 : 1));

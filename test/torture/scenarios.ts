@@ -1,4 +1,4 @@
-/** The scenarios of scripted rounds. A run takes them in turn. */
+/** The scenarios of scripted rounds (round.ts). A run takes the scenarios in turn. */
 import { Cluster } from './cluster.js';
 import { crashAndRecover } from './crash.js';
 import { MemoryLimit, POLICIES } from './eviction.js';

@@ -38,7 +38,7 @@ process.on('exit', () => {
 export class Server {
   readonly name: string;
   port = 0;
-  /** The connection for administration and for reading the state. */
+  /** The connection for administration and for reading the data set. */
   control!: RespClient;
   /** The connection for the workload, whose commands may block. */
   data!: RespClient;

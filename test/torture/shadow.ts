@@ -13,7 +13,10 @@ export interface Outcome {
   readonly replies: readonly RespValue[];
 }
 
-/** Runs operations on the subject and, through `Shadow.repeat`, on the shadow. Leaves out those that were refused. */
+/**
+ * Runs operations on the subject and, through `Shadow.repeat`, on the shadow. The result leaves out the
+ * operations that the subject refused.
+ */
 export type Executor = (operations: readonly Operation[]) => Promise<Outcome[]>;
 
 /** Leaves out the calls that the subject refused without effect. */

@@ -39,7 +39,10 @@ async function finishJobs(round: Round, cluster: Cluster): Promise<void> {
   await cluster.waitForAgreement();
 }
 
-/** Moves the first node's slots to a stalling target while another snapshot runs. Only FLUSHSLOT may fail a job. */
+/**
+ * Moves the first node's slots to a stalling target while another snapshot runs. A migration job may fail
+ * only because of a FLUSHSLOT.
+ */
 export async function migrateDuringSnapshot(
   round: Round,
   cluster: Cluster,
@@ -74,7 +77,7 @@ export async function migrateDuringSnapshot(
     throw new Error(`${failed.length} jobs failed, but the source kept ${left.length} slots`);
 }
 
-/** The jobs may succeed or fail, but no write may be lost. */
+/** Injects a fault during migrations. The jobs may succeed or fail, but no write may be lost. */
 export async function migrateWithFault(
   round: Round,
   cluster: Cluster,
@@ -96,8 +99,8 @@ export async function migrateWithFault(
     const victim = fault === 'killed source' ? source : target;
     await victim.kill();
     await victim.start();
-    // If the target never answers a failover grant, the slots are unavailable for a while (docs/cluster.md,
-    // "Interrupted handovers").
+    // The source has allowed the target to take the slots (a grant). If the target never answers, the slots
+    // are unavailable for a while (docs/cluster.md, "Interrupted handovers").
     await waitFor('open grants to end', async () =>
       (await jobsOf(source)).every(({ state }) => state !== 'failover-granted'),
     );

@@ -1,4 +1,7 @@
-/** Takes a snapshot under load, loads it into a fresh server, and expects the exact state at its start. */
+/**
+ * Takes a snapshot under load, loads it into a fresh server, and expects exactly the data that existed when
+ * the snapshot began.
+ */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Round } from './round.js';

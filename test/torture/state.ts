@@ -104,7 +104,7 @@ async function readValue(client: RespClient, key: string, type: string): Promise
 /** The union of the servers' keys and function libraries. No client may write meanwhile. */
 export const readState = (...servers: Readable[]): Promise<State> => readKeys(servers, () => true);
 
-/** As `readState`, but of the wanted keys only. Clients may write to the others. */
+/** Like `readState`, but reads only the wanted keys. Clients may write to the other keys meanwhile. */
 export async function readKeys(
   servers: readonly Readable[],
   isWanted: (key: string) => boolean,

@@ -1,4 +1,7 @@
-/** The checks of the torture test's cluster rounds detect their faults, and excuse only what the guarantees allow. */
+/**
+ * The checks of test/torture/cluster-rounds detect lost and wrong data, and accept only the losses that
+ * docs/guarantees.md allows.
+ */
 import { describe, expect, test } from 'vitest';
 import { type Event, Excuses, eventsInLog, type Witness } from '../torture/cluster-rounds/excuses.js';
 import { History, type SlotData, type Write } from '../torture/cluster-rounds/history.js';

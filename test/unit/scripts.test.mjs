@@ -191,7 +191,8 @@ describe('symbol versions', () => {
     const built = versionOf(wait);
     expect(built).toMatch(/^GLIBCXX_3\.4\.\d+$/);
 
-    // notify_one has its oldest version, which is within the limit; wait is lowered to fit it.
+    // notify_one needs only its oldest symbol version, which is within the limit. The version of `wait` is
+    // lowered to fit the limit.
     expect(lowerVersions(file, { GLIBCXX: '3.4.11' })).toEqual([]);
     expect(versionOf(wait)).toBe(built === 'GLIBCXX_3.4.11' ? built : undefined);
     // Symbols that cannot be lowered are reported.

@@ -1,6 +1,9 @@
 /** The requests that a load sends. */
 export interface Work {
-  /** The name of a kvasir-load mix, or the words of a command template, with `;` between commands (see its --help). */
+  /**
+   * The name of a command mix built into kvasir-load (native/bench), or the words of a command template, with
+   * `;` between commands (see kvasir-load --help).
+   */
   send: string | readonly string[];
   /** Exclusive upper bound of `__rand_int__`. */
   keyspace: number;
@@ -18,7 +21,7 @@ export interface FillStep extends Work {
 /** The data in a server when a scenario starts. Scenarios with the same data set may share a process. */
 export interface Dataset {
   name: string;
-  /** DBSIZE once it is filled. */
+  /** DBSIZE once the server is filled. */
   keys: number;
   steps: readonly FillStep[];
 }

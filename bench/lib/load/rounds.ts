@@ -8,7 +8,10 @@ export function inRoundOrder<T>(sides: readonly T[], round: number): T[] {
   return round % 2 === 0 ? [...sides] : sides.toReversed();
 }
 
-/** Takes one value from each side per round until all have ended. After an error, closes the rest. */
+/**
+ * Takes one value from each side per round until all sides have ended. After an error, closes the other
+ * sides.
+ */
 export async function alternate<T>(sides: readonly AsyncGenerator<T, void>[]): Promise<T[][]> {
   const values = sides.map((): T[] => []);
   try {

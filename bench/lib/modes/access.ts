@@ -56,7 +56,10 @@ interface Workload {
   readonly login?: readonly string[];
 }
 
-/** The workloads share a server. The function comes last, because it gives the keys an expiry time. */
+/**
+ * The workloads share a server. The workload that calls a function comes last, because it gives the keys an
+ * expiry time.
+ */
 const WORKLOADS: readonly Workload[] = [
   ...[1, 32].flatMap((depth) =>
     [GET, SET].map((words) => ({
@@ -91,7 +94,7 @@ const WORKLOADS: readonly Workload[] = [
   },
 ];
 
-/** Resolves when the clients of a load are connected, or it has ended. */
+/** Resolves when the clients of a load are connected, or when the load has ended. */
 async function connected(server: BenchServer, load: Promise<unknown>): Promise<void> {
   let ended = false;
   const end = () => {
@@ -170,7 +173,7 @@ export async function accessBench(settings: ModeSettings, benchmark: ValkeyBench
   const results: ScenarioResult[] = [];
   try {
     execFileSync('openssl', ['req', '-x509', ...about, '-keyout', pem, '-out', pem], { stdio: 'ignore' });
-    // A second build of Valkey may lack TLS, so it skips those rows.
+    // A second build of Valkey may lack TLS, so it is left out of the TLS rows.
     const hasTls = ({ id }: ServerProgram): boolean => id !== 'valkey2' && workloads.some(({ tls }) => tls);
     const sides: Side[] = [];
     for (const program of programs) sides.push(await start(program, settings, hasTls(program) ? pem : null));

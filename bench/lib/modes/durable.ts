@@ -42,7 +42,10 @@ async function countSets(server: BenchServer): Promise<number> {
   return commandStats(await server.client.command('INFO', 'commandstats'), 'set').calls;
 }
 
-/** Waits until the replica has every write and, in durable mode, until the primary counts it as in sync. */
+/**
+ * Waits until the replica has every write and, with durable-replication, until it is in the primary's in-sync
+ * set.
+ */
 async function caughtUp({ title, guarantee, servers: [primary, replica] }: Shard): Promise<void> {
   await until(`the replica of ${title}`, async () => {
     const info = await primary.client.command('INFO', 'replication');
@@ -105,7 +108,7 @@ async function measure(
   };
 }
 
-/** The medians of each side. The first side is the baseline. */
+/** One table row per compared setup, with its medians. The first setup is the baseline. */
 export function durableRows(
   depth: number,
   titles: readonly string[],

@@ -24,7 +24,7 @@ const script = (count: number, call: string): string[] => [
 
 interface DataSet {
   readonly fill: string[];
-  /** Each works on a fresh copy `k` of the key `source`. */
+  /** Each command works on a fresh copy `k` of the key `source`. */
   readonly commands: readonly string[];
   readonly duringSave?: true;
 }
@@ -74,7 +74,8 @@ async function isBusy({ client }: BenchServer): Promise<boolean> {
 /** Sends the commands and discards their replies. Pings on another connection until saving and freeing have ended too. */
 async function measure(server: BenchServer, commands: readonly string[][]): Promise<Stall> {
   let [tail, commandMs, longestPingMs] = ['', 0, 0];
-  // One buffer for all reads: allocating and collecting the reply would delay this process's PINGs.
+  // One buffer for all reads: allocating and garbage-collecting a large reply would delay this process's
+  // PINGs.
   const buffer = Buffer.alloc(64 * 1024);
   const callback = (size: number): boolean => {
     tail = (tail + buffer.toString('latin1', Math.max(0, size - 64), size)).slice(-64);

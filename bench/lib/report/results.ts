@@ -77,7 +77,7 @@ export interface ScenarioResult {
   title: string;
   metric: Metric;
   load: string;
-  /** For an open loop: the request rate of all sides, per second. */
+  /** For an open loop: the requests per second, which is the same for all compared servers. */
   rate: number | null;
   /** The worst acceptable ratio, if one is set. */
   target: number | null;
@@ -92,7 +92,7 @@ export interface ScenarioResult {
   ratio: number;
   ratioMin: number;
   ratioMax: number;
-  /** The range of the samples as a share of their median, for the noisier side. */
+  /** The range of the samples as a share of their median, for the noisier of the compared servers. */
   spread: number;
   noisy: boolean;
 }

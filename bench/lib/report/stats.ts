@@ -36,8 +36,8 @@ function spreadOf(side: SideResult, metric: Metric): number {
 }
 
 /**
- * Compares the sides of one scenario. `samples` maps `kvasir` and one or more peers to their rounds, in the same order. The peer
- * with the best median, apart from `redis`, counts as Valkey.
+ * Compares the servers of one scenario. `samples` maps `kvasir` and one or more peers to their rounds, in the
+ * same order. Among the peers other than `redis`, the one with the best median is reported as Valkey.
  */
 export function compare(
   scenario: Pick<ScenarioResult, 'name' | 'section' | 'title' | 'metric' | 'load' | 'rate' | 'target'>,

@@ -15,7 +15,7 @@ interface Row {
   keyspace: number;
   valueSize?: number;
   subscribers?: number;
-  /** The depths that belong to the standard set. Default: both. */
+  /** The pipeline depths that are measured by default. If omitted, all of DEPTHS. */
   standard?: readonly number[];
 }
 

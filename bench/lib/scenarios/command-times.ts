@@ -34,8 +34,8 @@ export function simdDataset(): Dataset {
 
 /**
  * Commands dominated by a loop over bytes, measured with Kvasir's fastest SIMD kernels and with AVX2, which
- * Valkey uses. PFCOUNT of one key answers from its cache, so SETBIT first marks that stale (the top bit of
- * the header's last byte).
+ * Valkey uses. PFCOUNT of one key answers from its cache, so a SETBIT first marks the cache as stale (the top
+ * bit of the header's last byte).
  */
 export function commandTimeScenarios(avx512: boolean): CommandTimeScenario[] {
   const data = simdDataset();

@@ -41,7 +41,8 @@ async function driftValueSizes(server: BenchServer, load: OwnLoad, sizes: readon
     const connections = ['--clients', 4, '--pipeline', valueSize < 4000 ? 64 : 4];
     const work = ['--requests', requests, '--keyspace', 10 * requests, '--value-size', valueSize];
     await load.invoke(server, [...connections, ...work, '--', 'SET', key, '__data__'].map(String));
-    // Touch the lowest twentieth of the key numbers. They were written in random order.
+    // Touch the lowest twentieth of the key numbers. Keys were written in random order, so these keys are
+    // scattered in memory.
     const hot = Math.ceil(requests / 2);
     await load.fill(server, [{ send: ['TOUCH', key], requests: hot, keyspace: hot, valueSize: 0 }]);
   }

@@ -52,7 +52,7 @@ type Samples = Map<string, Sample[]>;
 
 /** Memory hardly differs from run to run. */
 const MEMORY_ROUNDS = 1;
-/** Expiry takes over a minute per side, so it runs once per this many rounds. */
+/** Expiry takes over a minute per server, so it runs once per this many rounds. */
 const ROUNDS_PER_EXPIRY = 5;
 /** The time from setting the fields to the first deadline, and from the last deadline to the end of the probing. */
 const EXPIRY_LEAD_MS = 8000;
@@ -60,22 +60,28 @@ const EXPIRY_TAIL_S = 2;
 const PROBE_MS = 5;
 /** Filling and saving are slow, so they run once per this many rounds. */
 const ROUNDS_PER_PERSISTENCE = 5;
-/** The duration of the load during a save or a full sync, and how long it runs before that starts. */
+/**
+ * The duration of the load during a save or a full sync, and how long the load runs before the save or sync
+ * starts.
+ */
 const TASK_LOAD_S = 10;
 const TASK_LEAD_S = 1;
 /** A server that falls behind the open-loop schedule may reply many seconds late. */
 const TASK_DRAIN_S = 120;
-/** If mean reply sizes differ by more than this, the sides did different work. Short replies are exempt: a digit may differ. */
+/**
+ * If mean reply sizes differ by more than this, the compared servers did different work. Short replies are
+ * exempt: a digit may differ.
+ */
 const REPLY_TOLERANCE = 0.25;
 const COMPARED_REPLY_BYTES = 100;
 
 /**
- * A single host stall of a few milliseconds determines the p99 of its second. So latency runs last this many times longer, which
- * spreads such stalls evenly over the sides.
+ * A single host stall of a few milliseconds determines the p99 of a one-second run. So latency runs last this
+ * many times longer than other runs, which spreads such stalls evenly over the compared servers.
  */
 const LATENCY_TIMES = 3;
 
-/** How long each side is under load in a round. */
+/** How long each server is under load in a round. */
 function secondsOf(s: Timed, { seconds }: TimeSettings): number {
   if (headlineOf(s) === 'valkey-benchmark') return wholeSeconds(seconds);
   if (s.kind === 'command') return seconds * 0.5;
@@ -190,8 +196,8 @@ class Measurement {
   }
 
   /**
-   * Runs one round of scenarios that share data and server options. Starts and fills a fresh process per side, then runs each
-   * scenario on each side in turn, with the other sides paused.
+   * Runs one round of scenarios that share data and server options. Starts and fills a fresh process for each
+   * compared server, then runs each scenario on each server in turn, with the other servers paused.
    */
   private async round(scenarios: readonly Timed[], round: number): Promise<void> {
     const { programs, redis, serverCore, own, progress } = this.settings;
@@ -273,7 +279,7 @@ class Measurement {
     const first = scenarios[0]!;
     const { work, clients, hashes, fields } = first;
     const request: LoadRequest = { work, clients, pipeline: 1, seconds, warmup, seed: round + 1 };
-    // Valkey goes first in the first round, since its peak sets the rate.
+    // Valkey goes first in the first round, since its peak throughput sets the request rate for all servers.
     for (const program of inRoundOrder([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${fields} fields in ${hashes} hashes`);
       const server = await BenchServer.start(program, serverCore, []);
@@ -304,7 +310,7 @@ class Measurement {
     const { programs, serverCore, loadCore, own, seconds, warmup, progress } = this.settings;
     const first = scenarios[0]!;
     const { task, work, clients } = first;
-    // Valkey goes first in the first round, since its peak sets the rate.
+    // Valkey goes first in the first round, since its peak throughput sets the request rate for all servers.
     for (const program of inRoundOrder([...programs].reverse(), round)) {
       progress(`round ${round + 1}: ${program.id}: ${task}, ${first.dataset.name}`);
       const aof = task === 'load-aof' ? ['--appendonly', 'yes'] : [];

@@ -81,7 +81,8 @@ export function appendOnlyScenarios(keys: number, valueSize: number): LoadScenar
         clients: CLIENTS,
         pipeline,
         dataset: strings(keys, valueSize),
-        // Otherwise a rewrite triggered by the fill would still be running.
+        // Turn automatic rewrites off, or a rewrite triggered by filling the server would run during the
+        // measurement.
         serverArgs: [
           ...['--appendonly', 'yes', '--appendfsync', policy],
           ...['--auto-aof-rewrite-percentage', '0'],

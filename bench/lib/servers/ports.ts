@@ -1,9 +1,9 @@
 import { createServer } from 'node:net';
 
 /**
- * Returns a function that hands out free loopback ports from [first, first + count), in rotation. It starts at a random one, to
- * avoid sockets left by a previous run. The range should lie below the ephemeral ports, or an outgoing connection could take a
- * port first.
+ * Returns a function that hands out free loopback ports from [first, first + count), in rotation. It starts
+ * at a random port, to avoid sockets left by a previous run. The range should lie below the ephemeral ports,
+ * or an outgoing connection could take a port first.
  */
 export function portsOf(first: number, count: number): () => Promise<number> {
   let given = Math.floor(Math.random() * count);

@@ -64,6 +64,6 @@ test('an HTTPS connection does not outlast the authority of its certificate', as
   expect(await get('/metrics')).toMatchObject({ status: 200, headers: { connection: 'keep-alive' } });
   await admin.send('CONFIG', 'SET', 'tls-ca-cert-file', certificates.path('stranger.crt'));
   expect((await get('/metrics')).headers.connection).toBe('close');
-  // Node may also reset the connection.
+  // Node may reset the connection instead of answering with 401.
   expect(await status('/metrics').catch(() => 401)).toBe(401);
 });

@@ -1,4 +1,5 @@
-// A transaction runs to its end even if its client is closed midway. It must not outlive its user's rights.
+// A transaction runs to its end even if its client is closed midway. It must not keep rights that its user
+// has lost.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';

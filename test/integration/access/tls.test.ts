@@ -121,7 +121,7 @@ describe('clients', () => {
   test('clean shutdown: by the server after QUIT, and by the client', async () => {
     const client = await secure();
     expect(await client.send('QUIT')).toBe('OK');
-    // Without a close_notify this would be an error.
+    // If the server sent no close_notify, this would be an error.
     await client.closed();
     const other = await secure();
     const id = await other.send('CLIENT', 'ID');

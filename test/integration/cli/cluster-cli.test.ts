@@ -312,7 +312,8 @@ describe.each(kinds)('on nodes of %s', (_kind, kind) => {
     const started = await cluster(kind, 3);
     const [a, b, c] = started as [CliNode, CliNode, CliNode];
     await c.client.send('SET', 'foo', 'bar');
-    // The claim has no new epoch that would settle the conflict at once, and other nodes only learn of it from later bus messages.
+    // `a` claims the slot without a new epoch, so the conflict is not resolved at once. Other nodes learn of
+    // the claim only from later bus messages.
     await sends(a.client, `CLUSTER DELSLOTS ${SLOT_OF_FOO}`);
     await sends(a.client, `CLUSTER ADDSLOTS ${SLOT_OF_FOO}`);
     const output = await runCli(['fix', b.address, '--yes']);

@@ -113,7 +113,7 @@ test('Unix sockets, --askpass and TLS', async () => {
   execFileSync('openssl', ['rehash', authorities]);
   expect(await ping('--tls-ciphers', 'ECDHE+AESGCM')).toEqual(success('PONG\n'));
   expect(await ping('--sni', 'other.example')).toMatchObject(failure('ALTNAME'));
-  // The server does not offer this suite.
+  // The server does not offer this cipher suite.
   expect(await ping('--tls-ciphersuites', 'TLS_AES_128_CCM_8_SHA256')).toMatchObject(
     failure('could not connect'),
   );

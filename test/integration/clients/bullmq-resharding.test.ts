@@ -67,7 +67,8 @@ async function startWorkload(name: string) {
       await producer;
       await expect.poll(async () => [errors, await queue.getCompletedCount()]).toEqual([[], added]);
       expect(runs.sort((a, b) => a - b)).toEqual(range(added));
-      // No job is active. A graceful close can wait forever for the blocking read that it has just disconnected.
+      // Force the close, which is safe because no job is active. A graceful close can wait forever for the
+      // blocking read that it has just disconnected.
       await worker.close(true);
       await queue.obliterate();
     },

@@ -142,7 +142,7 @@ test('a scheduler repeats a job; a limiter holds the queue to its rate', async (
   const begun = performance.now();
   await jobs.upsertJobScheduler('tick', { every: 50, limit: 6 }, { name: 'tick' });
   await all;
-  // Two jobs in each window of 300 ms, whose key expires: the sixth falls into the third window.
+  // The limiter allows two jobs per window of 300 ms, so the sixth job falls into the third window.
   expect(starts).toHaveLength(6);
   expect(starts[5]! - begun).toBeGreaterThan(590);
 });

@@ -141,8 +141,8 @@ test('maintenance and crashes lose no confirmed write and no saved key', {
     expect(await tool(0, 'rebalance', seed, '--by', 'keys', '--weight', `${heavy}=3`)).toContain(
       'slots moved',
     );
-    // Crash the nodes before the rolling restart, which saves, so that they load files from before the
-    // rebalance.
+    // Crash the nodes first, so that they load files from before the rebalance. The rolling restart would
+    // save new files.
     for (const server of [...(await withRole('slave')), ...(await withRole('master'))]) {
       await waitForWrites();
       log(`Killing ${server.port} after ${history.count} confirmed writes`);

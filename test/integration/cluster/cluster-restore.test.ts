@@ -106,7 +106,7 @@ test('a restore that would drop data is refused', async () => {
   expect(
     await restore(1, copyOfBackup(([first]) => Object.assign(first!, { cluster_errors: 1 })).directory),
   ).toContain('had errors');
-  // The key "hash" is in the file of a node that, by this map, has lost its slot.
+  // Edit the backup's slot map, so that the key "hash" is in the file of a node that has lost the key's slot.
   const slot = Number(await client.send('CLUSTER', 'KEYSLOT', 'hash'));
   const reassign = (importing: object) => (nodes: Record<string, unknown>[]) => {
     const holder = nodes.find(({ slots }) =>

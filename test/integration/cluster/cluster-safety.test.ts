@@ -1,6 +1,6 @@
 /**
- * Cases that the simulator cannot cover: files at a restart, the write lease in the core, and real name
- * lookups.
+ * Cases that the simulator cannot cover: files at a restart, the core's time limit for accepting writes (the
+ * write lease), and real name lookups.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -96,7 +96,8 @@ describe('a cluster', { timeout: 120_000 }, () => {
     await expect(
       writer.pipeline([['MULTI'], ['INCR', KEY], ['DEBUG', 'SLEEP', 3.2], ['EXEC']]),
     ).rejects.toThrow();
-    // With two shards, no election succeeds without this primary's vote, so the write succeeds after a wait.
+    // With two shards, no election succeeds without this primary's vote. So it stays the primary, and accepts
+    // the write after a wait.
     await expect.poll(() => primary!.client.send('SET', KEY, 'later')).toBe('OK');
   });
 

@@ -70,7 +70,7 @@ test('conditions are routed with the queued commands', async () => {
   const members = await startCluster(2);
   onTestFinished(async () => void (await Promise.all(members.map(({ server }) => server.stop()))));
   const { client } = members[0]!;
-  // The tag b is in slot 3300 on this node, and a on the other.
+  // The tag {b} is in slot 3300, on this node. The key `a` is on the other node.
   expect(await exec(client, 'NX {b}1', 'SET {b}2 x')).toEqual(['OK']);
   expect(await exec(client, 'NX f', 'SET {b}2 y')).toMatchObject(error(/^CROSSSLOT/));
   expect(await exec(client, 'NX a NX b')).toMatchObject(error(/^CROSSSLOT/));

@@ -23,8 +23,8 @@ const untilBusy = (client: RespClient) => expect.poll(() => client.send('PING'))
 
 test('CONFIG SET hz leaves the arguments of pipelined requests intact', async () => {
   const { client } = await start();
-  // The read that ends a big argument also puts the next requests into a buffer that the cron would shrink.
-  // If it did, one of the SETRANGEs would reuse the freed memory.
+  // The read that ends a big argument also puts the next requests into a buffer that the cron must not shrink
+  // yet. If the cron shrank it, one of the SETRANGEs would reuse the freed memory.
   for (let size = 33_000; size < 66_000; size += 4000) {
     client.write(`*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$100000\r\n${'x'.repeat(99_999)}`);
     await sleep(200);

@@ -104,7 +104,8 @@ async function drive(
           ...words.map((word) => ['OBJECT', 'FREQ', word]),
         ])
         .catch((cause) => {
-          // A checked build asserts the same property, and aborts.
+          // A build with assertions (`npm run test:checked`) checks the same property, and aborts if it is
+          // violated.
           throw new Error(`no reply to ${request.join(' ')}`, { cause });
         });
       const touched = words.filter((_, at) => replies[words.length + 3 + at] !== UNTOUCHED);

@@ -145,7 +145,8 @@ test('events, ACL, memory and defragmentation', async () => {
   expect(await client.send('ACL', 'CAT', 'pathhash')).toHaveLength(12);
 
   const clients = await number('connected_clients');
-  // Another client, so that the buffers of its large request are gone before the measurement.
+  // Fill through another client, and close it, so that the buffers of the large request are gone before the
+  // measurement.
   await run(subscriber, 'UNSUBSCRIBE', ...FILL);
   subscriber.close();
   await expect.poll(() => number('connected_clients')).toBe(clients - 1);

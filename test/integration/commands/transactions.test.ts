@@ -241,7 +241,8 @@ test('a transaction that is certain to be discarded keeps no queued commands', a
   await a.pipeline([['WATCH', 'k', 'l'], ['MULTI'], ['SET', 'x', 'y']]);
   expect([await field('multi'), await field('watch')]).toEqual(['1', '2']);
   await b.send('SET', 'k', 'changed');
-  // The transaction is certain to fail, so its keys are unwatched at once. After a flush, that is left to EXEC.
+  // The transaction is certain to fail, so its keys are unwatched at once. If a flush had changed the key,
+  // they would stay watched until EXEC.
   expect([await field('multi'), await field('watch')]).toEqual(['0', '0']);
   await a.send('SET', 'x', 'z');
   expect(await field('multi')).toBe('0');

@@ -308,7 +308,8 @@ describe('limits', () => {
     await until(async () => (await list(admin, 'FLAGS', 'b')).length === 2);
     await admin.send('CLIENT', 'UNPAUSE');
     expect(await other.readReply()).toBe('OK');
-    // 32 KB of 8-byte requests were already buffered, and another 32 KB may have been read since.
+    // `greedy` runs at most two reads' worth of 8-byte requests first: 32 KB that were already buffered, and
+    // 32 KB that may have been read since.
     expect(Number(await other.readReply())).toBeLessThanOrEqual((2 * 32 * 1024) / 8);
     for (let i = 1; i <= total; i++) expect(await greedy.readReply()).toBe(i);
   });

@@ -23,7 +23,7 @@ test('a request of a client that was reset does not run for a new client', async
     reader.write(`XREADGROUP GROUP g c BLOCK 0 STREAMS s${i} >\r\nECHO for-reader-${i}\r\n`);
   }
   await untilInfo('blocked_clients', readers.length);
-  // Eviction in the background wakes the readers, which are reset while the server sleeps.
+  // The readers reset their connections while the server sleeps. Then eviction in the background wakes them.
   const replies = admin.pipeline([
     ['DEBUG', 'LOG', 'sleeping'],
     ['DEBUG', 'SLEEP', 0.5],

@@ -46,7 +46,8 @@ describe('requests', () => {
     expect(await exchange(pieces)).toBe(`+PONG\r\n+OK\r\n$300000\r\n${value}\r\n+OK\r\n`);
   });
 
-  // A request with the same prefix as the previous one is for the same command, also if requests in between took another path.
+  // The server assumes that a request with the same prefix as the previous one is for the same command. That
+  // must hold even if requests in between took another parsing path.
   test('short requests of one command, and others between them', async () => {
     const value = 'v'.repeat(20_000);
     const said = 'to be said';

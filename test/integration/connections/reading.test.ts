@@ -101,7 +101,7 @@ test('input that arrived while the client was blocked is read when it resumes', 
   const client = await server.connect();
   client.write(encodeCommand(['BLPOP', 'queue', 0]));
   await expect.poll(async () => admin.send('INFO', 'clients')).toContain('blocked_clients:1\r\n');
-  // More than one read takes. It ends with half a request, so that the rest is read separately.
+  // Send more than one read takes. The input ends with half a request, so that the rest is read separately.
   client.write(`${'PING\r\n'.repeat(20_000)}*2\r\n$4\r\nECHO\r\n$3\r\nab`);
   expect(await admin.send('LPUSH', 'queue', 'element')).toBe(1);
   expect(await client.readReply()).toEqual(['queue', 'element']);

@@ -238,7 +238,7 @@ test('a volume with only an RDB file is refused, and the remedy loads it', async
     code: 1,
     stderr: expect.stringContaining('Rename dump.rdb to appendonly.aof, or pass --appendonly no.'),
   });
-  // Redis 6 leaves an empty AOF when it is started with appendonly on such a volume.
+  // Redis 6 leaves an empty AOF when it is started with appendonly on a volume that has only an RDB file.
   writeFileSync(join(volume, 'appendonly.aof'), '');
   const server = run();
   await expect.poll(() => server.stdout + server.stderr).toMatch(/Ready to accept|FATAL/);

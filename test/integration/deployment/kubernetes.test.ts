@@ -145,7 +145,7 @@ test('a node that loads or synchronizes is alive but not ready, and is not promo
   const primary = await primaryOf(cluster, 5);
   const probes = async () => [await cluster.probe(5, 'liveness'), await cluster.probe(5, 'readiness')];
   const client = await cluster.connect(primary);
-  // The primary accepts the writes with its own tag. They make the replica's AOF slow to load.
+  // The primary accepts only the writes whose tag it owns. Those writes make the replica's AOF slow to load.
   const writes = TAGS.flatMap((tag) => Array.from({ length: 5000 }, (_, n) => ['SET', `{${tag}}${n}`, n]));
   await client.pipeline([...writes, ['WAIT', 1, 0]]).finally(() => client.close());
   // key-load-delay applies only to the AOF's base.

@@ -27,7 +27,7 @@ test.each([false, true])("one server's data does not count in another (worker: %
     expect(await info(small, 'lazyfreed_objects')).toBe(0);
   };
 
-  // Slabs, mapped tables, large objects and the script cache.
+  // Allocate each kind of memory: slabs, mapped tables, large objects and the script cache.
   await big.call('DEBUG', 'POPULATE', 400_000);
   await big.call('SETRANGE', 'long', 20 * MB, 'x');
   await big.call('SCRIPT', 'LOAD', `return '${'x'.repeat(MB)}'`);

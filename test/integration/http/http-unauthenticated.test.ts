@@ -13,7 +13,7 @@ test.each([
   ['requests that Node answers itself', 'GET / HTTP/1.1\r\nHost: localhost\r\nExpect: x\r\n\r\n'],
 ])('a flood of %s is cut off and needs no heap', async (_name, request) => {
   const port = await freePort();
-  // Queuing one read of each connection would exhaust this heap.
+  // This heap would be exhausted if the server queued the requests of one read from each connection.
   const env = { NODE_OPTIONS: '--max-old-space-size=48' };
   const server = await startKvasir(['--http-port', `${port}`, '--requirepass', 'secret'], { env });
   onTestFinished(() => server.kill());
@@ -23,8 +23,8 @@ test.each([
   expect(await status('/healthz')).toBe(200);
   const closed = sockets.map((socket) => new Promise((resolve) => socket.resume().on('close', resolve)));
   process.kill(server.pid, 'SIGSTOP');
-  // Node may pause a connection so that it stays below the limit. It is then served completely, and `last`
-  // closes it.
+  // Node may pause a connection, which then stays below the server's limit and is served completely. `last`
+  // closes such a connection.
   const last = PROBE.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n');
   for (const socket of sockets) socket.write(request.repeat(2000) + last);
   process.kill(server.pid, 'SIGCONT');

@@ -227,7 +227,7 @@ test('TLS: client certificates, other nodes and a new certificate', async () => 
   expect(await status('/healthz', anonymous)).toBe(200);
   expect(await status('/metrics', anonymous)).toBe(401);
   expect(await status('/metrics', certificates.client())).toBe(200);
-  // Node may also reset the connection.
+  // Node may reset the connection instead of answering with 401.
   expect(await status('/metrics', certificates.client('stranger')).catch(() => 401)).toBe(401);
 
   const options = await node();

@@ -71,8 +71,8 @@ test('a cluster node defragments during a save', async () => {
   expect(await info('rdb_bgsave_in_progress')).toBe(1);
   await client.send('BGSAVE', 'CANCEL');
   await reaches('rdb_bgsave_in_progress', (saving) => saving === 0);
-  // The next save relies on the snapshot walk bits that the cancelled save left on entries that
-  // defragmentation has moved.
+  // The cancelled save left its "visited" bits on entries that defragmentation has moved. The next save
+  // relies on those bits.
   await client.send('CONFIG', 'SET', 'rdb-key-save-delay', 0);
   await client.send('DEBUG', 'RELOAD');
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);

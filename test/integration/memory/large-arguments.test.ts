@@ -115,7 +115,8 @@ describe('TypeScript handlers', () => {
     'EVAL return(ARGV) 0',
   ].map((line) => line.split(' '));
 
-  // The heap limit allows about 32 MB of the first unit and 8 MB of the second. The third is refused.
+  // The heap limit allows an argument of about 32 MB of 'x', and 8 MB of '1 '. An argument of spaces is
+  // refused.
   test.each([
     ['x', Math.max(8, (8 * SWEEP_BYTES) / MB)],
     ['1 ', 8],
@@ -186,7 +187,8 @@ describe('TypeScript handlers', () => {
 describe('CONFIG SET', () => {
   useServer();
 
-  // Parameters of these types share their parser. Addresses are left out, because they would be looked up.
+  // Returns a name that is equal for parameters with the same parser. Addresses are left out of the test,
+  // because the server would resolve them.
   const parserOf = (parameter: Parameter) =>
     parameter.type === 'int'
       ? parameter.unit

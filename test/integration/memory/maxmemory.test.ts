@@ -168,7 +168,8 @@ test('oversized clients are evicted before keys, also within one loop iteration'
   const limit = String((await info('used_memory')) + 5_000_000);
   await client.send('CONFIG', 'SET', 'maxmemory-clients', '3000000');
   await client.send('CONFIG', 'SET', 'maxmemory', limit, 'maxmemory-policy', 'allkeys-lru');
-  // All are read in the next loop iteration, and request more than the sockets and the memory limit can hold.
+  // The server reads all these clients in the loop iteration after the sleep. They request more than the
+  // sockets and the memory limit can hold.
   const slept = client.send('DEBUG', 'SLEEP', '0.3');
   for (const other of others) other.write('GET key:1\r\n'.repeat(100));
   expect(await slept).toBe('OK');

@@ -79,7 +79,8 @@ describe('standalone', () => {
   });
 
   test.skipIf(SANITIZED)('no memory for the stack of a thread', async () => {
-    // A thread's stack is as large as the limit for the main stack.
+    // A thread's stack is as large as the limit for the main stack, so a high limit makes thread creation
+    // fail.
     const wrapper = [...NO_CORE, `--stack=${256 * MB}`];
     const { client, leave, logAfterAbort } = await startWithLogFile([], { wrapper });
     leave(100 * MB);

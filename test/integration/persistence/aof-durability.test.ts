@@ -26,7 +26,7 @@ async function replicaOf(primary: DiskServer, replica: DiskServer): Promise<void
   await linked(replica.client);
 }
 
-/** Acknowledges increments of `counter` until a full disk has stopped them, and returns its value. */
+/** Increments `counter` until a full disk stops the writes, and returns the value of `counter`. */
 async function countUntilFull({ client, disk }: DiskServer, path = '*'): Promise<string> {
   await client.send('INCR', 'counter');
   await client.send('WAITAOF', 1, 0, 0);
@@ -185,7 +185,8 @@ describe('a failed fsync', () => {
   test('of the directory keeps writes in the increment that the synced manifest names', async () => {
     const server = await DiskServer.start(...ALWAYS);
     const { client, disk } = server;
-    // The first directory sync precedes the new manifest, and the second follows it.
+    // One directory sync precedes the rename of the new manifest, and another follows it. Hold the rename, so
+    // that only the second sync fails.
     const rename = disk.hold('rename', { path: '*.manifest' });
     const reply = client.send('BGREWRITEAOF');
     await expect.poll(() => disk.calls().at(-1)?.outcome).toBe('held');

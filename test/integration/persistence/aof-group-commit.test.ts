@@ -7,7 +7,9 @@ import { DiskServer } from '../../support/disk-servers.js';
 
 const INCREMENT = { path: '*.incr.aof' };
 
-/** Resolves while the server executes a write of one client, and the write of another is in its socket. */
+/**
+ * Resolves while the server executes one client's write, and another client's write is waiting in its socket.
+ */
 async function startWithLateWrite() {
   const server = await DiskServer.start('--appendonly', 'yes', '--appendfsync', 'always');
   const { disk, client: early } = server;

@@ -238,7 +238,7 @@ describe('loading', () => {
 
   test('an expired key is deleted before the first client is served', async () => {
     const directory = written(command('SET', 'past', '1', 'PXAT', '1000') + set('a'));
-    // The periodic expiry cycle would only run a second later.
+    // With hz 1, the periodic expiry cycle first runs a second later, so it cannot be what deletes the key.
     const server = await start(directory, '--hz', '1', '--enable-debug-command', 'yes');
     const client = await server.connect();
     await client.send('DEBUG', 'SET-ACTIVE-EXPIRE', '0');

@@ -123,7 +123,7 @@ describe('BGSAVE', () => {
     await fill(client, 20);
     await client.send('BGSAVE');
     expect((await info(client)).get('current_save_keys_total')).toBe('400');
-    // This counts the keys that the keyspace walk has passed to the writer thread, which may lag far behind.
+    // This counts the keys that the snapshot has passed to the writer thread, which may lag far behind.
     await expect.poll(async () => (await info(client)).get('current_save_keys_processed')).toBe('400');
     expect((await info(client)).get('current_fork_perc')).toBe('100.00');
     expect(await client.send('BGSAVE', 'CANCEL')).toBe('Background saving cancelled');
@@ -135,7 +135,7 @@ describe('BGSAVE', () => {
     expect(fields.get('rdb_last_bgsave_status')).toBe('ok');
     expect(existsSync(join(server.directory, 'dump.rdb'))).toBe(false);
     expect(readdirSync(server.directory).filter((name) => name.startsWith('temp-'))).toEqual([]);
-    // The state left by the cancelled walk is cleaned up, so any number of later saves work.
+    // The state left by the cancelled snapshot is cleaned up, so any number of later saves work.
     await client.send('CONFIG', 'SET', 'rdb-key-save-delay', 0);
     for (let i = 0; i < 6; i++) {
       await until(client, 'rdb_bgsave_in_progress', '0');

@@ -43,7 +43,8 @@ describe('a shard with durable-replication', () => {
 
   test('commits none of the writes of a new primary that a member lacks', async () => {
     const [first, second] = await start(3, '--cluster-node-timeout', '60000');
-    // `second` wins the election, but never receives the message that its ballot is accepted.
+    // `second` wins the election, but never learns that its ballot is accepted
+    // (docs/internals/durable-replication.md).
     await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
     await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
     expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');
@@ -83,8 +84,8 @@ describe('a shard with durable-replication', () => {
   test('leads without a majority of keepers after a takeover', async () => {
     const [first, second] = await start(1, '--cluster-node-timeout', '60000');
     await set(first, 'value');
-    // `second` wins the election, but gets no further durable-replication message from the only keeper
-    // (docs/internals/durable-replication.md).
+    // `second` wins the election, but gets no further durable-replication message. So it lacks the majority
+    // of primaries that it needs to accept writes.
     await second.client.send('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', MODULE_MESSAGE);
     await second.client.send('CONFIG', 'SET', 'cluster-manual-failover-timeout', WAIT_MS);
     expect(await second.client.send('CLUSTER', 'FAILOVER', 'FORCE')).toBe('OK');

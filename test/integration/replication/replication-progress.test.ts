@@ -88,7 +88,7 @@ test('a replica with slow iterations reads more of the log in each', async () =>
   await primary.client.pipeline(Array(800).fill(['SET', 'k', 'v'.repeat(10_000)]));
   const offset = await count(primary, 'master_repl_offset');
   process.kill(replica.server.pid, 'SIGCONT');
-  // Two busy clients in turn, so that the loop never runs an iteration without one of them.
+  // Two busy clients take turns, so that every loop iteration serves at least one of them.
   const clients = await Promise.all([replica.server.connect(), replica.server.connect()]);
   const before = await count(replica, 'eventloop_cycles');
   const busy = async (client: RespClient): Promise<void> => {

@@ -312,7 +312,8 @@ describe('a replica of Kvasir', () => {
       await same(primary.client, middle.client);
       await follow(last, middle);
       await linked(last.client);
-      // The replication stream does not repeat the SELECT.
+      // The replication stream does not repeat the SELECT, so `last` must have learned the database from its
+      // full sync.
       await primary.client.send('SET', 'after', '2');
       await same(primary.client, middle.client);
       await same(middle.client, last.client);

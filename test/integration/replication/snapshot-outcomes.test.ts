@@ -40,8 +40,8 @@ async function beginSync(primary: Node, replica: Node): Promise<void> {
 }
 
 /**
- * Checks that replication recovers. The writes would reveal being applied twice, and the BGSAVE makes a
- * snapshot that a stale replica would be sent.
+ * Checks that replication recovers. INCR and RPUSH would reveal a write that is applied twice. The BGSAVE
+ * makes a snapshot that would wrongly be sent to a replica left over from the failed sync.
  */
 async function expectRecovery(primary: Node, replica: Node): Promise<void> {
   await primary.client.pipeline([['INCR', 'counter'], ['RPUSH', 'list', 'a'], ['BGSAVE']]);

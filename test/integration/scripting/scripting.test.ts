@@ -147,7 +147,10 @@ test('a function can recurse as deeply as in Valkey, but not endlessly', async (
   expect(textOf(await a.send('EVAL', source, '0', '-1'))).toContain('user_script:1: stack overflow');
 });
 
-/** Pairs of a function and the error that Valkey gives for it. Our built-in functions must not count as callers in the position. */
+/**
+ * Pairs of a function and the error that Valkey gives for it. Our built-in functions must not count as
+ * callers when the error's source position is determined.
+ */
 const errorPositions = [
   ['f', 'two'],
   ['function() f() end', 'user_script:1: two'],

@@ -90,7 +90,7 @@ async function sweep(kind: 'file' | 'socket', scenario: (inject: Inject) => Prom
     for (const mode of ['once', kind === 'file' ? 'lasting' : 'event'] as const)
       fired += Number((await run(site, mode)).fired);
   }
-  // A few sites depend on timing.
+  // Each site is tried in two modes. A few sites depend on timing, so not every fault fires.
   expect(fired).toBeGreaterThan(sites.size);
 }
 

@@ -21,7 +21,7 @@ const END_WINDOW = [
   ['HOTKEYS', 'GET'],
 ];
 
-/** Runs the commands in one transaction, so that a sampling window ends only where the commands end it. */
+/** Runs the commands in one transaction, so that time cannot end a sampling window between them. */
 async function transaction(commands: string[][]): Promise<unknown[]> {
   return (await client.pipeline([['MULTI'], ...commands, ['EXEC']])).at(-1) as unknown[];
 }
@@ -103,7 +103,7 @@ test('a sample finds the hot keys of a periodic workload among many cold ones', 
   const [entries, info, , , afterOff] = replies.slice(-5);
   expect(entries).toHaveLength(8);
   const counted = accesses(entries, info);
-  // Seven standard deviations.
+  // The tolerance is seven standard deviations.
   for (const key of ['0:first', '0:second']) expect(Math.abs(counted[key]! - 4000)).toBeLessThan(800);
   expect(afterOff).toEqual([]);
 });

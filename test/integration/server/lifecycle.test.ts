@@ -100,7 +100,7 @@ describe.each(ENTRY_POINTS)('%s', (entryPoint, launchServer) => {
     expect(await server.ended).toBe('clean');
   });
 
-  // On a shared thread the script would block this test as well.
+  // An embedded server shares this thread, so the script would block the test as well.
   if (entryPoint !== 'embedded')
     test('SHUTDOWN NOSAVE during a script persists none of its writes', async () => {
       const server = await start({ ...AOF, 'busy-reply-threshold': '10' });

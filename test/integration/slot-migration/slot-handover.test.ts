@@ -1,4 +1,7 @@
-/** Atomic slot migrations that are interrupted after the grant, or refused by the target. */
+/**
+ * Atomic slot migrations that the target refuses, or that are interrupted after the source has allowed the
+ * target to take the slots (the grant).
+ */
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster } from '../../support/cluster.js';
 import { infoField, linked, until } from '../../support/replication.js';

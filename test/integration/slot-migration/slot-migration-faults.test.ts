@@ -32,7 +32,10 @@ const STEPS = {
 type Step = keyof typeof STEPS;
 type Victim = 'source' | 'target' | "source's replica" | "target's replica" | 'link';
 type Fault = 'killed' | 'stopped' | 'cut';
-/** How long a fault lasts: a moment; until the node is detected as failed; until the other nodes have settled. */
+/**
+ * How long a fault lasts. `blink`: a moment. `short`: until the node is detected as failed. `long`: until the
+ * other nodes run no migration.
+ */
 type Length = 'blink' | 'short' | 'long';
 interface Case {
   step: Step;
@@ -64,7 +67,7 @@ function matrix(): Case[] {
   return cases;
 }
 
-/** Every step, victim, fault and length at least once. */
+/** The default cases cover every step, victim, fault and length at least once. */
 const DEFAULT_CASES = new Set([
   'source killed (blink) before ESTABLISH',
   'target cut (short) before OK',
@@ -210,7 +213,7 @@ async function checkCluster(
     [cluster.nodes[4]!, 0],
   ] as const) {
     await until(`keys of the slot in ${node.name}`, inSlot(node), (n) => n === count);
-    // No hidden keys remain.
+    // No keys of an unfinished import, which clients cannot see, remain.
     await until(
       `keys of ${node.name}`,
       () => node.send('DBSIZE'),

@@ -181,7 +181,7 @@ test('a manual failover of the target succeeds while an import receives writes',
   process.kill(target.server.pid, 'SIGSTOP');
   expect(await replica.client.send('CLUSTER', 'FAILOVER')).toBe('OK');
   await expect.poll(() => replica.client.send('CLUSTER', 'INFO')).toContain('mfstart_sent:1');
-  // The request is only written at the end of an event loop iteration.
+  // Wait until the failover request has been sent, which happens only at the end of an event loop iteration.
   await expect.poll(() => unsentBusBytes(replica)).toBe(0);
   process.kill(replica.server.pid, 'SIGSTOP');
   process.kill(target.server.pid, 'SIGCONT');

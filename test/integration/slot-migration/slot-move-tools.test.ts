@@ -1,4 +1,7 @@
-/** Key-by-key moves trust a source's report that a slot is empty, and need a target that accepts the keys. */
+/**
+ * Tools that move slots key by key trust a source's report that a slot is empty, and need a target that
+ * accepts the keys.
+ */
 import { afterEach, expect, test } from 'vitest';
 import { type Member, nodesOf, startCluster } from '../../support/cluster.js';
 import { cliNode, runCli } from '../../support/cluster-cli.js';

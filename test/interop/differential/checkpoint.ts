@@ -1,4 +1,7 @@
-/** Comparing the whole keyspace of both servers: every key's type, encoding, expiry and value, in every database. */
+/**
+ * Compares the whole keyspace of both servers: every key's type, encoding, expiry and value, in every
+ * database.
+ */
 import { Connection, type Endpoint } from './connection.js';
 import { type RuleName, rules } from './explained.js';
 import type { Mismatch, Sides } from './pair.js';

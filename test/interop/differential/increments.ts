@@ -96,8 +96,8 @@ function sameArgument(a: string, b: string): boolean {
 }
 
 /**
- * The number of arguments to compare for commands that result from a random choice, have unordered elements, or carry a server's
- * own dump.
+ * For these commands only this many leading arguments are compared. The rest result from a random choice, are
+ * unordered, or are a server's own dump.
  */
 const RANDOM: Readonly<Record<string, number>> = { SREM: 2, HDEL: 2, RESTORE: 3 };
 

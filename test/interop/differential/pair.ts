@@ -31,7 +31,7 @@ export interface Mismatch {
    * the cause.
    */
   readonly lost?: true;
-  /** For an episode with steps, the step that differs. */
+  /** For an `Episode` (grammar/pattern.ts) with steps, the step that differs. */
   readonly step?: number;
   readonly subject: string;
   readonly reference: string;

@@ -201,8 +201,8 @@ function broken(random: Random): string {
 }
 
 /**
- * A line near the 64 KB limit. Nothing may be sent after it: with a line end in the buffer, the server accepts a line that it
- * otherwise refuses, so the reply would depend on its read size.
+ * A line near the 64 KB limit. Nothing may be sent after it. If a line end is in its buffer, the server
+ * accepts a line that it otherwise refuses, so the reply would depend on the size of the server's reads.
  */
 function endless(random: Random): string {
   const length = random.pick([65_535, 65_536, 65_537, 65_600, 80_000]);

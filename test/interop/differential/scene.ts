@@ -275,7 +275,10 @@ function masked(reply: Reply, ids: ReadonlyMap<string, number>): Reply {
   return reply;
 }
 
-/** Frames are not matched to commands, so any rule of the step may explain a difference. */
+/**
+ * Whether two frames count as equal. Frames are not matched to commands, so any of the step's rules
+ * (explained.ts) may explain a difference.
+ */
 function alike(a: Buffer, b: Buffer, stages: PerSide<Stage>, allowed: ReadonlySet<RuleName>): boolean {
   if (a.equals(b) || equalIgnoringProse(a, b)) return true;
   const [x, y] = [masked(parseReply(a), stages.subject.ids), masked(parseReply(b), stages.reference.ids)];

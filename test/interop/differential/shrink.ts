@@ -14,7 +14,10 @@ export interface Shrunk {
   readonly mismatch: Mismatch;
 }
 
-/** A single command or episode on its connection; replayed in pipelines or one by one. */
+/**
+ * A single command or `Episode` (grammar/pattern.ts) with its connection; replayed in pipelines or one by
+ * one.
+ */
 type Unit = Batch;
 
 const PIPELINE = 100;
@@ -135,7 +138,7 @@ export async function shrink(sides: Sides, difference: Difference, patience = 3_
       }
     }
   }
-  // If the difference is in a scene, also remove steps from the scene.
+  // If the difference is in a multi-client scene (scene.ts), also remove steps from the scene.
   const scene = (): Episode | undefined => current()[current().length - 1]?.episode;
   for (let size = Math.ceil((scene()?.size ?? 0) / 2); size >= 1 && Date.now() < deadline; size >>= 1) {
     for (let at = (scene()?.size ?? 0) - size; Date.now() < deadline; at -= size) {

@@ -1,4 +1,4 @@
-/** The nodes of a cluster round, across their restarts, and a log of their events. */
+/** The nodes of a cluster round (round.ts), across their restarts, and a log of their events. */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
@@ -18,7 +18,7 @@ export class Node {
   id = '';
   /** Every run of the server, oldest first. */
   readonly processes: ServerProcess[] = [];
-  /** Whether a fault has stalled or stopped it. */
+  /** Whether a fault has stalled or stopped this node. */
   busy = false;
   exitExpected = false;
   /**

@@ -1,4 +1,7 @@
-/** The faults and operator actions of one episode. Each ends by itself, and they overlap. */
+/**
+ * The faults and operator actions of one episode (see round.ts). Each fault ends by itself, and faults may
+ * overlap.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
 import { type RespArgument, RespError } from '../../support/resp-client.js';
@@ -85,7 +88,9 @@ export class Faults {
     }
   }
 
-  /** The view only guides the choice of victims, so it may be outdated. */
+  /**
+   * Updates our copy of the cluster topology. It only guides the choice of victims, so it may be outdated.
+   */
   async #refreshView(): Promise<void> {
     const idle = this.cluster.nodes.filter((node) => !node.busy);
     const connected = idle.filter((node) => node.partitions === 0);
@@ -207,7 +212,8 @@ export class Faults {
     if (node === undefined) return;
     const losesCopy = wanted === 'kill' ? persistence !== 'always' : persistence === 'none';
     const guarded = losesCopy && cluster.settings.mode !== 'default';
-    // Kill instead of shutting down: a shutdown may last long enough for the other nodes to fall out of sync.
+    // If the node will lose its data and no write may be lost, kill it instead of shutting it down. A
+    // shutdown may last long enough for the other nodes to fall out of sync.
     const how = guarded ? 'kill' : wanted;
     const victims = [node];
     if (how === 'kill' && (!losesCopy || (guarded && replicas > 1)) && random.chance(0.3))
@@ -236,12 +242,18 @@ export class Faults {
     );
   }
 
-  /** The minimum time in ms that a replica stays in the in-sync set after confirming a write. */
+  /**
+   * With durable-replication, the minimum time in ms that a replica stays in the in-sync set after confirming
+   * a write.
+   */
   get #margin(): number {
     return this.cluster.plan.nodeTimeoutMs / 2;
   }
 
-  /** Waits a while for a shard without faults whose nodes are all in sync. Returns a recent time at which they were. */
+  /**
+   * Waits until the shard has no faults and all its replicas confirm a write. Returns the time at which that
+   * write was sent, or undefined on timeout.
+   */
   async #awaitAllCopies(shard: number): Promise<number | undefined> {
     const { cluster } = this;
     const isQuiet = () => cluster.shard(shard).every((node) => !node.busy && node.partitions === 0);
@@ -256,7 +268,7 @@ export class Faults {
     return undefined;
   }
 
-  /** @throws if a victim may have acknowledged writes that no other node has before it stopped */
+  /** @throws if a victim, before it stopped, may have acknowledged writes that no other node has */
   #requireSurvivor(victims: readonly Node[], confirmedAt: number, stoppedAt: number): void {
     const promoted = this.cluster
       .eventsSince(confirmedAt)

@@ -1,5 +1,6 @@
 /**
- * Records the operations and replies of one slot's clients, and compares them with the data at a checkpoint.
+ * Records the operations and replies of one slot's clients, and compares them with the data at a checkpoint
+ * (settle.ts).
  *
  * Every write appends a unique value to the slot's log. A transfer also changes two accounts, and a push also
  * adds its value to a queue, so the log determines the balances and the queue's order.
@@ -40,7 +41,7 @@ export interface Loss {
   /** `seen`: a write that was not acknowledged, but that a reader saw. */
   readonly kind: 'acknowledged' | 'seen';
   readonly what: string;
-  /** The loss is allowed if, in each of these lists, one witness has an excuse. */
+  /** The loss is allowed if each of these lists has a witness whose write may be lost (see excuses.ts). */
   readonly witnesses: readonly (readonly Witness[])[];
 }
 
@@ -70,14 +71,14 @@ export class History {
   pops: Pop[] = [];
   /** The number of pops that got no reply, minus the values that such pops are known to have removed. */
   unknownPops = 0;
-  /** The values that have ever left the queue. An old file can bring back a pop that was lost. */
+  /** The values that have ever left the queue. A restart from an old file can reapply a pop that was lost. */
   readonly #everPopped = new Set<string>();
 
   constructor(readonly name: string) {}
 
   /**
    * Returns the losses since the last checkpoint, and makes `data` the new checkpoint.
-   * @throws a `Finding` for a violation that no failure can excuse
+   * @throws a `Finding` for a violation that no injected fault can justify
    */
   check(data: SlotData): Loss[] {
     this.#checkLog(data.log);
@@ -173,8 +174,8 @@ export class History {
       const what = `${this.name}: the pop of ${value}`;
       if (!gone.has(value)) return [{ kind: 'acknowledged', what, witnesses: pops.map((pop) => [pop]) }];
       if (pops.length === 1) return [];
-      // The value was popped several times. At most one pop has survived, so one of every pair needs an
-      // excuse.
+      // The value was popped several times, but at most one pop can have survived. So in every pair of pops,
+      // the loss of at least one must be allowed.
       const pairs = pops.flatMap((pop, i) => pops.slice(i + 1).map((other) => [pop, other]));
       return [{ kind: 'acknowledged', what: `${what}, which was delivered again`, witnesses: pairs }];
     });

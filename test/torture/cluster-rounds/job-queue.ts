@@ -63,7 +63,7 @@ export class JobQueue {
     });
   }
 
-  /** Adds jobs until `stop`. The last addition may end later. */
+  /** Adds jobs until `stop` is aborted. An addition that is in flight at that time is still awaited. */
   async produce(stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       const id = `job${this.#ids.length}`;
@@ -91,7 +91,9 @@ export class JobQueue {
     );
   }
 
-  /** Returns the losses, given the `verdicts` read at a checkpoint. */
+  /**
+   * Returns the lost additions and completions, given the `verdicts` read after the cluster has recovered.
+   */
   check(verdicts: Verdicts): Loss[] {
     const losses: Loss[] = [];
     for (const [claim, holds] of verdicts) {

@@ -14,7 +14,7 @@ export interface RoundResult {
   readonly statistics: string[];
   readonly counts: Counts;
   readonly findings: string[];
-  /** The last lines of the round's trace. */
+  /** The last lines of the round's log of faults and events. */
   readonly progress: string[];
 }
 

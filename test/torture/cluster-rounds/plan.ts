@@ -1,4 +1,4 @@
-/** The settings of a cluster round. */
+/** The settings of a cluster round (round.ts). */
 import type { Random } from '../../interop/differential/random.js';
 import type { Parameters, Program } from '../walk/process.js';
 
@@ -17,7 +17,7 @@ export interface RoundSettings {
   readonly directory: string;
   readonly patienceMs: number;
   readonly episodes: number;
-  /** A `Date.now()` timestamp after which no episode begins, except the first. */
+  /** A `Date.now()` timestamp after which no episode of faults begins, except the round's first. */
   readonly deadline: number | undefined;
 }
 
@@ -74,8 +74,8 @@ export function drawPlan(random: Random, mode: Mode): Plan {
 }
 
 /**
- * The command that waits until every node of the shard has a connection's writes: WAITAOF if persistence is
- * `always`, otherwise WAIT.
+ * The command that waits until every node of the shard has the writes of the calling connection: WAITAOF if
+ * persistence is `always`, otherwise WAIT.
  */
 export function confirmation({ persistence, replicas }: Plan, timeoutMs: number): (string | number)[] {
   return persistence === 'always' ? ['WAITAOF', 1, replicas, timeoutMs] : ['WAIT', replicas, timeoutMs];

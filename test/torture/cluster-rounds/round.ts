@@ -1,4 +1,7 @@
-/** A cluster round: episodes of faults under load, each followed by a checkpoint that is compared with the history. */
+/**
+ * A cluster round: one run of a cluster through several episodes (periods of faults under load). After each
+ * episode, the data are read (a checkpoint) and compared with the replies that the clients have recorded.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../interop/differential/random.js';
 import { Finding } from '../walk/process.js';
@@ -117,7 +120,10 @@ export class ClusterRound {
     this.#check(await this.#settle(), faults.migrations);
   }
 
-  /** By default the job queue's keys are not compared, since its worker keeps writing. */
+  /**
+   * Waits for the cluster to recover, and reads a checkpoint. By default the job queue's keys are not
+   * compared between nodes, since the queue's worker keeps writing.
+   */
   #settle(isWanted = (key: string) => !key.startsWith(QUEUE_PREFIX)): Promise<Checkpoint<Readings>> {
     return settle(this.#cluster, isWanted, async (view) => {
       const slots: SlotData[] = [];

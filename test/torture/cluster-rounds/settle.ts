@@ -143,7 +143,10 @@ async function readConverged(
 }
 
 export interface Checkpoint<Readings> {
-  /** No event before this time can excuse the loss of a later write. */
+  /**
+   * When the successful attempt to settle began. Faults and failovers before this time do not count as a
+   * reason for losing a later write (see excuses.ts).
+   */
   readonly time: number;
   readonly view: View;
   /** Every node of the owning shard has this data. */
@@ -152,8 +155,10 @@ export interface Checkpoint<Readings> {
 }
 
 /**
- * On a loaded machine a failover can happen at any time, so an attempt counts only if the view is the same
- * before and after it. `read` runs before the replicas confirm, so they hold all the data that it has read.
+ * Waits until the nodes agree and the replicas equal their primaries, and returns the data. On a loaded
+ * machine a failover can happen at any time, so an attempt counts only if the view is the same before and
+ * after it. `read` runs before the replicas confirm a write, so the replicas hold all the data that `read`
+ * saw.
  */
 export async function settle<Readings>(
   cluster: Cluster,
@@ -191,8 +196,8 @@ export async function settle<Readings>(
 }
 
 /**
- * Turns primaries without slots into replicas. Valkey leaves a replaced primary in that state if its
- * successor has migrated a slot meanwhile.
+ * Turns primaries without slots into replicas. Valkey leaves a replaced primary as a primary without slots if
+ * its successor has migrated a slot meanwhile.
  */
 async function reattachEmptyPrimaries(cluster: Cluster): Promise<void> {
   for (const node of cluster.nodes) {

@@ -111,7 +111,7 @@ export class Workload {
   readonly #queue: string;
   readonly #accounts: string[];
   readonly #lines: string[] = [];
-  /** The log's length in the last reply that reported it. */
+  /** The length of the slot's log (history.ts), as of the last reply that reported it. */
   #length = 0;
 
   constructor(

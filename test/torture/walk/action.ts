@@ -3,7 +3,10 @@ import type { Node } from './node.js';
 import type { Plan } from './plan.js';
 import type { Walk } from './walk.js';
 
-/** One step of a walk. It must cope with a node in any state, including one that refuses it or exits meanwhile. */
+/**
+ * One step of a walk (a round of random actions, see walk.ts). An action must cope with a node in any state,
+ * including a node that refuses its commands or exits meanwhile.
+ */
 export interface Action {
   readonly name: string;
   /** The probability, relative to the other enabled actions. Default: 1. */

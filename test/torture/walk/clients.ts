@@ -1,6 +1,6 @@
 /**
- * Actions of clients other than the writer (writer.ts). They block, pipeline, disconnect in every way, stop
- * reading, and run busy scripts.
+ * Actions (action.ts) of clients other than the writer (writer.ts). These clients block, pipeline, disconnect
+ * in every way, stop reading, and run busy scripts.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';

@@ -1,4 +1,4 @@
-/** Records, for each action, the node states in which it has run. */
+/** Records, for each action (action.ts), the node states in which it has run. */
 import type { Action } from './action.js';
 import type { Node } from './node.js';
 

@@ -17,7 +17,7 @@ function diskFault(name: string, inject: Inject, { paths = PATHS, onceChance = 0
     run(walk, node, random) {
       const scope = { path: random.pick(paths), once: random.chance(onceChance) };
       const fault = inject(node.disk, scope, random);
-      // A one-off fault does not slow the walk down, so it can stay armed for longer.
+      // A fault that affects only one call does not slow the test down, so it can stay armed for longer.
       const milliseconds = scope.once ? 4000 : duration(random);
       walk.trace(`${node.name}: ${JSON.stringify(scope)} for ${milliseconds} ms`);
       walk.mayRefuseWrites = node.diskSuspect = true;
@@ -55,7 +55,7 @@ export const FAULT_ACTIONS: readonly Action[] = [
   {
     ...diskFault('failing write-back', failing('write-back')),
     weight: 3,
-    // The server calls sync_file_range only for large files.
+    // The server calls sync_file_range only for large files, so the data set must be large.
     needs: (plan) => plan.ballast > 2,
   },
   diskFault('failing directory fsync', failing('directory-sync'), { paths: ['*', '.', 'appendonlydir'] }),

@@ -75,7 +75,10 @@ async function loadRdb(walk: Walk, image: Image): Promise<Entry | undefined> {
   return found;
 }
 
-/** Returns the last write in the AOF. The writer must be paused. A failed check leaves the image in place. */
+/**
+ * Checks that the image's RDB file and AOF each hold the guaranteed writes, and returns the last write in the
+ * AOF. The writer (writer.ts) must be paused. A failed check leaves the image in place.
+ */
 export async function checkImage(walk: Walk, image: Image): Promise<Entry | undefined> {
   let found: Entry | undefined;
   for (const kind of ['RDB', 'AOF'] as const) {

@@ -2,9 +2,9 @@
  * Every state that the data set has had, as a tree of atomic writes. It branches where a crash or a promotion
  * drops writes.
  *
- * The writer keeps setting the key `position` to the id of its entry, so any copy of the data identifies its
- * entry in the tree. The shadow (the reference server) replays the path to that entry, which gives the
- * expected state and the expected replies.
+ * The writer (writer.ts) keeps setting the key `position` to the id of its entry, so any copy of the data
+ * identifies its entry in the tree. The shadow (the reference server) replays the path to that entry, which
+ * gives the expected state and the expected replies.
  */
 import { encode, formatCommand } from '../../interop/differential/resp.js';
 import type { RespValue } from '../../support/resp-client.js';
@@ -87,7 +87,8 @@ export class History {
     const position = this.#entries.get(highestPosition(state));
     if (position === undefined)
       throw new Finding(`${what}: holds write ${highestPosition(state)}, which was refused`);
-    // A flush removes the latest position, and may uncover an older one in another database.
+    // A flush deletes the latest `position` key, so the highest one left may be an older one in another
+    // database. Later flushes are therefore candidates too.
     const flushes = [...this.#entries.values()].filter(
       (entry) => entry.id > position.id && !entry.setsPosition && entry.operation.calls.some(isBulkWrite),
     );

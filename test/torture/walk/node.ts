@@ -1,5 +1,6 @@
 /**
- * One node of a walk, across its restarts: its settings, its disk, and the writes that it must keep durable.
+ * One node of a walk (walk.ts), across its restarts: its settings, its disk, and the writes that it must keep
+ * durable.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,7 +40,8 @@ export class Node {
   /** Whether a disk fault has been injected since the process started. */
   diskSuspect = false;
   /**
-   * A BGSAVE in progress that includes `entry`. It has succeeded once rdb_last_save_time exceeds `second`.
+   * A BGSAVE in progress that includes the write `entry`. The save has succeeded once rdb_last_save_time
+   * exceeds `second`.
    */
   runningSave: { entry: Entry; second: number } | undefined;
   /** False until the first rewrite after turning the AOF on has ended. */

@@ -1,9 +1,9 @@
-/** Draws the topology of a walk and the settings of its nodes. */
+/** Draws the topology of a walk (a round of random actions, see walk.ts) and the settings of its nodes. */
 import type { Random } from '../../interop/differential/random.js';
 import { DATABASES } from '../dataset.js';
 import type { Parameters, Program } from './process.js';
 
-/** The prefix of the writer's keys, so that none is mistaken for an option. */
+/** The prefix of the keys of writer.ts, so that no key is mistaken for a command option. */
 export const TAG = '{t}';
 
 type Choices = Record<string, readonly (string | number)[]>;
@@ -29,7 +29,10 @@ export const SETTINGS: Choices = {
   'rdb-key-save-delay': [0, 0, 1000, 5000, 10_000],
 };
 
-/** Set only at run time: they would slow down a start, or refuse every write for the whole round. */
+/**
+ * Limits that are set only at run time. At start-up they would slow the start down, or make the node refuse
+ * every write for the whole round.
+ */
 export const LIMITS: Choices = {
   'key-load-delay': [0, 2000, 40_000],
   'client-output-buffer-limit': ['replica 64kb 0 0', 'replica 0 0 0', 'normal 4mb 0 0', 'normal 0 0 0'],
@@ -53,7 +56,7 @@ const KVASIR_SETTINGS: Choices = {
   'debug-force-defrag': ['no', 'no', 'no', 'no', 'no', 'no', 'no', 'yes'],
 };
 
-/** Far above the data set plus the limit for clients, so that any eviction is a finding. */
+/** maxmemory is far above the data set plus the limit for clients, so that any eviction is a bug. */
 const AMPLE_MEMORY: Parameters = {
   maxmemory: '40mb',
   'maxmemory-clients': '4mb',
@@ -62,7 +65,7 @@ const AMPLE_MEMORY: Parameters = {
 
 export interface NodePlan {
   readonly kind: Program['kind'];
-  /** The index of the node that it replicates; undefined for the first. */
+  /** The index of the node that this node replicates; undefined for the first node. */
   readonly upstream: number | undefined;
   readonly parameters: Parameters;
   /** Whether the AOF directory exists before the first start. */
@@ -72,14 +75,20 @@ export interface NodePlan {
 export interface Plan {
   readonly nodes: readonly NodePlan[];
   readonly steps: number;
-  /** Use the commands that only Redis has, and therefore Kvasir as the shadow. */
+  /** Use the commands that only Redis has. Valkey lacks them, so the reference server is Kvasir. */
   readonly redisCommands: boolean;
-  /** Use the types that Valkey needs modules for, and therefore Kvasir as the shadow and the loader. */
+  /**
+   * Use the types that Valkey needs modules for. Kvasir is then the reference server, and also loads the
+   * files that are checked.
+   */
   readonly moduleTypes: boolean;
   readonly tls: boolean;
-  /** Route replication through relays. */
+  /** Route replication through proxies that can stall or cut it (relay.ts). */
   readonly relays: boolean;
-  /** With `tight`, keys are evicted, so states are compared between nodes but not with the history. */
+  /**
+   * With `tight`, keys are evicted, so data are compared between nodes but not with the recorded writes
+   * (history.ts).
+   */
   readonly memory: 'unlimited' | 'ample' | 'tight';
   readonly databases: readonly number[];
   /** The chance that the writer changes its database before an operation. */

@@ -1,4 +1,4 @@
-/** Actions that request or check a durability guarantee in the middle of a walk. */
+/** Actions that request or check a durability guarantee in the middle of a walk (walk.ts). */
 import { RespError } from '../../support/resp-client.js';
 import { type Action, needsReplica } from './action.js';
 import { checkImage, imageAfterPowerLoss } from './files.js';
@@ -7,7 +7,7 @@ import type { Node } from './node.js';
 import { Finding } from './process.js';
 import type { Walk } from './walk.js';
 
-/** Long enough for the next sync with `appendfsync everysec` in some of the draws. */
+/** Timeouts to pick from. The longest leaves time for the next fsync of `appendfsync everysec`. */
 const WAIT_TIMES_MS = [20, 200, 1200];
 
 const replicasOf = (walk: Walk): Node[] => walk.nodes.filter((node) => node !== walk.primary);

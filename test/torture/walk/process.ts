@@ -52,7 +52,7 @@ export async function eventually(
     if (await holds()) return;
     if (waited > patienceMs) throw new Finding(`hang: ${what()}`);
     await sleep(pause);
-    // A stall of the machine counts for at most a second of the timeout.
+    // Count at most a second per poll, so that a stall of the whole machine does not use up the timeout.
     waited += Math.min(performance.now() - started, 1000);
   }
 }

@@ -1,4 +1,7 @@
-/** The end of a walk: all faults stop, and the nodes must recover, agree, and leave their final state on disk. */
+/**
+ * The end of a walk (walk.ts): all faults stop, and the nodes must recover, agree, and leave their final
+ * state on disk.
+ */
 import { assertSameState, readKeys } from '../state.js';
 import { VOLATILE_PREFIX } from './clients.js';
 import type { Node } from './node.js';
@@ -147,6 +150,6 @@ export async function settle(walk: Walk): Promise<void> {
 
   await walk.attachWriter('at the end', writer.head);
   await compareReplicas(walk);
-  // The primary waits for its replicas, so it goes last.
+  // A primary waits for its replicas when it shuts down, so stop it last.
   for (const node of [...nodes.filter((node) => node !== primary), primary]) await shutDown(walk, node);
 }

@@ -1,4 +1,4 @@
-/** Takes the steps of a walk. Each walk enables a random subset of the actions (swarm testing). */
+/** Takes the steps of a walk (walk.ts). Each walk enables a random subset of the actions (swarm testing). */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../interop/differential/random.js';
 import type { Action } from './action.js';
@@ -62,7 +62,7 @@ export async function takeSteps(walk: Walk, coverage: Coverage): Promise<void> {
   await walk.open();
   let node = walk.primary;
   for (let step = 0; step < walk.plan.steps && performance.now() < walk.settings.deadline; step++) {
-    // Each action gets its own generator, because timing decides how many random numbers it draws.
+    // Each action gets its own random generator, because timing decides how many numbers an action draws.
     const random = new Random(walk.random.word());
     const action = pickWeighted(random, swarm);
     // Staying with one node makes its faults and jobs overlap.

@@ -1,6 +1,6 @@
 /**
  * The state of one walk (a round of random actions, see docs/internals/torture-test.md): its nodes, its
- * writer and their history. Actions change it one at a time.
+ * writing client (writer.ts) and the history of writes. Actions change this state one at a time.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -164,7 +164,10 @@ export class Walk {
     await Promise.all(this.#tasks);
   }
 
-  /** Every fault ends by a timer, because the next action may be waiting for the node that has it. */
+  /**
+   * Ends a fault by a timer. A later action cannot end it, because that action may be waiting for the faulty
+   * node.
+   */
   undoAfter(milliseconds: number, undo: () => void): void {
     this.#undo.add(undo);
     setTimeout(() => this.#undo.delete(undo) && undo(), milliseconds).unref();
@@ -218,7 +221,7 @@ export class Walk {
     return this.#launchHelper('loader', this.plan.moduleTypes ? undefined : this.settings.valkey, parameters);
   }
 
-  /** A server that loads one image after another. */
+  /** Returns the shared server that loads the copied files of nodes (files.ts), one copy after another. */
   async loader(): Promise<ServerProcess> {
     if (!this.#loader?.alive) {
       this.#loader = await this.launchLoader({
@@ -230,7 +233,9 @@ export class Walk {
     return this.#loader;
   }
 
-  /** Starts a shadow or a loader: Valkey if its path is given, otherwise Kvasir. */
+  /**
+   * Starts a reference server or a server for loading files: Valkey if its path is given, otherwise Kvasir.
+   */
   async #launchHelper(
     name: string,
     valkey: string | undefined,
@@ -268,14 +273,17 @@ export class Walk {
     return this.exact ? this.history.locate(what, state, wanted) : (wanted ?? this.writer.head);
   }
 
-  /** Checks the primary's state, which must include `promised`, and lets the history continue from it. */
+  /**
+   * Checks that the primary's data include the write `promised`, and reconnects the writer, so that the
+   * history continues from those data.
+   */
   async attachWriter(when: string, promised: Entry | undefined): Promise<void> {
     const { primary, writer } = this;
     await writer.pause();
     writer.disconnect();
     try {
       const what = `${primary.name} ${when}`;
-      // Reads must not race with eviction.
+      // If keys may be evicted, skip reading the data, because the reads would race with eviction.
       const head = await this.locate(
         what,
         this.exact ? await readWriterState(primary.process) : new Map(),

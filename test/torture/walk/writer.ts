@@ -1,4 +1,7 @@
-/** The one client whose writes form the history. It pipelines random commands to the primary until it is paused. */
+/**
+ * The one client whose writes form the history (history.ts). It pipelines random commands to the primary
+ * until it is paused.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
 import { type RespArgument, type RespClient, RespError, type RespValue } from '../../support/resp-client.js';
@@ -100,7 +103,10 @@ export class Writer {
     return { db: this.db, tag: TAG, calls };
   }
 
-  /** Makes a write, then sends WAIT or WAITAOF on its connection. Undefined if the write or the wait was refused. */
+  /**
+   * Makes a write, then sends WAIT or WAITAOF on the same connection. Returns undefined if the write or the
+   * wait was refused.
+   */
   confirm(...wait: RespArgument[]): Promise<{ entry: Entry; reply: RespValue } | undefined> {
     return this.#enqueue(async () => {
       const position = this.#position();
@@ -121,8 +127,8 @@ export class Writer {
     const { random, plan } = this;
     if (random.chance(plan.selectChance)) this.db = random.pick(plan.databases);
     const operation = this.generator.next(random, [{ db: this.db, tag: TAG }]);
-    // Skip calls that the shadow can only repeat from their reply (`mirror`), because a disconnection may
-    // lose the reply. Skip flushes too: operator.ts sends them.
+    // Skip calls that the reference server can repeat only given their reply (`mirror`), because a
+    // disconnection may lose the reply. Skip flushes too: operator.ts sends them.
     return operation.calls.some((call) => call.mirror || isBulkWrite(call)) ? [] : [operation];
   }
 
@@ -133,9 +139,10 @@ export class Writer {
   }
 
   /**
-   * Adds the update of `position` to an operation. A single write stays outside MULTI, and the update follows
-   * it. Anything else, including a single read, shares a transaction with the update, so that a node that has
-   * become a replica refuses it.
+   * Adds to an operation the update of the key `position`, which identifies the last write (history.ts). A
+   * single write stays outside MULTI, and the update follows it. Anything else, including a single read,
+   * shares a transaction with the update, so that a node that has become a replica refuses the whole
+   * operation.
    */
   #withPosition(operation: Operation): Request[] {
     const { calls, transaction } = operation;

@@ -180,7 +180,8 @@ describe('kvasir-load', () => {
     let held: string[] | null = null;
     const { port } = await fakeServer((args, store) => {
       if (args[0] !== 'PING' && ++seen === 100) {
-        // Blocks this process for 200 ms: every request due meanwhile is late by what remains of them.
+        // Blocks this process for 200 ms, so every request that is due during the stall waits until the stall
+        // ends.
         held = args;
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
       }
@@ -191,7 +192,7 @@ describe('kvasir-load', () => {
     expect(report.unanswered).toBe(0);
     expect(report.latencyUs.count).toBe(1000);
     expect(report.latencyUs.max).toBeGreaterThan(190_000);
-    // 200 of 1,000 requests fell into the stall; a closed loop would have seen four.
+    // 200 of 1,000 requests were due during the stall. A closed loop would have delayed only four.
     expect(report.latencyUs.p90).toBeGreaterThan(50_000);
   });
 

@@ -9,7 +9,7 @@ export interface NodeSpec {
   readonly primaryId?: string;
 }
 
-/** Its id is its name. */
+/** A node whose ID equals its name. */
 export function node(name: string, given: NodeSpec = {}): NodeState {
   const { slots = [], epoch = 0, migrating = {}, importing = {}, primaryId } = given;
   return {

@@ -1,4 +1,7 @@
-/** `kvasir cluster` against a scripted node that has slots in doubt. */
+/**
+ * `kvasir cluster` against a scripted node that has slots in doubt: their owner is unknown after an
+ * interrupted migration (docs/cluster.md).
+ */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';

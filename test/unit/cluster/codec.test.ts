@@ -368,7 +368,7 @@ describe('the framer', () => {
     const tooLight = light(MessageType.publish, Buffer.alloc(0));
     tooLight.writeUInt32BE(15, Field.length);
     expect(new Framer().push(tooLight, () => true)).toBe(false);
-    // After an error it rejects valid input too.
+    // After an error, the framer rejects valid input too.
     const framer = new Framer();
     framer.push(wrong, () => true);
     expect(framer.push(PONG, () => true)).toBe(false);

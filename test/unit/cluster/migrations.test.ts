@@ -1,4 +1,7 @@
-/** Runs the source and the target of an atomic slot migration against each other, with a mock world. */
+/**
+ * Runs the source and the target of an atomic slot migration against each other, with a mock of the rest of
+ * the server.
+ */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { syncSlots } from '../../../src/cluster/migration/job.js';
 import { Migrations } from '../../../src/cluster/migration/migrations.js';

@@ -1,4 +1,4 @@
-/** Which answers end a round of durable-replication. */
+/** Which answers form a majority for durable-replication (docs/internals/durable-replication.md). */
 import { expect, test } from 'vitest';
 import { Round } from '../../../src/cluster/bus/durable/quorum.js';
 import { memberKey, Records } from '../../../src/cluster/bus/durable/records.js';

@@ -119,7 +119,8 @@ describe('a claim', () => {
     harness.bus.take([]);
     expect(harness.myself.configEpoch).toBe(9);
     const owners = () => [1, 2, 3].map((slot) => harness.bus.table.owner(slot)!.id[0]);
-    // A claim from before the grant, by a former owner that has lost its disk.
+    // A claim that predates the grant (the permission to take the slots), by a former owner that has lost its
+    // disk.
     harness.receive('b', MessageType.pong, { slots: slotRange(1, 3), configEpoch: 4 });
     harness.receive('c', MessageType.pong, { slots: slotRange(1, 1), configEpoch: 8 });
     expect(owners()).toEqual(['a', 'a', 'a']);

@@ -227,7 +227,7 @@ describe('CONFIG REWRITE', () => {
     const again = load(['a.conf']);
     expect(again.get(['*'])).toEqual(config.get(['*']));
     expect(configRewrite(again, nobody)).toBe(OK);
-    // Like Valkey, it keeps the empty line behind the last line break as a line of the file.
+    // As in Valkey, the rewrite keeps the empty line after the last line break as a line of the file.
     expect(readFileSync(join(root, 'a.conf'), 'latin1')).toBe(`${first}\n`);
     expect(readdirSync(root)).toEqual(['a.conf']);
     // The file holds a password, so others must not be able to read it.

@@ -43,7 +43,10 @@ function randomUser(random: Random): User {
   return user;
 }
 
-/** `allCommands` only lets the core skip the table of commands. */
+/**
+ * The user's permissions as text. `allCommands` is left out, because it only lets the core skip the table of
+ * commands.
+ */
 function permissions(user: User) {
   const { selectors, ...login } = user.compile();
   return JSON.stringify([
@@ -101,7 +104,8 @@ test('parameters survive the configuration file', () => {
     '18446744073709551615',
   ];
   const words = [...numbers, 'yes', 'no', 'An', 'Km', '99.99999999', '1e-9', 'pubsub', 'nosave'];
-  // The first three name files that loading would open. A client ID is never written to the file.
+  // The first three parameters name files that loading would open. The last is a client ID, which is never
+  // written to the file.
   const fixed = ['dir', 'logfile', 'cluster-enabled', 'import-mode-client'];
   const varied = parameters.filter(({ name }) => !fixed.includes(name));
   for (let round = 0; round < 150; round++) {

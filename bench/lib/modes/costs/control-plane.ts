@@ -67,7 +67,7 @@ const info: Workload[] = [
     async start(program, core) {
       const server = await BenchServer.start(program, core, ['--maxclients', `${BLOCKED_CLIENTS + 10}`]);
       for (let i = 0; i < BLOCKED_CLIENTS; i++) {
-        // Rejects when the server is stopped.
+        // The BLPOP's promise rejects when the server is stopped.
         (await RespClient.open(server.port)).command('BLPOP', `queue:${i}`, '0').catch(() => {});
       }
       const blocked = async () =>

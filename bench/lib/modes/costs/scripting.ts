@@ -7,8 +7,8 @@ import { checkNoErrors, cpuPerOperation, fromColdStart, repeating, type Workload
 const DEPTH = 32;
 const JOBS_PER_STEP = 500;
 /**
- * The number of initial jobs, during which V8 optimizes the scripts on the server's one core. They are
- * measured once.
+ * The number of jobs that a new server runs first, while V8 optimizes the scripts on the server's one core.
+ * These jobs are measured only once.
  */
 const FIRST_JOBS = 40_000;
 const RECORDS =

@@ -69,8 +69,8 @@ export async function cpuPerOperation(
 }
 
 /**
- * A workload that measures a new server's first `seconds` in each round, before V8 has optimized anything.
- * Its target is 0.7 of Valkey's rate.
+ * A workload that starts a new server in each round and measures its first `seconds`, before V8 has optimized
+ * anything. The target cost ratio of 1.43 equals 0.7 of Valkey's request rate.
  */
 export function fromColdStart(name: string, title: string, command: (serial: number) => Command): Workload {
   return {

@@ -18,6 +18,6 @@ export interface FeatureResult {
 export interface Feature {
   name: string;
   title: string;
-  /** The caller must stop the servers that this starts. */
+  /** The caller must stop the servers that this method starts. */
   measure(settings: ModeSettings): Promise<FeatureResult>;
 }

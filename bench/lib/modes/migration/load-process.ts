@@ -4,8 +4,8 @@ import { fileURLToPath } from 'node:url';
 import type { LoadStats, Order } from './load.js';
 
 /**
- * Runs the writers (load.ts) as a process pinned to a core that it shares with a server. It gets a higher priority, or its
- * latencies would measure its own scheduling delay.
+ * Runs the writers (load.ts) as a process pinned to a core that it shares with a server. The process gets a
+ * higher priority than the server, or the measured latencies would include its own scheduling delay.
  */
 export class LoadProcess {
   readonly #child: ChildProcess;

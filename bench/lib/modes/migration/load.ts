@@ -59,7 +59,10 @@ function open(port: number): Promise<Socket> {
   });
 }
 
-/** Calls `take` for every CRLF-terminated line. It is cheaper than ReplyReader, whose time would count as latency. */
+/**
+ * Calls `take` for every CRLF-terminated line. This is cheaper than ReplyReader, whose parsing time would
+ * count as latency.
+ */
 function lines(socket: Socket, take: (line: string) => void): void {
   let rest = '';
   socket.on('data', (chunk) => {

@@ -119,7 +119,7 @@ export class MockCluster {
     return this.#receive(replica, MessageType.authAck);
   }
 
-  /** The replica that got the last vote claims its shard's slots. Returns their number. */
+  /** Makes the replica that got the last vote claim its shard's slots. Returns the number of slots. */
   async claim(shard: number): Promise<number> {
     const replica = this.#replicas[shard]!;
     replica.primary = null;
@@ -207,8 +207,8 @@ export class MockCluster {
     writeHeader(bytes, type, bytes.length, {
       currentEpoch: this.#epoch,
       configEpoch: from.configEpoch,
-      // Report offset 0, or the real node would take itself for outdated at start-up and hand its shard to
-      // this mock.
+      // Report offset 0. Otherwise the real node would conclude at start-up that its data are outdated, and
+      // hand its shard to this mock.
       offset: 0,
       sender: from.id,
       slots: from.shard.slots,

@@ -13,7 +13,7 @@ import { type Figures, figuresTable } from './figures.js';
 
 const NODE_TIMEOUT_MS = 15_000;
 const SETTLE_SECONDS = 5;
-/** Two ping intervals. */
+/** The duration of the idle measurement: two ping intervals. */
 const IDLE_SECONDS = 15;
 const WAIT_SECONDS = 180;
 const SHARDS_STARTED_AT_ONCE = 4;
@@ -137,7 +137,7 @@ async function measure(program: ServerProgram, cores: string, shardCount: number
   const shards = await startShards(program, cores, shardCount);
   progress('forming');
   const formed = await secondsOf(() => form(shards));
-  // A replica whose offset is 0 delays its election.
+  // A replica whose offset is 0 delays its election, so advance the offsets with a write.
   for (const { primary } of shards) await primary.server.client.command('FLUSHALL');
   progress('idle');
   const idleFigures = await idle(nodesOf(shards));

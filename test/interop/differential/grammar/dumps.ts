@@ -18,7 +18,10 @@ const KEYS = [
 ];
 /** Matches the keys that may hold streams with consumer groups, whose dumps contain timestamps. */
 const TIMED = /^x\d|^xl|^k/;
-/** Hash tables have no defined order, and a listpack set may have been built from one. */
+/**
+ * Whether a value's dump has no defined order. Hash tables have none, and a listpack set may have been built
+ * from a hash table.
+ */
 const unordered = (type: string, about: string): boolean =>
   about.includes('encoding:hashtable') || (type === 'set' && about.includes('encoding:listpack'));
 /** Types of dumps that begin with a number of elements: set, hash, sorted set, hash with deadlines. */

@@ -34,7 +34,8 @@ export const hyperloglogs: Group = {
     entry(4, ['OBJECT', 'ENCODING', hllKey]),
     entry(4, ['DEL', hllKey]),
     entry(2, ['SET', hllKey, value]),
-    // A forged string is queried before anything is added to it, because Valkey writes past the end of a truncated one.
+    // Query a handcrafted HyperLogLog before adding anything to it, because Valkey writes past the end of a
+    // truncated one.
     steps(3, (context) => {
       const name = context.random.pick(['h0', 'h1']);
       const command = (...parts: Parameters<typeof build>[1]) => ({ args: build(context, parts) });

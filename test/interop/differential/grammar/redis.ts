@@ -30,15 +30,15 @@ const counted =
     build(context, [String(count), repeat(count, count, item)], out);
   };
 /**
- * An undamaged Valkey command that prepares data. It is never damaged, because its errors may differ from
- * those of Redis.
+ * A Valkey command that prepares data. Its arguments are never randomly altered (`damage` in pattern.ts),
+ * because its errors may differ from those of Redis.
  */
 const setup = (weight: number, ...parts: Part[]): Entry => entry(weight, parts, { damage: false });
 
 const anyKey = oneOf('k0', 'k1', 'z0', 's0', 'x0', 'missing');
 const stringKey = mostly(between(0, 3, 'k'), oneOf('z1', 's0'));
 const text = oneOf('a', 'a', '7', value);
-/** The first two are the digest of "a". */
+/** The first two values are the digest of "a". */
 const digest = oneOf('e6c632b61e964e1f', 'E6C632B61E964E1F', '0123456789abcdef', 'not hexadecimal!');
 const comparison = oneOf(['IFNE', text], ['IFDEQ', digest], ['IFDNE', digest]);
 const expiry = [

@@ -176,7 +176,10 @@ const tracking: readonly Words[] = [
   ...Array.from({ length: 8 }, () => anyOtherCommand),
 ];
 
-/** FLUSHALL is rare, because scenes use the data that the round has created. */
+/**
+ * Sends the command one time in five, and PING otherwise. This keeps FLUSHALL rare, because scenes use the
+ * data that earlier commands created.
+ */
 function oneStep(...parts: readonly Part[]): Words {
   return ({ context }) => (context.random.chance(0.2) ? buildCommand(context, ...parts) : { args: ['PING'] });
 }

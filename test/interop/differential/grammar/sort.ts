@@ -50,7 +50,10 @@ const window: readonly Part[] = ['LIMIT', index, index];
 const order: readonly (readonly Part[])[] = [['ASC'], ['DESC'], ['DESC']];
 const command = oneOf('SORT', 'SORT', 'SORT_RO');
 const destination: Part = oneOf('sorted:0', 'sorted:1', 'tosort:l2');
-/** A damaged key or pattern could make the result depend on the order of a set. */
+/**
+ * No random changes to the arguments (`damage` in pattern.ts): another key or pattern could make the result
+ * depend on the order of a set.
+ */
 const undamaged = { damage: false } as const;
 
 export const sorting: Group = {

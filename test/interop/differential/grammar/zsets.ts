@@ -62,7 +62,8 @@ export const zsets: Group = {
       options(['NX'], ['XX'], ['GT'], ['LT'], ['CH'], ['INCR']),
       repeat(1, 6, score, member),
     ]),
-    // Never damaged: with unequal scores, a lexicographic range is undefined.
+    // No random changes to the arguments (`damage` in pattern.ts): with unequal scores, a lexicographic range
+    // is undefined.
     entry(6, ['ZADD', lexKey, repeat(1, 5, '0', member)], { damage: false }),
     entry(3, ['ZINCRBY', zkey, score, member]),
     entry(4, ['ZREM', zkey, repeat(1, 4, member)]),

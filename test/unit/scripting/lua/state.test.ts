@@ -229,7 +229,7 @@ describe('an endless script', () => {
     expect(stopped(source)).toThrow(expect.objectContaining({ message: 'enough' }) as Error);
   });
 
-  // 100 times 5,000 steps; a tick comes every 10,000 steps.
+  // Each program takes 100 times 5,000 steps. The interrupt callback (tick) runs every 10,000 steps.
   it.each([
     'for _ = 1, 100 do for i = 1, 5000 do end end',
     'local function f() local i = 0 while i < 5000 do i = i + 1 end end for _ = 1, 100 do f() end',
