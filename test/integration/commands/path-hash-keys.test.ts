@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { startHttpServer } from '../../support/http.js';
 import { startKvasir } from '../../support/kvasir.js';
-import { addressOf, run, runImport } from '../../support/moving.js';
+import { addressOf, run, runImport, startTool } from '../../support/moving.js';
 import { infoField, linked, same } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
 import { jobReaches, startMigration } from '../../support/slot-migration.js';
@@ -129,6 +129,29 @@ test('path hashes move with their slot', async () => {
   await startMigration(source!, target!);
   await jobReaches(target!, /^success/);
   expect(await read(target!.client)).toEqual(expected);
+});
+
+test('a replica with keys takes a full sync of version 81 during a slot import', async () => {
+  const members = await startCluster(2, 1);
+  onTestFinished(() => Promise.all(members.map(({ server }) => server.kill())));
+  const [source, target, , replica] = members;
+  await run(source!.client, 'SET {b}moving 1', 'DEBUG SLOTMIGRATION PREVENT-PAUSE 1');
+  await run(target!.client, 'PHSET {a}own / FIELDS 1 f v');
+  await expect.poll(() => replica!.client.send('DBSIZE')).toBe(1);
+  await startMigration(source!, target!);
+  await expect.poll(() => target!.client.send('CLUSTER', 'GETSLOTMIGRATIONS')).toHaveLength(1);
+
+  const from = replica!.server.log.length;
+  await run(target!.client, 'SAVE', 'DEBUG CHANGE-REPL-ID', 'CLIENT KILL TYPE replica');
+  const [outcome] = await replica!.server.logged(/Finished with success|cannot be loaded/, from);
+  expect(outcome).toBe('Finished with success');
+  // An import would copy the hidden keys, so it still refuses such a file.
+  const check = startTool(['import', '--check', join(target!.server.directory, 'dump.rdb')]);
+  expect(JSON.stringify(await check.ended)).toContain('unfinished slot migration');
+
+  await run(source!.client, 'DEBUG SLOTMIGRATION PREVENT-PAUSE 0');
+  await jobReaches(target!, /^success/);
+  await expect.poll(() => replica!.client.send('DBSIZE')).toBe(2);
 });
 
 test('events, ACL, memory and defragmentation', async () => {
