@@ -217,6 +217,9 @@ export class Functions {
     if (functions.length === 0) throw new LibraryError('No functions registered');
     // The core has a second copy of the source.
     const size = { source: 2 * source.length, compiled: compiledBytes };
-    return { name, engine, source, functions, size, errorInValkey };
+    const headerError = source.slice(0, -shebang.body.length).includes('\0')
+      ? 'the first line has a zero byte'
+      : null;
+    return { name, engine, source, functions, size, errorInValkey: errorInValkey ?? headerError };
   }
 }

@@ -96,6 +96,12 @@ function entriesOf(table: LuaTable): [LuaValue, LuaValue][] {
   return entries;
 }
 
+const beforeZeroByte = (text: string): string => text.split('\0', 1)[0]!;
+
+/** An argument name or flag of register_function, which Valkey compares as a C string and in any case. */
+const keywordOf = (value: LuaValue): string =>
+  typeof value === 'string' ? beforeZeroByte(value).toLowerCase() : '';
+
 export class LuaEngine implements FunctionEngine {
   readonly name = 'LUA';
   readonly isText = false;
@@ -220,13 +226,15 @@ export class LuaEngine implements FunctionEngine {
 
   loadLibrary(source: string): CompiledLibrary {
     const registered = new Map<string, RegisteredFunction>();
+    const names: (string | number)[] = [];
     // While a library is loading, it sees only the globals that it needs to register functions.
     const globals = new LuaTable();
     let loading = true;
     const server = this.#api.loading((...args: LuaValue[]) => {
       // The library may have stored register_function, to call it after loading.
       if (!loading) throw raised(errorTable(ONLY_ON_LOAD), 1);
-      return this.#register(registered, args);
+      names.push(this.#register(registered, args));
+      return [];
     });
     protect(server);
     globals.set('server', server);
@@ -236,6 +244,8 @@ export class LuaEngine implements FunctionEngine {
     try {
       main = this.#functions.load(source, '@user_function', globals);
     } catch (error) {
+      // Valkey stops reading at a zero byte, so its files can hold a library with anything after one.
+      if (error instanceof LuaError && source.includes('\0')) return this.loadLibrary(beforeZeroByte(source));
       throw new LibraryError(`Error compiling function: ${messageOf(error)}`);
     }
     try {
@@ -253,12 +263,12 @@ export class LuaEngine implements FunctionEngine {
     return {
       functions: [...registered.values()],
       compiledBytes: GLOBALS_BYTES + main.compiledBytes,
-      errorInValkey: compileErrorInValkey(source) ?? nameErrorInValkey(registered.keys()),
+      errorInValkey: compileErrorInValkey(source) ?? nameErrorInValkey(names),
     };
   }
 
-  /** server.register_function(name, callback), or with a table of named arguments. */
-  #register(registered: Map<string, RegisteredFunction>, args: readonly LuaValue[]): [] {
+  /** server.register_function(name, callback), or with a table of named arguments. Returns the name as given. */
+  #register(registered: Map<string, RegisteredFunction>, args: readonly LuaValue[]): string | number {
     const fail = (text: string): never => {
       throw raised(errorTable(`ERR ${text}`), 1);
     };
@@ -281,7 +291,8 @@ export class LuaEngine implements FunctionEngine {
           'calling server.register_function with a single argument is only applicable to Lua table (representing named arguments).',
         );
       }
-      for (const [key, value] of entriesOf(named as LuaTable)) {
+      for (const [word, value] of entriesOf(named as LuaTable)) {
+        const key = keywordOf(word);
         if (key === 'function_name') {
           if (typeof value !== 'string' && typeof value !== 'number') {
             fail('function_name argument given to server.register_function must be a string');
@@ -301,7 +312,9 @@ export class LuaEngine implements FunctionEngine {
           if (!(value instanceof LuaTable)) {
             fail('flags argument to server.register_function must be a table representing function flags');
           }
-          flags = (value as LuaTable).items.map(String);
+          // The list ends at its first nil.
+          const items = [...(value as LuaTable).items, undefined];
+          flags = items.slice(0, items.indexOf(undefined)).map(keywordOf);
           if (typeof programFlags(flags) !== 'number') fail('unknown flag given');
         } else {
           fail('unknown argument given to server.register_function');
@@ -324,6 +337,6 @@ export class LuaEngine implements FunctionEngine {
       flags,
       run: (keys, argv, resp) => this.#run(fn, [tableOf(keys), tableOf(argv)], resp),
     });
-    return [];
+    return name as string | number;
   }
 }

@@ -411,7 +411,7 @@ class Parser {
         this.#fail('syntax error');
       if (!this.#skip(',')) break;
       targets.push(this.#suffixed());
-      if (targets.length > MAX_LEVELS - this.#levels)
+      if (targets.length - 1 > MAX_LEVELS - this.#levels)
         this.#tooMany(MAX_LEVELS - this.#levels, 'variables in assignment');
     }
     this.#take('=');

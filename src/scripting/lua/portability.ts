@@ -1,6 +1,7 @@
 /** Finds the function libraries that run here but do not load in Valkey, which then cannot start from our files. */
 import { isRangeError } from '../range-error.js';
 import { exceededLimit } from './bytecode-limits.js';
+import { toText } from './library.js';
 import { parse } from './parser.js';
 
 /** Returns why Valkey does not compile a library, or null. Precondition: it has compiled here. */
@@ -17,9 +18,12 @@ export function compileErrorInValkey(source: string): string | null {
 }
 
 /** Returns why Valkey does not register functions of these names in one library, or null. */
-export function nameErrorInValkey(names: Iterable<string>): string | null {
+export function nameErrorInValkey(names: Iterable<string | number>): string | null {
   const seen = new Set<string>();
-  for (const name of names) {
+  for (const given of names) {
+    const name = String(given);
+    // Lua writes some numbers with a sign or an exponent, which a name cannot have.
+    if (toText(given) !== name) return `the name of function ${name} must be given as a string`;
     if (seen.has(name.toLowerCase())) return `function ${name} differs from another only in case`;
     seen.add(name.toLowerCase());
   }

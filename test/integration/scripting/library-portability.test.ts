@@ -24,6 +24,8 @@ test('FUNCTION LOAD refuses it and keeps the present library', async () => {
     [WIDE, 'user_function:2: function or expression too complex'],
     [library("return '\0'"), 'zero byte'],
     [`${library('')} server.register_function('F', function() end)`, 'only in case'],
+    [library('').replace('\n', '\0\n'), 'zero byte'],
+    [library('').replace("'f'", '1e15'), 'as a string'],
   ] as const) {
     const reply = await client.send('FUNCTION', 'LOAD', 'REPLACE', source);
     expect(reply).toMatchObject({ message: expect.stringContaining(reason) });
@@ -57,4 +59,21 @@ test('it comes through a logged FUNCTION LOAD', async () => {
   writeFileSync(join(folder, 'appendonly.aof.1.incr.aof'), encodeRequest(['FUNCTION', 'LOAD', WIDE]));
   const { client } = await start('--dir', directory, '--appendonly', 'yes');
   expect(await client.send('FCALL', 'f', 0)).toBe(300);
+});
+
+test('libraries that Valkey accepts load, so that its files do', async () => {
+  const { client } = await start();
+  const named = (args: string) => `#!lua name=lib\nserver.register_function{${args}}`;
+  const callback = 'callback = function() return 1 end';
+  const readOnly = (flags: string) => named(`function_name = 'f', ${callback}, flags = {${flags}}`);
+  for (const source of [
+    named("Function_Name = 'f', CALLBACK = function() return 1 end, Flags = {'no-writes'}"),
+    readOnly("'NO-WRITES'"),
+    readOnly("'no-writes', nil, 'ignored'"),
+    `${readOnly("'no-writes'")}\0 ignored`,
+    `${readOnly("'no-writes'")} local a ${Array(200).fill('a')} = 1`,
+  ]) {
+    expect(await client.send('FUNCTION', 'LOAD', 'REPLACE', source), source).toBe('lib');
+    expect(await client.send('FCALL_RO', 'f', 0)).toBe(1);
+  }
 });
