@@ -114,6 +114,14 @@ export class BusContext {
     return this.now > this.leaseUntil;
   }
 
+  /**
+   * Whether a majority has answered since our last stall or partition. If not, a node that looks failed to us
+   * may be healthy.
+   */
+  get isInTouch(): boolean {
+    return this.reachesMajority && !this.mayBeReplaced;
+  }
+
   /** Our replicas, and the nodes of our shard that have yet to become our replicas after our promotion. */
   get successors(): ClusterNode[] {
     const { myself, table } = this;

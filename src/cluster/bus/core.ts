@@ -162,12 +162,8 @@ export class ClusterBus {
     return this.#context.successors;
   }
 
-  /**
-   * Whether a majority has answered since our last stall or partition. If not, a node that looks failed to us
-   * may be healthy.
-   */
   get isInTouch(): boolean {
-    return this.#context.reachesMajority && !this.#context.mayBeReplaced;
+    return this.#context.isInTouch;
   }
 
   // ------------------------------------------------------------------ time

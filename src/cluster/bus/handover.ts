@@ -42,7 +42,8 @@ export class Handover {
       this.#barrier = new PingBarrier(context, this.sender);
       context.save(true);
     }
-    const successors = [...myself.replicas.filter(({ failed }) => !failed), ...electableReplicas(context)];
+    const working = context.successors.filter(({ failed }) => !(failed && context.isInTouch));
+    const successors = [...working, ...electableReplicas(context)];
     const [silent] = successors.filter((node) => !this.#barrier.answered(node.link));
     if (context.isUnsettled(myself) || context.durable.changing) return 'the in-sync set is changing';
     if (!this.shareEpoch(target)) return 'the target does not answer on the cluster bus';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
 import { bitmapHas } from '../../../src/cluster/bus/slot-set.js';
-import { Gossip, MessageType } from '../../../src/cluster/bus/wire.js';
+import { Flag, Gossip, MessageType } from '../../../src/cluster/bus/wire.js';
 import { Harness, id, slotRange } from './harness.js';
 
 const CLUSTER = [
@@ -34,6 +34,25 @@ test('a grant waits until the replica has seen the offer, which other shards do 
   expect(bitmapHas(harness.lastTo('c', 'pong').header!.slots, 0)).toBe(true);
   harness.bus.handover.revoke([0]);
   expect(bitmapHas(harness.lastTo('r', 'pong').header!.slots, 0)).toBe(true);
+});
+
+test('a grant skips a failed replica only while a majority answers', () => {
+  const harness = Harness.up('a', CLUSTER);
+  harness.pass(100, ['r']);
+  harness.node('r').flags |= Flag.fail;
+  offer(harness);
+  expect(offer(harness)).toBeNull();
+  harness.pass(2 * harness.settings.nodeTimeout, ['b', 'c', 'r']);
+  expect(offer(harness)).toContain(`replica ${id('r')} does not answer`);
+});
+
+test('a promoted source waits for a node that still replicates its predecessor', () => {
+  const harness = Harness.up('r', [...CLUSTER, { name: 'f', of: 'a' }]);
+  harness.bus.commands.failover('takeover', 'me');
+  harness.node('b').currentEpoch = harness.myself.configEpoch;
+  offer(harness);
+  harness.receive('a', MessageType.pong, { replicaOf: 'r' });
+  expect(offer(harness)).toContain(`replica ${id('f')} does not answer`);
 });
 
 test('an offered slot is in doubt after a restart of the source', () => {
