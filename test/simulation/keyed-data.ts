@@ -18,7 +18,7 @@ export interface Confirmed {
   readonly type: 'confirmed';
   /** The previous value. */
   readonly before: number | null;
-  /** Whether the write must survive, as decided by `Ledger.counts` (ledger.ts) at the time of the write. */
+  /** Whether the write must survive, as decided by `Ledger.mustSurvive` (ledger.ts) at the write and at its confirmation. */
   readonly counts: boolean;
   readonly at: number;
 }
@@ -362,7 +362,8 @@ export class KeyedData implements NodeData {
   #confirm(): void {
     while (this.#unconfirmed.length > 0 && this.replicated(this.#unconfirmed[0]!.offset)) {
       const { write, answer } = this.#unconfirmed.shift()!;
-      write.answer(answer);
+      const counts = answer.counts && this.node.simulation.ledger!.mustSurvive(this.node, write.slot);
+      write.answer({ ...answer, counts });
     }
   }
 }

@@ -81,6 +81,11 @@ export class Ledger {
       if (job instanceof ExportJob && handsOver && job.has(slot))
         throw new Violation(`node ${by.number} writes to slot ${slot}, which it is handing over`);
     }
+    return this.mustSurvive(by, slot);
+  }
+
+  /** Also asked at the confirmation: a replica that lacks the write may have been promoted since it was made. */
+  mustSurvive(by: SimNode, slot: number): boolean {
     return this.#isStrict || this.#newest(by, slot);
   }
 

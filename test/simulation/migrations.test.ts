@@ -32,7 +32,7 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
     },
   );
 
-  test.each([10797, 10881])('survive fewer faults during handovers, seed %i', (seed) => {
+  test.each([10797, 10881, 12366])('survive fewer faults during handovers, seed %i', (seed) => {
     expect(runMigrations(seed, 60_000).violation).toBeNull();
   });
 

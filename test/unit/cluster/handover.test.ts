@@ -51,7 +51,7 @@ test('a promoted source waits for a node that still replicates its predecessor',
   harness.bus.commands.failover('takeover', 'me');
   harness.node('b').currentEpoch = harness.myself.configEpoch;
   offer(harness);
-  harness.receive('a', MessageType.pong, { replicaOf: 'r' });
+  harness.receive('a', MessageType.pong, { replicaOf: id('r') });
   expect(offer(harness)).toContain(`replica ${id('f')} does not answer`);
 });
 
@@ -76,6 +76,17 @@ test('a source follows its promoted replica, which does not claim the offered sl
   harness.receive('r', MessageType.pong, { replicaOf: null, configEpoch: 4, slots: slotRange(1, 5000) });
   expect(harness.myself.primary).toBe(harness.node('r'));
   expect(harness.bus.table.unclaimedOf(harness.node('r'))).toEqual([0]);
+});
+
+test('a slot that a replaced primary imported after the failover can be assigned by hand', () => {
+  const harness = Harness.up('r', CLUSTER);
+  const { commands, table } = harness.bus;
+  commands.failover('takeover', 'me');
+  harness.receive('a', MessageType.pong, { configEpoch: 4, slots: slotRange(0, 5001) });
+  harness.receive('a', MessageType.pong, { replicaOf: id('r'), configEpoch: harness.myself.configEpoch });
+  expect([table.owner(5001), table.isUnclaimed(5001)]).toEqual([harness.node('a'), true]);
+  expect(commands.setSlot(5001, { action: 'node', id: id('r') }, false)).toBeNull();
+  expect([table.owner(5001), table.isUnclaimed(5001)]).toEqual([harness.myself, false]);
 });
 
 test('a restarted target with a partial import does not treat a slot in doubt as unassigned', () => {
