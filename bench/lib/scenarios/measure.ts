@@ -42,7 +42,7 @@ export interface MeasureSettings extends TimeSettings {
   own: OwnLoad;
   /** valkey-benchmark, unless it is missing or not wanted. */
   benchmark: LoadGenerator | null;
-  /** The second peer, used only for the headline scenarios. */
+  /** Redis, measured in addition to `programs`, but only in the headline scenarios (headlines.ts). */
   redis: ServerProgram | null;
   progress(text: string): void;
 }

@@ -158,7 +158,7 @@ class FunctionCounter {
     if (operand.kind === 'constant' || operand.kind === 'local') this.#emit();
     const jumps = Math.min(firstJump(operand), operand.kind === 'comparison' ? operand.jump : NO_JUMPS);
     if (jumps === NO_JUMPS) return;
-    // Loads true or false for the jumps that carry no value.
+    // Turning a conditional jump into a boolean takes up to three instructions: load false, load true, and a jump over both.
     this.#emit(3);
     this.#land(jumps);
   }

@@ -43,7 +43,7 @@ test('an interrupted reshard or rebalance continues, and moves only what was ask
   expect(await counts()).toEqual([4961, 4962, 6461]);
   expect(await tool(1, 'reshard', addressOf(b), '--resume')).toContain('no unfinished plan');
 
-  // A key-by-key move fails in the middle of a slot: the first of c, where this key is.
+  // A key-by-key move fails in the middle of slot 0, which is now node c's lowest slot and holds the key {06S}.
   const file = join(temporaryDirectory(), 'plan.json');
   const legacy = ['reshard', addressOf(a), '--plan-file', file, '--yes'];
   await c.client.pipeline([
