@@ -37,6 +37,8 @@ leaves the source unchanged, verifies the copy and follows changes.
 `;
 
 const SCAN_COUNT = 100;
+/** Without this, MIGRATE COPY marks every key as recently used. Older servers refuse it. */
+const NO_TOUCH = ['CLIENT', 'NO-TOUCH', 'ON'];
 
 /** Returns false if a key was not imported. Such a key stays on the source. */
 export async function runImport(context: Context, seed: Address, options: ImportOptions): Promise<boolean> {
@@ -45,7 +47,14 @@ export async function runImport(context: Context, seed: Address, options: Import
   const access = accessOf({ ...withoutCredentials(options), ...own, host: options.from.host }, 'from');
   const source = await ReconnectingConnection.open(options.from, access);
   try {
-    requireDataServer(source.name, await readInfo(source));
+    const info = await readInfo(source);
+    requireDataServer(source.name, info);
+    source.verify = async (reopened) => {
+      // A SCAN cursor is valid only in the process that returned it. Another process would omit keys.
+      if ((await readInfo(reopened)).run_id !== info.run_id)
+        throw new NodeError(source.name, 'it has restarted or failed over. Repeat the import.');
+      await reopened.request(NO_TOUCH);
+    };
     if (await isClusterNode(source)) {
       throw new NodeError(source.name, 'the source must be a standalone server');
     }
@@ -75,8 +84,7 @@ async function importKeys(
     const ask = process.stdin.isTTY && !context.yes && !context.dryRun;
     if (ask && !(await report.confirm(`Move the keys and delete them from ${source.name}?`))) return false;
   }
-  // Without this, MIGRATE COPY marks every key as recently used. Older servers refuse NO-TOUCH.
-  await source.request(['CLIENT', 'NO-TOUCH', 'ON']);
+  await source.request(NO_TOUCH);
   let imported = 0;
   let skipped = 0;
   for (const [db, total] of counts) {

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../support/cluster.js';
 import { runCli } from '../../support/cluster-cli.js';
-import { addressOf, run, startServer } from '../../support/moving.js';
+import { addressOf, run, startRelay, startServer } from '../../support/moving.js';
 import { infoField } from '../../support/replication.js';
 import { KVASIR, ToolProcess } from '../../support/tool-process.js';
 
@@ -57,6 +57,33 @@ test('in a script it warns, and --copy leaves the source as it is', async () => 
     `This deletes 1 key from ${source.address}`,
   );
   expect(await sizes()).toEqual([0, 1]);
+});
+
+/** A relay that drops the connection instead of the first reply to SCAN, and then passes replies through `change`. */
+function dropFirstScan(port: number, change = (chunk: string) => chunk) {
+  let dropped = false;
+  return startRelay(port, (chunk) => {
+    if (dropped) return change(chunk);
+    dropped = chunk.startsWith('*2\r\n$1\r\n0\r\n');
+    if (dropped) throw new Error('dropped');
+    return chunk;
+  });
+}
+
+test('after a reconnection, --copy still leaves the idle times as they are', async () => {
+  const { source, sizes, args } = await start();
+  const payload = `${await source.client.send('DUMP', 'k')}`;
+  await run(source.client, ['RESTORE', 'k', 0, payload, 'REPLACE', 'IDLETIME', DAY]);
+  const { code } = await runCli([...args.with(-1, await dropFirstScan(source.port)), '--copy'], {});
+  expect([code, await sizes()]).toEqual([0, [1, 1]]);
+  expect(await source.client.send('OBJECT', 'IDLETIME', 'k')).toBeGreaterThan(DAY / 2);
+});
+
+test('after a reconnection, it does not continue the scan on another process', async () => {
+  const { source, sizes, args } = await start();
+  const from = await dropFirstScan(source.port, (chunk) => chunk.replace(/run_id:./, 'run_id:x'));
+  const { code, stderr } = await runCli(args.with(-1, from), {});
+  expect([code, stderr, await sizes()]).toEqual([1, expect.stringContaining('has restarted'), [1, 0]]);
 });
 
 test('it stops before the cluster would evict a key that the source no longer has', async () => {
