@@ -158,6 +158,61 @@ describe.skipIf(findValkeyServer() === undefined)('kvasir import', () => {
     expect(await run(target.client, 'EXISTS all', 'SMEMBERS own', 'FCALL own 0')).toEqual([0, ['b'], 1]);
   });
 
+  test.each(['BY weight:*', 'BY nosort GET # GET user:*->name'])(
+    "--replace stops at SORT %s only if it reads one of the target's own keys",
+    async (patterns) => {
+      const [source, target] = await startPair();
+      await run(source.client, 'RPUSH known a', 'RPUSH ids a b', 'SET weight:a 1', 'HSET user:a name A');
+      await run(target.client, 'SET weight:b 2', 'HSET user:b name B');
+      const tool = await startFollowing(source.address, target.address, '--replace');
+      await run(source.client, `SORT known ${patterns} STORE first`, `SORT ids ${patterns} STORE second`);
+      tool.child.kill('SIGINT');
+      expect(await tool.ended).toEqual({ code: 1, output: expect.stringMatching(/SORT.*'(weight|user):b'/) });
+      expect(await run(target.client, 'LRANGE first 0 -1', 'EXISTS second')).toEqual([
+        await source.client.send('LRANGE', 'first', 0, -1),
+        0,
+      ]);
+    },
+  );
+
+  test('--skip-unsupported skips the keys that an unknown command writes, and no others', async () => {
+    // A renamed command is replicated under its new name, like the command of a module.
+    const renamed = ['BITOP', 'MSET', 'PUBLISH'].flatMap((name) => ['--rename-command', name, `my.${name}`]);
+    const [source, target] = await Promise.all([startServer('Valkey', ...renamed), startServer('Kvasir')]);
+    await run(source.client, ...['NOT', 'index', 'in', 'out', 'a', 'b'].map((key) => `SET ${key} 1`));
+    const tool = await startFollowing(source.address, target.address, '--skip-unsupported');
+    await run(source.client, 'my.BITOP NOT out in', 'my.MSET a 2 b 2', 'my.PUBLISH index x');
+    const output = await tool.finish();
+    expect(((await target.client.send('KEYS', '*')) as string[]).sort()).toEqual(['NOT', 'in', 'index']);
+    expect(output).toContain('Skipped: The source ran MY.PUBLISH');
+  });
+
+  test.each([
+    ['WIPE', '+command'],
+    ['my.INCR k', '-command'],
+  ])('--skip-unsupported stops at %s with %s, whose effect is unknown', async (command, rule) => {
+    const renamed = ['--rename-command', 'FLUSHALL', 'WIPE', '--rename-command', 'INCR', 'my.INCR'];
+    const [source, target] = await Promise.all([startServer('Valkey', ...renamed), startServer('Kvasir')]);
+    await run(source.client, 'SET k 1', `ACL SETUSER default ${rule}`);
+    const tool = await startFollowing(source.address, target.address, '--skip-unsupported');
+    await run(source.client, command);
+    tool.child.kill('SIGINT');
+    expect(await tool.ended).toEqual({ code: 1, output: expect.stringContaining('which keys it changes') });
+  });
+
+  test('--skip-unsupported skips what SORT and KEEPTTL take from a skipped key', async () => {
+    const [source, target] = await Promise.all([
+      startServer('Valkey', '--rename-command', 'INCR', 'my.INCR'),
+      startServer('Kvasir'),
+    ]);
+    await run(source.client, 'RPUSH ids a b', 'MSET w:a 1 w:b 2', 'SET price 1 EX 9000');
+    const tool = await startFollowing(source.address, target.address, '--skip-unsupported');
+    await run(source.client, 'my.INCR w:b', 'SORT ids BY w:* STORE sorted', 'SORT ids BY v:* STORE other');
+    await run(source.client, 'my.INCR price', 'INCRBYFLOAT price 0.5');
+    await tool.finish();
+    expect(((await target.client.send('KEYS', '*')) as string[]).sort()).toEqual(['ids', 'other', 'w:a']);
+  });
+
   test('a key that has expired in the file is no difference from a key of the target', async () => {
     const directory = temporaryDirectory();
     const [source, target] = await Promise.all([

@@ -8,10 +8,18 @@ import { getKeys, type KeyReference } from '../../commands/keys.js';
 import type { CommandTable } from '../../commands/registry.js';
 import { KEY_FLAG } from '../../commands/spec.js';
 import { openAddon } from '../../native/addon.js';
-import type { Deployment, KeyName, Shard } from './deployment.js';
+import { type Deployment, type KeyName, type Shard, text } from './deployment.js';
 import { describeKey } from './key-state.js';
 import { copyLibrary } from './library.js';
-import { destinationOf, splitByKey, streamOptions, toClientSyntax } from './rewrite.js';
+import {
+  destinationOf,
+  keepsDeadline,
+  sortPatterns,
+  splitByKey,
+  streamOptions,
+  toClientSyntax,
+} from './rewrite.js';
+import { UnknownCommands } from './unknown-commands.js';
 import type { Writer } from './writer.js';
 
 export interface ReplayContext {
@@ -46,11 +54,14 @@ export class Replayer {
   readonly #pending: Promise<unknown>[] = [];
   /** The source's cached scripts, by SHA-1. Before version 7, Redis can replicate a script instead of its writes. */
   readonly #scripts = new Map<string, Buffer>();
+  readonly #unknownCommands: UnknownCommands;
 
   constructor(
     private readonly context: ReplayContext,
     private readonly shard: Shard,
-  ) {}
+  ) {
+    this.#unknownCommands = new UnknownCommands(shard);
+  }
 
   /** Commands on keys are only sent; drain() waits for their replies. */
   async apply(args: Buffer[]): Promise<void> {
@@ -85,7 +96,7 @@ export class Replayer {
         return this.#applyToLibraries(words);
       default:
         await this.context.writer.requireDatabase(this.db);
-        this.#applyToKeys(name, words, args);
+        return this.#applyToKeys(name, words, args);
     }
   }
 
@@ -111,12 +122,12 @@ export class Replayer {
     this.#pending.push(reply);
   }
 
-  #applyToKeys(name: string, words: string[], args: Buffer[]): void {
+  async #applyToKeys(name: string, words: string[], args: Buffer[]): Promise<void> {
     const { source, writer, commands } = this.context;
     const command = commands.resolve(words);
-    if (command === undefined || (name === 'xadd' && streamOptions(words).has('idmp'))) {
-      const what = command === undefined ? name.toUpperCase() : 'XADD IDMP';
-      this.#skipChanged(words[1] ?? '', `${what}, which Kvasir does not support`);
+    if (command === undefined) return this.#skipUnknown(name, args);
+    if (name === 'xadd' && streamOptions(words).has('idmp')) {
+      this.#skipChanged(words[1]!, 'XADD IDMP, which Kvasir does not support');
       return;
     }
     const keys = getKeys(command, words);
@@ -129,6 +140,11 @@ export class Replayer {
         return;
       }
       args[3] = payload;
+    }
+    if (name === 'sort' && (writer.skipped.count > 0 || writer.ownKeys.size > 0)) {
+      // The checks below treat these like key arguments. `args`, which is sent, stays as it is.
+      for (const key of await this.#divergentSortKeys(words))
+        keys.push({ position: words.push(key) - 1, flags: KEY_FLAG.RO });
     }
     if (writer.skipped.count > 0 && this.#dependsOnSkipped(name, words, keys)) return;
     if (writer.ownKeys.size > 0) {
@@ -144,6 +160,31 @@ export class Replayer {
     const parts = writer.target.clustered && !source.clustered ? splitByKey(name, args, keys) : null;
     if (parts === null) this.#send(first, toClientSyntax(name, words, args));
     else for (const part of parts) this.#send((part[1] as Buffer).toString('latin1'), part);
+  }
+
+  /** Skips the keys that a command unknown to Kvasir has written. */
+  async #skipUnknown(name: string, args: Buffer[]): Promise<void> {
+    const what = `${name.toUpperCase()}, which Kvasir does not support`;
+    const keys = await this.#unknownCommands.writtenKeys(name, args);
+    // Module commands have a dot in their names. Any other command without keys may be a renamed FLUSHALL.
+    if (keys === null || (keys.length === 0 && !name.includes('.')))
+      throw new ToolError(`Cannot follow ${what}: the source does not say which keys it changes.`);
+    if (keys.length === 0) this.context.writer.skip(`The source ran ${what}.`);
+    for (const key of keys) this.#skipChanged(key, what);
+  }
+
+  /** The keys that SORT reads through its BY and GET patterns, and that are skipped or only on the target. */
+  async #divergentSortKeys(words: readonly string[]): Promise<string[]> {
+    const { writer } = this.context;
+    const { db } = this;
+    const patterns = sortPatterns(words);
+    if (patterns.length === 0) return [];
+    const elements = await writer.target.shardOf(words[1]!).request(['SORT', words[1]!, 'BY', 'nosort'], db);
+    // After an error, the caller's checks of the key or the SORT itself fail too.
+    if (!Array.isArray(elements)) return [];
+    return patterns
+      .flatMap(([prefix, suffix]) => elements.map((element) => prefix + text(element) + suffix))
+      .filter((key) => writer.isSkipped({ db, key }) || writer.ownKeys.has({ db, key }));
   }
 
   /**
@@ -185,7 +226,9 @@ export class Replayer {
       return false;
     }
     const affected = keys.filter(({ position }) => skipped.has(words[position]!));
-    if (affected.every(({ flags }) => flags & (KEY_FLAG.OW | KEY_FLAG.RM))) {
+    if (affected.length === 0) return false;
+    const overwritten = affected.every(({ flags }) => flags & (KEY_FLAG.OW | KEY_FLAG.RM));
+    if (overwritten && !keepsDeadline(name, words, keys)) {
       for (const { position } of affected) skipped.delete(words[position]!);
       return false;
     }

@@ -23,6 +23,25 @@ export function destinationOf(name: string, words: readonly string[], db: number
   return { db: option < 0 ? db : Number(words[option + 1]), key: words[2]! };
 }
 
+/** The text before and after the `*` in the key name of each BY and GET pattern of SORT. */
+export function sortPatterns(words: readonly string[]): [prefix: string, suffix: string][] {
+  const patterns: [string, string][] = [];
+  for (let i = 2; i < words.length; i++) {
+    if (/^store$/i.test(words[i]!)) i++;
+    else if (/^(by|get)$/i.test(words[i]!)) {
+      const match = /^([^*]*)\*(.*?)(->.+)?$/s.exec(words[++i]!);
+      if (match !== null) patterns.push([match[1]!, match[2]!]);
+    }
+  }
+  return patterns;
+}
+
+/** Whether the command overwrites values but keeps the keys' deadlines. */
+export function keepsDeadline(name: string, words: readonly string[], keys: KeyReference[]): boolean {
+  if (name !== 'set' && name !== 'msetex') return false;
+  return words.slice(keys.at(-1)!.position + 2).some((word) => /^keepttl$/i.test(word));
+}
+
 export function toClientSyntax(name: string, words: readonly string[], args: Buffer[]): Buffer[] {
   switch (name) {
     case 'xadd':
