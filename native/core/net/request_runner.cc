@@ -369,11 +369,11 @@ void RequestRunner::resume_postponed() {
     if (Connection* const c = handle.get()) list.push_back(c);
   }
   // MIGRATEs go last, in their order: the first one would postpone the other requests again.
-  const auto migrates = std::stable_partition(list.begin(), list.end(), [](const Connection* c) {
+  std::stable_partition(list.begin(), list.end(), [](const Connection* c) {
     return c->last_command == nullptr || c->last_command->key_rule != KeyRule::kMigrate;
   });
-  // Rotate for fairness: a slot export lets only a few writes through at a time.
-  if (migrates != list.begin()) std::rotate(list.begin(), list.begin() + 1, migrates);
+  // A slot export or the replication throttle may let only one write through. Keeping the order is fair,
+  // because a client that has run is postponed again after those that have not.
   for (Connection* c : list) resume(*c);
 }
 

@@ -149,6 +149,18 @@ describe('CLIENT PAUSE', () => {
     expect(await list(a, 'FLAGS', 'b')).toEqual([]);
   });
 
+  test('paused writes run in the order of their arrival', async () => {
+    const a = await client();
+    await a.send('CLIENT', 'PAUSE', 60_000, 'WRITE');
+    const pushes = [];
+    for (const count of [1, 2, 3]) {
+      pushes.push((await client()).send('RPUSH', 'arrivals', count));
+      await until(async () => (await list(a, 'FLAGS', 'b')).length === count);
+    }
+    await a.send('CLIENT', 'UNPAUSE');
+    expect(await Promise.all(pushes)).toEqual([1, 2, 3]);
+  });
+
   // This test uses a reset. After a FIN, which may be a half-close, the write still runs
   // (connection-endings.test.ts).
   test('a paused client that resets its connection is noticed', async () => {

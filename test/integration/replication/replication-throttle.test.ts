@@ -39,6 +39,11 @@ async function flood(): Promise<{ done: Promise<unknown> }> {
   return { done: expect(writes).resolves.toEqual(Array(WRITES).fill('OK')) };
 }
 
+/** Starts the throttle, and leaves no writer waiting. */
+async function throttle(): Promise<void> {
+  while ((await infoField(admin, 'repl_throttle_active')) !== '1') await admin.send('SET', 'k', VALUE);
+}
+
 test('a replica that stalls keeps its link, while reads and a few writes are served', async () => {
   const { done } = await flood();
   const offset = async () => Number(await infoField(admin, 'master_repl_offset'));
@@ -52,6 +57,24 @@ test('a replica that stalls keeps its link, while reads and a few writes are ser
   await expect.poll(() => infoField(admin, 'repl_throttle_active')).toBe('0');
   expect(await infoField(admin, 'connected_slaves')).toBe('1');
   expect(await infoField(admin, 'client_output_buffer_limit_disconnections')).toBe('0');
+});
+
+test('throttled writers take turns', async () => {
+  await throttle();
+  const writers = await Promise.all([0, 1, 2, 3].map(() => primary.connect()));
+  // The pause lines all writers up before one of them runs.
+  await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
+  const writes = writers.map((writer, i) =>
+    writer.pipeline(Array(3).fill(['RPUSH', 'turns', `${i}${VALUE}`])),
+  );
+  await expect.poll(() => infoField(admin, 'blocked_clients', 'clients')).toBe('4');
+  await admin.send('CLIENT', 'UNPAUSE');
+  await Promise.all(writes);
+  const turns = ((await admin.send('LRANGE', 'turns', 0, -1)) as string[]).map((value) => value[0]);
+  // Each writer has had its first turn before any has had its last.
+  const first = ['0', '1', '2', '3'].map((writer) => turns.indexOf(writer));
+  const last = ['0', '1', '2', '3'].map((writer) => turns.lastIndexOf(writer));
+  expect(Math.max(...first), turns.join('')).toBeLessThan(Math.min(...last));
 });
 
 test('switching it off releases the writers, and the limit applies again', async () => {
