@@ -259,7 +259,8 @@ bool Admission::is_paused(const Client& c, uint64_t flags) const {
 bool Admission::waits_at_gate(const Client& c, const Pending& p, uint64_t flags) {
   if ((flags & (kCmdWrite | kCmdMayReplicate)) == 0 || c.flags.fake) return false;
   if (engine_.exports.any() && waits_for_export(c, p, flags)) return true;
-  return !c.flags.replica && !c.flags.slot_import && engine_.throttle.holds_write();
+  // As in a pause, replica and slot migration links do not wait behind the writers.
+  return !c.flags.replica && !c.flags.slot_import && !c.flags.slot_export && engine_.throttle.holds_write();
 }
 
 bool Admission::waits_for_export(const Client& c, const Pending& p, uint64_t flags) const {
