@@ -1,6 +1,13 @@
 /** The value of `priority-subnets`: addresses with optional prefix lengths, separated by commas or white space. */
-import { isIP } from 'node:net';
+import { isIP, SocketAddress } from 'node:net';
 import type { Verdict } from './parameter.js';
+
+const MAPPED_PREFIX_BITS = 96;
+
+/** The IPv4 address in an IPv6 address of the form `::ffff:a.b.c.d`, however that is spelled. */
+function mappedIpv4(ipv6: string): string | undefined {
+  return /^::ffff:(\d+\.[\d.]+)$/.exec(new SocketAddress({ address: ipv6, family: 'ipv6' }).address)?.[1];
+}
 
 /** Null if an entry is invalid. */
 export function parseSubnets(text: string): [address: string, prefixBits: number][] | null {
@@ -11,7 +18,9 @@ export function parseSubnets(text: string): [address: string, prefixBits: number
     const addressBits = version === 4 ? 32 : 128;
     const prefixBits = prefix === undefined ? addressBits : Number(prefix);
     if (version === 0 || prefixBits > addressBits) return null;
-    subnets.push([address, prefixBits]);
+    // The core compares an IPv4-mapped peer by its IPv4 address.
+    const mapped = prefixBits >= MAPPED_PREFIX_BITS ? mappedIpv4(address) : undefined;
+    subnets.push(mapped === undefined ? [address, prefixBits] : [mapped, prefixBits - MAPPED_PREFIX_BITS]);
   }
   return subnets;
 }
