@@ -1,5 +1,5 @@
 /** Calls the server. The credentials stay in the tab's session storage, so a browser never attaches them by itself. */
-import type { Api, InputOf, OutputOf } from '../http/api/contract.js';
+import { type Api, type InputOf, type OutputOf, WRITE_ID_HEADER } from '../http/api/contract.js';
 import { encodeUtf8 } from './bytes.js';
 
 const STORAGE_KEY = 'kvasir-authorization';
@@ -25,11 +25,16 @@ export class ApiError extends Error {
 }
 
 async function post(name: string, input: unknown, authorization: string | null): Promise<unknown> {
+  const writes = WRITES.includes(name);
   try {
     // Relative to the page, so that a proxy may serve it under any path.
     const response = await fetch(new URL(`api/${name}`, location.origin + location.pathname), {
       method: 'POST',
-      headers: { 'Content-Type': 'application/json', ...(authorization && { authorization }) },
+      headers: {
+        'Content-Type': 'application/json',
+        ...(authorization && { authorization }),
+        ...(writes && { [WRITE_ID_HEADER]: crypto.getRandomValues(new Uint32Array(4)).join('-') }),
+      },
       body: JSON.stringify(input),
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
@@ -37,7 +42,7 @@ async function post(name: string, input: unknown, authorization: string | null):
     return await response.json();
   } catch (error) {
     if (error instanceof ApiError) throw error;
-    const outcome = WRITES.includes(name) ? ' The command may or may not take effect.' : '';
+    const outcome = writes ? ' The command may or may not take effect.' : '';
     throw new ApiError(0, `The server does not answer.${outcome}`);
   }
 }

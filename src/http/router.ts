@@ -1,6 +1,7 @@
 /** Answers HTTP requests: the probes, /metrics, the console's page and its API. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { formatAddress } from '../client/address.js';
+import { WRITE_ID_HEADER } from './api/contract.js';
 import { findEndpoint } from './api/endpoints.js';
 import { Input } from './api/input.js';
 import type { Backend } from './backend.js';
@@ -17,6 +18,8 @@ import { socketOf } from './sliced-socket.js';
  * node.
  */
 const MAX_ACTIVE_REQUESTS = 32;
+/** A repeat follows its original at once, so few IDs suffice. The header limit bounds their size. */
+const MAX_WRITE_IDS = 256;
 
 interface Response {
   readonly status?: number;
@@ -30,6 +33,8 @@ function wrongMethod(allowed: string): Response {
 
 export class Router {
   readonly #page = loadPage();
+  /** Of the latest writes, oldest first. */
+  readonly #writeIds = new Set<string>();
   #active = 0;
 
   constructor(
@@ -113,8 +118,23 @@ export class Router {
     const endpoint = findEndpoint(path);
     if (endpoint === undefined) throw new HttpError(404, 'Not found.');
     if (request.method !== 'POST') return wrongMethod('POST');
-    const result = await endpoint(session, new Input(await readJson(request)));
+    const input = new Input(await readJson(request));
+    this.#refuseRepeatedWrite(request);
+    const result = await endpoint(session, input);
     return { body: JSON.stringify(result), headers: { 'Content-Type': 'application/json' } };
+  }
+
+  /** A browser sends even a POST again by itself if a reused connection closes before the response. */
+  #refuseRepeatedWrite({ headers: { [WRITE_ID_HEADER]: id } }: IncomingMessage): void {
+    if (typeof id !== 'string') return;
+    if (this.#writeIds.has(id)) {
+      throw new HttpError(
+        504,
+        'The command may or may not take effect. Check before you repeat it. The connection was lost before its reply.',
+      );
+    }
+    const [oldest] = this.#writeIds.add(id);
+    if (this.#writeIds.size > MAX_WRITE_IDS) this.#writeIds.delete(oldest!);
   }
 
   #failure(error: unknown): Response {

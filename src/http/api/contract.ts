@@ -64,6 +64,9 @@ export interface SessionInfo {
  */
 export const CLIENT_NAME = 'kvasir-http';
 
+/** The header with a random ID for each write, by which the server recognises a request that was sent again. */
+export const WRITE_ID_HEADER = 'kvasir-write-id';
+
 /** The commands with which the console and scrapes poll. The charts and the command log leave them out. */
 export const MONITORING_COMMAND =
   /^(reset|hello|info|config\|get|client\|list|latency\|(histogram|latest)|(slowlog|commandlog)\|(get|len)|cluster\|(info|nodes|slot-stats|getslotmigrations))$/;

@@ -1,4 +1,6 @@
 /** The console in Chromium, on a cluster of three shards. */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { createCluster } from 'kvasir';
 import { chromium } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -203,6 +205,33 @@ describe.skipIf(!executablePath)('console', () => {
     await click('Run');
     await click('Run command');
     await expect.poll(() => server.call('DBSIZE')).toBe(0);
+  });
+
+  test('a command runs once although the browser sends it again after a lost connection', async () => {
+    const { server, port } = await startHttpServer({ 'http-console-writes': 'yes' });
+    await server.call('RPUSH', 'queue', 'a', 'b', 'c');
+    let sent = 0;
+    // Closes the connection in place of the first response to the confirmed command.
+    const relay = createServer((client) => {
+      const upstream = connect(port, '127.0.0.1');
+      let cut = false;
+      client.on('data', (chunk) => {
+        cut ||= chunk.includes('"confirmed":true') && ++sent === 1;
+        upstream.write(chunk);
+      });
+      upstream.on('data', (chunk) => (cut ? client.destroy() : client.write(chunk)));
+      client.on('error', () => {}).on('close', () => upstream.destroy());
+      upstream.on('error', () => {}).on('close', () => client.destroy());
+    });
+    onTestFinished(() => void relay.close());
+    await once(relay.listen(0, '127.0.0.1'), 'listening');
+    const { page, click, go, see } = await open((relay.address() as AddressInfo).port);
+    await go('Run');
+    await page.getByRole('textbox', { name: 'Command' }).fill('LPOP queue');
+    await click('Run');
+    await click('Run command');
+    await see('may or may not take effect');
+    expect(await server.call('LRANGE', 'queue', 0, -1)).toEqual(['b', 'c']);
   });
 
   test('memory is estimated from a sample that does not favour the first slots', async () => {
