@@ -4,6 +4,7 @@ import { parseInfo } from '../../base/info-text.js';
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
+import { HttpError } from '../errors.js';
 import { countOf, listOf, recordOf } from '../replies.js';
 import { allOf } from '../session.js';
 import type { Bytes, HotKey, SampledKey, SampleSource } from './contract.js';
@@ -44,6 +45,9 @@ async function measure(node: Connection, names: readonly Bytes[], lfu: boolean):
     if (size instanceof ReplyError && size.code !== 'MOVED' && size.code !== 'ASK')
       throw new NodeError(node.name, size.message);
   }
+  // A primary that has become a replica still lists its keys, so the sample would never fill or would miss its shard.
+  if (sizes.length > 0 && sizes.every((size) => size instanceof ReplyError && size.code === 'MOVED'))
+    throw new HttpError(409, `${node.name} no longer serves the keys that it lists. Take a new sample.`);
   const uses = await Promise.all(
     names.map((name) => node.request(['OBJECT', lfu ? 'FREQ' : 'IDLETIME', name])),
   );

@@ -121,3 +121,16 @@ test('polling, samples and scrapes leave nothing in the command log of any node'
     ['SLOWLOG RESET'],
   ]);
 });
+
+test('a sample ends with an error on a node that has become a replica', async () => {
+  const { port, api } = httpClient(await freePort());
+  const cluster = await createCluster({ 'http-port': port, replicas: 1 });
+  onTestFinished(() => cluster.close());
+  for (const name of NAMES.slice(0, 30)) await cluster.call('SET', name, 'value');
+  const { id: node } = (await api('nodes')).find(({ primaryId }) => primaryId !== null);
+  for (const random of [false, true]) {
+    await expect
+      .poll(() => api('sample', { node, db: 0, random }).catch(String))
+      .toMatch(/409 .* no longer serves/);
+  }
+});
