@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { fromUtf8 } from '../../base/bytes.js';
+import { formatAddress } from '../../client/address.js';
 import type { Argument } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { withAskedPassword } from '../access.js';
@@ -19,7 +20,8 @@ import { helpFor } from './suggestions.js';
 
 const KEY_REPORTS = ['bigkeys', 'memkeys', 'hotkeys'] as const;
 const DIAGNOSTICS = [...KEY_REPORTS, 'stat', 'latency'] as const;
-const MODES = [...DIAGNOSTICS, 'scan', 'pipe', 'rdb', 'functionsRdb'] as const;
+const SINGLE_SERVER_MODES = ['scan', 'pipe', 'rdb', 'functionsRdb'] as const;
+const MODES = [...DIAGNOSTICS, ...SINGLE_SERVER_MODES] as const;
 
 /** Returns false if the exit code must be 1. @throws ToolError */
 export async function runShell(words: readonly string[], options: ShellOptions): Promise<boolean> {
@@ -33,6 +35,12 @@ export async function runShell(words: readonly string[], options: ShellOptions):
   }
   const settings = sessionSettings(await withAskedPassword(options));
   if (DIAGNOSTICS.some((name) => options[name])) return runDiagnostic(settings, options);
+  const mode = SINGLE_SERVER_MODES.find((name) => options[name] !== undefined);
+  if (mode !== undefined && options.followRedirects) {
+    process.stderr.write(
+      `Warning: -c does not apply to ${flagOf(mode)}, which covers only ${formatAddress(settings.address)}.\n`,
+    );
+  }
   const style = outputStyle(options);
   const { count = 1000, repeat = 1, interval = 0, pipeTimeout = 30 } = options;
   const batch = new BatchShell(settings, style, options.exitOnError ?? false);

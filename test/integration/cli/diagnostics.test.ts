@@ -235,6 +235,11 @@ test('-c covers every primary, follows a failover, and reports a node that is do
   expect(lines.map((line) => line.replace(/,\d+,\d+,[\d.]+,\d+$/, '')).sort()).toEqual(
     [first, second].map(addressOf).sort(),
   );
+  expect(await cliAt(second.server.port, '-c', '-n', 1, '--scan', '--pattern', 'a').finish()).toMatchObject({
+    code: 0,
+    stdout: 'a\n',
+    stderr: `Warning: -c does not apply to --scan, which covers only ${addressOf(second)}.\n`,
+  });
   expect(await output(cli('-c', '--bigkeys'))).toContain('\nSampled 0 keys');
 
   await expect.poll(() => infoField(replica.client, 'db1')).toBe(await infoField(first.client, 'db1'));
