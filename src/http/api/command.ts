@@ -2,12 +2,14 @@
 import { ReplyError } from '../../base/reply-reader.js';
 import type { Connection, Value } from '../../client/connection.js';
 import { parseNodes } from '../../client/nodes-text.js';
-import { hasKeys } from '../../commands/keys.js';
+import { getKeys } from '../../commands/keys.js';
+import type { Command } from '../../commands/registry.js';
 import { HttpError } from '../errors.js';
 import { refusalOf, warningOf } from './command-rules.js';
-import type { CommandReply, NodeId } from './contract.js';
+import { type Bytes, CLIENT_NAME, type CommandReply, type NodeId } from './contract.js';
 import type { Endpoint } from './input.js';
 import { openDatabase } from './keys.js';
+import { isPolling } from './server.js';
 import { sendWrite } from './writes.js';
 
 const MAX_REDIRECTS = 5;
@@ -49,6 +51,13 @@ async function findRedirect(node: Connection, reply: Value): Promise<{ id: NodeI
   return id === undefined || id === myself?.id ? null : { id, ask };
 }
 
+/** False also for a call such as `EVAL script 0`, which runs on the chosen node. */
+function namesKeys(command: Command | undefined, args: readonly Bytes[]): boolean {
+  return (
+    command !== undefined && args.length >= Math.abs(command.spec.arity) && getKeys(command, args).length > 0
+  );
+}
+
 export const runCommand: Endpoint<'command'> = async (session, input) => {
   const args = input.words('args');
   if (args.length === 0) input.invalid('args', 'a command');
@@ -60,9 +69,15 @@ export const runCommand: Endpoint<'command'> = async (session, input) => {
     throw new HttpError(400, `${name} was not sent. ${refusal}`);
   }
   const warning = warningOf(command, args);
-  let node = await openDatabase(session, input.bytes('node'), db);
+  const open = async (id: NodeId): Promise<Connection> => {
+    const node = await openDatabase(session, id, db);
+    // Under the usual name, the command log would take a typed SCAN or INFO for polling.
+    if (command && isPolling(command.fullName)) await node.ask(['HELLO', 2, 'SETNAME', `${CLIENT_NAME}-run`]);
+    return node;
+  };
+  let node = await open(input.bytes('node'));
   if (warning !== null && !input.flag('confirmed'))
-    return { warning, node: session.clustered && command && hasKeys(command) ? null : node.name };
+    return { warning, node: session.clustered && namesKeys(command, args) ? null : node.name };
   // A load balancer may send the confirmed request to a different server than the one that gave the warning.
   if (input.has('confirmedNode') && input.bytes('confirmedNode') !== node.name) {
     throw new HttpError(
@@ -75,7 +90,7 @@ export const runCommand: Endpoint<'command'> = async (session, input) => {
   for (let redirects = 0; session.clustered && redirects < MAX_REDIRECTS; redirects++) {
     const redirect = await findRedirect(node, reply);
     if (redirect === null) break;
-    node = await openDatabase(session, redirect.id, db);
+    node = await open(redirect.id);
     if (redirect.ask) await node.ask(['ASKING']);
     reply = await sendWrite(node, args);
   }

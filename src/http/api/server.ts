@@ -18,6 +18,11 @@ const READ_LOG_ENTRIES = 512;
 const SAMPLING_COMMAND =
   /^(select|dbsize|scan|randomkey|memory\|usage|object\|(freq|idletime)|hotkeys\|get)$/;
 
+/** Whether the command log leaves out this command, such as `memory|usage`, for a client named CLIENT_NAME. */
+export function isPolling(fullName: string): boolean {
+  return MONITORING_COMMAND.test(fullName) || SAMPLING_COMMAND.test(fullName);
+}
+
 const LOG_THRESHOLDS = new Map([
   ['slow', 'slowlog-log-slower-than'],
   ['large-request', 'commandlog-request-larger-than'],
@@ -86,10 +91,7 @@ function withoutPolling(entries: readonly LogEntry[]): LogEntry[] {
     const [name = '', subcommand] = args.slice(0, 2).map((arg) => arg.toLowerCase());
     // RESET clears the client's name before the command is logged, so recognize the console by its address.
     if (name === 'reset') return !own.has(client);
-    const polls = [name, `${name}|${subcommand}`].some(
-      (full) => MONITORING_COMMAND.test(full) || SAMPLING_COMMAND.test(full),
-    );
-    return clientName !== CLIENT_NAME || !polls;
+    return clientName !== CLIENT_NAME || ![name, `${name}|${subcommand}`].some(isPolling);
   });
 }
 

@@ -300,6 +300,9 @@ describe("the server's state applies", () => {
       [target, owner].map((node) => node.call('CLUSTER', 'MYID')),
     );
     expect(await run('CLUSTER MYID', { node: targetId })).toMatchObject({ bytes: targetId });
+    expect((await submit('EVAL return 1 foo')).node).toBeNull();
+    for (const line of ['EVAL return 0', 'EVAL'])
+      expect((await submit(line, { node: targetId })).node).toBe(`127.0.0.1:${cluster.nodes[1].port}`);
     await api('delete', { db: 0, key: 'foo' });
 
     const slot = await owner.call('CLUSTER', 'KEYSLOT', 'foo');
