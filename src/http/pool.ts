@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { type Address, formatAddress } from '../client/address.js';
 import { Connection, dial } from '../client/connection.js';
+import { CLIENT_NAME } from './api/contract.js';
 import type { Backend } from './backend.js';
 import { HttpError } from './errors.js';
 import { EXACT_REPLIES, recordOf } from './replies.js';
@@ -50,8 +51,9 @@ export class ConnectionPool {
     const lease = this.#leases.get(connection);
     if (origins === undefined || lease === undefined) return;
     // Ask for the client ID before the login, because a failed login does not report it. A new in-process
-    // connection needs no password for HELLO.
-    lease.clientId ??= Number(recordOf(await connection.ask(['HELLO', 2])).id);
+    // connection needs no password for HELLO. It still has full rights, which the name needs in order to keep
+    // polling out of the command log.
+    lease.clientId ??= Number(recordOf(await connection.ask(['HELLO', 2, 'SETNAME', CLIENT_NAME])).id);
     if (!connection.closed) origins.set(lease.clientId, origin);
   }
 

@@ -14,8 +14,8 @@ namespace kvasir {
 namespace {
 
 // The commands that the web console and /metrics send for monitoring; src/http/api/server.ts has the same
-// list. They are left out of the command log. Any client can pose as the console by using its connection
-// name, so the list must have no command that affects other clients.
+// list. They are left out of the command log. A client that may reset that log can pose as the console by
+// using its connection name, so the list must have no command that affects other clients.
 bool is_monitoring_command(const Command& command) {
   constexpr auto kPolling = std::to_array<std::string_view>(
       {"reset", "hello", "info", "config|get", "client|list", "latency|histogram", "latency|latest",
@@ -56,8 +56,10 @@ void CommandStats::count_errors(Client& c, Command* command) {
 void CommandStats::log_command(const Client& c, const Command& command, std::span<const Slice> argv,
                                uint64_t redacted_args, const CommandCost& cost) {
   if ((command.flags & kCmdSkipCommandlog) != 0) return;
-  // An open web console would otherwise push the application's entries out of the log.
-  if (c.flags.http_service && is_monitoring_command(command)) return;
+  // An open web console would otherwise push the application's entries out of the log. Its connection has no
+  // name after RESET, and a different name for a command that the user has typed.
+  const bool polls = c.flags.http_service && (c.name.empty() || c.name == "kvasir-http");
+  if (polls && is_monitoring_command(command)) return;
   const Settings& s = core_.settings;
   const int64_t values[3] = {static_cast<int64_t>(cost.ns / 1000), static_cast<int64_t>(cost.request_bytes),
                              static_cast<int64_t>(cost.reply_bytes)};

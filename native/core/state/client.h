@@ -74,7 +74,7 @@ struct ClientFlags {
   bool slot_import : 1;  // the source of a slot import: its commands are applied and propagated
   bool slot_export : 1;  // the link to the target of a slot export
   bool fake : 1;         // has no socket: AOF loading, scripts
-  // Its last HELLO identified it as a connection of the web console or of /metrics. RESET keeps this flag.
+  // It took the web console's name in a HELLO while it could reset the command log. RESET keeps this flag.
   bool http_service : 1;
   bool protected_from_eviction : 1;
   bool protocol_error : 1;  // it sent a malformed request

@@ -2,7 +2,7 @@
 import { createCluster } from 'kvasir';
 import { expect, onTestFinished, test } from 'vitest';
 import { httpClient, startHttpServer } from '../../support/http.js';
-import { freePort } from '../../support/kvasir.js';
+import { freePort, startKvasir } from '../../support/kvasir.js';
 
 const NAMES = Array.from({ length: 700 }, (_, i) => `key:${i}`);
 
@@ -120,6 +120,23 @@ test('polling, samples and scrapes leave nothing in the command log of any node'
     ['INFO', 'SLOWLOG RESET'],
     ['SLOWLOG RESET'],
   ]);
+});
+
+test('the command log has typed commands, and those of a user who only takes the name of the console', async () => {
+  const { port, api } = httpClient(await freePort());
+  const server = await startKvasir(['--http-port', `${port}`, '--http-console-writes', 'yes']);
+  onTestFinished(() => server.kill());
+  const [admin, app] = [await server.connect(), await server.connect()];
+  await admin.send('ACL', 'SETUSER', 'app', 'on', '>pw', '~*', '+@all', '-@admin');
+  await admin.send('CONFIG', 'SET', 'slowlog-log-slower-than', 0);
+  await app.send('HELLO', 2, 'AUTH', 'app', 'pw', 'SETNAME', 'kvasir-http');
+  await app.send('SCAN', 0, 'COUNT', 1111);
+  await api('command', { db: 0, args: ['SCAN', '0', 'COUNT', '2222'] }, { auth: 'app:pw' });
+  await api('sample', { db: 0 }, { auth: 'app:pw' });
+  const log = String(await admin.send('SLOWLOG', 'GET', 100));
+  expect(log.match(/SCAN,0,COUNT,\d+/g)).toEqual(['SCAN,0,COUNT,2222', 'SCAN,0,COUNT,1111']);
+  const { entries } = await api('commandlog', { log: 'slow' });
+  expect(entries.map(({ args }) => args.join(' '))).toContain('SCAN 0 COUNT 2222');
 });
 
 test('a sample ends with an error on a node that has become a replica', async () => {

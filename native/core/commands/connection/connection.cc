@@ -1,9 +1,11 @@
 // Connections: PING, ECHO, SELECT, AUTH, HELLO, QUIT, RESET.
+#include <array>
 #include <climits>
 
 #include "base/numbers.h"
 #include "commands/connection/client_attributes.h"
 #include "commands/handlers.h"
+#include "state/acl.h"
 #include "state/auth.h"
 #include "state/core.h"
 
@@ -107,6 +109,13 @@ void hello_reply(Call& call) {
   }
 }
 
+bool may_reset_command_log(const Core& core, const Client& c) {
+  const std::array<Slice, 3> argv = {Slice("commandlog"), Slice("reset"), Slice("slow")};
+  const Command* container = core.table.find(argv[0]);
+  const Command* reset = container == nullptr ? nullptr : CommandTable::find_sub(container, argv[1]);
+  return c.user == nullptr || (reset != nullptr && check_acl(core, c.user, *reset, argv, c.db).allowed());
+}
+
 // HELLO [protover [AUTH username password] [SETNAME clientname]]
 void hello_command(Call& call) {
   Client& c = call.client;
@@ -158,7 +167,9 @@ void hello_command(Call& call) {
     return;
   }
   if (name != 0) c.name = call.arg(name).str();
-  c.flags.http_service = c.name == "kvasir-http";
+  // The name keeps polling out of the command log, so it counts only for a client that could empty that log.
+  // The console's in-process connections take the name before they log in, and keep the flag for every user.
+  if (c.name == "kvasir-http" && may_reset_command_log(call.core, c)) c.flags.http_service = true;
   if (version != 0) reply.resp = static_cast<uint8_t>(version);
   hello_reply(call);
 }
