@@ -1,5 +1,7 @@
 /** `kvasir container`, the entry point of the image: `kvasir server` with a container's defaults and checks. */
+import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
+import { hostname } from 'node:os';
 import { fromUtf8 } from '../base/bytes.js';
 import { parseBindAddress } from '../config/bind-address.js';
 import type { Config } from '../config/config.js';
@@ -18,8 +20,7 @@ export function inContainer(start: ServerStart): ServerStart {
     ...start,
     bare: false,
     defaults: DEFAULTS,
-    // The pid can change at each restart. With a fixed name, a save overwrites the file that a kill has left.
-    tempTag: '1',
+    tempTag: containerTag(),
     // A container ends with its first process, even if a mounted file asks for a daemon.
     options: `daemonize no\n${start.options}`,
     complete: (setup) => {
@@ -29,6 +30,18 @@ export function inContainer(start: ServerStart): ServerStart {
       requireNoIgnoredData(setup);
     },
   };
+}
+
+/**
+ * Identifies the container in the names of temporary files. Unlike the pid, it survives a restart, so a save
+ * overwrites the file that a kill has left. It also differs between containers that share a volume, whose
+ * saves would otherwise write to one file.
+ */
+function containerTag(): string {
+  return createHash('sha256')
+    .update(process.env.HOSTNAME || hostname())
+    .digest('hex')
+    .slice(0, 8);
 }
 
 /**

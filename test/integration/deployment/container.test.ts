@@ -187,10 +187,25 @@ test('kills during a save do not pile up temporary files', async () => {
     const server = await start('--rdb-key-save-delay', 1_000_000);
     await cli('eval', 'for n = 1, 1000 do redis.call("set", n, n) end', '0');
     expect(await cli('bgsave')).toContain('started');
-    await expect.poll(temporaryFiles).toContain('temp-1.rdb');
+    await expect.poll(temporaryFiles).not.toEqual([]);
     await server.kill('SIGKILL');
   }
-  expect(temporaryFiles()).toEqual(['temp-1.rdb']);
+  expect(temporaryFiles()).toHaveLength(1);
+});
+
+test('a save does not write to the temporary file of another container on the volume', async () => {
+  const { env, volume, start, cli } = await createContainer({ KVASIR_PASSWORD: PASSWORD, HOSTNAME: 'old' });
+  const temporaryFiles = () => readdirSync(volume).filter((name) => name.startsWith('temp-'));
+  const old = await start('--appendonly', 'no', '--rdb-key-save-delay', 1_000_000);
+  await cli('eval', 'for n = 1, 1000 do redis.call("set", n, n) end', '0');
+  expect(await cli('bgsave')).toContain('started');
+  await expect.poll(temporaryFiles).toHaveLength(1);
+  const unfinished = temporaryFiles();
+  await old.kill('SIGKILL');
+  env.HOSTNAME = 'new';
+  await start('--appendonly', 'no');
+  expect(await cli('save')).toBe('OK');
+  expect(temporaryFiles()).toEqual(unfinished);
 });
 
 test('a replica logs in with the password, and is healthy only when it is in sync', async () => {
