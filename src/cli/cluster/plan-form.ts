@@ -43,11 +43,14 @@ export function replacedNodes({ members, absent }: ClusterView, listed: readonly
   const hostnameOf = ({ id, lines }: Member) => lines.find((line) => line.id === id)?.hostname;
   // A name that a member also announces, such as a load balancer's, identifies no node.
   const shared = new Set([undefined, '', ...members.map(hostnameOf)]);
-  const isReplaced = ({ address, hostname }: NodeLine): boolean =>
+  // Peers erase a node's address as soon as another ID answers there. If such a node has no name either, only
+  // its absence from a list that has every member shows that it was replaced.
+  const listsAllMembers = members.every(({ id }) => listed.some((node) => node.id === id));
+  const isReplaced = ({ address, hostname, flags }: NodeLine): boolean =>
     added.some(
       (node) =>
         (address?.host === node.connection.ip && address.port === node.address.port) ||
-        (!shared.has(hostname) && hostname === hostnameOf(node)),
+        (shared.has(hostname) ? listsAllMembers && flags.has('noaddr') : hostname === hostnameOf(node)),
     );
   const lines = members.flatMap((member) => member.lines);
   // An absent node whose ID is in `listed` was not replaced. It has a new address that its peers do not know

@@ -67,6 +67,24 @@ describe('form', () => {
     expect(await nodesOf(kept)).toContain(lost.id);
   });
 
+  test.each(['replica', 'primary'])(
+    'recognizes a %s that has lost its files by its address',
+    async (role) => {
+      const nodes = await createCluster(1, 1);
+      const [kept, lost] = role === 'replica' ? nodes : nodes.toReversed();
+      await lost.server.kill();
+      const fresh = await startKvasir(memberOptions(lost.bus), { port: lost.server.port });
+      onTestFinished(() => fresh.kill());
+      await expect.poll(() => nodesOf(kept)).toContain('noaddr');
+      if (role === 'primary') {
+        expect(await form(1, nodes, '--replicas', 1, '--wait', 1)).toContain('no replica has taken over');
+        await kept.client.send('CLUSTER', 'FAILOVER', 'TAKEOVER');
+      }
+      expect(await form(0, nodes, '--replicas', 1)).toContain(`becomes a replica of ${addressOf(kept)}`);
+      expect(await nodesOf(kept)).not.toContain(lost.id);
+    },
+  );
+
   test('does not remove a listed node whose former address an empty node has now', async () => {
     const [primary, replica] = await createCluster(1, 1);
     await primary.client.send('SET', 'a', 1);
