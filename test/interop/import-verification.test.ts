@@ -16,6 +16,7 @@ import {
   shardOf,
   startRelay,
   startServer,
+  startTool,
 } from '../support/moving.js';
 import { findRedisServer } from '../support/redis.js';
 import { WAIT_MS } from '../support/timeouts.js';
@@ -26,6 +27,10 @@ const library = (result: number) => [
   ...['FUNCTION', 'LOAD', 'REPLACE'],
   `#!lua name=lib\nredis.register_function('f', function() return ${result} end)`,
 ];
+/** The environment of a process whose clock is an hour ahead. */
+const CLOCK_AHEAD = {
+  NODE_OPTIONS: '--import=data:text/javascript,Date.now=(now=>()=>now()+3600e3)(Date.now)',
+};
 const FAR = 4_000_000_000_000;
 const stream = (key: string) =>
   `XADD ${key} 1-1 a 1; XGROUP CREATE ${key} g 0; XREADGROUP GROUP g c STREAMS ${key} >`;
@@ -143,14 +148,39 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
     );
   });
 
+  test.each(['server', 'file'])(
+    "copies live keys of a %s although the importer's clock is ahead",
+    async (kind) => {
+      const dir = temporaryDirectory();
+      const [source, target] = await Promise.all([
+        startServer('Valkey', '--dir', dir),
+        startServer('Kvasir'),
+      ]);
+      const [, deadline] = await run(source.client, 'SET k 1 EX 3000', 'PEXPIRETIME k', 'SAVE');
+      const from = kind === 'file' ? [join(dir, 'dump.rdb')] : ['--scan', source.address];
+      const { code, output } = await startTool(['import', ...from, target.address], CLOCK_AHEAD).ended;
+      expect([code, await target.client.send('PEXPIRETIME', 'k')], output).toEqual([0, deadline]);
+    },
+  );
+
+  test("fails if the target's clock is so far ahead that it expires live keys", async () => {
+    const [source, target] = await Promise.all([startServer('Valkey'), startServer('Kvasir')]);
+    await run(source.client, 'SET k 1 EX 3000');
+    const to = await startRelay(target.port, (chunk) =>
+      chunk.replace(/(?<=server_time_usec:)\d+/, (usec) => `${Number(usec) + 3600e6}`),
+    );
+    expect(await runImport(1, '--scan', source.address, to)).toMatch(
+      /Keys will expire \d+ s early on the target.*Key 'k' in database 0 is missing/s,
+    );
+  });
+
   test('accepts a deadline that was computed from a TTL only within the tolerance', () => {
     const data = Buffer.from('\0\x01a\x0b\0'.padEnd(13, '\0'), 'latin1');
     const matches = (lateMs: number) =>
-      compareStates(
-        { data, deadline: `${FAR}` },
-        { data, deadline: `${FAR + lateMs}` },
-        { earlyMs: 5, lateMs: 9 },
-      ) === null;
+      compareStates({ data, deadline: `${FAR}` }, { data, deadline: `${FAR + lateMs}` }, Date.now(), {
+        earlyMs: 5,
+        lateMs: 9,
+      }) === null;
     expect([-6, -5, 9, 10].map(matches)).toEqual([false, true, true, false]);
   });
 });

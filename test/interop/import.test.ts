@@ -213,8 +213,8 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
       return { data: Buffer.from(`${dump}`, 'latin1'), deadline: `${deadline}` };
     };
     for (const client of [source, target]) await run(client, ...keyCommands(n));
-    expect(compareStates(await state(source), await state(target))).toBeNull();
+    expect(compareStates(await state(source), await state(target), Date.now())).toBeNull();
     await run(target, change);
-    expect(compareStates(await state(source), await state(target))).toMatch('has another');
+    expect(compareStates(await state(source), await state(target), Date.now())).toMatch('has another');
   });
 });

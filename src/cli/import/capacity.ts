@@ -68,7 +68,7 @@ export class Capacity {
     const { source, target } = this;
     const shard = target.shardOf(record.key);
     const budget = this.budgets.get(shard);
-    if (budget === undefined || hasExpired(record.deadline)) return;
+    if (budget === undefined || hasExpired(record.deadline, target.now())) return;
     let bytes = record.data.length > 0 ? openAddon().payloadMemory(record.data, record.key) : undefined;
     if (bytes === undefined && typeof source !== 'string') {
       this.#rough = true;

@@ -20,6 +20,8 @@ type SlotsEntry = [
   primary: [host: Buffer | null, port: number, id: Reply, metadata?: Reply[]],
 ];
 
+/** Clocks that differ by no more than this count as equal. */
+export const CLOCK_TOLERANCE_MS = 1000;
 const KEEPALIVE_MS = 1000;
 const MAX_SCAN_COUNT = 500;
 const SCAN_BATCH_BYTES = 1 << 20;
@@ -141,6 +143,8 @@ export class Deployment {
   readonly shards: Shard[] = [];
   /** INFO of the server that the user named. */
   info: Fields = {};
+  /** How far that server's clock is ahead of this machine's. 0 if it does not say, as before Redis 6.2. */
+  clockOffsetMs = 0;
   /** The longest that readKey() has taken, which bounds the error of a deadline computed from a TTL. */
   longestReadMs = 0;
   /** The shard that owns each slot; null for a standalone server. */
@@ -154,7 +158,12 @@ export class Deployment {
     const deployment = new Deployment(endpoint);
     const seed = await Shard.open(endpoint.address, endpoint.access);
     try {
+      const askedMs = Date.now();
       deployment.info = infoFields(await seed.ask(['INFO']));
+      const serverMs = Math.ceil(Number(deployment.info.server_time_usec) / 1000);
+      // An upper bound, so that a key that the server has expired is always expired at now().
+      if (serverMs < askedMs - CLOCK_TOLERANCE_MS || serverMs > Date.now() + CLOCK_TOLERANCE_MS)
+        deployment.clockOffsetMs = serverMs - askedMs;
       if (deployment.info.cluster_enabled === '1') await deployment.#discover(seed);
       else deployment.shards.push(seed);
       return await work(deployment);
@@ -181,6 +190,11 @@ export class Deployment {
       }
       this.#owners.fill(shard, first, last + 1);
     }
+  }
+
+  /** The server's Unix time in milliseconds. Deadlines are compared with this, because this machine's clock may be wrong. */
+  now(): number {
+    return Date.now() + this.clockOffsetMs;
   }
 
   get clustered(): boolean {

@@ -29,7 +29,7 @@ const FIRST_FOREIGN_TYPE = 22;
 export const describeKey = ({ db, key }: KeyName): string =>
   `'${quote(key.slice(0, 128)).slice(1, -1)}' in database ${db}`;
 
-export const hasExpired = (deadline: string, now: number = Date.now()): boolean =>
+export const hasExpired = (deadline: string, now: number): boolean =>
   deadline !== NO_DEADLINE && Number(deadline) <= now;
 
 export const needsValkey9 = (payload: Buffer): boolean => payload[0]! >= FIRST_FOREIGN_TYPE;
@@ -45,7 +45,9 @@ export const deadlineCommand = (deployment: Deployment): string =>
  * TTL is added to the current time.
  */
 export function toKeyState(deployment: Deployment, dump: Reply, time: Reply): KeyState {
-  const deadline = text(hasRelativeTtls(deployment) && Number(time) >= 0 ? Date.now() + Number(time) : time);
+  const deadline = text(
+    hasRelativeTtls(deployment) && Number(time) >= 0 ? deployment.now() + Number(time) : time,
+  );
   return { data: time === -2 ? null : (dump as Buffer | null), deadline };
 }
 
@@ -60,15 +62,15 @@ export async function readKey(deployment: Deployment, { db, key }: KeyName): Pro
   return toKeyState(deployment, dump, time);
 }
 
-/** Says how the target differs, or returns null. Expired keys and fields count as absent. */
+/** Says how the target differs, or returns null. Keys and fields that have expired at `now` count as absent. */
 export function compareStates(
   source: KeyState,
   target: KeyState,
+  now: number,
   tolerance: DeadlineTolerance = EXACT,
 ): string | null {
   const sameDeadline = deadlinesMatch(source.deadline, target.deadline, tolerance);
   if (sameDeadline && sameBody(source.data, target.data)) return null;
-  const now = Date.now();
   const [expected, actual] = [source, target].map(({ data, deadline }) =>
     data === null || hasExpired(deadline, now) ? '' : openAddon().payloadDigest(data, now),
   );

@@ -8,7 +8,7 @@ import { CommandTable } from '../../commands/registry.js';
 import type { DataRecord } from '../../native/import.js';
 import type { Report } from '../cluster/screen.js';
 import { Capacity } from './capacity.js';
-import { Deployment, infoFields, type Reply, text } from './deployment.js';
+import { CLOCK_TOLERANCE_MS, Deployment, infoFields, type Reply, text } from './deployment.js';
 import { Findings } from './findings.js';
 import { describeKey, hasExpired } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
@@ -139,7 +139,8 @@ async function conflictFinder(
   );
   return async (record) => {
     if (record.kind === 'library') return libraryConflict(record.data.toString('latin1'), libraries);
-    if (record.kind !== 'key' || !occupied.has(record.db) || hasExpired(record.deadline)) return null;
+    if (record.kind !== 'key' || !occupied.has(record.db) || hasExpired(record.deadline, target.now()))
+      return null;
     return (await target.exists(record)) ? `Key ${describeKey(record)} exists on the target.` : null;
   };
 }
@@ -185,7 +186,10 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
 
   if (target?.clustered && !source.clustered)
     yield 'The target is a cluster. A command such as RENAME with keys in different slots stops the import.';
-  if (to === undefined) return;
+  if (target === null || to === undefined) return;
+  const aheadMs = target.clockOffsetMs - source.clockOffsetMs;
+  if (Math.abs(aheadMs) > CLOCK_TOLERANCE_MS)
+    yield `Keys will expire ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'early' : 'late'} on the target, because its clock differs from the source's.`;
   for (const name of COMPARED_SETTINGS) {
     const [theirs, ours] = [await from.setting(name), await to.setting(name)];
     if (theirs !== undefined && ours !== undefined && theirs !== ours)

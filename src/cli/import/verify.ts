@@ -2,7 +2,7 @@
 import { ReplyError } from '../../base/reply-reader.js';
 import { NodeError } from '../../client/errors.js';
 import type { DataRecord } from '../../native/import.js';
-import { type Deployment, infoFields, type KeyName, type Reply } from './deployment.js';
+import { CLOCK_TOLERANCE_MS, type Deployment, infoFields, type KeyName, type Reply } from './deployment.js';
 import type { Findings } from './findings.js';
 import type { Follower } from './follower.js';
 import {
@@ -33,8 +33,6 @@ const NEVER_COMPARED = [
   "streams' counters, delivery times and consumers without pending entries",
   'the order of members and the spelling of numbers in JSON',
 ];
-/** Allows for the difference between two machines' clocks. */
-const CLOCK_TOLERANCE_MS = 1000;
 
 export class Verifier {
   /** The largest difference between two deadlines of a key that was accepted. */
@@ -170,7 +168,9 @@ export class Verifier {
   async #compare(name: KeyName, expected: KeyState): Promise<string | null> {
     const actual = await readKey(this.writer.target, name);
     const tolerance = this.#tolerance;
-    const difference = compareStates(expected, actual, tolerance);
+    // The source's clock decides, so a key that the target has expired too early is a difference.
+    const now = (typeof this.source === 'string' ? this.writer.target : this.source).now();
+    const difference = compareStates(expected, actual, now, tolerance);
     if (tolerance !== EXACT && difference === null && expected.data !== null && actual.data !== null) {
       const error = Math.abs(Number(actual.deadline) - Number(expected.deadline));
       if (error <= tolerance.lateMs) this.#deadlineErrorMs = Math.max(this.#deadlineErrorMs, error);

@@ -123,7 +123,7 @@ export class Writer {
 
   async #writeKey(record: DataRecord): Promise<void> {
     const { data, deadline } = record;
-    if (!this.following && hasExpired(deadline)) {
+    if (!this.following && hasExpired(deadline, this.target.now())) {
       this.expired++;
       return;
     }

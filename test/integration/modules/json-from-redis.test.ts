@@ -55,7 +55,7 @@ test("an import's verification compares documents by value", async () => {
     ['[9.5,1e-7,1e21]', '[9.50,1e-07,1e+21]'],
     ['{"c":3,"b":2}', '{"a":1,"b":2,"c":3}', 'JSON.DEL k $.a'],
   ])
-    expect(compareStates(await state(source!), await state(text!, ...writes)), source).toBeNull();
+    expect(compareStates(await state(source!), await state(text!, ...writes), Date.now()), source).toBeNull();
 
   for (const [source, target] of [
     ['[1,2]', '[2,1]'],
@@ -70,5 +70,7 @@ test("an import's verification compares documents by value", async () => {
     ['0.1', '0.10000000000000002'],
     ['9007199254740993', '9007199254740992'],
   ])
-    expect(compareStates(await state(source!), await state(target!)), source).toMatch('has another value');
+    expect(compareStates(await state(source!), await state(target!), Date.now()), source).toMatch(
+      'has another value',
+    );
 });

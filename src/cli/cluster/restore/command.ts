@@ -63,6 +63,7 @@ async function eachBatch(
   { report }: Context,
   backup: Backup,
   total: number,
+  target: Deployment,
   work: (keys: readonly DataRecord[]) => Promise<unknown>,
 ): Promise<void> {
   const progress = report.progress(total, 'keys');
@@ -70,7 +71,7 @@ async function eachBatch(
     for await (const records of backup.records()) {
       const keys = records.filter(({ kind }) => kind === 'key');
       if (keys.length === 0) continue;
-      await work(keys.filter(({ deadline }) => !hasExpired(deadline)));
+      await work(keys.filter(({ deadline }) => !hasExpired(deadline, target.now())));
       progress.advance(keys.length);
     }
   } finally {
@@ -88,7 +89,7 @@ async function writeKeys(
   context.report.step('Restoring');
   const writer = new Writer(target, options, false, new Findings((line) => context.report.warning(line)));
   const guards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
-  await eachBatch(context, backup, total, async (keys) => {
+  await eachBatch(context, backup, total, target, async (keys) => {
     for (const guard of guards)
       await guard.check(keys.filter(({ key }) => target.shardOf(key) === guard.shard));
     await writer.write(keys);
@@ -106,10 +107,10 @@ async function verifyKeys(
   const lines: string[] = [];
   const differences = new Findings((line) => lines.push(line));
   const verify = async (record: DataRecord): Promise<void> => {
-    const difference = compareStates(record, await readKey(target, record));
+    const difference = compareStates(record, await readKey(target, record), target.now());
     if (difference !== null) differences.add(`Key ${describeKey(record)} ${difference}.`);
   };
-  await eachBatch(context, backup, total, (keys) => Promise.all(keys.map(verify)));
+  await eachBatch(context, backup, total, target, (keys) => Promise.all(keys.map(verify)));
   if (differences.count > 0)
     throw new ToolError(
       [...lines, `Keys that differ from the backup: ${differences.count}. Are clients writing to them?`].join(

@@ -99,7 +99,7 @@ export class Survey {
       const present = occupied.has(record.db) ? await readKey(target, record) : null;
       if (!present?.data) demand.bytes += minKeyBytes(record);
       // An equal key is no conflict, so an interrupted restore can be repeated.
-      else if (compareStates(record, present) !== null)
+      else if (compareStates(record, present, target.now()) !== null)
         conflicts.add(`Key ${describeKey(record)} exists with another value or TTL.`);
     };
     try {
@@ -110,7 +110,7 @@ export class Survey {
             unsupported.add(data.toString('latin1'));
         }
         const keys = records.filter(({ kind }) => kind === 'key');
-        const live = keys.filter(({ deadline }) => !hasExpired(deadline));
+        const live = keys.filter(({ deadline }) => !hasExpired(deadline, target.now()));
         this.expired += keys.length - live.length;
         for (const db of new Set(live.map((record) => record.db)))
           if (!(await target.hasDatabase(db))) this.#obstacles.add(missingDatabase(target, db));
