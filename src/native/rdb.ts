@@ -118,6 +118,8 @@ export interface RdbBinding {
   /** beginSave() into the connections of replicas. Also emits `dataset-read`. */
   beginSync(replicas: readonly ClientId[], how: SaveFileOptions): Int | SaveFailure;
   cancelSave(save: Int): void;
+  /** The RDB version that a save would have if it began now. */
+  neededVersion(): Int;
   /** Reduces the count of unsaved changes, at most to zero. */
   markSaved(changes: Uint64): void;
   /** While set, writes are refused with MISCONF. */

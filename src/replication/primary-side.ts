@@ -28,6 +28,7 @@ export const RDB_VERSION = 80;
 /** The RDB version that replicas before 9.0 read. */
 const OLD_RDB_VERSION = 11;
 const FIRST_VERSION_OF_80 = 0x090000;
+const FIRST_VERSION_OF_81 = 0x090200;
 const LOGGED_KEY_BYTES = 128;
 
 export interface PrimaryDependencies {
@@ -64,7 +65,7 @@ interface SyncSnapshot {
 
 export class PrimarySide {
   #state: PrimaryState = NO_REPLICAS;
-  #snapshot: SyncSnapshot | null = null;
+  #snapshot: (SyncSnapshot & { readonly neededVersion: number }) | null = null;
   /** A snapshot has ended since the last startNextSave(). */
   #snapshotEnded = false;
   #idleSince = monotonicMs();
@@ -120,6 +121,17 @@ export class PrimarySide {
         return;
       }
       if (wanted.id[0] !== '?') this.stats.partialFailed++;
+    }
+    // The replica may join the running save, which can hold keys that have been deleted since.
+    const neededVersion = Math.max(native.rdb.neededVersion(), this.#snapshot?.neededVersion ?? 0);
+    if (isTooOld(link, neededVersion)) {
+      const reason = `the data has path hashes, and replicas before 9.2 cannot load RDB version ${neededVersion}`;
+      log.warning(`Full sync refused to replica ${name}: ${reason}`);
+      // After this error code, a replica waits before it tries again.
+      native.replication.send(client, `-NOMASTERLINK Can't SYNC: ${reason}\r\n`);
+      return;
+    }
+    if (wanted !== null) {
       // If this server's data has diverged from its own primary's, #snapshotId() gives the snapshot a random
       // ID. The main channel could not continue from that ID, so offer no dual-channel sync then.
       if (link.dualChannel && !native.replication.state().diverged) {
@@ -364,6 +376,14 @@ export class PrimarySide {
   #startSave(plan: SavePlan): void {
     const { native, history } = this.#deps;
     const offset = history.offset;
+    // The data may have changed since synchronize() accepted these replicas. They all reconnect, and are checked
+    // again.
+    const neededVersion = native.rdb.neededVersion();
+    const links = plan.clients.map((client) => native.replication.describe(client));
+    if (links.some((link) => link !== undefined && isTooOld(link, neededVersion))) {
+      this.#step({ type: 'save-not-started' });
+      return;
+    }
     // A new replica must learn the selected database, so a primary adds a SELECT to the replication log. A
     // replica forwards its primary's log unchanged, so its own replicas get the database from the RDB.
     if (!this.#deps.following()) native.replication.forceSelect();
@@ -372,7 +392,7 @@ export class PrimarySide {
       this.#step({ type: 'save-not-started' });
       return;
     }
-    this.#snapshot = snapshot;
+    this.#snapshot = { ...snapshot, neededVersion };
     snapshot.job.onEnd((outcome) => {
       this.#step({ type: 'save-ended', outcome });
       this.#snapshot = null;
@@ -485,6 +505,16 @@ export class PrimarySide {
     log.warning(`SYNC failed. Can't open DB after BGSAVE: ${problem}`);
     native.replication.close(client);
   }
+}
+
+/**
+ * Whether the replica cannot load the RDB version that the data needs. It must not get such a file: Valkey replaces
+ * its own RDB file before it reads the version, and could not start again. Tools that only store the file
+ * (`rdb-only`) or that use the bare protocol (no `eof`) get any version.
+ */
+function isTooOld(link: ReplicaInfo, neededVersion: number): boolean {
+  const loadsData = link.eof && !link.withoutData && (!link.rdbOnly || link.rdbChannel);
+  return loadsData && neededVersion > RDB_VERSION && link.version < FIRST_VERSION_OF_81;
 }
 
 /** The replica's name in log lines. */

@@ -137,3 +137,54 @@ describe.skipIf(binary === undefined)('a Valkey replica of Kvasir', () => {
     for (const { client: follower } of [first, second, third]) await same(client, follower);
   });
 });
+
+describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash', () => {
+  const PATH_HASH = ['PHSET', 'paths', '/', 'FIELDS', 1, 'f', 'v'];
+  const REFUSED = /Full sync refused to replica .* cannot load RDB version 81/;
+
+  test.each([
+    ['diskless', '--repl-diskless-sync', 'yes'],
+    ['disk-based', '--repl-diskless-sync', 'no'],
+    ['dual-channel', '--dual-channel-replication-enabled', 'yes'],
+  ])('is refused a %s sync, and can still start from its file', async (_, ...options) => {
+    const source = await primary(...options);
+    await source.client.send('SET', 'k', 'v');
+    const copy = await replica(source.server.port, ...options);
+    await linked(copy.client);
+    await copy.client.send('SAVE');
+    await source.client.pipeline([
+      PATH_HASH,
+      ['DEBUG', 'CHANGE-REPL-ID'],
+      ['CLIENT', 'KILL', 'TYPE', 'replica'],
+    ]);
+    await source.server.logged(REFUSED);
+    await copy.server.restart('kill');
+    const restarted = await copy.server.connect();
+    expect(await restarted.send('GET', 'k')).toBe('v');
+    expect(await infoField(source.client, 'sync_full')).toBe('1');
+
+    await source.client.send('DEL', 'paths');
+    await linked(restarted);
+    await same(source.client, restarted);
+  });
+
+  test('is refused if the path hash is created while it waits for the snapshot', async () => {
+    const source = await primary('--repl-diskless-sync-delay', '1000');
+    await replica(source.server.port);
+    await source.server.logged(/Delay next BGSAVE/);
+    await source.client.pipeline([PATH_HASH, ['CONFIG', 'SET', 'repl-diskless-sync-delay', 0]]);
+    await source.server.logged(REFUSED);
+    expect(source.server.log).not.toContain('Background RDB transfer started');
+  });
+
+  test('cannot join a save that holds a deleted path hash, while a backup is served', async () => {
+    const source = await primary('--repl-diskless-sync', 'no', '--rdb-key-save-delay', '1000000000');
+    await source.client.pipeline([PATH_HASH, ['SET', 'k', 'v']]);
+    const backup = await source.server.connect();
+    await backup.send('REPLCONF', 'capa', 'eof', 'rdb-only', 1, 'version', '9.1.2');
+    expect(String(await backup.send('PSYNC', '?', -1))).toMatch(/^FULLRESYNC/);
+    await source.client.send('DEL', 'paths');
+    await replica(source.server.port);
+    await source.server.logged(REFUSED);
+  });
+});

@@ -1642,6 +1642,7 @@ constexpr Method<BindingContext> kRdbBinding[] = {
   {"beginSave", invoke_method<&RdbBinding::begin_save>},
   {"beginSync", invoke_method<&RdbBinding::begin_sync>},
   {"cancelSave", invoke_method<&RdbBinding::cancel_save>},
+  {"neededVersion", invoke_method<&RdbBinding::needed_version>},
   {"markSaved", invoke_method<&RdbBinding::mark_saved>},
   {"setSavesFailed", invoke_method<&RdbBinding::set_saves_failed>},
   {"load", invoke_method<&RdbBinding::load>},

@@ -513,6 +513,7 @@ struct RdbBinding : BindingContext {
   std::variant<int, SaveFailure> begin_save(const std::string& path, const SaveFileOptions& how);
   std::variant<int, SaveFailure> begin_sync(const std::vector<uint64_t>& replicas, const SaveFileOptions& how);
   void cancel_save(int save);
+  int needed_version();
   void mark_saved(uint64_t changes);
   void set_saves_failed(bool value) { assign(core.settings.saves_failed, value); }
   std::optional<std::variant<RdbLoadResult, OpenFailure>> load(const std::string& path, const LoadOptions& how);

@@ -146,6 +146,13 @@ std::variant<int, SaveFailure> RdbBinding::begin_sync(const std::vector<uint64_t
 
 void RdbBinding::cancel_save(int save) { engine.saves.cancel(save); }
 
+int RdbBinding::needed_version() {
+  uint16_t version = kRdbVersion;
+  for (int db = 0; db < core.keyspace.databases(); db++)
+    version = rdb_version_for(core.keyspace.db(db), version);
+  return version;
+}
+
 void RdbBinding::mark_saved(uint64_t changes) { core.keyspace.forget_changes(changes); }
 
 std::optional<std::variant<RdbLoadResult, OpenFailure>> RdbBinding::load(const std::string& path,

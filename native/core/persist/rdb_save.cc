@@ -10,15 +10,19 @@
 
 namespace kvasir {
 
+uint16_t rdb_version_for(const Database& db, uint16_t version) {
+  for (const TypeDescriptor& type : kTypeRegistry) {
+    if (db.collections(type.id) > 0) version = rdb_version_for(type.id, version);
+  }
+  return version;
+}
+
 void RdbFileTarget::begin(std::span<const Size> databases) {
   for (const Size& size : databases) databases_.push_back({size, false});
   // The version is raised only for data that needs it, so that older servers can read every other file.
   uint16_t& version = options_.header.version;
   for (size_t db = 0; db < databases.size() && version >= kRdbVersion; db++) {
-    for (const TypeDescriptor& type : kTypeRegistry) {
-      if (databases[db].keys > 0 && ks_.db(static_cast<int>(db)).collections(type.id) > 0)
-        version = rdb_version_for(type.id, version);
-    }
+    if (databases[db].keys > 0) version = rdb_version_for(ks_.db(static_cast<int>(db)), version);
   }
   chunk_ = writer_.take_chunk();
   chunk = chunk_.get();

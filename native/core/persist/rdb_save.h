@@ -22,6 +22,9 @@
 
 namespace kvasir {
 
+// Returns `version`, or a later RDB version if a value in the database needs one.
+[[nodiscard]] uint16_t rdb_version_for(const Database& db, uint16_t version);
+
 // Output goes to a FileWriter, chunk by chunk.
 class RdbFileTarget final : public SnapshotTarget, private ChunkSink, private RdbRecords {
  public:
