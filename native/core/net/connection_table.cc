@@ -49,12 +49,16 @@ void refuse(Socket& socket, const char* why) {
 // Clients may not take the last descriptors: without them saves fail, and a cluster node that cannot write
 // nodes.conf exits. Cluster bus links also need a free descriptor whenever they reconnect. The kernel hands
 // out the lowest free number, so it is enough to refuse clients that get one of the highest numbers.
-bool is_reserved_descriptor(int fd, size_t cluster_nodes) {
+// Other clients also leave a descriptor for each of the connections that are reserved for priority clients.
+bool is_reserved_descriptor(const Core& core, int fd, bool priority) {
   constexpr rlim_t kFileDescriptors = 32, kPerNode = 2;
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
-  const rlim_t reserved = std::min<rlim_t>(kFileDescriptors + kPerNode * cluster_nodes, limit.rlim_cur / 4);
-  return static_cast<rlim_t>(fd) >= limit.rlim_cur - reserved;
+  const size_t cluster_nodes = core.cluster.state().nodes.size();
+  rlim_t reserved = std::min<rlim_t>(kFileDescriptors + kPerNode * cluster_nodes, limit.rlim_cur / 4);
+  if (!priority && !core.settings.priority_subnets.empty())
+    reserved += static_cast<rlim_t>(core.settings.maxclients_reserved);
+  return static_cast<rlim_t>(fd) + reserved >= limit.rlim_cur;
 }
 
 // Priority clients may use all of maxclients. Other clients must leave maxclients-reserved connections free.
@@ -107,7 +111,7 @@ Connection* ConnectionTable::admit(int fd, ListenerKind kind, bool loopback) {
   const Subnets& subnets = core.settings.priority_subnets;
   const bool priority = !subnets.empty() && subnets.contains(peer_of(fd).ip);
   const bool at_maxclients = is_at_maxclients(core, priority);
-  if (at_maxclients || is_reserved_descriptor(fd, core.cluster.state().nodes.size())) {
+  if (at_maxclients || is_reserved_descriptor(core, fd, priority)) {
     if (!at_maxclients && !std::exchange(logged_open_files_limit_, true)) {
       core.log(
           LogLevel::kWarning,

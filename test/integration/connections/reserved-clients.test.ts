@@ -1,5 +1,5 @@
 /** `maxclients-reserved` and `priority-subnets`. */
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField } from '../../support/replication.js';
 import type { RespClient } from '../../support/resp-client.js';
@@ -55,6 +55,18 @@ test('priority clients may take more than is reserved, and keep their class afte
   expect(await admitted(OPS, OPS, OPS, APP, APP)).toEqual([true, true, true, true, false]);
   await configure('', 2);
   expect(await infoField(admin, 'connected_priority_clients', 'clients')).toBe('3');
+});
+
+test('the connections stay reserved when descriptors run out before maxclients', async () => {
+  const limited = await startKvasir(['--priority-subnets', OPS, '--maxclients-reserved', '4'], {
+    wrapper: ['prlimit', '--nofile=128'],
+  });
+  onTestFinished(() => limited.kill());
+  const admits = async (localAddress: string) =>
+    (await (await limited.connect({ localAddress })).send('PING').catch(() => null)) === 'PONG';
+  while (await admits(APP));
+  await limited.logged(/few file descriptors are left/);
+  for (let i = 0; i < 4; i++) expect(await admits(OPS)).toBe(true);
 });
 
 test('nothing is reserved without subnets', async () => {
