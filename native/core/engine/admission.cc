@@ -32,6 +32,18 @@ uint64_t transaction_flags(const Scripts& scripts, const Transaction& transactio
   return flags;
 }
 
+bool is_exempt_from_throttle(const Client& c, const Pending& p) {
+  // As in a pause, replica and slot migration links do not wait behind the writers.
+  if (c.flags.replica || c.flags.slot_import || c.flags.slot_export) return true;
+  // A blocked client is served at once, or a later client would take the element that it was waiting for.
+  if (c.resumed != nullptr) return true;
+  const Command& command = *p.command;
+  // CLUSTER SETSLOT, and the CLUSTER SYNCSLOTS that opens an import. Their senders time out.
+  if ((command.flags & (kCmdAdmin | kCmdWrite)) == kCmdAdmin) return true;
+  // Sentinel publishes and pings on the same connection, and fails over if the PING is answered late.
+  return command.fullname == "publish" && equals_nocase(p.request.argv[1], "__sentinel__:hello");
+}
+
 constexpr const char* kNoAuth = "NOAUTH Authentication required.";
 constexpr const char* kLoadingError = "LOADING Valkey is loading the dataset in memory";
 
@@ -259,8 +271,7 @@ bool Admission::is_paused(const Client& c, uint64_t flags) const {
 bool Admission::waits_at_gate(const Client& c, const Pending& p, uint64_t flags) {
   if ((flags & (kCmdWrite | kCmdMayReplicate)) == 0 || c.flags.fake) return false;
   if (engine_.exports.any() && waits_for_export(c, p, flags)) return true;
-  // As in a pause, replica and slot migration links do not wait behind the writers.
-  return !c.flags.replica && !c.flags.slot_import && !c.flags.slot_export && engine_.throttle.holds_write();
+  return !is_exempt_from_throttle(c, p) && engine_.throttle.holds_write();
 }
 
 bool Admission::waits_for_export(const Client& c, const Pending& p, uint64_t flags) const {

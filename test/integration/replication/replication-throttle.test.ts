@@ -77,6 +77,33 @@ test('throttled writers take turns', async () => {
   expect(Math.max(...first), turns.join('')).toBeLessThan(Math.min(...last));
 });
 
+test('a blocked client is served before the next command runs', async () => {
+  const waited = (await primary.connect()).send('BLPOP', 'jobs', 0);
+  await expect.poll(() => infoField(admin, 'blocked_clients', 'clients')).toBe('1');
+  await throttle();
+  // The element is larger than any unused allowance, so the throttle holds the writes after it.
+  const element = 'x'.repeat(2 * MB);
+  expect(
+    await admin.pipeline([
+      ['RPUSH', 'jobs', element],
+      ['LLEN', 'jobs'],
+    ]),
+  ).toEqual([1, 0]);
+  expect(await waited).toEqual(['jobs', element]);
+});
+
+test("Sentinel's hello and the PING after it do not queue behind the writers", async () => {
+  const count = 200;
+  await throttle();
+  const writers = await Promise.all(Array.from({ length: count }, () => primary.connect()));
+  await admin.send('CLIENT', 'PAUSE', 600_000, 'WRITE');
+  for (const writer of writers) writer.write(`RPUSH log ${VALUE}\r\n`);
+  await expect.poll(() => infoField(admin, 'blocked_clients', 'clients')).toBe(`${count}`);
+  await admin.send('CLIENT', 'UNPAUSE');
+  expect(await admin.pipeline([['PUBLISH', '__sentinel__:hello', 'hello'], ['PING']])).toEqual([0, 'PONG']);
+  expect(await admin.send('LLEN', 'log')).toBeLessThan(count / 2);
+});
+
 test('switching it off releases the writers, and the limit applies again', async () => {
   const { done } = await flood();
   await admin.send('CONFIG', 'SET', 'repl-throttling-enabled', 'no');
