@@ -45,8 +45,10 @@ async function measure(node: Connection, names: readonly Bytes[], lfu: boolean):
     if (size instanceof ReplyError && size.code !== 'MOVED' && size.code !== 'ASK')
       throw new NodeError(node.name, size.message);
   }
-  // A primary that has become a replica still lists its keys, so the sample would never fill or would miss its shard.
-  if (sizes.length > 0 && sizes.every((size) => size instanceof ReplyError && size.code === 'MOVED'))
+  // A primary that has become a replica still lists its keys, so the sample would miss its shard. A primary
+  // also lists and redirects the keys of a slot that it imports key by key, so check the role.
+  const redirected = sizes.some((size) => size instanceof ReplyError && size.code === 'MOVED');
+  if (redirected && recordOf(await node.ask(['HELLO', 2])).role === 'replica')
     throw new HttpError(409, `${node.name} no longer serves the keys that it lists. Take a new sample.`);
   const uses = await Promise.all(
     names.map((name) => node.request(['OBJECT', lfu ? 'FREQ' : 'IDLETIME', name])),
@@ -78,5 +80,6 @@ export const sampleKeys: Endpoint<'sample'> = async (session, input) => {
     keys.push(...(await measure(node, names, lfu)));
     if (!random && cursor === '0') return { keys, next: null };
   }
-  return { keys, next: cursor };
+  // Random draws have no end of their own, so stop if none of them could be measured.
+  return { keys, next: random && keys.length === 0 ? null : cursor };
 };

@@ -151,3 +151,24 @@ test('a sample ends with an error on a node that has become a replica', async ()
       .toMatch(/409 .* no longer serves/);
   }
 });
+
+test('a sample leaves out the keys of a slot that a primary is importing, and ends', async () => {
+  const { port, api } = httpClient(await freePort());
+  const cluster = await createCluster({ 'http-port': port });
+  onTestFinished(() => cluster.close());
+  const [target, , source] = cluster.servers;
+  const [node, sourceId] = await Promise.all(
+    [target, source].map((server) => server.call('CLUSTER', 'MYID')),
+  );
+  const slot = await source.call('CLUSTER', 'KEYSLOT', 'foo');
+  const moved = NAMES.map((name) => `{foo}${name}`);
+  await source.call('MSET', ...moved.flatMap((name) => [name, 'value']));
+  await target.call('CLUSTER', 'SETSLOT', slot, 'IMPORTING', sourceId);
+  await source.call('CLUSTER', 'SETSLOT', slot, 'MIGRATING', node);
+  await source.call('MIGRATE', '127.0.0.1', cluster.nodes[0].port, '', 0, 60_000, 'KEYS', ...moved);
+  expect(await target.call('DBSIZE')).toBe(moved.length);
+  expect(await api('sample', { node, db: 0, random: true })).toEqual({ keys: [], next: null });
+  await target.call('SET', 'bar', 'value');
+  const keys = (await sampleAll(api, { node })).flatMap((page) => page.keys);
+  expect(keys.map(({ name }) => name.bytes)).toEqual(['bar']);
+});
