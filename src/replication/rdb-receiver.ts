@@ -132,7 +132,8 @@ export class RdbReceiver {
     const cancelled = (): boolean => attempt !== this.#attempt;
     const databases = config.int(config.bool('cluster-enabled') ? 'cluster-databases' : 'databases');
     const checkLibrary = (source: string) => this.#deps.rdb.loader.checkLibrary(source);
-    const checked = findRefusal(path, databases, checkLibrary, cancelled).then((refusal) => {
+    const strictVersion = config.choice('rdb-version-check') === 'strict';
+    const checked = findRefusal(path, databases, strictVersion, checkLibrary, cancelled).then((refusal) => {
       if (cancelled()) return;
       if (refusal === null) return this.#install();
       log.warning(config.bool('hide-user-data-from-log') ? withoutKeyName(refusal) : refusal);

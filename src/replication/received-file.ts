@@ -2,16 +2,24 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { readRdbFile } from '../persistence/rdb-records.js';
 
-/** Whether the file is from Redis, has RDB version 81 or is compressed. False if it is unreadable; the load reports that. */
+const USUAL_MAGIC = 'VALKEY080';
+/** The versions that `rdb-version-check strict` loads, as in is_unknown_version() of the core. */
+const isKnownVersion = (version: number): boolean => version <= 17 || version === 80 || version === 81;
+
+/** Whether the file is anything but an uncompressed RDB 80. False if it is unreadable; the load reports that. */
 export function hasUnusualMagic(path: Buffer): boolean {
+  return (readMagic(path) ?? USUAL_MAGIC) !== USUAL_MAGIC;
+}
+
+function readMagic(path: Buffer): string | null {
   const magic = Buffer.alloc(9);
   let fd: number | undefined;
   try {
     fd = openSync(path, 'r');
     readSync(fd, magic);
-    return /^(REDIS|VALKEY081|VCS)/.test(magic.toString('latin1'));
+    return magic.toString('latin1');
   } catch {
-    return false;
+    return null;
   } finally {
     if (fd !== undefined) closeSync(fd);
   }
@@ -21,9 +29,14 @@ export function hasUnusualMagic(path: Buffer): boolean {
 export async function findRefusal(
   path: Buffer,
   databases: number,
+  strictVersion: boolean,
   checkLibrary: (source: string) => string | null,
   cancelled: () => boolean,
 ): Promise<string | null> {
+  // Unlike the loader, the reader accepts unknown versions.
+  const digits = /^(?:REDIS0|VALKEY)(\d{3})/.exec(readMagic(path) ?? '')?.[1];
+  if (strictVersion && digits !== undefined && !isKnownVersion(Number(digits)))
+    return `Can't handle RDB format version ${Number(digits)}`;
   try {
     for await (const records of readRdbFile(path, false)) {
       if (cancelled()) break;

@@ -136,6 +136,20 @@ describe('version 81', () => {
   });
 });
 
+test.each(['REDIS0018', 'VALKEY082'])("a full sync of %s leaves the replica's own file in place", (magic) =>
+  withFakeTarget(async (primary, port) => {
+    await run(client, 'SET old 1', 'SAVE', 'CONFIG SET repl-diskless-load disabled');
+    const from = server.log.length;
+    await run(client, `REPLICAOF 127.0.0.1 ${port}`);
+    await serveFullSync(primary, rdbFile(magic, `\0${string('k')}${string('v')}`));
+    await server.logged(/data cannot be loaded/, from);
+    const error = await infoField(client, 'replica_sync_error');
+    await run(client, 'REPLICAOF NO ONE', 'DEBUG RELOAD NOSAVE');
+    expect(await client.send('KEYS', '*')).toEqual(['old']);
+    expect(error).toBe(`Can't handle RDB format version ${Number(magic.slice(6))}`);
+  }),
+);
+
 describe('a compressed RDB', () => {
   test.each(FIXTURES)('%s loads, passes the check, and is read in pieces up to its end', async (name) => {
     const file = fixture(name);
