@@ -39,6 +39,7 @@ export interface PendingWork {
 const LEVELS: Record<Level, number> = { debug: 0, verbose: 1, notice: 2, warning: 3 };
 
 export class BusContext {
+  readonly #warned = new Set<string>();
   readonly table: NodeTable;
   myself: ClusterNode;
   currentEpoch = 0;
@@ -160,6 +161,13 @@ export class BusContext {
 
   warn(text: string): void {
     this.log('warning', text);
+  }
+
+  /** For a condition that recurs with every message. Each text is remembered, so their number must be bounded. */
+  warnOnce(text: string): void {
+    if (this.#warned.has(text)) return;
+    this.#warned.add(text);
+    this.warn(text);
   }
 
   /** The node's human-readable name, or else its address. */

@@ -139,7 +139,7 @@ export class GossipReader {
     const withheld =
       message.body.extensions.length === 0 && (message.header!.messageFlags & MessageFlag.extensions) !== 0;
     const { extensions, unknown } = decodeExtensions(message.bytes, message.body.extensions);
-    for (const type of unknown) context.warn(`Received unknown extension type ${type}`);
+    for (const type of unknown) context.warnOnce(`Received unknown extension type ${type}`);
     for (const { id, ttl } of extensions.forgotten) {
       const node = table.find(id);
       if (node === undefined || node === myself || node === myself.primary || node === sender) continue;

@@ -169,7 +169,7 @@ export class Receiver {
           this.#update(sender, body.about, body.configEpoch, body.slots, isUnsettled(header));
         return;
       case 'unknown':
-        context.warn(`Received unknown packet type: ${message.type}`);
+        context.warnOnce(`Received unknown packet type: ${message.type}`);
     }
   }
 

@@ -98,3 +98,17 @@ test('FAILOVER_AUTH_NACK is not advertised, and is ignored if it arrives', () =>
   harness.bus.settle();
   expect(harness.myself.isPrimary).toBe(true);
 });
+
+test('an unknown extension or packet type is logged once', () => {
+  const harness = Harness.up('r', CLUSTER);
+  for (const name of ['a', 'b', 'a']) {
+    const pong = harness.bytes(name, MessageType.pong, { extensions: { replicaPriority: 1 } });
+    pong.writeUInt16BE(99, pong.length - 12);
+    harness.bus.received(harness.node(name).link!, pong);
+    harness.receive(name, 98);
+  }
+  expect(harness.log.filter((line) => line.includes('Received unknown'))).toEqual([
+    expect.stringContaining('extension type 99'),
+    expect.stringContaining('packet type: 98'),
+  ]);
+});
