@@ -12,6 +12,8 @@ export interface Address {
 export interface FailoverReplica extends Address {
   online: boolean;
   ackOffset: number;
+  /** It is too old for a type in the data. It acknowledges the writes of that type, but does not have them. */
+  lacksType?: boolean;
 }
 
 export interface FailoverState {
@@ -93,6 +95,10 @@ function request(state: FailoverState, event: FailoverEvent & { type: 'request' 
     if (replica === undefined) return refuse('FAILOVER target HOST and PORT is not a replica.');
     if (!replica.online) return refuse('FAILOVER target replica is not online.');
   }
+  const candidates = target === null ? replicas : [find(replicas, target)!];
+  if (!force && candidates.every((r) => r.lacksType)) {
+    return refuse('FAILOVER would lose the path hashes, which replicas before 9.2 do not have.');
+  }
   const targetName = target === null ? 'any replica' : `${target.host}:${target.port}`;
   return {
     state: { phase: 'waiting', target, force, deadline: timeout === null ? null : now + timeout },
@@ -107,7 +113,8 @@ function tick(state: FailoverState, event: FailoverEvent & { type: 'tick' }): Fa
     const { host, port } = state.target;
     return follow(state, state.target, `FAILOVER to ${host}:${port} time out exceeded, failing over.`);
   }
-  const caughtUp = (r: FailoverReplica | undefined) => r !== undefined && r.ackOffset === event.offset;
+  const caughtUp = (r: FailoverReplica | undefined) =>
+    r !== undefined && r.ackOffset === event.offset && (state.force || !r.lacksType);
   const replica = state.target === null ? event.replicas.find(caughtUp) : find(event.replicas, state.target);
   if (replica === undefined || !caughtUp(replica)) return { state, effects: [] };
   const target = { host: replica.host, port: replica.port };

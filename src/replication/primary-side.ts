@@ -98,6 +98,11 @@ export class PrimarySide {
     return this.replicas.filter(({ observer }) => !observer);
   }
 
+  /** Whether the data has a type that is newer than the replica, which has therefore rejected its commands. */
+  lacksType(replica: ReplicaInfo): boolean {
+    return isTooOld(replica, this.#deps.native.rdb.neededVersion());
+  }
+
   /** The snapshot of a full sync is being written. */
   get saving(): boolean {
     return this.#snapshot !== null;
@@ -158,6 +163,9 @@ export class PrimarySide {
     };
     // A replica without `capa eof` gets the RDB file in the version that is on disk.
     if (!link.eof && !config.bool('repl-diskless-sync')) requirements.rdbVersion = RDB_VERSION;
+    // `valkey-cli --rdb` announces no version, and the old RDB version cannot hold this data.
+    if (link.rdbOnly && !link.withoutData && neededVersion > RDB_VERSION)
+      requirements.rdbVersion = RDB_VERSION;
     this.#step({ type: 'sync', client, now: monotonicMs(), requirements, busy: this.#busy });
   }
 

@@ -222,11 +222,12 @@ export class Replication {
     // A replica without a listening port cannot be promoted.
     return this.primarySide.copies
       .filter(({ port }) => port > 0)
-      .map(({ address: host, port, stage, ackOffset }) => ({
-        host,
-        port,
-        online: stage === 'online',
-        ackOffset,
+      .map((replica) => ({
+        host: replica.address,
+        port: replica.port,
+        online: replica.stage === 'online',
+        ackOffset: replica.ackOffset,
+        lacksType: this.primarySide.lacksType(replica),
       }));
   }
 

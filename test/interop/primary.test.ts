@@ -1,5 +1,9 @@
 /** Kvasir as the primary of Valkey replicas, which must end up with the same data. */
 
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../support/kvasir.js';
 import { infoField, linked, same, until } from '../support/replication.js';
@@ -175,6 +179,32 @@ describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash
     await source.client.pipeline([PATH_HASH, ['CONFIG', 'SET', 'repl-diskless-sync-delay', 0]]);
     await source.server.logged(REFUSED);
     expect(source.server.log).not.toContain('Background RDB transfer started');
+  });
+
+  test('is not promoted by FAILOVER, which picks a newer replica', async () => {
+    const source = await primary();
+    const old = await replica(source.server.port);
+    await linked(old.client);
+    await source.client.pipeline([PATH_HASH, ['WAIT', 1, 0]]);
+    for (const target of [[], ['TO', '127.0.0.1', old.server.port]]) {
+      expect(await source.client.send('FAILOVER', ...target)).toMatchObject({
+        message: expect.stringContaining('would lose the path hashes'),
+      });
+    }
+    const current = await primary('--replicaof', '127.0.0.1', `${source.server.port}`);
+    await linked(current.client);
+    expect(await source.client.send('FAILOVER')).toBe('OK');
+    await linked(source.client);
+    expect(await infoField(source.client, 'master_port')).toBe(`${current.server.port}`);
+    expect(await current.client.send('EXISTS', 'paths')).toBe(1);
+  });
+
+  test.each(['yes', 'no'])('valkey-cli --rdb gets a backup with repl-diskless-sync %s', async (diskless) => {
+    const { server, client } = await primary('--repl-diskless-sync', diskless);
+    await client.send(...PATH_HASH);
+    const path = join(server.directory, 'backup.rdb');
+    await promisify(execFile)(join(dirname(binary!), 'valkey-cli'), ['-p', `${server.port}`, '--rdb', path]);
+    expect(readFileSync(path, 'latin1')).toMatch(/^VALKEY081.*paths/s);
   });
 
   test('cannot join a save that holds a deleted path hash, while a backup is served', async () => {
