@@ -118,13 +118,14 @@ export class RdbReceiver {
   }
 
   /**
-   * Installs the received file. A file that might fail to load is checked before it replaces any keys. That
+   * Installs the received file. A file that might fail to load is checked before it replaces any data. That
    * applies to a foreign format, and to a sync after this replica failed to apply a write of its primary.
    */
   checkAndInstall(): void {
     const { native, config, log } = this.#deps;
     const path = this.#transfer!.file!;
-    if (!native.cluster.hasKeys() || !(native.replication.state().diverged || hasUnusualMagic(path))) {
+    const hasData = native.cluster.hasKeys() || native.scripts.libraries().length > 0;
+    if (!hasData || !(native.replication.state().diverged || hasUnusualMagic(path))) {
       this.#install();
       return;
     }

@@ -150,6 +150,18 @@ test.each(['REDIS0018', 'VALKEY082'])("a full sync of %s leaves the replica's ow
   }),
 );
 
+test('a refused full sync leaves the file of a replica that has only functions', () =>
+  withFakeTarget(async (primary, port) => {
+    const library = "#!lua name=l\nredis.register_function('f',function() return 7 end)";
+    await run(client, ['FUNCTION', 'LOAD', library], 'SAVE', 'CONFIG SET repl-diskless-load disabled');
+    const from = server.log.length;
+    await run(client, `REPLICAOF 127.0.0.1 ${port}`);
+    await serveFullSync(primary, rdbFile('VALKEY081', `${byte(40)}${string('k')}\0`));
+    await server.logged(/data cannot be loaded/, from);
+    await run(client, 'REPLICAOF NO ONE', 'DEBUG RELOAD NOSAVE');
+    expect(await client.send('FCALL', 'f', 0)).toBe(7);
+  }));
+
 describe('a compressed RDB', () => {
   test.each(FIXTURES)('%s loads, passes the check, and is read in pieces up to its end', async (name) => {
     const file = fixture(name);
