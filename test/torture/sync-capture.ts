@@ -28,7 +28,7 @@ export class SyncCapture {
   async request(kind: SyncKind): Promise<void> {
     const dual = kind === 'dual-channel sync';
     const channel = dual ? ['rdb-only', '1', 'rdb-channel', '1'] : [];
-    await this.#exchange(['REPLCONF', 'capa', 'eof', 'version', '9.1.2', ...channel], '+OK');
+    await this.#exchange(['REPLCONF', 'capa', 'eof', 'version', '9.2.0', ...channel], '+OK');
     await (dual ? this.#exchange(['SYNC'], '$ENDOFF:') : this.#exchange(['PSYNC', '?', '-1'], '+FULLRESYNC'));
   }
 

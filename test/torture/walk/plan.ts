@@ -53,6 +53,9 @@ const KVASIR_SETTINGS: Choices = {
   'io-threads-always-active': ['yes'],
   'snapshot-memory-limit': ['1mb', '32mb'],
   'command-slice-threshold': [1, 4, 100, 10_000],
+  'repl-throttling-enabled': ['no', 'yes'],
+  'hotkeys-top-k': [0, 16],
+  'hotkeys-sampling-percentage': [1, 100],
   'debug-force-defrag': ['no', 'no', 'no', 'no', 'no', 'no', 'no', 'yes'],
 };
 
