@@ -57,10 +57,11 @@ export function onRdbChannelReply(channel: RdbChannel, text: string): RdbChannel
   if (pending === 'end-offset') {
     // A keepalive.
     if (text === '') return { channel, bytes: '', failure: null };
-    const match = /^\$ENDOFF:(-?\d+) ([^ ]{40}) (-?\d+) (\d+)/.exec(text);
+    // The third field is the selected database. Valkey always sends 0 there, so we take it from the RDB.
+    const match = /^\$ENDOFF:(-?\d+) ([^ ]{40}) -?\d+ (\d+)/.exec(text);
     if (match === null) return failed('warning', 'Received unexpected $ENDOFF response');
-    const [, offset, id, db, client] = match as unknown as [string, string, string, string, string];
-    const snapshot = { id, offset: Number(offset), db: Math.max(0, Number(db)), client };
+    const [, offset, id, client] = match as unknown as [string, string, string, string];
+    const snapshot = { id, offset: Number(offset), client };
     return { channel: { ...channel, pendingReplies: [], snapshot }, bytes: '', failure: null };
   }
   if (text.startsWith('-')) {

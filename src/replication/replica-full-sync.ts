@@ -144,7 +144,7 @@ export class FullSyncStep extends LinkStep {
       this.log('PRIMARY <-> REPLICA sync: Discarding old DB in background');
     }
     if (data === null) {
-      this.finishSync('file');
+      this.finishSync();
       return;
     }
     // Closing the RDB channel tells the primary that the load has finished.
@@ -153,10 +153,10 @@ export class FullSyncStep extends LinkStep {
     if (data.streaming) this.finishDualChannel();
   }
 
-  protected finishSync(db: number | 'file'): void {
+  protected finishSync(): void {
     const { mode, start } = this.state;
     this.emit({ type: 'adopt', position: start });
-    this.goOnline(db);
+    this.goOnline('file');
     // Also after SYNC, because a diskless primary holds the log back until the first ACK.
     this.emit({ type: 'acknowledge' });
     this.log('PRIMARY <-> REPLICA sync: Finished with success');
@@ -289,9 +289,8 @@ export class FullSyncStep extends LinkStep {
 
   /** Called when the RDB is loaded and the main channel has received +CONTINUE. */
   protected finishDualChannel(): void {
-    const { db } = this.state.data!.snapshot!;
     this.state.data = null;
-    this.finishSync(db);
+    this.finishSync();
     this.log('Dual channel replication: Successfully streamed replication data into memory');
   }
 

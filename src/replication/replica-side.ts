@@ -392,10 +392,9 @@ export class ReplicaSide implements ReplicaEnvironment {
     this.#receiver.cancel();
   }
 
-  #startStreaming(db: number | 'file' | 'kept'): void {
+  #startStreaming(db: 'file' | 'kept'): void {
     this.#receiver.finish();
     if (db === 'file') this.#db = Math.max(0, this.#deps.native.rdb.loading().streamDb);
-    else if (db !== 'kept') this.#db = db;
     if (!this.#links.convertToPrimary(this.#db)) this.#event({ type: 'gone', broken: false });
   }
 

@@ -76,7 +76,7 @@ export class LinkStep {
     this.readLine();
   }
 
-  protected goOnline(db: number | 'file' | 'kept'): void {
+  protected goOnline(db: 'file' | 'kept'): void {
     this.state.phase = 'connected';
     this.state.downSince = 0;
     this.state.backoff = 0;

@@ -190,10 +190,10 @@ export type ReplicaEffect =
   /** Disconnects our replicas, so that they learn the new ID. */
   | { readonly type: 'drop-replicas' }
   /**
-   * Converts the link into the primary's client. `db` is the database to select: a number, `file` for the
+   * Converts the link into the primary's client. `db` is the database to select: `file` for the
    * database recorded in the RDB, or `kept` for the database selected at the cached replication position.
    */
-  | { readonly type: 'start-streaming'; readonly db: number | 'file' | 'kept' }
+  | { readonly type: 'start-streaming'; readonly db: 'file' | 'kept' }
   | { readonly type: 'acknowledge' }
   | { readonly type: 'close-primary' }
   | { readonly type: 'reject-blocked-clients' }
@@ -209,8 +209,6 @@ export type RdbChannelReply = 'auth' | 'options' | 'address' | 'end-offset';
 export interface Snapshot {
   readonly id: string;
   readonly offset: number;
-  /** The database that is selected at that offset. */
-  readonly db: number;
   /** The primary's client ID for the RDB channel. */
   readonly client: string;
 }

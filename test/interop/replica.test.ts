@@ -95,6 +95,29 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
     });
   }
 
+  for (const [name, startMiddle] of Object.entries({ Valkey: valkey, Kvasir: kvasir })) {
+    for (const dual of ['yes', 'no']) {
+      test(`continues in the selected database behind a ${name} replica: dual channel ${dual}`, async () => {
+        const options = ['--dual-channel-replication-enabled', dual, '--repl-diskless-sync-delay', '0'];
+        const primary = await valkey();
+        const middle = await startMiddle(...options);
+        const replica = await kvasir(...options);
+        await middle.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
+        await linked(middle.client);
+        await primary.client.pipeline([
+          ['SELECT', 3],
+          ['SET', 'before', 'x'],
+          ['WAIT', 1, 0],
+        ]);
+        await replica.client.send('REPLICAOF', '127.0.0.1', middle.server.port);
+        await linked(replica.client);
+        // The forwarded log has no SELECT before this write.
+        await primary.client.send('SET', 'after', 'x');
+        await expect.poll(() => infoField(replica.client, 'db3')).toMatch(/^keys=2,/);
+      });
+    }
+  }
+
   test('does a partial resync after a lost connection', async () => {
     const primary = await valkey();
     const replica = await kvasir();

@@ -108,9 +108,7 @@ function word(effect: ReplicaEffect): string {
     case 'rename':
       return `rename ${effect.id[0]}`;
     case 'start-streaming':
-      return effect.db === 'kept'
-        ? 'start-streaming'
-        : `start-streaming ${effect.db === 'file' ? 'fresh' : effect.db}`;
+      return effect.db === 'kept' ? 'start-streaming' : 'start-streaming fresh';
     case 'role':
       return effect.primary === null ? 'primary' : 'replica';
     case 'failover-answered':
@@ -518,7 +516,7 @@ describe('dual-channel sync', () => {
     expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual([
       'close-data',
       'adopt b 500',
-      'start-streaming 3',
+      'start-streaming fresh',
       'acknowledge',
       'restart-aof',
     ]);
@@ -533,7 +531,7 @@ describe('dual-channel sync', () => {
     expect(harness.send({ type: 'installed', ok: true })).toEqual(['forget-history', 'load']);
     expect(harness.send({ type: 'loaded', outcome: 'ok' })).toEqual(['close-data']);
     expect(harness.send({ type: 'failed', channel: 'data', error: 'connection lost' })).toEqual([]);
-    expect(harness.line('+CONTINUE').slice(0, 2)).toEqual(['adopt b 500', 'start-streaming 3']);
+    expect(harness.line('+CONTINUE').slice(0, 2)).toEqual(['adopt b 500', 'start-streaming fresh']);
   });
 
   test.each(['+what', '-ERR no'])('an invalid reply: %s', (answer) => {
