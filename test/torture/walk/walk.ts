@@ -283,6 +283,8 @@ export class Walk {
     writer.disconnect();
     try {
       const what = `${primary.name} ${when}`;
+      // Reading all values at once can exceed an output buffer limit that the walk has set.
+      await primary.configure('client-output-buffer-limit', 'normal 0 0 0');
       // If keys may be evicted, skip reading the data, because the reads would race with eviction.
       const head = await this.locate(
         what,
