@@ -4,7 +4,7 @@ import type { Random } from '../../interop/differential/random.js';
 import { keyless } from '../operation.js';
 import { type Action, needsReplica } from './action.js';
 import type { Node } from './node.js';
-import { LIMITS, SETTINGS } from './plan.js';
+import { LIMITS, SETTINGS, VALKEY_SETTINGS } from './plan.js';
 import { eventually } from './process.js';
 import type { Walk } from './walk.js';
 
@@ -17,7 +17,9 @@ function setParameter(name: string, choices: typeof SETTINGS, names = Object.key
     run(walk, node, random) {
       const parameter = random.pick(names);
       walk.mayRefuseWrites ||= choices === LIMITS;
-      return walk.configure(node, parameter, random.pick(choices[parameter]!));
+      const value = random.pick(choices[parameter]!);
+      const fixed = node.kind === 'valkey' ? VALKEY_SETTINGS[parameter] : undefined;
+      return walk.configure(node, parameter, fixed ?? value);
     },
   };
 }

@@ -48,6 +48,16 @@ const FIXED: Parameters = {
   'shutdown-timeout': 1,
 };
 
+/** Valkey nodes are not under test. These values avoid the cases in which their data is not a state of the history. */
+export const VALKEY_SETTINGS: Parameters = {
+  // Their client buffers can cause evictions.
+  maxmemory: 0,
+  // A rewrite as commands drops the pending entries of a stream that have been trimmed.
+  'aof-use-rdb-preamble': 'yes',
+  // With save points, FLUSHALL saves in the middle of its transaction.
+  save: '',
+};
+
 const KVASIR_SETTINGS: Choices = {
   'io-threads': [1, 1, 2, 3],
   'io-threads-always-active': ['yes'],
@@ -116,11 +126,10 @@ export function drawPlan(random: Random, hasValkey: boolean): Plan {
     return {
       kind,
       upstream: i === 0 ? undefined : random.int(0, i - 1),
-      // Valkey nodes get no maxmemory: they are not under test, and their client buffers can cause evictions.
       parameters: {
         ...common,
         ...draw(SETTINGS),
-        ...(kind === 'kvasir' ? draw(KVASIR_SETTINGS) : { maxmemory: 0 }),
+        ...(kind === 'kvasir' ? draw(KVASIR_SETTINGS) : VALKEY_SETTINGS),
       },
       hasAofDirectory: random.chance(0.85),
     };
