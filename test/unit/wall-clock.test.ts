@@ -37,7 +37,7 @@ const ALLOWED: Record<string, string> = {
   'info-fields.ts': 'certificate expiry, age of loading_start_time',
   'log.ts': 'log timestamp',
   'certificate.ts': 'validity of a generated certificate',
-  'key-state.ts': 'key expiry',
+  'deployment.ts': 'key expiry in an import, corrected by the clock of the servers',
   'effects.ts': 'definition',
   'rdb.ts': 'LASTSAVE',
   'rdb-receiver.ts': 'temporary file name',
