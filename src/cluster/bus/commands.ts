@@ -114,7 +114,7 @@ export class Commands {
   }
 
   /**
-   * Whether we must keep our slots for now. After our restart, a replica may have keys that we lack
+   * Whether we must keep our slots. After our restart, a replica may have keys that we lack
    * (recovery.ts), and it would sync from us if we gave up our slots. Unreachable replicas do not count, so
    * that the last node of a cluster can be reset.
    */
@@ -185,7 +185,7 @@ export class Commands {
   #assign(slot: number, node: ClusterNode): void {
     const { context, parts } = this;
     const { table, myself, world } = context;
-    // Ignore the assignment for now, because our primary may still fail to take the slot. Its claim will end
+    // Ignore the assignment, because our primary may still fail to take the slot. Its claim will end
     // the import. Until then, the importing state keeps the keys from being deleted.
     if (node === myself.primary && table.importing.has(slot) && table.owner(slot) !== node) return;
     context.notice(`Assigning slot ${slot} to node ${context.name(node)} in shard ${node.shardId}`);
