@@ -10,10 +10,12 @@ import { Writer } from '../../src/cli/import/writer.js';
 import { startCluster } from '../support/cluster.js';
 import {
   addressOf,
+  expectEqualData,
   run,
   runImport,
   type ServerKind,
   shardOf,
+  startFollowing,
   startRelay,
   startServer,
   startTool,
@@ -123,6 +125,21 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
         const reported = (await verify(from, address, copied)).join().match(/\w+(?=' in database 2)/g);
         expect(reported?.sort()).toEqual(cases.map(([key]) => key).sort());
       }
+    },
+  );
+
+  test.each(['Kvasir', 'Kvasir cluster'] as const)(
+    'passes on %s after writes to Valkey that repeat a time option',
+    async (kind) => {
+      const [source, { address, shards }] = await Promise.all([startServer('Valkey'), startTarget(kind)]);
+      const tool = await startFollowing(source.address, address);
+      await run(
+        source.client,
+        'MSETEX 2 a 1 b 2 EX 9000 NX EX 8000',
+        'HSETEX h PX 1 PX 9000000 FIELDS 1 f v',
+      );
+      expect(await tool.finish()).toContain('Clients can switch');
+      await expectEqualData([source.client], shards);
     },
   );
 

@@ -221,6 +221,34 @@ describe.skipIf(binary === undefined)('a replica of Valkey', () => {
     expect(await replica.client.send('DEBUG', 'DIGEST')).toBe(before);
   });
 
+  test.each(['EX', 'PX', 'EXAT'])('applies and reloads writes that repeat the option %s', async (unit) => {
+    const primary = await valkey();
+    const replica = await kvasir('--appendonly', 'yes');
+    await replica.client.send('REPLICAOF', '127.0.0.1', primary.server.port);
+    await linked(replica.client);
+    const times = [unit, '4000000000', unit, '5000000000'];
+    await primary.client.pipeline([
+      ['SET', 'set', 'v', ...times],
+      ['MSETEX', '2', 'a', 'v', 'b', 'v', ...times, 'NX'],
+      ['HSETEX', 'hash', ...times, 'FIELDS', '1', 'f', 'v'],
+      ['SET', 'getex', 'v'],
+      ['GETEX', 'getex', ...times],
+      ['HSET', 'hash', 'g', 'v'],
+      ['HGETEX', 'hash', ...times, 'FIELDS', '1', 'g'],
+    ]);
+    await same(primary.client, replica.client);
+    const deadlines = (client: RespClient) =>
+      client.pipeline([
+        ...['set', 'a', 'b', 'getex'].map((key) => ['PEXPIRETIME', key]),
+        ['HPEXPIRETIME', 'hash', 'FIELDS', '2', 'f', 'g'],
+      ]);
+    const expected = await deadlines(primary.client);
+    expect(Math.min(...(expected.flat() as number[]))).toBeGreaterThan(Date.now());
+    expect(await deadlines(replica.client)).toEqual(expected);
+    expect(await replica.client.send('DEBUG', 'LOADAOF')).toBe('OK');
+    expect(await deadlines(replica.client)).toEqual(expected);
+  });
+
   test('is refused without the password and accepted with it', async () => {
     const primary = await valkey('--requirepass', 'secret');
     const replica = await kvasir();

@@ -36,6 +36,9 @@ const UNSUITABLE_READS = /^(object|memory|xinfo|dump|lcs|.scan|.rand)/;
  */
 const INEXACT_IN_VALKEY =
   /^(bitfield|xreadgroup|xclaim|xautoclaim|zremrangebylex|zrangestore|sort|geo(radius|searchstore))/;
+/** Valkey propagates such a command with mixed units, which it cannot read back from an AOF. */
+const repeatsTimeOption = (name: string, args: readonly string[]): boolean =>
+  /^[mh]setex$/.test(name) && args.filter((arg) => /^[ep]x(at)?$/i.test(arg)).length > 1;
 /**
  * Commands that are generated elsewhere: MIGRATE and RESTORE-ASKING by key-migration.ts, FLUSHSLOT by
  * `Cluster.slotFlushes`.
@@ -113,7 +116,7 @@ export class Generator {
     const { arity } = command.spec;
     if (arity > 0 ? args.length !== arity : args.length < -arity) return [];
     const name = command.fullName;
-    if (this.profile.valkeyNode && INEXACT_IN_VALKEY.test(name)) return [];
+    if (this.profile.valkeyNode && (INEXACT_IN_VALKEY.test(name) || repeatsTimeOption(name, args))) return [];
     const positions = new Set(getKeys(command, args).map((key) => key.position));
     const unstableReply = step.rule !== undefined;
     if (!isWrite(command)) {

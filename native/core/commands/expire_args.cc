@@ -68,6 +68,8 @@ uint32_t find_set_option(Slice word) {
 bool parse_set_options(const Call& call, OptionsOf command, int from, int to, SetOptions* out) {
   for (int i = from; i < to; i++) {
     const OptionRule* rule = find_rule(call.arg(i));
+    // If a time option is repeated, Valkey rewrites only the last one to PXAT when it propagates the command.
+    if (rule != nullptr && rule->flag == kOptPxat && call.is_replay()) out->flags &= ~kOptAnyTime;
     if (rule == nullptr || (rule->commands & bit(command)) == 0 || option_conflicts(call, *rule, *out) ||
         (rule->takes_argument && i + 1 == to)) {
       call.syntax_error();

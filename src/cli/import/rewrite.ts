@@ -42,6 +42,16 @@ export function keepsDeadline(name: string, words: readonly string[], keys: KeyR
   return words.slice(keys.at(-1)!.position + 2).some((word) => /^keepttl$/i.test(word));
 }
 
+/**
+ * Keeps only the last time option. If the option was repeated, Valkey has rewritten only the last one to PXAT,
+ * and a client cannot mix units.
+ */
+function keepLastTime(options: Buffer[]): Buffer[] {
+  const times = options.flatMap((option, i) => (/^[ep]x(at)?$/i.test(option.toString()) ? [i] : []));
+  const overridden = times.slice(0, -1).flatMap((i) => [i, i + 1]);
+  return options.filter((_, i) => !overridden.includes(i));
+}
+
 export function toClientSyntax(name: string, words: readonly string[], args: Buffer[]): Buffer[] {
   switch (name) {
     case 'xadd':
@@ -55,7 +65,12 @@ export function toClientSyntax(name: string, words: readonly string[], args: Buf
       // Redis also takes options after the fields.
       const start = words.findIndex((word, i) => i > 1 && /^fields$/i.test(word));
       const end = start + 2 + Number(words[start + 1]) * (name === 'hsetex' ? 2 : 1);
-      return [...args.slice(0, start), ...args.slice(end), ...args.slice(start, end)];
+      const options = keepLastTime([...args.slice(2, start), ...args.slice(end)]);
+      return [...args.slice(0, 2), ...options, ...args.slice(start, end)];
+    }
+    case 'msetex': {
+      const end = 2 + Number(words[1]) * 2;
+      return [...args.slice(0, end), ...keepLastTime(args.slice(end))];
     }
     case 'set': {
       // Drop the conditions: the source has already checked them, and Redis accepts combinations that the
@@ -86,8 +101,7 @@ export function splitByKey(name: string, args: Buffer[], keys: KeyReference[]): 
     return [...byKey.values()];
   }
   if (name !== 'mset' && name !== 'msetnx' && name !== 'msetex') return null;
-  const expiry = args
-    .slice(keys.at(-1)!.position + 2)
-    .filter((option) => !/^[nx]x$/i.test(option.toString()));
+  const options = keepLastTime(args.slice(keys.at(-1)!.position + 2));
+  const expiry = options.filter((option) => !/^[nx]x$/i.test(option.toString()));
   return keys.map(({ position }) => ['SET', args[position]!, args[position + 1]!, ...expiry]);
 }
