@@ -124,6 +124,9 @@ TEST(alloc_small_heap_is_small) {
     all.push_back(mem_alloc(kEach));
     memset(all.back(), static_cast<int>(i % 251), kEach);
   }
+  // Starts the background thread first, because a new thread takes over 1 MB under an emulator.
+  run_in_background([] {});
+  background_drain();
   const size_t full = resident();
   for (int i = 0; i < 15; i++) {
     mem_upkeep(now_us += 1'000'000);

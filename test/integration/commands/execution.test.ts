@@ -6,6 +6,7 @@ import { afterEach, expect, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
 import { infoField, linked, same } from '../../support/replication.js';
 import { RespError } from '../../support/resp-client.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 const cleanups = [];
 afterEach(async () => {
@@ -135,7 +136,7 @@ test("a writable replica's AOF has the primary's push before the pop that it ser
   expect(await (await loadAof(replicaServer)).send('LRANGE', 'jobs', 0, -1)).toEqual(['second']);
 });
 
-test('a replica gives back the memory of a large transaction', async () => {
+test.skipIf(SANITIZED)('a replica gives back the memory of a large transaction', async () => {
   const { primary, replica } = await startPair();
   const resident = async () => {
     await replica.send('MEMORY', 'PURGE');

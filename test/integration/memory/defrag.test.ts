@@ -2,6 +2,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
 import { until } from '../../support/replication.js';
+import { SANITIZED } from '../../support/sanitized.js';
+
+const slabTest = test.skipIf(SANITIZED);
 
 const MB = 2 ** 20;
 
@@ -25,13 +28,13 @@ async function start(...options) {
   return { client, info, reaches, fragment };
 }
 
-test.each([600, 60_000])('by default, the memory of deleted values of %i B comes back', async (size) => {
+slabTest.each([600, 60_000])('by default, the memory of deleted values of %i B comes back', async (size) => {
   const { reaches, fragment } = await start();
   const rss = await fragment(size);
   await reaches('used_memory_rss', (bytes) => bytes < rss - 30 * MB);
 });
 
-test.each([
+slabTest.each([
   ['activedefrag', 'no', ['CONFIG', 'SET', 'activedefrag', 'yes']],
   ['active-defrag-ignore-bytes', '100mb', ['MEMORY', 'PURGE']],
 ])('with %s %s, nothing moves until %j', async (name, value, command) => {
@@ -53,7 +56,7 @@ test.each([
   expect(await info('active_defrag_hits')).toBe(0);
 });
 
-test('a cluster node defragments during a save', async () => {
+slabTest('a cluster node defragments during a save', async () => {
   const { client, info, reaches, fragment } = await start('--cluster-enabled', 'yes', '--activedefrag', 'no');
   await client.send('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
   await until(
@@ -78,7 +81,7 @@ test('a cluster node defragments during a save', async () => {
   expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });
 
-test('a pass keeps to active-defrag-cycle-max, and ends when activedefrag is turned off', async () => {
+slabTest('a pass keeps to active-defrag-cycle-max, and ends when activedefrag is turned off', async () => {
   const slow = ['--active-defrag-cycle-max', '2', '--active-defrag-cycle-us', '0'];
   const { client, info, reaches, fragment } = await start('--activedefrag', 'yes', ...slow);
   await fragment();

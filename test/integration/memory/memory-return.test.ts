@@ -2,8 +2,10 @@
 import { test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
 import { until } from '../../support/replication.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 const MB = 2 ** 20;
+const slabTest = test.skipIf(SANITIZED);
 
 async function start({ onTestFinished }, ...options) {
   const server = await startKvasir(['--save', '', '--enable-debug-command', 'yes', ...options]);
@@ -15,7 +17,7 @@ async function start({ onTestFinished }, ...options) {
   return { client, reaches, idle: await info('used_memory_rss') };
 }
 
-test.concurrent.for([
+slabTest.concurrent.for([
   ['strings', (key, value) => ['SET', key, value]],
   ['hash values', (key, value) => ['HSETEX', key, 'EX', 1000, 'FIELDS', 1, 'f', value]],
   ['list elements', (key, value) => ['RPUSH', key, value]],
@@ -33,7 +35,7 @@ test.concurrent.for([
   context.expect(await client.send('DEBUG', 'DIGEST')).toBe(digest);
 });
 
-test.concurrent.for([200, 20_000])(
+slabTest.concurrent.for([200, 20_000])(
   'FLUSHALL ASYNC returns values of %i B without activedefrag',
   async (size, context) => {
     const { client, reaches, idle } = await start(context, '--activedefrag', 'no');
@@ -44,7 +46,7 @@ test.concurrent.for([200, 20_000])(
   },
 );
 
-test.concurrent('the JavaScript heap shrinks after scripts', { timeout: 60_000 }, async (context) => {
+slabTest.concurrent('the JavaScript heap shrinks after scripts', { timeout: 60_000 }, async (context) => {
   const { client, reaches, idle } = await start(context);
   const script = 'local t = {} for i = 1, 20000 do t[i] = {i} end';
   await client.pipeline(Array.from({ length: 60 }, () => ['EVAL', script, 0]));

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
 import { infoField, until } from '../../support/replication.js';
 import { encodeCommand, type RespArgument, type RespClient, RespError } from '../../support/resp-client.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 const MB = 2 ** 20;
 const LIMIT = 4 * MB;
@@ -90,7 +91,7 @@ describe('memory', () => {
       await times(6000, (i) => ['EXPIRE', i, 5000]);
       expect(await info('current_cow_peak')).toBeLessThan(LIMIT);
       expect(await info('snapshot_spilled_bytes')).toBeGreaterThan(32 * MB);
-      expect(resident() - before).toBeLessThan(32 * MB);
+      if (!SANITIZED) expect(resident() - before).toBeLessThan(32 * MB);
     });
   });
 

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { startKvasir } from '../../support/kvasir.js';
 import { infoField, linked } from '../../support/replication.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 async function start(...options: string[]) {
   const server = await startKvasir(options);
@@ -23,18 +24,21 @@ test('a replica without primaryauth tries about once a second, and links once it
   await linked(replica.client);
 });
 
-test('a listener without free descriptors logs once a second, and accepts when there are some', async () => {
-  const { server, client } = await start();
-  await client.send('PING');
-  const limitFiles = (count: number) =>
-    execFileSync('prlimit', [`--pid=${server.pid}`, `--nofile=${count}:`]);
-  const errors = () => server.log.split('Accepting client connection: Too many open files').length - 1;
-  const began = performance.now();
-  limitFiles(3);
-  const late = await server.connect();
-  await expect.poll(errors).toBeGreaterThan(1);
-  expect(await client.send('PING')).toBe('PONG');
-  expect(errors()).toBeLessThanOrEqual(2.1 + (performance.now() - began) / 1000);
-  limitFiles(1000);
-  expect(await late.send('PING')).toBe('PONG');
-});
+test.skipIf(SANITIZED)(
+  'a listener without free descriptors logs once a second, and accepts when there are some',
+  async () => {
+    const { server, client } = await start();
+    await client.send('PING');
+    const limitFiles = (count: number) =>
+      execFileSync('prlimit', [`--pid=${server.pid}`, `--nofile=${count}:`]);
+    const errors = () => server.log.split('Accepting client connection: Too many open files').length - 1;
+    const began = performance.now();
+    limitFiles(3);
+    const late = await server.connect();
+    await expect.poll(errors).toBeGreaterThan(1);
+    expect(await client.send('PING')).toBe('PONG');
+    expect(errors()).toBeLessThanOrEqual(2.1 + (performance.now() - began) / 1000);
+    limitFiles(1000);
+    expect(await late.send('PING')).toBe('PONG');
+  },
+);

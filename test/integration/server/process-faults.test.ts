@@ -23,6 +23,7 @@ import { LIGHT, MessageType } from '../../../src/cluster/bus/wire.js';
 import { Certificates } from '../../support/certificates.js';
 import { freePort, type KvasirSettings, startKvasir } from '../../support/kvasir.js';
 import { infoField, linked } from '../../support/replication.js';
+import { SANITIZED } from '../../support/sanitized.js';
 
 let dir: string;
 beforeEach(() => {
@@ -51,7 +52,7 @@ async function startNode(options: string[] = [], settings: KvasirSettings = {}) 
   };
 }
 
-test('scripts and memory statistics work without a free file descriptor', async () => {
+test.skipIf(SANITIZED)('scripts and memory statistics work without a free file descriptor', async () => {
   const { server, client } = await start();
   const rss = async () => Number(await infoField(client, 'used_memory_rss'));
   await expect.poll(rss).toBeGreaterThan(0);
