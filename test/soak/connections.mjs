@@ -134,8 +134,8 @@ async function held() {
     await new Promise((resolve) => setTimeout(resolve, 100));
   } while (clients !== 1 && Date.now() < deadline);
   if (clients !== 1) failures.push(`${clients - 1} connections are left although nobody holds one`);
-  // Statistics are updated, and pages freed, by the server's periodic work.
-  await new Promise((resolve) => setTimeout(resolve, 2000));
+  // The allocator keeps freed pages for several seconds before it returns them.
+  await new Promise((resolve) => setTimeout(resolve, 10_000));
   const memory = await ask('INFO memory');
   return {
     descriptors: readdirSync(`/proc/${server.pid}/fd`).length,
