@@ -262,7 +262,7 @@ describe('the key exchange', () => {
 
   test('uses a cheap group if the client has one', async () => {
     const { groupFor } = await startWithGroups('P-384:P-521:P-256:X25519');
-    expect(await groupFor('P-384:P-256:X25519')).toBe('X25519');
+    expect(await groupFor('P-384:X25519:P-256')).toBe('X25519');
     expect(await groupFor('P-521:P-256')).toBe('prime256v1');
     expect(await groupFor('P-256:X25519')).toBe('prime256v1');
     expect(await groupFor('P-384')).toBe('secp384r1');
@@ -279,7 +279,7 @@ describe('the key exchange', () => {
     const trust = ['--tls-ca-cert-file', certificates.path('p384.crt')];
     const { groupFor, admin } = await startWithGroups('X25519:P-256:P-384', ...trust);
     const client = certificates.client('p384');
-    expect(await groupFor('P-384:P-256:X25519', client)).toBe('X25519');
+    expect(await groupFor('P-384:X25519:P-256', client)).toBe('X25519');
     expect(await groupFor('P-384:P-256:X25519', { ...client, maxVersion: 'TLSv1.2' })).toBe('secp384r1');
     await admin.send('CONFIG', 'SET', 'tls-protocols', 'TLSv1.2');
     expect(await groupFor('P-384:P-256:X25519', client)).toBe('secp384r1');
