@@ -23,6 +23,8 @@ test('INFO', async () => {
       ['REPLCONF', 'ip-address', `x${value}`],
       ['REPLCONF', 'capa', 'eof'],
     ]);
+    // A waiting replica receives keep-alive newlines, which the client would reject as invalid RESP.
+    replica.socket.pause();
     replica.write('PSYNC ? -1\r\n');
     await client.send('CONFIG', 'SET', 'availability-zone', value);
     await client.send('EVAL', 'return {err = ARGV[1]}', 0, `E${value}`);

@@ -48,8 +48,8 @@ slabTest.concurrent.for([200, 20_000])(
 
 slabTest.concurrent('the JavaScript heap shrinks after scripts', { timeout: 60_000 }, async (context) => {
   const { client, reaches, idle } = await start(context);
-  const script = 'local t = {} for i = 1, 20000 do t[i] = {i} end';
-  await client.pipeline(Array.from({ length: 60 }, () => ['EVAL', script, 0]));
+  const script = 'local t = {} for i = 1, 80000 do t[i] = {i} end';
+  await client.pipeline(Array.from({ length: 30 }, () => ['EVAL', script, 0]));
   await reaches('used_memory_rss', (bytes) => bytes > idle + 30 * MB);
   await reaches('used_memory_rss', (bytes) => bytes < idle + 25 * MB);
 });
