@@ -81,7 +81,8 @@ export const strings: Group = {
     entry(4, ['GETRANGE', key, index, index]),
     entry(1, ['SUBSTR', key, index, index]),
     entry(4, ['SETRANGE', key, offset, value]),
-    entry(0.2, ['SETRANGE', key, '536870911', 'two bytes, one too many']),
+    // With a damaged value of one byte, this would create a string of 512 MB.
+    entry(0.2, ['SETRANGE', key, '536870911', 'two bytes, one too many'], { damage: false }),
     entry(4, ['INCR', counterKey]),
     entry(3, ['DECR', counterKey]),
     entry(5, ['INCRBY', counterKey, integer]),
