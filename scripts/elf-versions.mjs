@@ -20,6 +20,8 @@ const LOWERABLE = new Set([
   ...['pthread_setaffinity_np', 'pthread_getaffinity_np', 'pthread_setname_np', 'pthread_kill'],
   ...['pthread_rwlock_rdlock', 'pthread_rwlock_wrlock', 'pthread_rwlock_unlock', 'pthread_cond_clockwait'],
   ...['sem_init', 'sem_post', 'sem_wait', 'sem_destroy', 'dlopen', 'dlsym', 'dlclose', 'dlerror', 'dladdr'],
+  // The versions of 2.29 only leave out the obsolete SVID error handling.
+  ...['exp', 'exp2', 'log', 'log2', 'pow'],
   // std::condition_variable::wait lost its noexcept in GCC 12.
   '_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE',
 ]);
