@@ -212,7 +212,10 @@ describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash
     await source.client.pipeline([PATH_HASH, ['SET', 'k', 'v']]);
     const backup = await source.server.connect();
     await backup.send('REPLCONF', 'capa', 'eof', 'rdb-only', 1, 'version', '9.1.2');
-    expect(String(await backup.send('PSYNC', '?', -1))).toMatch(/^FULLRESYNC/);
+    // A waiting replica receives keep-alive newlines, which the client would reject as invalid RESP.
+    backup.socket.pause();
+    backup.write('PSYNC ? -1\r\n');
+    await source.server.logged(/Background saving started/);
     await source.client.send('DEL', 'paths');
     await replica(source.server.port);
     await source.server.logged(REFUSED);
