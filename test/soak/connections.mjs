@@ -124,6 +124,9 @@ function startWorker(mode) {
   return worker;
 }
 
+const hasReturnedPages = (memory) =>
+  field(memory, 'allocator_resident') - field(memory, 'allocator_active') < USED_MEMORY_BOUND;
+
 async function held() {
   await ask('FLUSHALL');
   // The event loop needs time to notice the closed sockets.
@@ -134,9 +137,13 @@ async function held() {
     await new Promise((resolve) => setTimeout(resolve, 100));
   } while (clients !== 1 && Date.now() < deadline);
   if (clients !== 1) failures.push(`${clients - 1} connections are left although nobody holds one`);
-  // The allocator keeps freed pages for several seconds before it returns them.
-  await new Promise((resolve) => setTimeout(resolve, 10_000));
-  const memory = await ask('INFO memory');
+  // The server's periodic work updates the statistics, and returns freed pages after several seconds.
+  const returnDeadline = Date.now() + 10_000;
+  let memory;
+  do {
+    await new Promise((resolve) => setTimeout(resolve, 1000));
+    memory = await ask('INFO memory');
+  } while (!hasReturnedPages(memory) && Date.now() < returnDeadline);
   return {
     descriptors: readdirSync(`/proc/${server.pid}/fd`).length,
     used: field(memory, 'used_memory'),
