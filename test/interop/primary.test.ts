@@ -1,6 +1,7 @@
 /** Kvasir as the primary of Valkey replicas, which must end up with the same data. */
 
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -213,9 +214,9 @@ describe.skipIf(binary === undefined)('a Valkey replica of data with a path hash
     const backup = await source.server.connect();
     await backup.send('REPLCONF', 'capa', 'eof', 'rdb-only', 1, 'version', '9.1.2');
     // A waiting replica receives keep-alive newlines, which the client would reject as invalid RESP.
-    backup.socket.pause();
+    backup.socket.removeAllListeners('data');
     backup.write('PSYNC ? -1\r\n');
-    await source.server.logged(/Background saving started/);
+    expect(String(await once(backup.socket, 'data'))).toMatch(/^\+FULLRESYNC/);
     await source.client.send('DEL', 'paths');
     await replica(source.server.port);
     await source.server.logged(REFUSED);
