@@ -1,0 +1,152 @@
+/** The rules for beginning and ending a log: founding, merging, new generations and the return to gossip. */
+import { type ChangeOf, type Refusal, STALE } from './changes.js';
+import { Draft } from './draft.js';
+import { removeNode } from './node-rules.js';
+import { beginTerm, newShard, without } from './shard-rules.js';
+import { type Slots, subtract, union } from './slot-ranges.js';
+import { acquire, assignedSlots, release } from './slot-rules.js';
+import {
+  type Description,
+  type Header,
+  type Image,
+  isLedBy,
+  Metadata,
+  type NodeRecord,
+  voterKey,
+} from './state.js';
+
+/** A term that no earlier generation can have reached, so that TAKEOVER wins over its elections. */
+const TERMS_PER_GENERATION = 1000;
+
+export interface Founder {
+  readonly id: string;
+  readonly process: string;
+  readonly description: Description;
+}
+
+export interface FoundingShard {
+  readonly id: string;
+  /** The primary first. */
+  readonly nodes: readonly Founder[];
+  readonly epoch: number;
+  readonly slots: Slots;
+}
+
+/** The first state of a cluster. Its only voter is `voter`, and each in-sync set is the primary alone. */
+export function found(
+  { cluster, createdAt, epoch }: Pick<Header, 'cluster' | 'createdAt' | 'epoch'>,
+  voter: Founder,
+  shards: readonly FoundingShard[],
+): Image {
+  const generation = { number: 0, id: cluster };
+  const initial = { incarnation: 1, origin: cluster, merges: 0, command: 0, refusal: null };
+  return {
+    index: 1,
+    voters: [voterKey(voter.id, voter.description.file)],
+    header: { cluster, createdAt, generation, used: false, epoch, forgotten: [], successor: null },
+    nodes: shards.flatMap(({ id, nodes }) =>
+      nodes.map((node): NodeRecord => ({ ...node, ...initial, shard: id, health: 'up' })),
+    ),
+    shards: shards.map(({ id, nodes, epoch, slots }) => ({
+      ...newShard(id, nodes[0]!.id, epoch),
+      nodes: nodes.map((node) => node.id),
+      slots,
+    })),
+    moves: [],
+  };
+}
+
+/** What decides which of two clusters absorbs the other. */
+export type Rank = Pick<Header, 'cluster' | 'createdAt' | 'used'>;
+
+/** Whether `ours` ends when it meets `theirs`. The order has no cycles, because a cluster that has ended cannot become used. */
+export function yieldsTo(ours: Rank, theirs: Rank): boolean {
+  if (ours.used || theirs.used) return !ours.used;
+  return ours.createdAt === theirs.createdAt ? ours.cluster > theirs.cluster : ours.createdAt > theirs.createdAt;
+}
+
+/** Only a cluster of one node can tell that it has no keys any more. */
+export function markUsed(draft: Draft, used: boolean): Refusal {
+  if (!used && draft.nodes.all.length > 1) return STALE;
+  if (draft.header.used !== used) draft.header = { ...draft.header, used };
+  return null;
+}
+
+export function dissolve(draft: Draft, { into }: ChangeOf<'dissolve'>): Refusal {
+  if (draft.header.used || draft.nodes.get(into.id)?.health === 'up') return STALE;
+  draft.header = { ...draft.header, successor: into };
+  return null;
+}
+
+export function hasAbsorbed(nodes: { get(id: string): NodeRecord | undefined }, image: Image): boolean {
+  return image.nodes.some(({ id, origin }) => nodes.get(id)?.origin === origin);
+}
+
+/** Adds the nodes and shards of a cluster that has ended. Slots that are assigned here stay where they are. */
+export function absorb(draft: Draft, { image }: ChangeOf<'absorb'>): Refusal {
+  if (hasAbsorbed(draft.nodes, image)) return null;
+  // A node that was reset without reaching the controller still has a record.
+  const outdated = image.nodes.flatMap(({ id }) => draft.nodes.get(id) ?? []);
+  if (outdated.some(({ health }) => health === 'up')) return STALE;
+  if (image.shards.some(({ id }) => draft.shards.get(id) !== undefined)) return STALE;
+  for (const node of outdated) removeNode(draft, node);
+  const assigned = assignedSlots(draft);
+  const epochs = new Set(draft.shards.all.map(({ epoch }) => epoch));
+  draft.header = { ...draft.header, epoch: Math.max(draft.header.epoch, image.header.epoch) };
+  for (const node of image.nodes) draft.nodes.put({ ...node, merges: node.merges + 1 });
+  for (const shard of image.shards) {
+    const epoch = epochs.has(shard.epoch) ? draft.nextEpoch() : shard.epoch;
+    draft.shards.put({ ...shard, epoch, slots: subtract(shard.slots, assigned) });
+  }
+  return null;
+}
+
+/** Gossip cannot continue an election or a handover. */
+export function mayReturnToGossip({ nodes, shards, moves }: Metadata): boolean {
+  for (const { description } of nodes.values()) if (description.durable) return false;
+  for (const { led, unconfirmed } of shards.values()) if (!led || unconfirmed.length > 0) return false;
+  return moves.size === 0;
+}
+
+/** The first state of a new generation, in which `founder` is the only voter and the primary of its shard. */
+export function newGeneration(newest: Image, id: string, founder: Founder): Image {
+  const state = new Metadata(newest);
+  const draft = new Draft(state);
+  const node = state.nodes.get(founder.id)!;
+  const generation = { number: state.header.generation.number + 1, id };
+  draft.header = { ...draft.header, generation, successor: null };
+  draft.closeMoves(() => true);
+  for (const shard of state.shards.values()) draft.updateShard(shard.id, { unconfirmed: shard.nodes });
+  const incarnation = node.incarnation + 1;
+  draft.updateNode(node.id, { ...founder, incarnation, health: 'up', command: 0, refusal: null });
+  const shard = draft.shardOf(node);
+  beginTerm(draft, { ...shard, term: shard.term + TERMS_PER_GENERATION }, node.id, [], []);
+  state.write(draft.patch!);
+  return { ...state.image, index: state.index + 1, voters: [voterKey(node.id, founder.description.file)] };
+}
+
+/** Adopts a node's record of its shard if it is newer than ours. The primary's record is the last word. */
+export function confirm(draft: Draft, sender: NodeRecord, { shard: theirs }: ChangeOf<'confirm'>): Refusal {
+  const ours = draft.shardOf(sender);
+  if (!ours.unconfirmed.includes(sender.id)) return null;
+  const isOurs = (id: string) => ours.nodes.includes(id);
+  const isComparable = theirs.id === ours.id && isOurs(theirs.primary);
+  const lead = isComparable ? theirs.term - ours.term || theirs.version + 1 - ours.version : -1;
+  if (lead > 0) {
+    const { primary, led, term, version } = theirs;
+    const inSync = theirs.inSync.filter(isOurs);
+    const candidates = theirs.candidates.filter(isOurs);
+    const epoch = primary === ours.primary ? ours.epoch : draft.nextEpoch();
+    draft.updateShard(ours.id, { primary, led, term, version, epoch, inSync, candidates });
+    const confirmed = draft.shards.all.filter(({ unconfirmed }) => unconfirmed.length === 0);
+    const kept = confirmed.reduce((all: Slots, { slots }) => union(all, slots), []);
+    const slots = subtract(theirs.slots, kept);
+    release(draft, union(ours.slots, slots), false);
+    acquire(draft, ours.id, slots);
+  }
+  const isFinal = isComparable && theirs.term >= ours.term && isLedBy(theirs, sender.id);
+  // The version stays, because later reports are compared with it.
+  const unconfirmed = isFinal ? [] : without(ours.unconfirmed, sender.id);
+  draft.shards.put({ ...draft.shardOf(sender), unconfirmed });
+  return null;
+}

@@ -1,0 +1,78 @@
+/** Collects the effects of a batch of changes on top of the committed state, which stays untouched. */
+import type { Header, Metadata, Move, NodeRecord, Patch, ShardRecord } from './state.js';
+
+class Overlay<Record extends { readonly id: string }> {
+  readonly #changes = new Map<string, Record | null>();
+
+  constructor(private readonly base: ReadonlyMap<string, Record>) {}
+
+  get(id: string): Record | undefined {
+    return this.#changes.has(id) ? (this.#changes.get(id) ?? undefined) : this.base.get(id);
+  }
+
+  get all(): Record[] {
+    const records: Record[] = [];
+    for (const record of this.base.values()) if (!this.#changes.has(record.id)) records.push(record);
+    for (const record of this.#changes.values()) if (record !== null) records.push(record);
+    return records;
+  }
+
+  put(record: Record): void {
+    this.#changes.set(record.id, record);
+  }
+
+  delete(id: string): void {
+    this.#changes.set(id, null);
+  }
+
+  get changes(): (Record | string)[] {
+    return [...this.#changes].map(([id, record]) => record ?? id);
+  }
+}
+
+export class Draft {
+  header: Header;
+  readonly nodes: Overlay<NodeRecord>;
+  readonly shards: Overlay<ShardRecord>;
+  readonly moves: Overlay<Move>;
+
+  constructor(private readonly base: Metadata) {
+    this.header = base.header;
+    this.nodes = new Overlay(base.nodes);
+    this.shards = new Overlay(base.shards);
+    this.moves = new Overlay(base.moves);
+  }
+
+  shardOf(node: NodeRecord): ShardRecord {
+    return this.shards.get(node.shard)!;
+  }
+
+  updateNode(id: string, fields: Partial<NodeRecord>): void {
+    this.nodes.put({ ...this.nodes.get(id)!, ...fields });
+  }
+
+  /** Raises the version, which makes requests stale. A new term also closes the shard's moves. */
+  updateShard(id: string, fields: Partial<ShardRecord>): void {
+    const old = this.shards.get(id)!;
+    const shard = { ...old, ...fields, version: Math.max(old.version, fields.version ?? 0) + 1 };
+    this.shards.put(shard);
+    if (shard.term !== old.term) this.closeMoves(({ source, target }) => source === id || target === id);
+  }
+
+  closeMoves(matches: (move: Move) => boolean): void {
+    for (const move of this.moves.all) if (matches(move)) this.moves.delete(move.id);
+  }
+
+  nextEpoch(): number {
+    this.header = { ...this.header, epoch: this.header.epoch + 1 };
+    return this.header.epoch;
+  }
+
+  /** Null if nothing has changed. */
+  get patch(): Patch | null {
+    const header = this.header === this.base.header ? null : this.header;
+    const [nodes, shards, moves] = [this.nodes.changes, this.shards.changes, this.moves.changes];
+    if (header === null && nodes.length + shards.length + moves.length === 0) return null;
+    return { header, nodes, shards, moves };
+  }
+}

@@ -1,0 +1,41 @@
+/** Sets of slots as ascending, disjoint, inclusive ranges. */
+import type { SlotRange } from '../../view/slot-set.js';
+
+export type Slots = readonly SlotRange[];
+
+/** The arguments need not be sorted. */
+export function union(some: Slots, others: Slots): SlotRange[] {
+  const merged: [number, number][] = [];
+  for (const [first, last] of [...some, ...others].sort((a, b) => a[0] - b[0])) {
+    const previous = merged.at(-1);
+    if (previous !== undefined && first <= previous[1] + 1) previous[1] = Math.max(previous[1], last);
+    else merged.push([first, last]);
+  }
+  return merged;
+}
+
+export function subtract(from: Slots, removed: Slots): SlotRange[] {
+  const left: SlotRange[] = [];
+  let next = 0;
+  for (let [first, last] of from) {
+    while (next < removed.length && removed[next]![1] < first) next++;
+    for (let i = next; i < removed.length && removed[i]![0] <= last; i++) {
+      if (removed[i]![0] > first) left.push([first, removed[i]![0] - 1]);
+      first = removed[i]![1] + 1;
+    }
+    if (first <= last) left.push([first, last]);
+  }
+  return left;
+}
+
+export function intersect(some: Slots, others: Slots): SlotRange[] {
+  return subtract(some, subtract(some, others));
+}
+
+export function overlaps(some: Slots, others: Slots): boolean {
+  return intersect(some, others).length > 0;
+}
+
+export function contains(all: Slots, part: Slots): boolean {
+  return subtract(part, all).length === 0;
+}

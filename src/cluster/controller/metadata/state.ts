@@ -1,0 +1,200 @@
+/** The topology of a durable cluster: the result of the committed entries (docs/internals/controller.md). Records are immutable. */
+import type { Announced } from '../../wire/extensions.js';
+import type { Entry } from '../raft/types.js';
+import type { Slots } from './slot-ranges.js';
+
+export interface BusAddress {
+  readonly ip: string;
+  readonly busPort: number;
+}
+
+/** What a node says about itself. */
+export interface Description extends BusAddress {
+  readonly tcpPort: number;
+  readonly tlsPort: number;
+  readonly announced: Announced;
+  /** The random ID of the file with its Raft log. */
+  readonly file: string;
+  /** It has durable-replication on. */
+  readonly durable: boolean;
+  /** It is stopping, or cannot write its files. */
+  readonly leaving: boolean;
+  readonly noFailover: boolean;
+  /** cluster-replica-priority; lower is preferred. */
+  readonly priority: number;
+}
+
+/** `gone`: its process is known to be dead. `failed`: it has been silent for the node timeout. */
+export type Health = 'up' | 'gone' | 'failed';
+
+export interface NodeRecord {
+  readonly id: string;
+  readonly description: Description;
+  readonly shard: string;
+  /** The random ID of the process that holds the node's ID. */
+  readonly process: string;
+  /** Grows whenever the node's data may have lost writes that it has acknowledged. */
+  readonly incarnation: number;
+  readonly health: Health;
+  /** The cluster that the node first belonged to. CLUSTER RESET changes it, and a merge does not. */
+  readonly origin: string;
+  /** The number of merges that the node has gone through. */
+  readonly merges: number;
+  /** The last command of `process` that was decided, and why it was refused. */
+  readonly command: number;
+  readonly refusal: string | null;
+}
+
+export interface ShardRecord {
+  readonly id: string;
+  readonly nodes: readonly string[];
+  /** The primary of the term, or of the last term that had one. */
+  readonly primary: string;
+  /** Whether the term has a primary. */
+  readonly led: boolean;
+  readonly term: number;
+  /** Grows with every change of the record. */
+  readonly version: number;
+  /** The config epoch that clients see. */
+  readonly epoch: number;
+  /** The nodes that have every committed write in memory. It includes the primary while `led`. */
+  readonly inSync: readonly string[];
+  /** Former members of `inSync`, without which nothing has been committed. They may have restarted since. */
+  readonly candidates: readonly string[];
+  readonly slots: Slots;
+  /** Slots that an entry has given to another shard. The primary deletes their keys, and no others. */
+  readonly ceded: Slots;
+  /** After a new generation has begun: the nodes that may know a newer record. The shard does not change until there are none. */
+  readonly unconfirmed: readonly string[];
+}
+
+/** An atomic slot migration that may be handed over. `source` and `target` are shards. */
+export interface Move {
+  readonly id: string;
+  readonly source: string;
+  readonly target: string;
+  readonly slots: Slots;
+}
+
+export interface Generation {
+  readonly number: number;
+  readonly id: string;
+}
+
+export interface Contact extends BusAddress {
+  readonly id: string;
+}
+
+export interface Header {
+  readonly cluster: string;
+  /** Unix time in ms. It only orders clusters that meet. */
+  readonly createdAt: number;
+  readonly generation: Generation;
+  /** A node has had keys. */
+  readonly used: boolean;
+  /** The highest config epoch. */
+  readonly epoch: number;
+  /** The most recently removed nodes. */
+  readonly forgotten: readonly string[];
+  /** Set by the last entry of the log: gossip continues, or the cluster of this node. */
+  readonly successor: 'gossip' | Contact | null;
+}
+
+/** The records that an entry writes, and the IDs of those that it removes. */
+export interface Patch {
+  readonly header: Header | null;
+  readonly nodes: readonly (NodeRecord | string)[];
+  readonly shards: readonly (ShardRecord | string)[];
+  readonly moves: readonly (Move | string)[];
+}
+
+export type LogEntry = Entry<Patch>;
+
+/** The whole state as plain data. */
+export interface Image {
+  readonly index: number;
+  readonly voters: readonly string[];
+  readonly header: Header;
+  readonly nodes: readonly NodeRecord[];
+  readonly shards: readonly ShardRecord[];
+  readonly moves: readonly Move[];
+}
+
+export class Metadata {
+  index: number;
+  voters: readonly string[];
+  header: Header;
+  readonly nodes = new Map<string, NodeRecord>();
+  readonly shards = new Map<string, ShardRecord>();
+  readonly moves = new Map<string, Move>();
+
+  constructor(image: Image) {
+    this.index = image.index;
+    this.voters = image.voters;
+    this.header = image.header;
+    this.write(image);
+  }
+
+  get image(): Image {
+    const { index, voters, header, nodes, shards, moves } = this;
+    return {
+      index,
+      voters,
+      header,
+      nodes: [...nodes.values()],
+      shards: [...shards.values()],
+      moves: [...moves.values()],
+    };
+  }
+
+  /** Returns false, and changes nothing, unless the entry is the next one. */
+  apply({ index, voters, data }: LogEntry): boolean {
+    if (index !== this.index + 1) return false;
+    this.index = index;
+    this.voters = voters ?? this.voters;
+    if (data !== null) this.write(data);
+    return true;
+  }
+
+  write({ header, nodes, shards, moves }: Patch): void {
+    this.header = header ?? this.header;
+    writeRecords(this.nodes, nodes);
+    writeRecords(this.shards, shards);
+    writeRecords(this.moves, moves);
+  }
+
+  shardOf(node: string): ShardRecord | undefined {
+    return this.shards.get(this.nodes.get(node)?.shard ?? '');
+  }
+}
+
+function writeRecords<Record extends { readonly id: string }>(
+  records: Map<string, Record>,
+  changes: readonly (Record | string)[],
+): void {
+  for (const change of changes) {
+    if (typeof change === 'string') records.delete(change);
+    else records.set(change.id, change);
+  }
+}
+
+export function voterKey(node: string, file: string): string {
+  return `${node}/${file}`;
+}
+
+export function nodeOfVoter(key: string): string {
+  return key.slice(0, key.indexOf('/'));
+}
+
+export function compareGenerations(a: Generation, b: Generation): number {
+  return a.number - b.number || Number(a.id > b.id) - Number(a.id < b.id);
+}
+
+/** The members of the in-sync set and the candidates: the nodes that have acknowledged every committed write. */
+export function holdersOf({ inSync, candidates }: ShardRecord): string[] {
+  return [...inSync, ...candidates];
+}
+
+export function isLedBy(shard: ShardRecord, node: string): boolean {
+  return shard.led && shard.primary === node;
+}
