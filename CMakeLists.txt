@@ -22,6 +22,8 @@ option(KVASIR_CHECKED "Evaluate DCHECK and verify invariants; implied by tests, 
 set(KVASIR_SANITIZE "" CACHE STRING "Sanitizers for everything built, e.g. address,undefined")
 
 add_compile_options(-Wall -Wextra -Werror=switch -Wno-unused-parameter -fno-strict-aliasing)
+# A fused multiply-add rounds once instead of twice, so an arm64 replica would compute other scores than its x86-64 primary.
+add_compile_options(-ffp-contract=off)
 set(KVASIR_OPTIMIZE "-O3" CACHE STRING "Optimisation in Release builds")
 set(CMAKE_CXX_FLAGS_RELEASE "${KVASIR_OPTIMIZE} -DNDEBUG")
 # The baseline every prebuilt binary runs on; faster instruction sets only behind run-time dispatch.

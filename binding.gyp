@@ -8,7 +8,7 @@
       "defines": ["NAPI_VERSION=9", "NAPI_CPP_EXCEPTIONS", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS", "NDEBUG"],
       "cflags!": ["-fno-exceptions"],
       "cflags_cc!": ["-fno-exceptions", "-fno-rtti", "-std=gnu++17", "-std=gnu++20"],
-      "cflags": ["-O3", "-fno-strict-aliasing", "-fvisibility=hidden", "-flto=auto"],
+      "cflags": ["-O3", "-fno-strict-aliasing", "-ffp-contract=off", "-fvisibility=hidden", "-flto=auto"],
       "cflags_cc": ["-std=c++20", "-fvisibility-inlines-hidden"],
       "ldflags": ["-flto=auto", "-Wl,--gc-sections", "-Wl,-z,nodelete"],
       "conditions": [
