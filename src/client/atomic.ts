@@ -2,7 +2,7 @@
 
 import { ReplyError } from '../base/reply-reader.js';
 import { sleep } from '../base/timers.js';
-import { ranges, type SlotSet } from '../cluster/bus/slot-set.js';
+import { ranges, type SlotSet } from '../cluster/view/slot-set.js';
 import type { Value } from './connection.js';
 import { NodeError } from './errors.js';
 import { databases } from './keys.js';

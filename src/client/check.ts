@@ -1,6 +1,6 @@
 /** Finds the problems of a cluster from what its nodes report. */
-import { SlotSet } from '../cluster/bus/slot-set.js';
-import { SLOTS } from '../cluster/bus/wire.js';
+import { SlotSet } from '../cluster/view/slot-set.js';
+import { SLOTS } from '../cluster/wire/wire.js';
 import { counted, formatSlots, type NodeState, shortId } from './node-state.js';
 import type { NodeLine } from './nodes-text.js';
 

@@ -1,5 +1,5 @@
 /** Parses the reply to CLUSTER NODES. */
-import { SlotSet } from '../cluster/bus/slot-set.js';
+import { SlotSet } from '../cluster/view/slot-set.js';
 import { type Address, parseAddress } from './address.js';
 
 /** One node as the queried node sees it. */

@@ -1,6 +1,6 @@
 /** Measures the keys, memory or load of every slot on its primary. The results are indexed by slot. */
 import { sleep } from '../base/timers.js';
-import { SLOTS } from '../cluster/bus/wire.js';
+import { SLOTS } from '../cluster/wire/wire.js';
 import type { Requester, Value } from './connection.js';
 import { ToolError } from './errors.js';
 import { countKeys, keysByDatabase } from './keys.js';

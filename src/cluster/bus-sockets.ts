@@ -1,5 +1,5 @@
 /**
- * Node sockets for the links of the cluster bus (bus/core.ts). Messages sent during a turn (one batch of bus
+ * Node sockets for the links of the cluster bus (gossip/core.ts). Messages sent during a turn (one batch of bus
  * events) are queued until `flush`, because a vote must be on disk before any other node receives it.
  */
 
@@ -13,11 +13,11 @@ import {
   connect as tlsConnect,
 } from 'node:tls';
 import type { ErrorBoundary } from '../base/error-boundary.js';
-import { Framer } from './bus/framer.js';
-import type { Link } from './bus/node.js';
 import { Handshakes } from './handshakes.js';
 import { SendQueue } from './send-queue.js';
 import { connectionId, UnknownPeers } from './unknown-peers.js';
+import type { Link } from './view/node.js';
+import { Framer } from './wire/framer.js';
 
 const TASK = 'a cluster bus link';
 

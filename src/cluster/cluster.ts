@@ -1,5 +1,5 @@
 /**
- * Connects the bus state machine (bus/core.ts) to a server's sockets, nodes.conf, data and replication. The bus's decisions
+ * Connects the bus state machine (gossip/core.ts) to a server's sockets, nodes.conf, data and replication. The bus's decisions
  * reach the data plane as a slot map (native/core/state/cluster_map.h), against which it checks requests.
  */
 import { type LookupAddress, lookup } from 'node:dns';
@@ -14,15 +14,12 @@ import type { SlotFields } from '../native/rdb.js';
 import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
-import { ClusterBus } from './bus/core.js';
-import type { Link } from './bus/node.js';
-import { parseNodesConf, type SavedCluster } from './bus/nodes-conf.js';
-import type { BusSettings, BusWorld, Level, PrimaryAddress } from './bus/world.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
 import { DataFiles } from './data-files.js';
 import { DURABILITY_PARAMETERS } from './durability.js';
-import { DurableNode } from './durable-node.js';
+import { ClusterBus } from './gossip/core.js';
+import type { BusSettings, BusWorld, Level, PrimaryAddress } from './gossip/world.js';
 import { ClusterMapWriter } from './map.js';
 import { receiveModuleMessage } from './migration/bus-world.js';
 import { Migrations } from './migration/migrations.js';
@@ -30,6 +27,8 @@ import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
 import { Ticker } from './ticker.js';
 import { TopologyReplies } from './topology-replies.js';
+import type { Link } from './view/node.js';
+import { parseNodesConf, type SavedCluster } from './view/nodes-conf.js';
 
 const TICK = 100;
 /** Added to the monotonic clock, because the bus treats time 0 as long ago. */
@@ -77,7 +76,6 @@ export class Cluster {
   readonly topology: TopologyReplies;
   readonly migrations: Migrations;
   readonly ticker: Ticker;
-  readonly durable: DurableNode;
   readonly dataFiles: DataFiles;
   #wasPrimary: boolean;
   #restored = false;
@@ -129,7 +127,6 @@ export class Cluster {
       deps.tls,
       deps.boundary,
     );
-    this.durable = new DurableNode({ ...deps, bus: () => this.bus, settle: () => this.settle() });
     this.bus = new ClusterBus(this.#world(), this.settings(), saved);
     this.topology = new TopologyReplies(this.bus.views);
     this.#wasPrimary = this.bus.myself.isPrimary;
@@ -244,8 +241,8 @@ export class Cluster {
     for (const change of this.#deferred.splice(0)) change();
     this.configureReplica();
     this.migrations.restored();
-    const { outdatedAt, intact } = this.dataFiles.assessLoad();
-    this.bus.loaded(outdatedAt, intact);
+    const { outdatedAt } = this.dataFiles.assessLoad();
+    this.bus.loaded(outdatedAt);
     this.dataFiles.update();
     this.settle();
     this.ticker.start();
@@ -254,7 +251,6 @@ export class Cluster {
   /** A full sync is about to replace the data. */
   discardsData(): void {
     this.dataFiles.discardsData();
-    this.durable.discardsData();
   }
 
   /**
@@ -340,7 +336,6 @@ export class Cluster {
   close(): void {
     this.#closed = true;
     this.ticker.stop();
-    this.durable.close();
     this.#sockets.end();
   }
 
@@ -379,17 +374,16 @@ export class Cluster {
     this.topology.invalidate();
     if (this.#mapChanged) {
       this.#mapChanged = false;
-      if (this.#map.mayWait(this.bus)) this.#mapUpdateDeferred = true;
+      if (this.#map.mayWait(this.bus.view)) this.#mapUpdateDeferred = true;
       else this.#writeMap();
       this.#notifyMigrations();
     }
     this.migrations.busSettled();
-    if (this.#restored) this.durable.busSettled();
   }
 
   #writeMap(): void {
     this.#mapUpdateDeferred = false;
-    this.#map.write(this.bus, this.#deps.config.choice('cluster-preferred-endpoint-type'));
+    this.#map.write(this.bus.view, this.#deps.config.choice('cluster-preferred-endpoint-type'));
   }
 
   #notifyMigrations(): void {
@@ -427,7 +421,7 @@ export class Cluster {
 
   /** Whether to refuse syncs, because one could replace a replica's data with older data. */
   get refusesSyncs(): boolean {
-    return !this.#restored || this.bus.recovering || this.bus.durable.refusesSyncs;
+    return !this.#restored || this.bus.recovering;
   }
 
   get linkCount(): number {
@@ -460,7 +454,6 @@ export class Cluster {
       replicaNoFailover: config.choice('cluster-replica-no-failover') === 'yes',
       noFailoverIfEmpty: config.choice('cluster-replica-no-failover') === 'if-empty',
       replicaPriority: config.int('cluster-replica-priority'),
-      durable: config.bool('durable-replication'),
       manualFailoverTimeout: config.int('cluster-manual-failover-timeout'),
       blacklistTtl: config.int('cluster-blacklist-ttl') * 1000,
       sendBufferLimit: config.int('cluster-link-sendbuf-limit'),
@@ -532,7 +525,6 @@ export class Cluster {
         this.#afterLoad(() => replication.replicaSide.unfollow());
       },
       flush: () => {
-        this.bus.durable.dataDiscarded();
         // Otherwise a restart would reload the data from the AOF.
         native.cluster.propagate(['FLUSHALL']);
         native.links.clearDataset(config.bool('replica-lazy-flush'));
@@ -548,7 +540,6 @@ export class Cluster {
       },
       resumeWrites: () => native.replication.unpause('failover'),
       setWriteLease: (until, repliesUntil) => this.#setWriteLease(until, repliesUntil),
-      durable: this.durable.world,
       publish: native.cluster.publish,
       moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };

@@ -1,6 +1,6 @@
 /**
  * Tracks how complete this node's data and files are, and which offset they may report. After a restart, that decides whose
- * data the shard keeps (bus/recovery.ts). nodes.conf records the state as the variable `durability` (durability.ts).
+ * data the shard keeps (gossip/failover/recovery.ts). nodes.conf records the state as the variable `durability` (durability.ts).
  */
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
@@ -9,8 +9,8 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
-import type { ClusterBus } from './bus/core.js';
 import { cleanShutdown, isComplete, OTHER_SHARD, runningDurability } from './durability.js';
+import type { ClusterBus } from './gossip/core.js';
 
 interface DataFilesDependencies {
   config: Config;

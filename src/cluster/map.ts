@@ -1,9 +1,9 @@
 /** Writes the data plane's slot map: the owner of each slot, and its addresses for clients. */
 import type { NativeServer } from '../native/addon.js';
-import type { ClusterBus } from './bus/core.js';
-import type { ClusterNode } from './bus/node.js';
-import type { Endpoint } from './bus/views.js';
-import { Flag, SLOTS } from './bus/wire.js';
+import type { ClusterView } from './view/cluster-view.js';
+import type { ClusterNode } from './view/node.js';
+import { type Endpoint, redirectAddress } from './view/views.js';
+import { Flag, SLOTS } from './wire/wire.js';
 
 const NO_NODE = -1;
 /** With more nodes than this, writing the map is slow enough that changes in other shards are batched. */
@@ -21,15 +21,15 @@ export class ClusterMapWriter {
   }
 
   /** Whether the write may wait for the next tick: the cluster is large, and only the targets of redirects have changed. */
-  mayWait(bus: ClusterBus): boolean {
-    const { count, migrating, importing } = bus.table;
+  mayWait(view: ClusterView): boolean {
+    const { count, migrating, importing } = view.table;
     if (count <= MAX_NODES_WRITTEN_AT_ONCE || migrating.size + importing.size > 0) return false;
-    return servingState(bus).every((value, i) => value === this.#serving[i]);
+    return servingState(view).every((value, i) => value === this.#serving[i]);
   }
 
-  write(bus: ClusterBus, endpoint: Endpoint): void {
-    const { table, myself, views } = bus;
-    this.#serving = servingState(bus);
+  write(view: ClusterView, endpoint: Endpoint): void {
+    const { table, myself } = view;
+    this.#serving = servingState(view);
     const places = new Map<ClusterNode, number>();
     const endpoints: string[] = [];
     const place = (node: ClusterNode): number => {
@@ -38,7 +38,7 @@ export class ClusterMapWriter {
         at = places.size;
         places.set(node, at);
         for (const tls of [false, true]) {
-          for (const ipv6 of [false, true]) endpoints.push(views.address(node, { tls, ipv6 }, endpoint));
+          for (const ipv6 of [false, true]) endpoints.push(redirectAddress(node, { tls, ipv6 }, endpoint));
         }
       }
       return at;
@@ -59,7 +59,7 @@ export class ClusterMapWriter {
     this.#native.cluster.setMap({
       myself: place(myself),
       primary: primary === null ? NO_NODE : place(primary),
-      up: bus.up,
+      up: view.up,
       owners,
       migrating,
       importing,
@@ -69,7 +69,7 @@ export class ClusterMapWriter {
 }
 
 /** The state that determines which requests this node serves, as values that compare by identity. */
-function servingState({ up, myself, table }: ClusterBus): unknown[] {
+function servingState({ up, myself, table }: ClusterView): unknown[] {
   return [
     up,
     myself.isPrimary,

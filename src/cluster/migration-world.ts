@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
-import type { ClusterBus } from './bus/core.js';
-import { HANDOVER_PAUSE } from './bus/doubtful.js';
-import type { ClusterNode } from './bus/node.js';
+import type { ClusterBus } from './gossip/core.js';
+import { HANDOVER_PAUSE } from './gossip/slots/doubtful.js';
 import { type PersistenceDependencies, persistImport } from './import-persistence.js';
 import { migrationBus } from './migration/bus-world.js';
 import type { MigrationWorld, Peer } from './migration/world.js';
+import type { ClusterNode } from './view/node.js';
 
 /** How often an import checks its replicas while the source's writers are paused, in ms. */
 const PROCEED_SOON = 2;

@@ -5,8 +5,8 @@
  */
 import { encodeReply, MapReply, Raw, type Reply, type RespVersion } from '../base/reply.js';
 import { detach } from '../native/joined.js';
-import type { SlotRange } from './bus/slot-set.js';
-import type { Endpoint, RequestingClient, SlotsNode, SlotsOwner, Views } from './bus/views.js';
+import type { SlotRange } from './view/slot-set.js';
+import type { Endpoint, RequestingClient, SlotsNode, SlotsOwner, Views } from './view/views.js';
 
 interface CachedSlots {
   readonly generation: number;

@@ -6,7 +6,7 @@ import { type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
 import { parseDurableState } from '../client/durable.js';
-import { SLOTS } from '../cluster/bus/wire.js';
+import { SLOTS } from '../cluster/wire/wire.js';
 import { closedError } from './instance.js';
 import { checkOptions, FILE_OPTIONS, invalidArgument } from './options.js';
 import { EmbeddedServer } from './server.js';

@@ -11,12 +11,12 @@ import {
   SYNTAX_ERROR,
   Verbatim,
 } from '../base/reply.js';
-import type { Refusal, SetSlot } from '../cluster/bus/commands.js';
-import { RECOVERING } from '../cluster/bus/recovery.js';
-import { SLOTS } from '../cluster/bus/wire.js';
 import type { Cluster } from '../cluster/cluster.js';
+import type { Refusal, SetSlot } from '../cluster/gossip/commands.js';
+import { RECOVERING } from '../cluster/gossip/failover/recovery.js';
 import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
 import { rangesText } from '../cluster/migration/ranges.js';
+import { SLOTS } from '../cluster/wire/wire.js';
 import { parseInteger } from '../config/numbers.js';
 import type { CommandCall, TsHandler } from './context.js';
 

@@ -288,7 +288,7 @@ export class Server implements ServerContext {
     },
     'replica-sync-ack': ({ client }) => this.replication.primarySide.onSyncAck(client),
     'replica-ack': () => this.replication.primarySide.acks.onAck(),
-    'replica-copy': () => (this.cluster?.durable ?? this.replication.durable).updateSoon(),
+    'replica-copy': () => this.replication.durable.updateSoon(),
     'replica-file-sent': ({ client }) => this.replication.primarySide.onFileSent(client),
     'replica-gone': ({ client }) => this.replication.primarySide.onReplicaGone(client),
     'dataset-read': ({ replicas }) => {
@@ -431,7 +431,7 @@ export class Server implements ServerContext {
         return {
           id: node.id,
           confirmedByBus: (node.link?.pongs ?? 0) > 0,
-          keepsData: !bus.durable.mayDiscardData,
+          keepsData: false,
         };
       },
       clusterReplica: () => this.cluster?.bus.myself.isReplica ?? false,
@@ -441,7 +441,7 @@ export class Server implements ServerContext {
       },
       dataReplaced: () => this.cluster?.migrations.resynchronised(),
       discardsData: () => this.cluster?.discardsData(),
-      clusterStatus: () => this.cluster?.durable.status ?? null,
+      clusterStatus: () => null,
       rewriting: () => aof.rewriting,
     });
   }

@@ -1,6 +1,5 @@
 /** The data interface of a simulated node, and a model that tracks only the replication offset. */
-import type { BusWorld, PrimaryAddress } from '../../src/cluster/bus/world.js';
-import { NO_COMMITS } from './commits.js';
+import type { BusWorld, PrimaryAddress } from '../../src/cluster/gossip/world.js';
 import type { End, Holder } from './network.js';
 import { BUS_PORT, type SimNode } from './node.js';
 
@@ -20,7 +19,6 @@ export type DataWorld = Pick<
   | 'pauseWrites'
   | 'resumeWrites'
   | 'setWriteLease'
-  | 'durable'
 >;
 
 export interface NodeData {
@@ -55,7 +53,6 @@ export class CountedData implements NodeData {
 
   constructor(private readonly node: SimNode) {
     this.world = {
-      durable: NO_COMMITS,
       offset: () => this.#offset,
       dataAge: () => node.now - this.#heard,
       replicates: () => this.#source !== null,

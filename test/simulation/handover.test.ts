@@ -3,8 +3,8 @@
  * while the target is cut off from the source's shard.
  */
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Claims } from '../../src/cluster/bus/claims.js';
-import { Handover } from '../../src/cluster/bus/handover.js';
+import { Claims } from '../../src/cluster/gossip/slots/claims.js';
+import { Handover } from '../../src/cluster/gossip/slots/handover.js';
 import type { KeyedData } from './keyed-data.js';
 import { Ledger } from './ledger.js';
 import { migrationSettings } from './migration-scenario.js';

@@ -1,7 +1,6 @@
 /** Models a simulated node's data as keys in slots, with replication, blocked writers, deletion of lost slots, and migrations. */
 import { Migrations } from '../../src/cluster/migration/migrations.js';
 import { slotsIn } from '../../src/cluster/migration/ranges.js';
-import { Commits } from './commits.js';
 import type { DataWorld, NodeData } from './data.js';
 import { type Change, type DataSet, Keyspace } from './keyspace.js';
 import { type MigrationAcceptor, migrationWorld } from './migration-world.js';
@@ -43,7 +42,6 @@ export class KeyedData implements NodeData {
   readonly world: DataWorld;
   readonly keyspace: Keyspace;
   readonly stream: ReplicaStream;
-  readonly #commits: Commits;
   migrations: Migrations | null = null;
   /** The running exports, by client ID. */
   readonly exports = new Map<number, SlotExport>();
@@ -56,8 +54,6 @@ export class KeyedData implements NodeData {
   /** The data are from an old file, and no full sync has replaced them yet. */
   #outdated = false;
   #acceptor: MigrationAcceptor | null = null;
-  /** Whether the files hold every change of the previous run. */
-  #intact = true;
   /** The command being executed, for propagateRunning(). */
   #running: readonly string[] | null = null;
   #wasPrimary = false;
@@ -90,9 +86,7 @@ export class KeyedData implements NodeData {
         this.#empty = true;
       },
     });
-    this.#commits = new Commits(keyspace, this.stream);
     this.world = {
-      durable: this.#commits,
       offset: () => this.stream.offset,
       dataAge: () => this.stream.age,
       replicates: () => this.stream.source !== null,
@@ -102,7 +96,6 @@ export class KeyedData implements NodeData {
       replicate: (primary, unrelated) => {
         // From now on only the primary changes our data.
         this.#sweeping.clear();
-        this.#commits.suspend();
         this.stream.follow(primary, unrelated);
       },
       becomePrimary: () => this.stream.unfollow(),
@@ -140,7 +133,6 @@ export class KeyedData implements NodeData {
     keyspace.replace(saved ?? { id: '', offset: 0, slots: new Map(), imports: [] });
     keyspace.branch();
     this.#outdated = true;
-    this.#intact = false;
   }
 
   // ------------------------------------------------------------------ the process
@@ -148,7 +140,6 @@ export class KeyedData implements NodeData {
   begin(): void {
     this.keyspace.begin();
     this.stream.begin();
-    this.#commits.suspend();
     this.migrations = null;
     this.exports.clear();
     this.hidden.clear();
@@ -171,8 +162,7 @@ export class KeyedData implements NodeData {
     for (const argv of this.keyspace.imports.values()) migrations.establish(argv, 0);
     this.loading = false;
     migrations.restored();
-    bus!.loaded(this.#outdated ? this.keyspace.offset : null, this.#intact);
-    this.#intact = true;
+    bus!.loaded(this.#outdated ? this.keyspace.offset : null);
     node.settle();
   }
 
@@ -340,11 +330,10 @@ export class KeyedData implements NodeData {
   }
 
   /**
-   * With durable-replication, whether the offset is committed. Otherwise, whether there is at least one
-   * replica, and all known replicas and all other working nodes of the shard have acknowledged the offset.
+   * Whether there is at least one replica, and all known replicas and all other working nodes of the shard
+   * have acknowledged the offset.
    */
   replicated(offset: number): boolean {
-    if (this.node.simulation.settings.bus.durable) return this.#commits.committed >= offset;
     const { myself, table } = this.node.bus!;
     // Also wait for the shard's other nodes. A real client passes a fixed count to WAIT, and that count
     // includes a replica that has just been promoted or still follows a former primary.

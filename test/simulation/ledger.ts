@@ -12,12 +12,11 @@
  *   empty     a replica that had just moved from another shard was promoted before its first sync, because no replica
  *             with the data was left
  *   stale     a replica that was marked as failed when its primary granted the slot was promoted before it heard of that
- *
- * With durable-replication, a write is acknowledged when it is committed, and nothing is excused.
  */
-import type { ClusterNode } from '../../src/cluster/bus/node.js';
-import { Flag } from '../../src/cluster/bus/wire.js';
+
 import { ExportJob } from '../../src/cluster/migration/export.js';
+import type { ClusterNode } from '../../src/cluster/view/node.js';
+import { Flag } from '../../src/cluster/wire/wire.js';
 import type { Confirmed, KeyedData } from './keyed-data.js';
 import type { SimNode } from './node.js';
 import { type Simulation, Violation } from './simulation.js';
@@ -67,11 +66,7 @@ export class Ledger {
       this.#excuseUnaware();
       simulation.clock.after(CHECK_INTERVAL, poll);
     };
-    if (!this.#isStrict) poll();
-  }
-
-  get #isStrict(): boolean {
-    return this.simulation.settings.bus.durable === true;
+    poll();
   }
 
   /** Called before a primary writes. Returns whether the write must survive. */
@@ -86,7 +81,7 @@ export class Ledger {
 
   /** Also asked at the confirmation: a replica that lacks the write may have been promoted since it was made. */
   mustSurvive(by: SimNode, slot: number): boolean {
-    return this.#isStrict || this.#newest(by, slot);
+    return this.#newest(by, slot);
   }
 
   /** Records a write that the primary reports as replicated, and checks the previous value. */
@@ -104,7 +99,6 @@ export class Ledger {
   }
 
   #excuse(entry: Entry, excuse: Excuse): void {
-    if (this.#isStrict) return;
     entry.excusedAt = this.simulation.clock.now;
     if (entry.excused !== null) return;
     entry.excused = excuse;
@@ -187,7 +181,6 @@ export class Ledger {
 
   /** A primary that was restarted with old files begins to serve them. */
   servesOldFiles(node: SimNode): void {
-    if (this.#isStrict) return;
     const { myself } = node.bus!;
     const { offset } = (node.data as KeyedData).keyspace;
     const ignored = this.simulation.nodes.find(

@@ -3,9 +3,7 @@
  * transitions. After the faults stop, each slot must have exactly one owner with all acknowledged writes (ledger.ts), no
  * migration may be running, and no node may keep keys of slots that it does not own.
  */
-import { HANDOVER_PAUSE } from '../../src/cluster/bus/doubtful.js';
-import { compareRecords, memberKey } from '../../src/cluster/bus/durable/records.js';
-import { decodeState } from '../../src/cluster/bus/durable/state.js';
+import { HANDOVER_PAUSE } from '../../src/cluster/gossip/slots/doubtful.js';
 import type { KeyedData } from './keyed-data.js';
 import { type Excuse, Ledger } from './ledger.js';
 import { migrate } from './migration-world.js';
@@ -37,7 +35,7 @@ const WRITTEN_SLOTS = 16;
 const WRITERS = 8;
 const LOG = / state transition: (\S+) -> (\S+)$/;
 
-export function migrationSettings(seed: number, durable = false): SimulationSettings {
+export function migrationSettings(seed: number): SimulationSettings {
   const random = new Random(seed ^ 0x310c5);
   const nodeTimeout = random.pick([1000, 2000, 5000]);
   const pauseTimeout = random.pick([1000, 4000, 10_000]);
@@ -47,7 +45,6 @@ export function migrationSettings(seed: number, durable = false): SimulationSett
     replicas: random.pick([1, 1, 2]),
     bus: {
       nodeTimeout,
-      durable,
       allowReplicaMigration: random.chance(0.3),
       manualFailoverTimeout: pauseTimeout / HANDOVER_PAUSE,
     },
@@ -276,13 +273,7 @@ export class MigrationScenario {
       case 7: {
         const replica = random.pick([node, ...this.#replicasOf(node)]);
         if (replica.bus === null || !(replica.data as KeyedData).stream.connected) return;
-        // TAKEOVER voids the guarantee of durable-replication.
-        const how = random.pick([
-          'default',
-          'force',
-          'force',
-          this.#durable ? 'default' : 'takeover',
-        ] as const);
+        const how = random.pick(['default', 'force', 'force', 'takeover'] as const);
         replica.turn((bus) => {
           if (bus.commands.failover(how, 'simulation') === null)
             this.#note(`failover ${how} of ${replica.number}`);
@@ -303,7 +294,7 @@ export class MigrationScenario {
         });
         return;
       case 11:
-        if (this.#durable ? !this.#hasOtherCopy(node) : !node.bus?.myself.votes) return;
+        if (!node.bus?.myself.votes) return;
         this.#note(`restart ${node.number} with old files`);
         node.kill(false);
         (node.data as KeyedData).loseUnsaved();
@@ -316,29 +307,6 @@ export class MigrationScenario {
             this.#note(`migrations of ${node.number} are cancelled`);
         });
     }
-  }
-
-  get #durable(): boolean {
-    return this.simulation.settings.bus.durable === true;
-  }
-
-  /**
-   * Whether another node has a copy of the data, which durable-replication needs to lose no write. Such a
-   * node is in the shard's newest saved in-sync set, and still has its files.
-   */
-  #hasOtherCopy(node: SimNode): boolean {
-    if (node.bus === null) return false;
-    const { nodes } = this.simulation;
-    const { shardId } = node.bus.myself;
-    const states = nodes.map((other) => ({
-      other,
-      state: decodeState(/ inSync (\S+)/.exec(other.safeDisk)?.[1] ?? ''),
-    }));
-    const records = states.flatMap(({ state }) => state?.records.of(shardId).record ?? []);
-    const { members } = records.sort(compareRecords).at(-1)!;
-    return states.some(
-      ({ other, state }) => other !== node && members.includes(memberKey(other.id, state?.copyId ?? 0)),
-    );
   }
 
   #endFaults(): void {
@@ -364,8 +332,6 @@ export class MigrationScenario {
       const { myself } = node.bus!;
       if (node.frozen || data.migrations!.jobs.some((job) => !job.ended)) return false;
       if (node.bus!.table.unclaimedOf(myself).length > 0) return false;
-      const { mode, inSync } = node.bus!.durable.status;
-      if (this.#durable && (mode !== 'in-force' || inSync === false)) return false;
       // A replica that has received nothing for a while may have lost its primary without noticing yet.
       return myself.isPrimary || (data.stream.connected && data.stream.age < 1000);
     });
@@ -417,15 +383,6 @@ export class MigrationScenario {
   }
 }
 
-export function runMigrations(
-  seed: number,
-  faultTime: number,
-  faultProbability = 0.15,
-  durable = false,
-): MigrationOutcome {
-  return new MigrationScenario(
-    new Simulation(migrationSettings(seed, durable)),
-    faultTime,
-    faultProbability,
-  ).run();
+export function runMigrations(seed: number, faultTime: number, faultProbability = 0.15): MigrationOutcome {
+  return new MigrationScenario(new Simulation(migrationSettings(seed)), faultTime, faultProbability).run();
 }

@@ -1,7 +1,6 @@
 /** Runs fixed seeds of slot migrations under random faults, and checks that the simulator detects injected bugs. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { ImportJob } from '../../src/cluster/migration/import.js';
-import { Commits } from './commits.js';
 import type { KeyedData } from './keyed-data.js';
 import { Keyspace } from './keyspace.js';
 import { Ledger } from './ledger.js';
@@ -43,24 +42,6 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
 
   test('give the same outcome for the same seed', () => {
     expect(runMigrations(5, 10_000)).toEqual(runMigrations(5, 10_000));
-  });
-});
-
-describe('with durable-replication', { timeout: 180_000 }, () => {
-  test.each([37, 1673, 1815, 2010, 2877])('no acknowledged write is lost, seed %i', (seed) => {
-    const outcome = runMigrations(seed, 60_000, 0.3, true);
-    expect(outcome.violation).toBeNull();
-    expect(outcome.acknowledged).toBeGreaterThan(100);
-  });
-
-  test('the simulator finds a primary that does not wait for its replicas', () => {
-    const { require } = Commits.prototype;
-    vi.spyOn(Commits.prototype, 'require').mockImplementation(function (this: Commits) {
-      require.call(this, []);
-    });
-    const lost = (seed: number) =>
-      /should (have been|be)/.test(runMigrations(seed, 30_000, 0.3, true).violation ?? '');
-    expect([1, 2, 3, 4, 5, 6].some(lost)).toBe(true);
   });
 });
 

@@ -4,7 +4,7 @@
  * with TCP retransmission, and arrive when the cut is healed, unless the connection was closed. A host
  * without power never answers; one whose process has died refuses connections.
  */
-import type { Link } from '../../src/cluster/bus/node.js';
+import type { Link } from '../../src/cluster/view/node.js';
 import type { Clock } from './clock.js';
 import { messageCost } from './costs.js';
 import type { SimNode } from './node.js';

@@ -1,11 +1,11 @@
 /** A simulated node: the bus state machine, a disk with nodes.conf, an inaccurate clock, and data. */
-import { ClusterBus } from '../../src/cluster/bus/core.js';
-import { NOTHING_ANNOUNCED } from '../../src/cluster/bus/extensions.js';
-import type { Link } from '../../src/cluster/bus/node.js';
-import { parseNodesConf, type SavedCluster, type SavedNode } from '../../src/cluster/bus/nodes-conf.js';
-import { Flag } from '../../src/cluster/bus/wire.js';
-import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/bus/world.js';
+import { ClusterBus } from '../../src/cluster/gossip/core.js';
+import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/gossip/world.js';
 import { receiveModuleMessage } from '../../src/cluster/migration/bus-world.js';
+import type { Link } from '../../src/cluster/view/node.js';
+import { parseNodesConf, type SavedCluster, type SavedNode } from '../../src/cluster/view/nodes-conf.js';
+import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
+import { Flag } from '../../src/cluster/wire/wire.js';
 import { messageCost, saveCost, slotMapCost } from './costs.js';
 import { CountedData, type NodeData } from './data.js';
 import { KeyedData } from './keyed-data.js';

@@ -1,5 +1,5 @@
 /** Simulated replication: a primary streams its changes to replicas, which resume by partial sync (PSYNC) when possible. */
-import type { PrimaryAddress, ReplicaConnection } from '../../src/cluster/bus/world.js';
+import type { PrimaryAddress } from '../../src/cluster/gossip/world.js';
 import type { ReplicaLink } from '../../src/cluster/migration/world.js';
 import type { SlotImportRecord } from '../../src/native/rdb.js';
 import { FULL_SYNC } from './data.js';
@@ -11,7 +11,7 @@ const RETRY = 1000;
 
 type Message =
   | { readonly type: 'psync'; readonly node: string; readonly id: string; readonly offset: number }
-  | { readonly type: 'ack'; readonly offset: number; readonly copyId: number }
+  | { readonly type: 'ack'; readonly offset: number }
   | { readonly type: 'not-now' }
   | { readonly type: 'continue'; readonly id: string }
   | { readonly type: 'full'; readonly data: DataSet }
@@ -25,8 +25,6 @@ interface ReplicaFeed {
   /** The replica has finished its sync. */
   online: boolean;
   acknowledged: number;
-  readonly client: number;
-  copyId: number;
 }
 
 export interface StreamEvents {
@@ -55,7 +53,6 @@ export class ReplicaStream {
   #downSince = 0;
   #tried = 0;
   #feeds = new Map<End, ReplicaFeed>();
-  #clients = 0;
 
   constructor(
     private readonly node: SimNode,
@@ -158,12 +155,6 @@ export class ReplicaStream {
         this.#connected = true;
         break;
       case 'full':
-        if (!node.bus!.durable.mayDiscardData) {
-          this.#leave();
-          return;
-        }
-        node.bus!.durable.dataDiscarded();
-        node.settle();
         this.events.replacing();
         keyspace.replace(message.data);
         this.events.replaced();
@@ -175,15 +166,7 @@ export class ReplicaStream {
         node.bus!.offsetMoved();
         break;
     }
-    const ack = { type: 'ack', offset: keyspace.offset, copyId: node.bus!.durable.copyId } satisfies Message;
-    const send = () => node.simulation.network.pass(end, ack);
-    if (ack.copyId === 0) {
-      send();
-    } else {
-      // With durable-replication, first save any change to nodes.conf, and only then send the ACK.
-      node.settle();
-      node.emit(send);
-    }
+    node.simulation.network.pass(end, { type: 'ack', offset: keyspace.offset } satisfies Message);
   }
 
   /** Called every 100 ms. */
@@ -212,23 +195,15 @@ export class ReplicaStream {
       const fed = this.#feeds.get(end);
       if (fed === undefined) return;
       fed.acknowledged = message.offset;
-      fed.copyId = message.copyId;
       this.events.acknowledged();
       return;
     }
     if (message.type !== 'psync') return;
-    if (!node.bus!.myself.isPrimary || node.bus!.recovering || node.bus!.durable.refusesSyncs) {
+    if (!node.bus!.myself.isPrimary || node.bus!.recovering) {
       this.#send(end, { type: 'not-now' });
       return;
     }
-    const fed: ReplicaFeed = {
-      end,
-      node: message.node,
-      online: false,
-      acknowledged: -1,
-      client: ++this.#clients,
-      copyId: 0,
-    };
+    const fed: ReplicaFeed = { end, node: message.node, online: false, acknowledged: -1 };
     this.#feeds.set(end, fed);
     const missing = keyspace.since(message.id, message.offset);
     if (missing !== null) {
@@ -262,16 +237,6 @@ export class ReplicaStream {
   get links(): ReplicaLink[] {
     return [...this.#feeds.values()].map(({ node, online, acknowledged }) => ({
       id: node,
-      online,
-      ackOffset: acknowledged,
-    }));
-  }
-
-  get connections(): ReplicaConnection[] {
-    return [...this.#feeds.values()].map(({ client, node, copyId, online, acknowledged }) => ({
-      client,
-      nodeId: node,
-      copyId,
       online,
       ackOffset: acknowledged,
     }));

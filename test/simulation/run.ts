@@ -3,7 +3,7 @@
  * one large cluster that loses half of its primaries.
  *
  *   node test/simulation/run.mjs --nodes 30 --seeds 1-100 [--time 60000]
- *   node test/simulation/run.mjs --migrations --seeds 1-100 [--time 60000] [--malice 0.15] [--durable]
+ *   node test/simulation/run.mjs --migrations --seeds 1-100 [--time 60000] [--malice 0.15]
  *   node test/simulation/run.mjs --massacre --shards 1000 --replicas 1 [--seed 1] [--timeout 15000] [--settle 15000] [--steady 30000]
  *
  * `--record bench/results/simulation.md` also puts the summary on that page. If an invariant is violated, it prints the seed
@@ -25,7 +25,6 @@ const { values } = parseArgs({
     time: { type: 'string', default: '60000' },
     migrations: { type: 'boolean', default: false },
     malice: { type: 'string', default: '0.15' },
-    durable: { type: 'boolean', default: false },
     massacre: { type: 'boolean', default: false },
     shards: { type: 'string', default: '1000' },
     replicas: { type: 'string', default: '1' },
@@ -94,7 +93,7 @@ function migrations(): void {
   const outcomes: MigrationOutcome[] = [];
   let violations = 0;
   for (let seed = first; seed <= last; seed++) {
-    const outcome = runMigrations(seed, Number(values.time), Number(values.malice), values.durable);
+    const outcome = runMigrations(seed, Number(values.time), Number(values.malice));
     outcomes.push(outcome);
     if (reportViolation(outcome)) violations++;
   }
@@ -147,7 +146,7 @@ if (values.massacre) {
     );
     report(`the run took ${seconds()} s and ${Math.round(process.resourceUsage().maxRSS / 1024)} MB`);
   }
-} else if (values.migrations || values.durable) {
+} else if (values.migrations) {
   migrations();
 } else {
   seeds();

@@ -1,9 +1,9 @@
 /** A simulated cluster: its nodes, network, clock and invariants. A run is fully determined by its seed. */
 
-import { NOTHING_ANNOUNCED } from '../../src/cluster/bus/extensions.js';
-import type { SavedCluster, SavedNode } from '../../src/cluster/bus/nodes-conf.js';
-import { BITMAP_BYTES, Flag } from '../../src/cluster/bus/wire.js';
-import type { BusSettings, Level } from '../../src/cluster/bus/world.js';
+import type { BusSettings, Level } from '../../src/cluster/gossip/world.js';
+import type { SavedCluster, SavedNode } from '../../src/cluster/view/nodes-conf.js';
+import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
+import { BITMAP_BYTES, Flag } from '../../src/cluster/wire/wire.js';
 import { Clock } from './clock.js';
 import type { Ledger } from './ledger.js';
 import { Network } from './network.js';
@@ -141,7 +141,7 @@ export class Simulation {
         });
       }
     }
-    const open = { migrating: new Map(), importing: new Map() };
+    const open = { migrating: new Map(), importing: new Map(), vars: new Map() };
     return { myself: '', nodes, ...open, currentEpoch: shards, lastVoteEpoch: 0, doubtful: [] };
   }
 

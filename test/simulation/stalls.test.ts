@@ -1,9 +1,9 @@
 /** Tests with one fault each: a frozen process, a restart with old files, or a new address. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Claims } from '../../src/cluster/bus/claims.js';
-import { Failover } from '../../src/cluster/bus/failover.js';
-import { Recovery } from '../../src/cluster/bus/recovery.js';
-import { WriteLease } from '../../src/cluster/bus/write-lease.js';
+import { Failover } from '../../src/cluster/gossip/failover/failover.js';
+import { Recovery } from '../../src/cluster/gossip/failover/recovery.js';
+import { WriteLease } from '../../src/cluster/gossip/failover/write-lease.js';
+import { Claims } from '../../src/cluster/gossip/slots/claims.js';
 import type { KeyedData } from './keyed-data.js';
 import { Ledger } from './ledger.js';
 import { migrationSettings } from './migration-scenario.js';

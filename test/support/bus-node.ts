@@ -1,12 +1,11 @@
 /** A cluster node that holds no data: the cluster bus core on real sockets, without a data plane. */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { ClusterBus } from '../../src/cluster/bus/core.js';
-import { NOTHING_ANNOUNCED } from '../../src/cluster/bus/extensions.js';
-import { Framer } from '../../src/cluster/bus/framer.js';
-import type { Link } from '../../src/cluster/bus/node.js';
-import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/bus/world.js';
-import { NO_COMMITS } from '../simulation/commits.js';
+import { ClusterBus } from '../../src/cluster/gossip/core.js';
+import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../src/cluster/gossip/world.js';
+import type { Link } from '../../src/cluster/view/node.js';
+import { NOTHING_ANNOUNCED } from '../../src/cluster/wire/extensions.js';
+import { Framer } from '../../src/cluster/wire/framer.js';
 
 export interface BusNode {
   readonly bus: ClusterBus;
@@ -88,7 +87,6 @@ export async function startBusNode(
     offset: () => node.offset,
     dataAge: () => 0,
     diverged: () => false,
-    durable: NO_COMMITS,
     dataIncomplete: () => false,
     replicates: () => true,
     keysInSlot: () => 0,

@@ -1,5 +1,5 @@
 // The time for which a cluster primary may accept writes without hearing from the other primaries. The
-// cluster bus renews this lease (src/cluster/bus/write-lease.ts). The core checks the lease against the clock
+// cluster bus renews this lease (src/cluster/gossip/failover/write-lease.ts). The core checks the lease against the clock
 // itself, because after the process was frozen, clients may be served before the bus runs.
 #pragma once
 

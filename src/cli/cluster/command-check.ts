@@ -9,7 +9,7 @@ import { countKeys, totalKeys } from '../../client/keys.js';
 import { counted, formatSlots, shortId } from '../../client/node-state.js';
 import { compareSettings } from '../../client/settings.js';
 import { ClusterView, type Member } from '../../client/view.js';
-import { SLOTS } from '../../cluster/bus/wire.js';
+import { SLOTS } from '../../cluster/wire/wire.js';
 import type { Context } from './context.js';
 import { showDurable } from './show-durable.js';
 

@@ -43,7 +43,7 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
   const { report } = context;
   const found = showFindings(context, view);
   if (found.inDoubt > 0) {
-    // A slot is in doubt after an interrupted migration (src/cluster/bus/doubtful.ts). Resolving it may need
+    // A slot is in doubt after an interrupted migration (src/cluster/gossip/slots/doubtful.ts). Resolving it may need
     // an answer from an unreachable primary. That primary's own slots are not in doubt, so they can be
     // reassigned.
     if (options.withUnreachable && found.uncovered.count > 0)

@@ -6,7 +6,7 @@ import { type RebalanceGoals, rebalancePlan } from '../../client/plan-moves.js';
 import { isOffTarget, usagePlan } from '../../client/plan-usage.js';
 import { keysPerSlot, loadPerSlot, memoryPerSlot } from '../../client/slot-usage.js';
 import type { ClusterView } from '../../client/view.js';
-import { SLOTS } from '../../cluster/bus/wire.js';
+import { SLOTS } from '../../cluster/wire/wire.js';
 import type { Context } from './context.js';
 import { type PlanOptions, runPlan } from './run-plan.js';
 

@@ -4,7 +4,7 @@ import { ToolError } from '../../client/errors.js';
 import { counted } from '../../client/node-state.js';
 import { reshardPlan } from '../../client/plan-moves.js';
 import type { ClusterView, Member } from '../../client/view.js';
-import { SLOTS } from '../../cluster/bus/wire.js';
+import { SLOTS } from '../../cluster/wire/wire.js';
 import { integer } from '../arguments.js';
 import { showNodes } from './command-check.js';
 import type { Context } from './context.js';

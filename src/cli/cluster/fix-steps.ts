@@ -5,7 +5,7 @@ import type { Argument } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { counted, formatSlots, slotSet } from '../../client/node-state.js';
 import type { ClusterView, Member } from '../../client/view.js';
-import { ranges } from '../../cluster/bus/slot-set.js';
+import { ranges } from '../../cluster/view/slot-set.js';
 import type { KeyMover } from './key-mover.js';
 import type { FixStep } from './plan-fix.js';
 

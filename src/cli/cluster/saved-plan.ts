@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { ToolError } from '../../client/errors.js';
 import { formatSlots, type Move, slotSet } from '../../client/node-state.js';
 import type { ClusterView } from '../../client/view.js';
-import { type SlotRange, SlotSet, validSlot } from '../../cluster/bus/slot-set.js';
+import { type SlotRange, SlotSet, validSlot } from '../../cluster/view/slot-set.js';
 import { writeFiles } from '../write-files.js';
 
 interface PlanContent {

@@ -6,9 +6,9 @@
  *
  * Writes to the slots stop in failover-paused. From failover-granted on the target may take the slots at any moment, so the
  * job can end in three ways only: the target claims the slots; it confirms that it has aborted; or the grant expires without
- * an answer, which leaves the slots in doubt (bus/doubtful.ts). A cancellation or failure waits for one of these.
+ * an answer, which leaves the slots in doubt (gossip/slots/doubtful.ts). A cancellation or failure waits for one of these.
  */
-import { SHORTEST_GRANT } from '../bus/doubtful.js';
+import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { type EndState, EPOCH, Job, type JobOrigin, LEASE, syncSlots } from './job.js';
 import type { MigrationWorld, Peer } from './world.js';
 
@@ -237,7 +237,7 @@ export class ExportJob extends Job {
   }
 
   /**
-   * Offers the slots (bus/handover.ts), then waits for the output to drain. The offer comes first so that
+   * Offers the slots (gossip/slots/handover.ts), then waits for the output to drain. The offer comes first so that
    * writers are not paused while the slots cannot be granted yet.
    */
   #preparePause(): void {

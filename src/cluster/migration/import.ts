@@ -7,7 +7,7 @@
  * Until the slots are ours, their keys are hidden from commands that do not name them. The source's commands are executed and
  * propagated to our replicas, which track the job (`occurring-on-primary`) from its ESTABLISH to its FINISH.
  */
-import { SHORTEST_GRANT } from '../bus/doubtful.js';
+import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { ImportSafety } from './import-safety.js';
 import { type EndState, Job, type JobOrigin, PROBE, TAKEN } from './job.js';
 import type { ImportPhase, MigrationWorld } from './world.js';

@@ -3,8 +3,8 @@
 import { asciiLower, cString } from '../../base/bytes.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
-import { RECOVERING } from '../bus/recovery.js';
-import type { SlotRange } from '../bus/slot-set.js';
+import { RECOVERING } from '../gossip/failover/recovery.js';
+import type { SlotRange } from '../view/slot-set.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
 import { EPOCH, type Job, LEASE, PROBE, TAKEN } from './job.js';
@@ -350,7 +350,7 @@ export class Migrations {
 
   /**
    * Called after the bus has handled a batch of events. It may have received the pong that an export waits
-   * for (bus/handover.ts).
+   * for (gossip/slots/handover.ts).
    */
   busSettled(): void {
     for (const job of this.#jobs) {

@@ -1,7 +1,7 @@
 /** Parses and formats the inclusive slot ranges of CLUSTER MIGRATESLOTS and SYNCSLOTS. */
 import { parseInteger } from '../../config/numbers.js';
-import type { SlotRange } from '../bus/slot-set.js';
-import { SLOTS } from '../bus/wire.js';
+import type { SlotRange } from '../view/slot-set.js';
+import { SLOTS } from '../wire/wire.js';
 
 /** "0-5 7-7" */
 export function rangesText(ranges: readonly SlotRange[]): string {

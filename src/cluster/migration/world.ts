@@ -2,7 +2,7 @@
  * The services that the host provides to both sides of a slot migration (job.ts). Methods do not re-enter the caller unless
  * they say so: they report their results later, through `Migrations`.
  */
-import type { Level } from '../bus/world.js';
+import type { Level } from '../gossip/world.js';
 import type { OwnerOf } from './ranges.js';
 
 export interface Peer {
@@ -27,10 +27,10 @@ export interface ReplicaLink {
   readonly ackOffset: number;
 }
 
-/** See bus/handover.ts for the steps of a handover. */
+/** See gossip/slots/handover.ts for the steps of a handover. */
 export interface MigrationBus {
   readonly ownerOf: OwnerOf;
-  /** Our data may be outdated (bus/recovery.ts). */
+  /** Our data may be outdated (gossip/failover/recovery.ts). */
   recovering(): boolean;
   /** A manual failover of our shard is under way. */
   failingOver(): boolean;
@@ -112,7 +112,7 @@ export interface MigrationWorld extends MigrationBus {
   remaining(client: number): number;
   closeClient(client: number): void;
   readonly configEpoch: number;
-  /** Stops serving the slots, before it returns, until their owner is known (bus/doubtful.ts). */
+  /** Stops serving the slots, before it returns, until their owner is known (gossip/slots/doubtful.ts). */
   doubt(slots: readonly number[]): void;
 
   // ---- as the target

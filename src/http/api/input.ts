@@ -1,4 +1,4 @@
-import { SlotSet, validSlot } from '../../cluster/bus/slot-set.js';
+import { SlotSet, validSlot } from '../../cluster/view/slot-set.js';
 import { HttpError } from '../errors.js';
 import type { Session } from '../session.js';
 import type { Api, Bytes, InputOf, OutputOf } from './contract.js';

@@ -6,7 +6,7 @@ import { type Move, slotSet } from '../../client/node-state.js';
 import { isReplica } from '../../client/nodes-text.js';
 import { rebalancePlan } from '../../client/plan-moves.js';
 import { type Member, readMember } from '../../client/view.js';
-import { ranges, SlotSet } from '../../cluster/bus/slot-set.js';
+import { ranges, SlotSet } from '../../cluster/view/slot-set.js';
 import { HttpError, toHttpError } from '../errors.js';
 import { allOf, type Session } from '../session.js';
 import type { NodeId, SlotMove } from './contract.js';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ErrorBoundary } from '../../../src/base/error-boundary.js';
 import { Log } from '../../../src/base/log.js';
-import { ClusterBus } from '../../../src/cluster/bus/core.js';
+import { ClusterBus } from '../../../src/cluster/gossip/core.js';
 import { Config } from '../../../src/config/config.js';
 import { rewriteConfig } from '../../../src/config/rewrite.js';
 import { createServer, type ServerOptions } from '../../../src/index.js';

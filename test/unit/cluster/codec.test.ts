@@ -1,5 +1,6 @@
 import { inflateRawSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { ranges, SlotSet, slotsOf } from '../../../src/cluster/view/slot-set.js';
 import {
   decode,
   decodeGossip,
@@ -10,14 +11,13 @@ import {
   updateBody,
   writeCounts,
   writeHeader,
-} from '../../../src/cluster/bus/codec.js';
+} from '../../../src/cluster/wire/codec.js';
 import {
   decodeExtensions,
   encodeExtensions,
   NOTHING_ANNOUNCED,
-} from '../../../src/cluster/bus/extensions.js';
-import { Framer } from '../../../src/cluster/bus/framer.js';
-import { ranges, SlotSet, slotsOf } from '../../../src/cluster/bus/slot-set.js';
+} from '../../../src/cluster/wire/extensions.js';
+import { Framer } from '../../../src/cluster/wire/framer.js';
 import {
   Field,
   Flag,
@@ -27,7 +27,7 @@ import {
   LIGHT_HEADER,
   MessageFlag,
   MessageType,
-} from '../../../src/cluster/bus/wire.js';
+} from '../../../src/cluster/wire/wire.js';
 import { Random } from '../../simulation/random.js';
 
 const A = 'a'.repeat(40);

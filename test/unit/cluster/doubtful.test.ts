@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { updateBody } from '../../../src/cluster/bus/codec.js';
-import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
-import { MessageFlag, MessageType } from '../../../src/cluster/bus/wire.js';
+import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
+import { updateBody } from '../../../src/cluster/wire/codec.js';
+import { MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, saved, slotRange } from './harness.js';
 
 const CLUSTER = [

@@ -1,18 +1,24 @@
 /** A test harness for one bus with a manual clock. The other nodes exist only as the messages that a test sends for them. */
 
+import { ClusterBus } from '../../../src/cluster/gossip/core.js';
+import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../../src/cluster/gossip/world.js';
+import { slotsIn } from '../../../src/cluster/migration/ranges.js';
+import { WordBuffer } from '../../../src/cluster/view/gossip-records.js';
+import type { ClusterNode, Link } from '../../../src/cluster/view/node.js';
+import type { SavedCluster, SavedNode } from '../../../src/cluster/view/nodes-conf.js';
+import { SlotSet } from '../../../src/cluster/view/slot-set.js';
 import {
   decode,
   type Header,
   type Message,
   writeCounts,
   writeHeader,
-} from '../../../src/cluster/bus/codec.js';
-import { ClusterBus } from '../../../src/cluster/bus/core.js';
-import { type Extensions, encodeExtensions, NOTHING_ANNOUNCED } from '../../../src/cluster/bus/extensions.js';
-import { WordBuffer } from '../../../src/cluster/bus/gossip-records.js';
-import type { ClusterNode, Link } from '../../../src/cluster/bus/node.js';
-import type { SavedCluster, SavedNode } from '../../../src/cluster/bus/nodes-conf.js';
-import { SlotSet } from '../../../src/cluster/bus/slot-set.js';
+} from '../../../src/cluster/wire/codec.js';
+import {
+  type Extensions,
+  encodeExtensions,
+  NOTHING_ANNOUNCED,
+} from '../../../src/cluster/wire/extensions.js';
 import {
   Flag,
   FULL_HEADER,
@@ -20,10 +26,7 @@ import {
   Gossip,
   MessageFlag,
   MessageType,
-} from '../../../src/cluster/bus/wire.js';
-import { type BusSettings, type BusWorld, DEFAULT_SETTINGS } from '../../../src/cluster/bus/world.js';
-import { slotsIn } from '../../../src/cluster/migration/ranges.js';
-import { NO_COMMITS } from '../../simulation/commits.js';
+} from '../../../src/cluster/wire/wire.js';
 import { Random } from '../../simulation/random.js';
 
 export const TIMEOUT = 1000;
@@ -67,7 +70,7 @@ export function saved(
     };
   });
   const currentEpoch = Math.max(0, ...members.map((member) => member.epoch ?? 0));
-  const open = { migrating: new Map(), importing: new Map() };
+  const open = { migrating: new Map(), importing: new Map(), vars: new Map() };
   return { myself: id(myself), nodes, ...open, currentEpoch, lastVoteEpoch: 0, doubtful: [], ...more };
 }
 
@@ -128,7 +131,6 @@ export class Harness {
       offset: () => this.offset,
       dataAge: () => this.dataAge,
       diverged: () => this.diverged,
-      durable: NO_COMMITS,
       dataIncomplete: () => this.dataIncomplete,
       replicates: () => this.replicates,
       keysInSlot: (slot) => this.keys.get(slot) ?? 0,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { publishBody } from '../../../src/cluster/bus/codec.js';
-import { decodeExtensions } from '../../../src/cluster/bus/extensions.js';
-import { Flag, FULL_HEADER, GOSSIP_ENTRY, MessageFlag, MessageType } from '../../../src/cluster/bus/wire.js';
+import { publishBody } from '../../../src/cluster/wire/codec.js';
+import { decodeExtensions } from '../../../src/cluster/wire/extensions.js';
+import { Flag, FULL_HEADER, GOSSIP_ENTRY, MessageFlag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, saved, slotRange, TIMEOUT } from './harness.js';
 
 const HALVES = [

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { decodeGossip } from '../../../src/cluster/bus/codec.js';
-import { WordBuffer } from '../../../src/cluster/bus/gossip-records.js';
-import { ClusterNode } from '../../../src/cluster/bus/node.js';
-import { NodeTable } from '../../../src/cluster/bus/node-table.js';
-import { Flag, GOSSIP_ENTRY, SLOTS } from '../../../src/cluster/bus/wire.js';
+import { WordBuffer } from '../../../src/cluster/view/gossip-records.js';
+import { ClusterNode } from '../../../src/cluster/view/node.js';
+import { NodeTable } from '../../../src/cluster/view/node-table.js';
+import { decodeGossip } from '../../../src/cluster/wire/codec.js';
+import { Flag, GOSSIP_ENTRY, SLOTS } from '../../../src/cluster/wire/wire.js';
 import { Random } from '../../simulation/random.js';
 import { id, messageWith } from './harness.js';
 

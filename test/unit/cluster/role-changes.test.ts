@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { SlotSet } from '../../../src/cluster/bus/slot-set.js';
-import { MessageType } from '../../../src/cluster/bus/wire.js';
+import { SlotSet } from '../../../src/cluster/view/slot-set.js';
+import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id, saved } from './harness.js';
 
 const CLUSTER = [
@@ -43,13 +43,6 @@ describe.each(['a', 's'])('a replica with a high epoch that leaves the shard of 
     });
     harness.bus.settle();
   };
-
-  test('gets no slots with durable-replication', () => {
-    const harness = Harness.up(myself, CLUSTER, { durable: true });
-    leave(harness);
-    expect(harness.node('a').slots.count).toBe(5001);
-    expect((harness.myself.primary ?? harness.myself).id).toBe(id('a'));
-  });
 
   test('gets no slots that are in doubt', () => {
     const harness = Harness.up(myself, CLUSTER);

@@ -1,7 +1,7 @@
 /** Nodes that leave a shard, or follow another primary in it. */
 import { describe, expect, test } from 'vitest';
-import { SlotSet } from '../../../src/cluster/bus/slot-set.js';
-import { MessageType } from '../../../src/cluster/bus/wire.js';
+import { SlotSet } from '../../../src/cluster/view/slot-set.js';
+import { MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [
@@ -18,7 +18,7 @@ const LEFT = { replicaOf: null, configEpoch: 5, currentEpoch: 5, slots: new Slot
 
 describe('a replica that leaves its shard', () => {
   test.each(['a', 's'])('is not mistaken for the new primary by node %s', (name) => {
-    const harness = Harness.up(name, CLUSTER, { durable: true });
+    const harness = Harness.up(name, CLUSTER);
     harness.receiveInbound('r', MessageType.pong, { ...LEFT, extensions: { shardId: id('x') } });
     expect(harness.bus.table.owner(0)?.id).toBe(id('a'));
     expect(harness.node('r')).toMatchObject({ isPrimary: true, shardId: id('x') });
@@ -26,7 +26,7 @@ describe('a replica that leaves its shard', () => {
   });
 
   test('stays a replica until a message names its shard', () => {
-    const harness = Harness.up('a', CLUSTER, { durable: true });
+    const harness = Harness.up('a', CLUSTER);
     harness.receiveInbound('r', MessageType.ping, { ...LEFT, extensions: { shardId: null } });
     expect(harness.bus.table.owner(0)?.id).toBe(id('a'));
     expect(harness.node('r').isReplica).toBe(true);

@@ -1,8 +1,8 @@
 /** The additions of Valkey 9.2 to the bus and to elections. */
 import { describe, expect, test } from 'vitest';
-import { decodeExtensions } from '../../../src/cluster/bus/extensions.js';
-import { parseNodesConf } from '../../../src/cluster/bus/nodes-conf.js';
-import { Flag, MessageType } from '../../../src/cluster/bus/wire.js';
+import { parseNodesConf } from '../../../src/cluster/view/nodes-conf.js';
+import { decodeExtensions } from '../../../src/cluster/wire/extensions.js';
+import { Flag, MessageType } from '../../../src/cluster/wire/wire.js';
 import { Harness, id } from './harness.js';
 
 const CLUSTER = [

@@ -5,10 +5,10 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { writeCounts, writeHeader } from '../../../../src/cluster/bus/codec.js';
-import { encodeExtensions, NOTHING_ANNOUNCED } from '../../../../src/cluster/bus/extensions.js';
-import { Framer } from '../../../../src/cluster/bus/framer.js';
-import { SlotSet } from '../../../../src/cluster/bus/slot-set.js';
+import { SlotSet } from '../../../../src/cluster/view/slot-set.js';
+import { writeCounts, writeHeader } from '../../../../src/cluster/wire/codec.js';
+import { encodeExtensions, NOTHING_ANNOUNCED } from '../../../../src/cluster/wire/extensions.js';
+import { Framer } from '../../../../src/cluster/wire/framer.js';
 import {
   Field,
   Flag,
@@ -18,7 +18,7 @@ import {
   MessageFlag,
   MessageType,
   SLOTS,
-} from '../../../../src/cluster/bus/wire.js';
+} from '../../../../src/cluster/wire/wire.js';
 
 const HOST = '127.0.0.1';
 /** Well below a server's listen backlog. */

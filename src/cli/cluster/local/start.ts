@@ -6,7 +6,7 @@ import { NodeError, ToolError } from '../../../client/errors.js';
 import { totalKeys } from '../../../client/keys.js';
 import { counted } from '../../../client/node-state.js';
 import { ClusterView, type Member, openMember } from '../../../client/view.js';
-import { RECOVERING } from '../../../cluster/bus/recovery.js';
+import { RECOVERING } from '../../../cluster/gossip/failover/recovery.js';
 import { openAddon } from '../../../native/addon.js';
 import { applyPlan, MIN_PRIMARIES_FOR_FAILOVER } from '../command-create.js';
 import type { Context } from '../context.js';

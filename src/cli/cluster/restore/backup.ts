@@ -2,8 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ToolError } from '../../../client/errors.js';
-import { validSlot } from '../../../cluster/bus/slot-set.js';
-import { SLOTS } from '../../../cluster/bus/wire.js';
+import { validSlot } from '../../../cluster/view/slot-set.js';
+import { SLOTS } from '../../../cluster/wire/wire.js';
 import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { KeyName } from '../../import/deployment.js';

@@ -1,0 +1,260 @@
+/**
+ * State shared by the parts of the bus: the node table, this node, the epochs, and the work pending in this
+ * turn (core.ts).
+ */
+
+import type { ClusterView } from '../view/cluster-view.js';
+import { ClusterNode, type Link } from '../view/node.js';
+import { NodeTable } from '../view/node-table.js';
+import { SlotSet } from '../view/slot-set.js';
+import { Flag } from '../wire/wire.js';
+import { Election, ManualFailover } from './failover/failover-state.js';
+import type { BusSettings, BusWorld, Level } from './world.js';
+
+/** Fault injection for tests, set by DEBUG. */
+export interface BusDebug {
+  /** Incoming messages of this type are dropped; -1: none, -2: all. */
+  dropType: number;
+  /** Also close the link of a dropped message. */
+  closeOnDrop: boolean;
+  noRandomPing: boolean;
+  /** Disables new connections, repeated MEETs and handshake timeouts. */
+  noReconnection: boolean;
+}
+
+/** Work that runs once at the end of a turn, however often it was requested. */
+export interface PendingWork {
+  save: boolean;
+  fsync: boolean;
+  /** A change that can wait for the next save of nodes.conf, but at most a second. */
+  saveLater: boolean;
+  state: boolean;
+  failover: boolean;
+  manualFailover: boolean;
+  broadcast: boolean;
+  slots: boolean;
+}
+
+const LEVELS: Record<Level, number> = { debug: 0, verbose: 1, notice: 2, warning: 3 };
+
+export class BusContext implements ClusterView {
+  readonly #warned = new Set<string>();
+  readonly table: NodeTable;
+  myself: ClusterNode;
+  currentEpoch = 0;
+  /** The epoch of our last vote. */
+  lastVoteEpoch = 0;
+  /** Whether this node considers the cluster up. */
+  up = false;
+  /** The number of primaries that own slots, at the last state evaluation. */
+  size = 0;
+  /** False while a newly started primary may have an outdated view: see state.ts. */
+  safeToVote = false;
+  /** False if we flag a majority of the primaries that own slots as PFAIL or FAIL. */
+  reachesMajority = true;
+  /** The end of the write lease (write-lease.ts). */
+  leaseUntil = Number.POSITIVE_INFINITY;
+  /** We are a primary whose replicas may have newer data: see recovery.ts. */
+  recovering = false;
+  /** While recovering, the replication offset of the loaded data. */
+  loadedOffset = 0;
+  /** When any node last answered a ping of ours. */
+  lastPong = 0;
+  readonly pendingWork: PendingWork = noPendingWork();
+  readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
+  readonly election = new Election();
+  readonly manual: ManualFailover;
+  /**
+   * Slots that a migration's target has been allowed to take (handover.ts), with the target's ID and our
+   * epoch at the time of this grant. The target's claim wins even if our epoch grows later.
+   */
+  readonly granted = new Map<number, { readonly id: string; readonly epoch: number }>();
+  /** Slots of ours that are granted, or about to be: see handover.ts. */
+  readonly offered = new SlotSet();
+
+  constructor(
+    readonly world: BusWorld,
+    public settings: BusSettings,
+  ) {
+    this.table = new NodeTable(settings.tls);
+    this.manual = new ManualFailover(world);
+    this.myself = this.newNode(this.randomId(), Flag.myself | Flag.primary);
+  }
+
+  get now(): number {
+    return this.world.now();
+  }
+
+  get quorum(): number {
+    return Math.floor(this.size / 2) + 1;
+  }
+
+  randomId(): string {
+    let id = '';
+    while (id.length < 40) id += this.world.random(0x10000).toString(16).padStart(4, '0');
+    return id;
+  }
+
+  /** Creates a node in a new shard. Does not add it to the table. */
+  newNode(id: string, flags: number): ClusterNode {
+    return new ClusterNode(id, this.randomId(), flags, this.now);
+  }
+
+  /** The primary of our shard: this node, or the one it replicates. */
+  get myPrimary(): ClusterNode | null {
+    return this.myself.isPrimary ? this.myself : this.myself.primary;
+  }
+
+  /**
+   * Our write lease has expired, so a replica may have replaced us. If we took a new epoch, we might take the
+   * shard back from that replica.
+   */
+  get mayBeReplaced(): boolean {
+    return this.now > this.leaseUntil;
+  }
+
+  /**
+   * Whether a majority has answered since our last stall or partition. If not, a node that looks failed to us
+   * may be healthy.
+   */
+  get isInTouch(): boolean {
+    return this.reachesMajority && !this.mayBeReplaced;
+  }
+
+  /** Our replicas, and the nodes of our shard that have yet to become our replicas after our promotion. */
+  get successors(): ClusterNode[] {
+    const { myself, table } = this;
+    const nodes = new Set([...myself.replicas, ...(table.shards.get(myself.shardId) ?? [])]);
+    return [...nodes].filter((node) => node !== myself && !node.votes);
+  }
+
+  /** Our current replication offset, or the one that another node last reported. */
+  offsetOf(node: ClusterNode): number {
+    return node === this.myself ? this.world.offset() : node.offset;
+  }
+
+  /** A replica that has failed, or has no data yet, is of no use to a client. */
+  isAvailable(replica: ClusterNode): boolean {
+    return !replica.failed && this.offsetOf(replica) !== 0;
+  }
+
+  isConnected(node: ClusterNode): boolean {
+    return node.link !== null;
+  }
+
+  wallOffset(): number {
+    return this.world.wallOffset();
+  }
+
+  buffered(link: Link): number {
+    return this.world.buffered(link);
+  }
+
+  // ------------------------------------------------------------------ the log
+
+  logs(level: Level): boolean {
+    return LEVELS[level] >= LEVELS[this.world.verbosity];
+  }
+
+  log(level: Level, text: string): void {
+    if (this.logs(level)) this.world.log(level, text);
+  }
+
+  notice(text: string): void {
+    this.log('notice', text);
+  }
+
+  warn(text: string): void {
+    this.log('warning', text);
+  }
+
+  /** For a condition that recurs with every message. Each text is remembered, so their number must be bounded. */
+  warnOnce(text: string): void {
+    if (this.#warned.has(text)) return;
+    this.#warned.add(text);
+    this.warn(text);
+  }
+
+  /** The node's human-readable name, or else its address. */
+  displayName(node: ClusterNode): string {
+    if (node.announced.nodename !== '') return node.announced.nodename;
+    const port = this.table.port(node);
+    return node.ip.includes(':') ? `[${node.ip}]:${port}` : `${node.ip}:${port}`;
+  }
+
+  /** The form that most log lines use for a node. */
+  name(node: ClusterNode): string {
+    return `${node.id} (${this.displayName(node)})`;
+  }
+
+  linkName(link: Link): string {
+    return link.node === null ? '<unknown> (<unknown>)' : this.name(link.node);
+  }
+
+  // ------------------------------------------------------------------ pending work
+
+  /** Schedules a save of nodes.conf, including all earlier changes. */
+  save(fsync = false): void {
+    this.pendingWork.save = true;
+    if (fsync) this.pendingWork.fsync = true;
+  }
+
+  /**
+   * Schedules a delayed save, for changes that other nodes persist themselves and repeat if we forget them. During resharding
+   * every node learns of every moved slot, and most nodes are not involved.
+   */
+  saveLater(): void {
+    this.pendingWork.saveLater = true;
+  }
+
+  saveLaterAndUpdateState(): void {
+    this.saveLater();
+    this.pendingWork.state = true;
+  }
+
+  saveAndUpdateState(fsync = false): void {
+    this.save(fsync);
+    this.pendingWork.state = true;
+  }
+
+  setOwner(slot: number, node: ClusterNode | null): void {
+    this.setOwners(slot, slot, node);
+  }
+
+  /** The range is inclusive. */
+  setOwners(first: number, last: number, node: ClusterNode | null): void {
+    this.table.setOwners(first, last, node);
+    this.offered.deleteRange(first, last);
+    this.pendingWork.slots = true;
+  }
+
+  /** Takes a new config epoch without consensus. Returns false if ours is already the greatest. */
+  bumpEpoch(): boolean {
+    const { myself } = this;
+    const newestEpoch = this.table.maxEpoch(this.currentEpoch);
+    if (myself.configEpoch !== 0 && myself.configEpoch === newestEpoch) return false;
+    this.currentEpoch = newestEpoch + 1;
+    myself.configEpoch = this.currentEpoch;
+    this.save(true);
+    this.pendingWork.broadcast = true;
+    this.notice(`New configEpoch set to ${myself.configEpoch}`);
+    return true;
+  }
+}
+
+export function noPendingWork(): PendingWork {
+  return {
+    save: false,
+    fsync: false,
+    saveLater: false,
+    state: false,
+    failover: false,
+    manualFailover: false,
+    broadcast: false,
+    slots: false,
+  };
+}
+
+export function sameShard(a: ClusterNode, b: ClusterNode): boolean {
+  return a.shardId === b.shardId;
+}

@@ -1,0 +1,432 @@
+/**
+ * The cluster bus state machine of one node. It reacts to time, connection events, messages and commands (commands.ts), and has
+ * no sockets, files or clocks of its own (world.ts).
+ *
+ * The host calls `tick` every 100 ms, reports links and messages, and calls `settle` after each batch of such events (a turn).
+ * `settle` runs the accumulated work once: it evaluates the cluster state, advances elections, saves nodes.conf, and broadcasts
+ * changes.
+ */
+import { acceptable } from '../view/announced-text.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { ClusterNode, Link } from '../view/node.js';
+import type { NodeTable } from '../view/node-table.js';
+import { restoreTable, type SavedCluster, savedLine } from '../view/nodes-conf.js';
+import { NodesConfWriter } from '../view/nodes-conf-writer.js';
+import { ranges } from '../view/slot-set.js';
+import { Views } from '../view/views.js';
+import type { BusStats } from '../wire/stats.js';
+import { Flag } from '../wire/wire.js';
+import { Commands } from './commands.js';
+import { BusContext, type BusDebug } from './context.js';
+import { Failover } from './failover/failover.js';
+import { Recovery } from './failover/recovery.js';
+import { Roles } from './failover/roles.js';
+import { WriteLease } from './failover/write-lease.js';
+import { Failures } from './membership/failures.js';
+import { GossipReader } from './membership/gossip.js';
+import { Links } from './membership/links.js';
+import { Rediscovery } from './membership/rediscovery.js';
+import { Receiver } from './receiver.js';
+import { varsLine } from './saved-state.js';
+import { Sender } from './sender.js';
+import { CededImports } from './slots/ceded-imports.js';
+import { Claims } from './slots/claims.js';
+import { DoubtfulSlots } from './slots/doubtful.js';
+import { Handover } from './slots/handover.js';
+import { ClusterState } from './state.js';
+import type { BusSettings, BusWorld } from './world.js';
+
+const TICKS_PER_SECOND = 10;
+const NODES_SAVED_PER_TICK = 200;
+/**
+ * A cluster with more nodes than this saves nodes.conf at most once per tick, apart from saves with fsync.
+ * While a cluster forms, most messages change the file.
+ */
+const MAX_NODES_SAVED_AT_ONCE = 32;
+const SUPPORTED_FLAGS = Flag.extensions | Flag.lightPublish | Flag.lightModule;
+
+export class ClusterBus {
+  readonly commands: Commands;
+  readonly views: Views;
+  readonly handover: Handover;
+  readonly #context: BusContext;
+  readonly #sender: Sender;
+  readonly #links: Links;
+  readonly #rediscovery: Rediscovery;
+  readonly #roles: Roles;
+  readonly #failures: Failures;
+  readonly #failover: Failover;
+  readonly #doubtful: DoubtfulSlots;
+  readonly #ceded: CededImports;
+  readonly #recovery: Recovery;
+  readonly #claims: Claims;
+  readonly #receiver: Receiver;
+  readonly #state: ClusterState;
+  readonly #lease: WriteLease;
+  readonly #nodesConf: NodesConfWriter;
+  #ticks = 0;
+  #savedAtTick = 0;
+
+  /** `saved` is null for a new node, which gets a random ID. nodes.conf is written at the first settle(). */
+  constructor(world: BusWorld, settings: BusSettings, saved: SavedCluster | null) {
+    const context = new BusContext(world, settings);
+    this.#context = context;
+    if (saved === null) {
+      context.table.add(context.myself);
+      context.table.joinShard(context.myself, context.myself.shardId);
+      context.notice(`No cluster configuration found, I'm ${context.myself.id}`);
+    } else {
+      context.myself = restoreTable(context.table, saved, context);
+      context.currentEpoch = saved.currentEpoch;
+      context.lastVoteEpoch = saved.lastVoteEpoch;
+    }
+    this.#nodesConf = new NodesConfWriter(context);
+    this.#sender = new Sender(context);
+    this.#roles = new Roles(context);
+    this.#links = new Links(context, this.#sender, this.#roles);
+    this.#rediscovery = new Rediscovery(context, this.#links);
+    this.#failures = new Failures(context, this.#sender, this.#links, this.#rediscovery);
+    this.#failover = new Failover(context, this.#sender, this.#roles);
+    this.#doubtful = new DoubtfulSlots(context, this.#sender);
+    this.#ceded = new CededImports(context, this.#sender);
+    this.#recovery = new Recovery(context, this.#sender);
+    this.handover = new Handover(context, this.#sender);
+    this.#claims = new Claims(context, this.#roles);
+    this.#receiver = new Receiver(context, {
+      sender: this.#sender,
+      links: this.#links,
+      roles: this.#roles,
+      failures: this.#failures,
+      gossip: new GossipReader(context, this.#links, this.#failures, this.#roles),
+      claims: this.#claims,
+      rediscovery: this.#rediscovery,
+      failover: this.#failover,
+    });
+    this.#state = new ClusterState(context);
+    this.#lease = new WriteLease(context, this.#sender, saved !== null);
+    this.commands = new Commands(context, {
+      sender: this.#sender,
+      links: this.#links,
+      roles: this.#roles,
+      failures: this.#failures,
+      failover: this.#failover,
+    });
+    this.views = new Views(context, this.#sender.stats);
+    this.configured(settings);
+    context.saveAndUpdateState(true);
+    context.pendingWork.slots = true;
+  }
+
+  // ------------------------------------------------------------------ state
+
+  get view(): ClusterView {
+    return this.#context;
+  }
+
+  get myself(): ClusterNode {
+    return this.#context.myself;
+  }
+
+  get table(): NodeTable {
+    return this.#context.table;
+  }
+
+  /** Whether this node considers the cluster up. */
+  get up(): boolean {
+    return this.#context.up;
+  }
+
+  /** Our replicas may have newer data, so they must not sync from us (recovery.ts). */
+  get recovering(): boolean {
+    return this.#context.recovering;
+  }
+
+  get currentEpoch(): number {
+    return this.#context.currentEpoch;
+  }
+
+  get stats(): Readonly<BusStats> {
+    return this.#sender.stats;
+  }
+
+  resetStats(): void {
+    this.#sender.stats.reset();
+  }
+
+  /** Modified by DEBUG. */
+  get debug(): BusDebug {
+    return this.#context.debug;
+  }
+
+  /** A manual failover is under way, on either side. */
+  get handingOver(): boolean {
+    return this.#context.manual.pending;
+  }
+
+  get successors(): ClusterNode[] {
+    return this.#context.successors;
+  }
+
+  get isInTouch(): boolean {
+    return this.#context.isInTouch;
+  }
+
+  // ------------------------------------------------------------------ time
+
+  /**
+   * The number of upcoming ticks that would do nothing. Any other call on the bus may lower it. It must take
+   * all work of tick() into account.
+   */
+  get idleTicks(): number {
+    const { up, pendingWork, manual, myself, world, now } = this.#context;
+    if (!up || pendingWork.saveLater || manual.pending || !this.#doubtful.isIdle) return 0;
+    if (!this.#rediscovery.isIdle || this.#lease.isDue(now + 1000)) return 0;
+    if (myself.isReplica && (myself.primary?.failed || !world.replicates())) return 0;
+    return this.#failures.isIdleUntil(now + 1000)
+      ? TICKS_PER_SECOND - 1 - (this.#ticks % TICKS_PER_SECOND)
+      : 0;
+  }
+
+  /**
+   * Called every 100 ms. The caller may skip up to `idleTicks` calls, and passes their number as `skipped`.
+   */
+  tick(skipped = 0): void {
+    this.#ticks += skipped;
+    const context = this.#context;
+    const { myself, world } = context;
+    const everySecond = ++this.#ticks % TICKS_PER_SECOND === 0;
+    if (context.pendingWork.saveLater && this.#ticks - this.#savedAtTick >= this.#ticksBetweenSaves)
+      context.save();
+    if (everySecond) this.#failures.pingOneAtRandom();
+    this.#failures.checkNodes();
+    this.#rediscovery.tick();
+    const primary = myself.primary;
+    if (myself.isReplica && primary !== null && !primary.is(Flag.noaddr) && !world.replicates()) {
+      this.#roles.replicate(primary, false, false);
+    }
+    this.#failover.tick();
+    this.#failover.checkManualTimeout();
+    if (myself.isReplica) {
+      this.#failover.checkPrimaryExit();
+      this.#failover.proceedManual();
+      this.#failover.proceed();
+      if (everySecond) this.#failover.migrate();
+    }
+    this.#doubtful.tick();
+    this.#recovery.tick();
+    if (everySecond || this.#lease.isDue(context.now)) this.#lease.renew();
+    if (!context.up) context.pendingWork.state = true;
+  }
+
+  /** The interval of delayed saves (saveLater). It grows with the size of nodes.conf, up to a second. */
+  get #ticksBetweenSaves(): number {
+    return Math.min(Math.ceil(this.table.count / NODES_SAVED_PER_TICK), TICKS_PER_SECOND);
+  }
+
+  /** Ends a turn and runs the pending work. */
+  settle(): void {
+    const { pendingWork, world, myself } = this.#context;
+    const wasUp = this.up;
+    this.#ceded.proceed();
+    let stateIsStale = pendingWork.state;
+    if (pendingWork.state) this.#state.update();
+    if (pendingWork.manualFailover && myself.isReplica) this.#failover.proceedManual();
+    if (pendingWork.failover && myself.isReplica) this.#failover.proceed();
+    pendingWork.manualFailover = false;
+    pendingWork.failover = false;
+    // Evaluate the state again after an election, so that a new primary serves at once.
+    stateIsStale ||= pendingWork.state;
+    if (pendingWork.state) this.#state.update();
+    if (stateIsStale && (wasUp || this.up)) this.#lease.renew();
+    if (pendingWork.slots) {
+      pendingWork.slots = false;
+      world.slotsChanged();
+    }
+    if (
+      pendingWork.save &&
+      !pendingWork.fsync &&
+      this.#savedAtTick === this.#ticks &&
+      this.table.count > MAX_NODES_SAVED_AT_ONCE
+    ) {
+      pendingWork.save = false;
+      pendingWork.saveLater = true;
+    }
+    if (pendingWork.save) {
+      const { fsync } = pendingWork;
+      pendingWork.save = false;
+      pendingWork.saveLater = false;
+      pendingWork.fsync = false;
+      this.#savedAtTick = this.#ticks;
+      world.saveNodes(fsync);
+    }
+    if (pendingWork.broadcast) {
+      pendingWork.broadcast = false;
+      this.#sender.broadcastPong();
+    }
+  }
+
+  /** Whether work is pending for `settle`. */
+  get unsettled(): boolean {
+    const { pendingWork } = this.#context;
+    return (
+      pendingWork.state ||
+      pendingWork.failover ||
+      pendingWork.manualFailover ||
+      pendingWork.slots ||
+      pendingWork.save ||
+      pendingWork.broadcast
+    );
+  }
+
+  /**
+   * The current text of nodes.conf. `durability` is written as the variable of that name (../durability.ts),
+   * except while recovering.
+   */
+  nodesConf(durability: string | null = null): string {
+    return this.nodesConfBytes(durability).toString('latin1');
+  }
+
+  /** Like nodesConf(), but returns bytes, which are valid until the next call of either method. */
+  nodesConfBytes(durability: string | null): Buffer {
+    return this.#nodesConf.write(varsLine(this.#context, this.recovering ? null : durability));
+  }
+
+  // ------------------------------------------------------------------ links and messages
+
+  /** Registers an inbound connection. An address is '' if the socket does not report it. */
+  accepted(peerIp: string, localIp: string, handle: unknown): Link {
+    return this.#links.accepted(peerIp, localIp, handle);
+  }
+
+  /** An outbound connection has been established. */
+  linkUp(link: Link): void {
+    this.#links.connected(link);
+  }
+
+  /** An outbound connection attempt has failed. */
+  linkFailed(link: Link, error: string): void {
+    if (link.closed) return;
+    const { node } = link;
+    if (node !== null && this.#context.logs('verbose')) {
+      const where = `Node ${node.id} at ${node.ip}:${node.busPort}`;
+      this.#context.log('verbose', `Connection with ${where} failed: ${error}`);
+    }
+    this.#failover.linkLost(link);
+    this.#links.lost(link);
+  }
+
+  /** A connection has ended. */
+  linkDown(link: Link): void {
+    this.#failover.linkLost(link);
+    this.#links.lost(link);
+  }
+
+  /** The result of `BusWorld.resolve`; no addresses if it failed. */
+  resolved(id: string, addresses: readonly string[]): void {
+    this.#rediscovery.resolved(id, addresses);
+  }
+
+  /** Handles one complete message (framer.ts). */
+  received(link: Link, bytes: Buffer): void {
+    this.#receiver.received(link, bytes);
+  }
+
+  /** The fast path for pub/sub traffic, which needs no `settle`. Returns the number of leading bytes that it handled. */
+  receivedPublishes(link: Link, bytes: Buffer): number {
+    return this.#receiver.receivedPublishes(link, bytes);
+  }
+
+  /** Closes a link whose input has an invalid signature or length (framer.ts). */
+  invalidFrame(link: Link): void {
+    const from = link.peerIp === '' ? '' : ` from ${link.peerIp}`;
+    this.#context.warn(`Bad message length or signature received on the Cluster bus${from}`);
+    this.#links.close(link);
+  }
+
+  /** DEBUG CLUSTERLINK KILL: from a node, to it, or both. */
+  killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void {
+    if (direction !== 'from' && node.link !== null) this.#links.close(node.link);
+    if (direction !== 'to' && node.inbound !== null) this.#links.close(node.inbound);
+  }
+
+  // ------------------------------------------------------------------ this node
+
+  /** Applies changed settings to this node's entry, which pings then announce. */
+  configured(settings: BusSettings): void {
+    const context = this.#context;
+    const { myself, table } = context;
+    // If cluster-announce-ip was cleared, the address must be learned again.
+    const ip = settings.ip !== '' ? settings.ip : context.settings.ip !== '' ? '' : myself.ip;
+    const line = savedLine(context, myself);
+    const otherReplicationPort = settings.tlsReplication !== context.settings.tlsReplication;
+    context.settings = settings;
+    table.setTls(settings.tls);
+    table.wakeAll();
+    table.setAddress(myself, ip, settings.tcpPort, settings.tlsPort, settings.busPort);
+    myself.announced = acceptable(settings.announced);
+    myself.flags &= ~Flag.nofailover;
+    myself.flags |= SUPPORTED_FLAGS | (settings.replicaNoFailover ? Flag.nofailover : 0);
+    // Save only on a change, because a failed save stops the server.
+    if (savedLine(context, myself) !== line) context.save();
+    if (otherReplicationPort && myself.primary !== null && !myself.primary.is(Flag.noaddr))
+      this.#roles.replicate(myself.primary, false, true);
+    context.pendingWork.state = true;
+    context.pendingWork.slots = true;
+  }
+
+  /**
+   * Reconciles keys and slots after the data set has loaded. `outdatedAt`: the replication offset of the
+   * loaded data if they may lack writes, otherwise null.
+   */
+  loaded(outdatedAt: number | null = null): void {
+    if (outdatedAt !== null) this.#recovery.begin(outdatedAt);
+    this.#roles.verifySlots();
+  }
+
+  /** Our replication offset has advanced. A manual failover may be waiting for that. */
+  offsetMoved(): void {
+    if (this.#context.manual.active) this.#failover.proceedManual();
+  }
+
+  // ------------------------------------------------------------------ atomic slot migration
+
+  /**
+   * Stops serving the slots until their owner is known (doubtful.ts). Called when the target was allowed to
+   * take them and has not answered in time.
+   */
+  doubt(slots: readonly number[]): void {
+    this.#doubtful.add(slots);
+  }
+
+  /** Records the epoch of an import's source, so that we take the slots with a newer one. */
+  observeEpoch(epoch: number): void {
+    const context = this.#context;
+    context.currentEpoch = Math.max(context.currentEpoch, epoch);
+  }
+
+  /** Takes granted slots (ascending) under a new epoch, and broadcasts the change. */
+  take(slots: Iterable<number>): void {
+    const context = this.#context;
+    context.bumpEpoch();
+    for (const [first, last] of ranges(slots)) context.setOwners(first, last, context.myself);
+    context.saveAndUpdateState(true);
+    context.pendingWork.broadcast = true;
+  }
+
+  /** The replication log says that our primary has taken these slots with this epoch. */
+  applyPrimaryClaim(slots: readonly number[], epoch: number): void {
+    this.#claims.applyPrimaryClaim(slots, epoch);
+  }
+
+  // ------------------------------------------------------------------ pub/sub and module messages
+
+  /** PUBLISH to all nodes, SPUBLISH to those of our shard. */
+  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+    this.#sender.publish(channel, message, sharded);
+  }
+
+  /** Sends to all nodes if `to` is null. */
+  sendModule(to: ClusterNode | null, module: bigint, event: number, payload: Uint8Array): void {
+    this.#sender.module(to, module, event, payload);
+  }
+}

@@ -1,0 +1,579 @@
+/**
+ * Failover. A replica replaces its primary by election, after a failure or at an operator's request (manual failover). Also
+ * implements voting, and the primary's side of a manual failover.
+ */
+
+import type { ClusterNode, Link } from '../../view/node.js';
+import { rangesOf } from '../../view/slot-set.js';
+import type { Header } from '../../wire/codec.js';
+import { Flag, MessageFlag, MessageType } from '../../wire/wire.js';
+import { type BusContext, sameShard } from '../context.js';
+import { PingBarrier } from '../ping-barrier.js';
+import type { Sender } from '../sender.js';
+import type { Roles } from './roles.js';
+
+/** The minimum time to wait for votes, in ms. */
+const SHORTEST_ELECTION = 2000;
+const MAX_SPLIT = 4;
+const LONGEST_DELAY = 500;
+/** The extra election delay of a replica without data, in ms. */
+const NO_DATA_DELAY = 500;
+/** How long a primary must be orphaned before a replica migrates to it, in ms. */
+const ORPHANED_FOR = 5000;
+/** A primary's write pause during a manual failover, in manual failover timeouts. */
+const PAUSE_TIMEOUTS = 2;
+/**
+ * How long elections wait after another node's TAKEOVER, in ms: the operator may be about to promote more
+ * replicas.
+ */
+const TAKEOVER_GRACE = 1000;
+/**
+ * After a shutdown request, a primary that stays silent for this many ticks counts as exited. Ticks are used
+ * instead of time because they do not advance while we are stalled.
+ */
+const EXIT_CHECK_TICKS = 10;
+/** The maximum interval between ticks of an idle bus, in ms. */
+const LONGEST_TICK = 1000;
+/** The minimum interval between identical log lines, in ms. */
+const LOG_PERIOD = 1000;
+
+type Obstacle = 'none' | 'diverged' | 'incomplete' | 'empty' | 'age' | 'delay' | 'expired' | 'votes';
+
+const OBSTACLES: Record<Exclude<Obstacle, 'none'>, string> = {
+  age:
+    'Disconnected from primary for longer than allowed. Please check the ' +
+    "'cluster-replica-validity-factor' configuration option.",
+  diverged: 'My data have diverged from my primary.',
+  empty: "I have received no data from my primary, and 'cluster-replica-no-failover' is 'if-empty'.",
+  incomplete: 'My data are not completely loaded.',
+  delay: 'Waiting the delay before I can start a new failover.',
+  expired: 'Failover attempt expired.',
+  votes: 'Waiting for votes, but majority still not reached.',
+};
+
+export class Failover {
+  #obstacle: Obstacle = 'none';
+  #obstacleLogged = 0;
+  /** We start no election before this time (see TAKEOVER_GRACE). */
+  #takeoverGraceEnd = 0;
+  #tickedAt = 0;
+  /** When we last came out of a stall, or were in a minority. */
+  #isolatedAt = 0;
+
+  constructor(
+    private readonly context: BusContext,
+    private readonly sender: Sender,
+    private readonly roles: Roles,
+  ) {}
+
+  // ------------------------------------------------------------------ the election of a replica
+
+  /** Called on every tick, on primaries and replicas. */
+  tick(): void {
+    if (this.#wasRecentlyIsolated) this.#isolatedAt = this.context.now;
+    this.#tickedAt = this.context.now;
+  }
+
+  get #wasRecentlyIsolated(): boolean {
+    const { now, settings, reachesMajority } = this.context;
+    return !reachesMajority || now - this.#tickedAt > settings.nodeTimeout + LONGEST_TICK;
+  }
+
+  /**
+   * Whether the voters may have seen the primary recover. A FAIL message has no timestamp, and can wait in a
+   * socket buffer during a stall or a partition. Forced votes would then replace a working primary with a
+   * replica that lacks its recent writes.
+   */
+  #mayHaveRecovered(primary: ClusterNode): boolean {
+    const { now, settings } = this.context;
+    if (primary.pongReceived > primary.failTime) return true;
+    return this.#wasRecentlyIsolated || now - this.#isolatedAt < settings.nodeTimeout;
+  }
+
+  /** Advances the election as far as possible. */
+  proceed(): void {
+    const { context } = this;
+    const { now, myself, settings, election, manual } = context;
+    context.pendingWork.failover = false;
+    const wanted = manual.active && manual.canStart;
+    const primary = myself.isReplica ? myself.primary : null;
+    if (primary === null || (!wanted && (!primary.failed || settings.replicaNoFailover))) {
+      this.#obstacle = 'none';
+      return;
+    }
+    if (context.world.diverged()) {
+      this.#logCantFailover('diverged');
+      return;
+    }
+    if (context.world.dataIncomplete()) {
+      this.#logCantFailover('incomplete');
+      return;
+    }
+    if (!wanted && settings.noFailoverIfEmpty && context.world.offset() === 0) {
+      this.#logCantFailover('empty');
+      return;
+    }
+    if (!wanted && this.#dataTooOld()) {
+      this.#logCantFailover('age');
+      return;
+    }
+    if (election.abandoned) election.at = 0;
+    const timeout = Math.max(2 * settings.nodeTimeout, SHORTEST_ELECTION);
+    const isUnderWay = election.asked && now - election.at <= timeout;
+    if (!wanted && !isUnderWay && now < this.#takeoverGraceEnd) {
+      election.at = 0;
+      this.#logCantFailover('delay');
+      return;
+    }
+    if (now - election.at > 2 * timeout) {
+      // An election without a winner probably had split votes.
+      election.split = election.asked && now - election.at < 3 * timeout ? election.split + 1 : 0;
+      this.#schedule(primary);
+      if (now < election.at) return;
+    } else if (!election.asked && !manual.active && election.at !== now) {
+      this.#reschedule(primary);
+    }
+    if (now < election.at) {
+      this.#logCantFailover('delay');
+    } else if (now - election.at > timeout) {
+      this.#logCantFailover('expired');
+    } else if (!election.asked) {
+      this.#ask(primary);
+    } else if (election.voters.size < context.quorum) {
+      this.#logCantFailover('votes');
+    } else {
+      this.#win();
+    }
+  }
+
+  #dataTooOld(): boolean {
+    const { settings, world } = this.context;
+    if (settings.replicaValidityFactor === 0) return false;
+    let age = world.dataAge();
+    // Discount the time that it took to detect the primary's failure.
+    if (age > settings.nodeTimeout) age -= settings.nodeTimeout;
+    return age > settings.replicaPingPeriod + settings.nodeTimeout * settings.replicaValidityFactor;
+  }
+
+  /** Delays the election so that FAIL can propagate, and better-ranked replicas and shards can go first. */
+  #schedule(primary: ClusterNode): void {
+    const { context } = this;
+    const { now, myself, election, manual, world } = context;
+    const delay = this.#delay;
+    election.voters.clear();
+    election.asked = false;
+    election.abandoned = false;
+    election.rank = this.#rank(primary);
+    election.primaryRank = this.#primaryRank();
+    election.at = now + delay + (delay > 0 ? world.random(delay) : 0);
+    election.at += election.rank * 2 * delay + election.primaryRank * delay;
+    if (world.offset() === 0) election.at += NO_DATA_DELAY;
+    if (manual.active) {
+      election.at = now;
+      election.rank = 0;
+      election.primaryRank = 0;
+    } else if (this.#isBest(primary)) {
+      election.at = now;
+      context.notice('This is the best ranked replica and can initiate the election immediately.');
+    }
+    const { replicaPriority } = context.settings;
+    const priority = replicaPriority === 0 ? '' : `, replica priority ${replicaPriority}`;
+    context.notice(
+      `Start of election delayed for ${election.at - now} milliseconds (rank #${election.rank}, primary rank ` +
+        `#${election.primaryRank}, offset ${world.offset()}${priority}).`,
+    );
+    // Send our offset to the sibling replicas, so that they can compute their ranks.
+    this.sender.broadcastPong(
+      (node) =>
+        node.isReplica && node.primary !== null && (node.primary === myself || node.primary === primary),
+    );
+  }
+
+  /** Updates the delay, because messages received since #schedule() may have changed the ranks. */
+  #reschedule(primary: ClusterNode): void {
+    const { context } = this;
+    const { election } = context;
+    const delay = this.#delay;
+    const rank = this.#rank(primary);
+    if (rank !== election.rank) {
+      const added = (rank - election.rank) * 2 * delay;
+      election.at += added;
+      election.rank = rank;
+      context.notice(`Replica rank updated to #${rank}, added ${added} milliseconds of delay.`);
+    }
+    const primaryRank = this.#primaryRank();
+    if (primaryRank !== election.primaryRank) {
+      const added = (primaryRank - election.primaryRank) * delay;
+      election.at += added;
+      election.primaryRank = primaryRank;
+      context.notice(`Failed primary rank updated to #${primaryRank}, added ${added} milliseconds of delay.`);
+    }
+    if (this.#isBest(primary)) {
+      election.at = context.now;
+      context.notice('Myself become the best ranked replica, initiate the election immediately.');
+    }
+  }
+
+  /**
+   * The unit of the election delay. With a short node timeout, the delay between two ranks is shorter than a
+   * tick, so unlike in Valkey the unit grows with each election that had no winner.
+   */
+  get #delay(): number {
+    const { settings, election } = this.context;
+    const spacing = 1 + Math.min(election.split, MAX_SPLIT);
+    return Math.floor(Math.min((settings.nodeTimeout / 30) * spacing, LONGEST_DELAY));
+  }
+
+  /** The number of sibling replicas ranked ahead of us: by greater offset, then lower priority, then smaller ID. */
+  #rank(primary: ClusterNode): number {
+    const { myself, settings, world } = this.context;
+    const offset = world.offset();
+    let rank = 0;
+    for (const replica of primary.replicas) {
+      if (replica === myself || replica.is(Flag.nofailover)) continue;
+      const lead = replica.offset - offset || settings.replicaPriority - replica.replicaPriority;
+      if (lead > 0 || (lead === 0 && replica.id < myself.id)) rank++;
+    }
+    return rank;
+  }
+
+  /** The number of failed primaries in shards with smaller IDs. Simultaneous elections would split the votes. */
+  #primaryRank(): number {
+    const { now, table, myself, settings } = this.context;
+    let rank = 0;
+    for (const node of table.nodes) {
+      if (!node.failed || !node.votes || node.replicas.length === 0 || node.shardId >= myself.shardId)
+        continue;
+      const age = now - node.failTime;
+      if (settings.replicaValidityFactor > 0 && age > settings.nodeTimeout * settings.replicaValidityFactor)
+        continue;
+      rank++;
+    }
+    return rank;
+  }
+
+  /** Whether we rank first and the siblings' offsets are final, because they all know that the primary has failed. */
+  #isBest(primary: ClusterNode): boolean {
+    const { manual, election, world } = this.context;
+    if (manual.active || world.offset() === 0 || election.rank !== 0 || election.primaryRank !== 0)
+      return false;
+    if (this.#mayHaveRecovered(primary)) return false;
+    return primary.replicas.every((replica) => replica.is(Flag.myPrimaryFail));
+  }
+
+  #ask(primary: ClusterNode): void {
+    const { context } = this;
+    const { election, manual, myself } = context;
+    context.currentEpoch++;
+    election.epoch = context.currentEpoch;
+    context.notice(
+      `Starting a failover election for epoch ${context.currentEpoch}, node config epoch is ${myself.epoch}`,
+    );
+    // Force the vote in a manual failover, or if we are the best candidate, because voters may not have heard
+    // yet that our primary failed.
+    this.sender.requestVotes(manual.active || this.#isBest(primary));
+    election.asked = true;
+    context.saveAndUpdateState(true);
+  }
+
+  #win(): void {
+    const { context } = this;
+    const { myself, election } = context;
+    context.notice("Failover election won: I'm the new primary.");
+    if (myself.configEpoch < election.epoch) {
+      myself.configEpoch = election.epoch;
+      context.save(true);
+      context.pendingWork.broadcast = true;
+      context.notice(`configEpoch set to ${myself.configEpoch} after successful failover`);
+    }
+    this.roles.takeOver();
+  }
+
+  /** Logs why no failover is possible, when the reason changes and periodically. */
+  #logCantFailover(obstacle: Exclude<Obstacle, 'none'>): void {
+    const { context } = this;
+    const { now, election } = context;
+    const isPersistent = obstacle !== 'delay' && obstacle !== 'expired' && obstacle !== 'votes';
+    const period = isPersistent ? 10 * LOG_PERIOD : LOG_PERIOD;
+    if (obstacle === this.#obstacle && now - this.#obstacleLogged < period) return;
+    this.#obstacle = obstacle;
+    this.#obstacleLogged = now;
+    context.notice(`Currently unable to failover: ${OBSTACLES[obstacle]}`);
+    if (obstacle === 'votes' || obstacle === 'expired') {
+      context.notice(
+        `Needed quorum: ${context.quorum}. Number of votes received so far: ${election.voters.size}`,
+      );
+    }
+  }
+
+  /** Counts a primary's vote. `epoch` is the voter's current epoch. */
+  voted(voter: ClusterNode, epoch: number): void {
+    const { election } = this.context;
+    // Late votes for an election that was given up do not count for the next one.
+    if (!voter.votes || !election.asked || epoch < election.epoch) return;
+    election.voters.add(voter.shardId);
+    this.context.pendingWork.failover = true;
+  }
+
+  /** Restarts our election if a primary has claimed an equal or higher epoch, because we can no longer win it. */
+  overtaken(claimer: ClusterNode): void {
+    const { context } = this;
+    const { election } = context;
+    if (election.at === 0 || !election.asked || claimer.configEpoch < election.epoch) return;
+    election.at = 0;
+    context.warn(
+      `Failover election in progress for epoch ${election.epoch}, but received a claim from node ` +
+        `${context.name(claimer)} with an equal or higher epoch ${claimer.configEpoch}. Resetting the election since we ` +
+        'cannot win an election in the past.',
+    );
+    context.pendingWork.failover = true;
+  }
+
+  /**
+   * A replica has become a primary with `epoch`. If it requested no votes, an operator promoted it. After a disaster, operators
+   * promote replicas one by one, and the first may restore the majority that elections need. Unlike in Valkey, elections then
+   * wait briefly: otherwise they would race with the operator's commands and make them fail.
+   */
+  promoted(replica: ClusterNode, epoch: number): void {
+    if (epoch > replica.candidacy) this.#takeoverGraceEnd = this.context.now + TAKEOVER_GRACE;
+  }
+
+  // ------------------------------------------------------------------ votes
+
+  /** Handles a vote request. Votes at most once per epoch, and only if the replica may take its primary's slots. */
+  handleVoteRequest(replica: ClusterNode, request: Header): void {
+    const { context } = this;
+    const { table } = context;
+    replica.candidacy = request.currentEpoch;
+    if (!context.myself.votes) return;
+    const deny = (cause: string) => context.warn(`Failover auth denied to ${context.name(replica)}${cause}`);
+    if (!context.safeToVote) {
+      deny(': it is not safe to vote in this moment)');
+      return;
+    }
+    if (request.currentEpoch < context.currentEpoch) {
+      deny(`: reqEpoch (${request.currentEpoch}) < curEpoch(${context.currentEpoch})`);
+      return;
+    }
+    if (context.lastVoteEpoch === context.currentEpoch) {
+      deny(`: already voted for epoch ${context.currentEpoch}`);
+      return;
+    }
+    const { primary } = replica;
+    const forced = (request.messageFlags & MessageFlag.forceAck) !== 0;
+    const isSteppingDown = primary === context.myself && context.recovering;
+    if (replica.isPrimary || primary === null || (!primary.failed && !forced && !isSteppingDown)) {
+      const up = primary === null ? "I don't know its primary" : 'its primary is up';
+      deny(` for epoch ${request.currentEpoch}: ${replica.isPrimary ? 'it is a primary node' : up}`);
+      return;
+    }
+    const newer = table.newerOwner(rangesOf(request.slots), request.configEpoch);
+    if (newer !== null) {
+      const { slot, owner } = newer;
+      deny(`: slot ${slot} epoch (${owner.configEpoch}) > reqConfigEpoch (${request.configEpoch})`);
+      // The replica cannot be elected until it has the newer slot configuration.
+      this.sendUpdate(replica, owner);
+      return;
+    }
+    // The replica does not know yet that its primary has any slots. If promoted, it would delete their keys.
+    if (
+      primary.configEpoch > request.configEpoch &&
+      primary.slots.count > 0 &&
+      rangesOf(request.slots).length === 0
+    ) {
+      deny(`: its primary's epoch (${primary.configEpoch}) > reqConfigEpoch (${request.configEpoch})`);
+      this.sendUpdate(replica, primary);
+      return;
+    }
+    context.lastVoteEpoch = context.currentEpoch;
+    context.save(true);
+    this.sender.vote(replica);
+    context.notice(`Failover auth granted to ${context.name(replica)} for epoch ${context.currentEpoch}`);
+  }
+
+  sendUpdate(receiver: ClusterNode, owner: ClusterNode): void {
+    const { context } = this;
+    // We may know our primary's epoch from the replication log, but not which slots it has handed over since
+    // its last bus message. So only our own shard gets an UPDATE about our primary.
+    if (owner === context.myself.primary && !sameShard(receiver, owner)) return;
+    context.log(
+      'verbose',
+      `Node ${context.name(receiver)} has old slots configuration, sending an UPDATE message about ${context.name(owner)}`,
+    );
+    this.sender.update(receiver, owner);
+  }
+
+  // ------------------------------------------------------------------ manual failover
+
+  /** One of our replicas requests a manual failover. Pauses writes so that it can catch up. */
+  requested(replica: ClusterNode, link: Link): void {
+    const { context } = this;
+    const { manual, settings, now } = context;
+    if (replica.primary !== context.myself) return;
+    manual.reset();
+    manual.end = now + settings.manualFailoverTimeout;
+    manual.replica = replica;
+    context.world.pauseWrites(now + settings.manualFailoverTimeout * PAUSE_TIMEOUTS);
+    context.notice(`Manual failover requested by replica ${context.name(replica)}.`);
+    this.sender.ping(link, MessageType.ping);
+  }
+
+  /** Our primary has restarted with older data than ours (recovery.ts). */
+  takeOverRequested(primary: ClusterNode): void {
+    const { context } = this;
+    const { manual, myself, settings, now } = context;
+    if (myself.primary !== primary || settings.replicaNoFailover) return;
+    context.notice(
+      `Primary ${context.name(primary)} has restarted with older data. Starting a manual failover.`,
+    );
+    manual.reset();
+    manual.end = now + settings.manualFailoverTimeout;
+    this.sender.startManualFailover(primary);
+  }
+
+  /**
+   * Our primary has named us as its successor at shutdown. The request may be stale: we were stalled, or read it from a
+   * backlog. A forced failover would then lose the writes of a running primary, so it starts only once the primary has exited.
+   */
+  requestedByShutdown(): void {
+    const { context } = this;
+    const barrier = new PingBarrier(context, this.sender);
+    context.manual.exitCheck = { began: context.now, barrier, ticksLeft: EXIT_CHECK_TICKS };
+  }
+
+  /** Called every 100 ms. */
+  checkPrimaryExit(): void {
+    const { context } = this;
+    const { manual, myself } = context;
+    const check = manual.exitCheck;
+    if (check === null || !manual.active || manual.canStart) return;
+    if (check.barrier.answered(myself.primary?.link ?? null)) {
+      context.notice('Ignoring the failover that was ordered at a shutdown: my primary is running.');
+      manual.reset();
+    } else if (--check.ticksLeft === 0) {
+      this.manualCanStart();
+    }
+  }
+
+  linkLost(link: Link): void {
+    const { manual, myself } = this.context;
+    const check = manual.exitCheck;
+    if (check === null || !manual.active || manual.canStart) return;
+    if (link === myself.primary?.link && link.createdAt >= check.began && link.pongs === 0)
+      this.manualCanStart();
+  }
+
+  /** Records the offset at which our primary paused. */
+  recordPausedOffset(primary: ClusterNode, header: Header): void {
+    const { context } = this;
+    const { manual, myself } = context;
+    if (!manual.active || manual.canStart || manual.primaryOffset !== null) return;
+    if (myself.primary !== primary || (header.messageFlags & MessageFlag.paused) === 0) return;
+    manual.primaryOffset = primary.offset;
+    context.pendingWork.manualFailover = true;
+    context.notice(`Received replication offset for paused primary manual failover: ${primary.offset}`);
+  }
+
+  /**
+   * Makes the manual failover wait for a new pause if our primary no longer reports its writes as paused.
+   * That can happen before our deadline if the primary has restarted or has a shorter timeout.
+   */
+  checkStillPaused(sender: ClusterNode, header: Header): void {
+    const { manual, myself } = this.context;
+    if (manual.primaryOffset === null || myself.primary !== sender) return;
+    if ((header.messageFlags & MessageFlag.paused) !== 0) return;
+    manual.primaryOffset = null;
+    manual.canStart = false;
+  }
+
+  /** Starts the manual failover once our offset has reached the one at which the primary paused. */
+  proceedManual(): void {
+    const { context } = this;
+    const { manual, world } = context;
+    context.pendingWork.manualFailover = false;
+    if (!manual.active || manual.canStart || manual.primaryOffset === null) return;
+    if (manual.primaryOffset !== world.offset()) return;
+    // A primary can have data at offset 0, which is also the offset of a replica before its first sync.
+    if (manual.primaryOffset === 0 && world.dataAge() === Infinity) return;
+    this.manualCanStart();
+    context.notice('All primary replication stream processed, manual failover can start.');
+  }
+
+  manualCanStart(): void {
+    const { context } = this;
+    const { election, manual } = context;
+    if (election.at !== 0) {
+      // An earlier election, in progress or expired, would delay this one.
+      election.at = 0;
+      context.warn(
+        `Failover election in progress for epoch ${election.epoch}, but received a new manual failover. Resetting the ` +
+          'election.',
+      );
+    }
+    manual.canStart = true;
+    context.pendingWork.failover = true;
+  }
+
+  /**
+   * The replica may have won just before its deadline, with its claim still on the way. So the primary resumes writes only
+   * when the replica has answered after the deadline, or after a second timeout.
+   */
+  checkManualTimeout(): void {
+    const { context } = this;
+    const { manual, now, settings } = context;
+    if (!manual.pending || manual.active) return;
+    if (manual.outcome === null) {
+      context.warn('Manual failover timed out.');
+      // Late votes must not decide the election after a later failure, in which another replica may rank first.
+      if (manual.canStart && !context.myself.primary?.failed) context.election.abandoned = true;
+      const until = manual.end + settings.manualFailoverTimeout * (PAUSE_TIMEOUTS - 1);
+      manual.outcome = { until, barrier: new PingBarrier(context, this.sender) };
+    }
+    const { replica, outcome } = manual;
+    if (replica === null || now >= outcome.until || outcome.barrier.answered(replica.link)) manual.reset();
+  }
+
+  // ------------------------------------------------------------------ replica migration
+
+  /** Migrates to an orphaned primary if our primary has the most replicas and we have the smallest ID among the candidates. */
+  migrate(): void {
+    const { context } = this;
+    const { now, myself, settings, table } = context;
+    const primary = myself.isReplica ? myself.primary : null;
+    if (!settings.allowReplicaMigration || !context.up || primary === null || primary.failed) return;
+    const replicaCount = primary.workingReplicas;
+    const reachable = primary.replicas.filter((replica) => !replica.is(Flag.fail | Flag.pfail)).length;
+    if (replicaCount < 2 || reachable <= settings.migrationBarrier || !this.#hasOrphanedPrimary(replicaCount))
+      return;
+    let target: ClusterNode | null = null;
+    let candidate = myself;
+    for (const node of table.nodes) {
+      const replicas = node.isPrimary ? node.workingReplicas : 0;
+      if (!node.isReplica && !node.failed && node.is(Flag.migrateTo) && replicas === 0) {
+        if (target === null && node.slots.count > 0) target = node;
+        if (node.orphanedSince === 0) node.orphanedSince = now;
+      } else {
+        node.orphanedSince = 0;
+      }
+      if (replicas !== replicaCount) continue;
+      for (const replica of node.replicas) if (replica.id < candidate.id) candidate = replica;
+    }
+    if (target === null || candidate !== myself || now - target.orphanedSince < ORPHANED_FOR) return;
+    context.notice(`Migrating to orphaned primary ${context.name(target)} in shard ${target.shardId}`);
+    this.roles.follow(target, true, true);
+    context.save(true);
+    context.pendingWork.broadcast = true;
+  }
+
+  /** Whether our primary has the most replicas, and a primary eligible for replica migration has none. */
+  #hasOrphanedPrimary(replicaCount: number): boolean {
+    let orphaned = false;
+    for (const node of this.context.table.nodes) {
+      if (!node.isPrimary || node.is(Flag.fail | Flag.noaddr)) continue;
+      const working = node.workingReplicas;
+      if (working > replicaCount) return false;
+      if (working === 0 && node.slots.count > 0 && node.is(Flag.migrateTo)) orphaned = true;
+    }
+    return orphaned;
+  }
+}

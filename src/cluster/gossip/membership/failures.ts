@@ -1,0 +1,246 @@
+/** Failure detection: by this node alone (PFAIL), and by agreement of a majority of primaries (FAIL). */
+
+import type { ClusterNode } from '../../view/node.js';
+import { Flag, MessageType } from '../../wire/wire.js';
+import type { BusContext } from '../context.js';
+import type { Sender } from '../sender.js';
+import type { Links } from './links.js';
+import type { Rediscovery } from './rediscovery.js';
+
+/** How long a failure report is valid, in node timeouts. */
+const REPORT_VALID = 2;
+const FAIL_UNDONE_AFTER = 2;
+const ADDRESS_CURRENT_FOR = 2;
+/** The random ping goes to the node with the oldest pong among this many samples. */
+const RANDOM_PING_SAMPLES = 5;
+
+const PING_FACTOR_STEPS = 1024;
+const PING_SPREAD_DIVISOR = 800;
+const TICK_MS = 100;
+
+export class Failures {
+  /** The table position that #notifyPrimaries() has reached. */
+  #told = 0;
+
+  constructor(
+    private readonly context: BusContext,
+    private readonly sender: Sender,
+    private readonly links: Links,
+    private readonly rediscovery: Rediscovery,
+  ) {}
+
+  // ------------------------------------------------------------------ periodic work
+
+  /** Called every second. */
+  pingOneAtRandom(): void {
+    const { context } = this;
+    if (context.debug.noRandomPing) return;
+    const { nodes } = context.table;
+    let oldest: ClusterNode | null = null;
+    for (let i = 0; i < RANDOM_PING_SAMPLES; i++) {
+      const node = nodes[context.world.random(nodes.length)]!;
+      if (node.link === null || node.pingSent !== 0 || node.is(Flag.myself | Flag.handshake)) continue;
+      if (oldest === null || node.pongReceived < oldest.pongReceived) oldest = node;
+    }
+    if (oldest === null) return;
+    if (context.logs('debug')) context.log('debug', `Pinging node ${context.name(oldest)}`);
+    this.sender.ping(oldest.link!, MessageType.ping);
+  }
+
+  /** Every tick: connects to nodes, pings silent ones, and flags unreachable ones. */
+  checkNodes(): void {
+    const { context } = this;
+    const { table, now, manual } = context;
+    const { nodes } = table;
+    if (manual.replica !== null) table.wake(manual.replica);
+    // Iterate backwards: a deleted node's position is filled with a node that was already visited.
+    for (let at = table.lastAwake(nodes.length, now); at >= 0; at = table.lastAwake(at, now)) {
+      const node = nodes[at]!;
+      this.links.maintain(node, now);
+      this.rediscovery.watch(node, now);
+      if (!node.is(Flag.myself | Flag.noaddr | Flag.handshake)) this.#watch(node, now);
+      else if (node.is(Flag.noaddr)) this.#awaitAddress(node, now);
+      if (this.#canSkip(node)) table.rest(node, this.#pingDue(node));
+    }
+    if (table.pfail.size > 0 && context.myself.votes) this.#notifyPrimaries();
+  }
+
+  /** Whether checkNodes() has nothing to do up to `time`, unless something else happens. */
+  isIdleUntil(time: number): boolean {
+    const { table, myself, settings } = this.context;
+    const { nodes } = table;
+    for (let at = table.lastAwake(nodes.length, time); at >= 0; at = table.lastAwake(at, time)) {
+      const node = nodes[at]!;
+      if (node === myself) continue;
+      const due = node.pingSent === 0 ? this.#pingDue(node) : node.pingSent + settings.nodeTimeout / 2;
+      if (due <= time || this.#linksNeedMaintenance(node)) return false;
+    }
+    return table.pfail.size === 0;
+  }
+
+  /**
+   * FAIL needs reports from a majority within two node timeouts, but among thousands of nodes a given pair exchanges a message
+   * only every few minutes. So a node that suspects another pings all primaries, spread evenly over the ping interval.
+   */
+  #notifyPrimaries(): void {
+    const { nodes } = this.context.table;
+    for (let left = Math.ceil((nodes.length * TICK_MS) / this.#pingInterval); left > 0; left--) {
+      this.#told = (this.#told + 1) % nodes.length;
+      const node = nodes[this.#told]!;
+      if (node.link === null || node.pingSent !== 0 || !node.votes || node.is(Flag.myself | Flag.fail))
+        continue;
+      this.sender.ping(node.link, MessageType.ping);
+    }
+  }
+
+  /**
+   * Whether the node can be skipped until its next ping: both links are up and no pong is outstanding. Any
+   * change to the node ends the skipping (NodeTable.wake).
+   */
+  #canSkip(node: ClusterNode): boolean {
+    return node.pingSent === 0 && !this.#linksNeedMaintenance(node);
+  }
+
+  #linksNeedMaintenance(node: ClusterNode): boolean {
+    if (!node.link?.up || node.inbound === null) return true;
+    return node.is(Flag.handshake) || this.context.settings.sendBufferLimit !== 0;
+  }
+
+  get #pingInterval(): number {
+    const { pingInterval, nodeTimeout } = this.context.settings;
+    return pingInterval || nodeTimeout / 2;
+  }
+
+  #pingDue(node: ClusterNode): number {
+    return node.pongReceived + this.#pingInterval * node.pingFactor;
+  }
+
+  /**
+   * A random fraction of the ping interval. Gossip gives all nodes the same last pong time for a node, so with equal intervals
+   * thousands would ping it at once. With jitter, a few ping it and the rest learn the result by gossip. Small clusters use
+   * little jitter, which avoids early pings.
+   */
+  drawPingFactor(): number {
+    const { table, world } = this.context;
+    const spread = Math.min(0.5, table.count / PING_SPREAD_DIVISOR);
+    return 1 - (spread * world.random(PING_FACTOR_STEPS)) / PING_FACTOR_STEPS;
+  }
+
+  #watch(node: ClusterNode, now: number): void {
+    const { myself, settings, manual } = this.context;
+    const { nodeTimeout } = settings;
+    if (node.link !== null && !node.link.up) this.links.closeTimedOutHandshake(node.link);
+    else if (node.pingSent !== 0) this.#closeSilentLink(node, now, nodeTimeout);
+    if (node.link !== null) {
+      const due = node.pingSent === 0 && now > this.#pingDue(node);
+      // A replica in a manual failover waits for the offset at which we paused.
+      if (due || (manual.active && myself.isPrimary && manual.replica === node)) {
+        this.sender.ping(node.link, MessageType.ping);
+        return;
+      }
+    }
+    if (node.pingSent !== 0) this.#suspect(node, now, nodeTimeout);
+  }
+
+  /**
+   * Closes a silent link, because the node may be healthy and only the connection broken. With TLS this waits longer: if the
+   * node is just busy, a new handshake also delays its answers to other nodes.
+   */
+  #closeSilentLink(node: ClusterNode, now: number, nodeTimeout: number): void {
+    const silenceLimit = this.context.settings.tls ? nodeTimeout : nodeTimeout / 2;
+    const silent = now - node.pingSent > silenceLimit && now - node.dataReceived > silenceLimit;
+    if (silent && node.link !== null && now - node.link.createdAt > nodeTimeout) this.links.close(node.link);
+  }
+
+  /**
+   * Marks a silent node as PFAIL. Any received data shows that the node is up, because a busy link delays
+   * pongs.
+   */
+  #suspect(node: ClusterNode, now: number, nodeTimeout: number): void {
+    const { context } = this;
+    const delay = Math.min(now - node.pingSent, now - node.dataReceived);
+    if (delay <= nodeTimeout || node.is(Flag.pfail | Flag.fail)) return;
+    context.table.markPfail(node);
+    context.pendingWork.state = true;
+    if (context.myself.votes) this.failIfAgreed(node);
+    else context.notice(`NODE ${context.name(node)} possibly failing.`);
+  }
+
+  // ------------------------------------------------------------------ FAIL
+
+  /** Marks a node that we suspect as FAIL, and broadcasts that, once a quorum of primaries agrees. */
+  failIfAgreed(node: ClusterNode): void {
+    const { context } = this;
+    if (!node.is(Flag.pfail) || node.failed) return;
+    const agreed = this.reports(node) + (context.myself.votes ? 1 : 0);
+    if (agreed < context.quorum) return;
+    context.notice(`Marking node ${context.name(node)} as failing (quorum reached).`);
+    this.#declareFailed(node);
+  }
+
+  /**
+   * Another node has answered at this node's address. Nodes without an address are left out of gossip, so we
+   * must decide alone. If the node was reachable until just now, it has failed. Otherwise it may have moved
+   * while we were down or unreachable, and gets one node timeout to contact us.
+   */
+  addressLost(node: ClusterNode): void {
+    const { now, settings } = this.context;
+    if (node.failed) return;
+    const recentlyActive = now - node.dataReceived <= settings.nodeTimeout * ADDRESS_CURRENT_FOR;
+    if (recentlyActive && node.inbound === null) this.#declareFailed(node);
+    else node.pingSent = now;
+  }
+
+  #awaitAddress(node: ClusterNode, now: number): void {
+    const { context } = this;
+    if (node.failed || node.pingSent === 0) return;
+    if (now - Math.max(node.pingSent, node.dataReceived) <= context.settings.nodeTimeout) return;
+    context.notice(`Marking node ${node.id} as failing (no address).`);
+    this.#declareFailed(node);
+  }
+
+  #declareFailed(node: ClusterNode): void {
+    this.fail(node);
+    this.sender.fail(node.id);
+  }
+
+  fail(node: ClusterNode): void {
+    const { context } = this;
+    const { myself } = context;
+    node.flags |= Flag.fail;
+    node.failTime = context.now;
+    context.table.clearPfail(node);
+    if (myself.isReplica && myself.primary === node) {
+      // The flag tells the sibling replicas that our offset is final.
+      myself.flags |= Flag.myPrimaryFail;
+      context.pendingWork.failover = true;
+    }
+    context.saveLaterAndUpdateState();
+  }
+
+  /** A node that has failed answers again. */
+  clearFailureIfNeeded(node: ClusterNode): void {
+    const { context } = this;
+    const { myself, settings } = context;
+    if (!node.votes) {
+      const what = node.isReplica ? 'replica' : 'primary without slots';
+      context.notice(`Clear FAIL state for node ${context.name(node)}: ${what} is reachable again.`);
+    } else if (context.now - node.failTime > settings.nodeTimeout * FAIL_UNDONE_AFTER) {
+      context.notice(
+        `Clear FAIL state for node ${context.name(node)}: is reachable again and nobody is serving its slots after ` +
+          'some time.',
+      );
+    } else {
+      return;
+    }
+    node.flags &= ~Flag.fail;
+    if (myself.primary === node) myself.flags &= ~Flag.myPrimaryFail;
+    context.saveLaterAndUpdateState();
+  }
+
+  /** The number of other primaries that report the node as unreachable. */
+  reports(node: ClusterNode): number {
+    const { context } = this;
+    return context.table.countReports(node, context.now - context.settings.nodeTimeout * REPORT_VALID);
+  }
+}

@@ -1,0 +1,175 @@
+/** Applies the gossip and the extensions of received pings. */
+import { acceptable } from '../../view/announced-text.js';
+import { WordBuffer } from '../../view/gossip-records.js';
+import { type ClusterNode, flagNames } from '../../view/node.js';
+import { decodeGossip, type Message } from '../../wire/codec.js';
+import { type Announced, decodeExtensions } from '../../wire/extensions.js';
+import { Flag, GOSSIP_ENTRY, Gossip, isNodeIdAt, MessageFlag } from '../../wire/wire.js';
+import { type BusContext, sameShard } from '../context.js';
+import type { Roles } from '../failover/roles.js';
+import type { Failures } from './failures.js';
+import type { Links } from './links.js';
+
+const DOWN = Flag.fail | Flag.pfail;
+/** How far another node's clock may be ahead of ours, in ms. */
+const CLOCK_TOLERANCE = 500;
+
+export class GossipReader {
+  /** The node of each entry in the current message; undefined for an unknown node. */
+  readonly #found: (ClusterNode | undefined)[] = [];
+  /** An aligned copy of the entries, which may start at any offset in the message. */
+  #entries = new WordBuffer(16 * GOSSIP_ENTRY);
+
+  constructor(
+    private readonly context: BusContext,
+    private readonly links: Links,
+    private readonly failures: Failures,
+    private readonly roles: Roles,
+  ) {}
+
+  /** If `sender` is null (unknown), no new nodes or failure reports are accepted. */
+  gossip(gossip: Buffer, sender: ClusterNode | null): void {
+    const { context } = this;
+    if (!this.#resolveEntries(gossip, sender)) return;
+    const wallOffset = context.world.wallOffset();
+    const debugging = context.logs('debug');
+    for (let i = 0, at = 0; at < gossip.length; i++, at += GOSSIP_ENTRY) {
+      if (debugging) this.#logEntry(gossip, at);
+      const node = this.#found[i];
+      if (node === undefined) {
+        if (sender !== null) this.#add(gossip, at);
+      } else if (node !== context.myself) {
+        this.#about(node, gossip, at, sender, wallOffset);
+      }
+    }
+  }
+
+  /** Looks up the node of each entry. Returns false if an ID is invalid, which means that the sender's memory is corrupt. */
+  #resolveEntries(gossip: Buffer, sender: ClusterNode | null): boolean {
+    const { context } = this;
+    const { table } = context;
+    let bad = 0;
+    this.#entries = this.#entries.atLeast(gossip.length);
+    this.#entries.bytes.set(gossip);
+    this.#found.length = 0;
+    for (let at = 0; at < gossip.length; at += GOSSIP_ENTRY) {
+      const node = table.findAt(this.#entries, at);
+      if (node === undefined && !isNodeIdAt(gossip, at)) bad++;
+      this.#found.push(node);
+    }
+    if (bad === 0) return true;
+    const origin = sender === null ? 'Unknown node' : `Node ${context.name(sender)}`;
+    context.warn(`${origin} gossiped ${bad} nodes with invalid IDs.`);
+    return false;
+  }
+
+  #about(
+    node: ClusterNode,
+    gossip: Buffer,
+    at: number,
+    sender: ClusterNode | null,
+    wallOffset: number,
+  ): void {
+    const { context } = this;
+    const flags = gossip.readUInt16BE(at + Gossip.flags);
+    if (sender !== null) this.#report(node, flags, sender);
+    if ((flags & DOWN) !== 0) return;
+    const unsettled = Flag.handshake | Flag.meet | Flag.pfail | Flag.fail;
+    if (node.pingSent === 0 && !node.is(unsettled)) {
+      // Another node has recently received a pong from this entry's node, so our own ping can wait.
+      const seconds = gossip.readUInt32BE(at + Gossip.pongReceived);
+      const pongAt = seconds * 1000 - wallOffset;
+      const credible = seconds !== 0 && pongAt > node.pongReceived && pongAt <= context.now + CLOCK_TOLERANCE;
+      if (credible && this.failures.reports(node) === 0) node.pongReceived = pongAt;
+    }
+    // If we cannot reach the node but the sender can, use the address that the sender has for the node. A
+    // node stays marked as failed for a while after it has answered at a new address, so check for an answer
+    // too.
+    const answers = node.failed && node.link !== null && node.link.pongs > 0 && node.pingSent === 0;
+    if (node.is(DOWN | Flag.noaddr) && !answers && (flags & Flag.noaddr) === 0) {
+      const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
+      if (entry.ip !== '') this.links.moveTo(node, entry.ip, this.links.ports(entry), entry.busPort);
+    }
+  }
+
+  #report(node: ClusterNode, flags: number, sender: ClusterNode): void {
+    const { context } = this;
+    const { table } = context;
+    if ((flags & DOWN) !== 0) {
+      if (sender.votes && table.addReport(node, sender, context.now) && context.logs('verbose')) {
+        context.log(
+          'verbose',
+          `Node ${context.name(sender)} reported node ${context.name(node)} as not reachable.`,
+        );
+      }
+      this.failures.failIfAgreed(node);
+    } else if (node.reports !== null && table.deleteReport(node, sender) && context.logs('verbose')) {
+      context.log(
+        'verbose',
+        `Node ${context.name(sender)} reported node ${context.name(node)} is back online.`,
+      );
+    }
+  }
+
+  /**
+   * Adds an unknown node under its gossiped ID, without a handshake. Its address may belong to another
+   * cluster by now, and a handshake would merge the two clusters.
+   */
+  #add(gossip: Buffer, at: number): void {
+    const { context } = this;
+    const { table } = context;
+    const entry = decodeGossip(gossip, at / GOSSIP_ENTRY);
+    if (entry.ip === '' || (entry.flags & Flag.noaddr) !== 0 || table.isForgotten(entry.id, context.now))
+      return;
+    // Drop the flags that only describe the sender's relation to the node.
+    const node = context.newNode(entry.id, entry.flags & ~(Flag.myself | Flag.handshake | Flag.meet));
+    const { tcpPort, tlsPort } = this.links.ports(entry);
+    table.setAddress(node, entry.ip, tcpPort, tlsPort, entry.busPort);
+    table.add(node);
+    table.joinShard(node, node.shardId);
+  }
+
+  /** Applies a known node's extensions: its announced values, its shard, and the nodes that it has forgotten. */
+  extensions(message: Message, sender: ClusterNode): void {
+    const { context } = this;
+    const { table, myself } = context;
+    if (message.body.kind !== 'ping' && message.body.kind !== 'pong' && message.body.kind !== 'meet') return;
+    // A node that has just started sends no extensions until it knows that we support them. From then on it
+    // always sends at least its shard ID.
+    const withheld =
+      message.body.extensions.length === 0 && (message.header!.messageFlags & MessageFlag.extensions) !== 0;
+    const { extensions, unknown } = decodeExtensions(message.bytes, message.body.extensions);
+    for (const type of unknown) context.warnOnce(`Received unknown extension type ${type}`);
+    for (const { id, ttl } of extensions.forgotten) {
+      const node = table.find(id);
+      if (node === undefined || node === myself || node === myself.primary || node === sender) continue;
+      table.forget(id, context.now + ttl * 1000, context.now);
+      this.links.delete(node);
+      context.saveAndUpdateState();
+    }
+    if (!withheld) {
+      this.#announced(sender, acceptable(extensions.announced));
+      sender.replicaPriority = extensions.replicaPriority ?? 0;
+    }
+    const wasInOurShard = sameShard(sender, myself);
+    this.roles.updateShard(sender, extensions.shardId ?? (sender.primary ?? sender).shardId);
+    if (!wasInOurShard && sameShard(sender, myself)) this.roles.followIfSuccessor(sender);
+  }
+
+  /** Replaces the announced values. A value that is no longer sent is cleared. */
+  #announced(node: ClusterNode, announced: Announced): void {
+    const known = node.announced;
+    for (const key of Object.keys(announced) as (keyof Announced)[]) {
+      if (known[key] === announced[key]) continue;
+      node.announced = announced;
+      this.context.save();
+      this.context.pendingWork.slots = true;
+      return;
+    }
+  }
+
+  #logEntry(gossip: Buffer, at: number): void {
+    const { id, ip, port, busPort, flags } = decodeGossip(gossip, at / GOSSIP_ENTRY);
+    this.context.log('debug', `GOSSIP ${id} ${ip}:${port}@${busPort} ${flagNames(flags)}`);
+  }
+}

@@ -1,0 +1,331 @@
+/**
+ * Applies a primary's slot claim, received in its own message or in an UPDATE about it. For each slot, the newer epoch wins.
+ * Also updates open slots, deletes the keys of lost slots, and changes our role if necessary.
+ */
+
+import type { ClusterNode } from '../../view/node.js';
+import { bitmapHas, countOf, type SlotRange } from '../../view/slot-set.js';
+import { type BusContext, sameShard } from '../context.js';
+import type { Roles } from '../failover/roles.js';
+
+export class Claims {
+  constructor(
+    private readonly context: BusContext,
+    private readonly roles: Roles,
+  ) {}
+
+  claim(claimer: ClusterNode, epoch: number, slots: Uint8Array): void {
+    const { context } = this;
+    if (claimer === context.myself) {
+      context.notice('Discarding UPDATE message about myself.');
+      return;
+    }
+    const claim = new Claim(context, this.roles, claimer, epoch, slots);
+    claim.run();
+  }
+
+  /** Our primary holds these slots without claiming them (handover.ts, doubtful.ts). Does not override a newer claim. */
+  withheld(primary: ClusterNode, slots: Uint8Array): void {
+    const { context } = this;
+    const { table } = context;
+    if (primary !== context.myself.primary) return;
+    for (const [first, last] of primary.slots.missing(slots)) {
+      for (let slot = first; slot <= last; slot++) {
+        if (!table.isUnclaimed(slot) && table.owner(slot)!.configEpoch >= primary.configEpoch) continue;
+        context.setOwner(slot, primary);
+        table.unclaim(slot);
+        context.saveAndUpdateState(true);
+      }
+    }
+  }
+
+  /** Applies a claim from the replication log, which may be ahead of the bus or far behind. Does not override a newer claim. */
+  applyPrimaryClaim(slots: readonly number[], epoch: number): void {
+    const { context } = this;
+    const { table } = context;
+    const { primary } = context.myself;
+    if (primary === null) return;
+    const isNewer = primary.configEpoch <= epoch;
+    for (const slot of slots) {
+      const owner = table.owner(slot);
+      if (owner === primary) continue;
+      if (owner === null || owner.configEpoch < epoch || (isNewer && table.isUnclaimed(slot))) {
+        context.setOwner(slot, primary);
+        context.saveAndUpdateState(true);
+      }
+    }
+    primary.configEpoch = Math.max(primary.configEpoch, epoch);
+    context.currentEpoch = Math.max(context.currentEpoch, epoch);
+  }
+
+  /** Clears the unclaimed mark of the slots that their owner claims again. */
+  reclaimSlots(owner: ClusterNode, slots: Uint8Array): void {
+    const { context } = this;
+    const { count } = context.table.unclaimed;
+    context.table.reclaimSlots(owner, slots);
+    if (context.table.unclaimed.count !== count) context.saveLater();
+  }
+}
+
+class Claim {
+  /** The primary of our shard: this node, or the one it replicates. */
+  readonly #ours: ClusterNode | null;
+  readonly #sameShard: boolean;
+  /** The slots that this node loses to the claim. */
+  readonly #given: SlotRange[] = [];
+  #claimed = 0;
+  #lost = 0;
+  #run: { first: number; last: number; from: ClusterNode } | null = null;
+
+  constructor(
+    private readonly context: BusContext,
+    private readonly roles: Roles,
+    private readonly claimer: ClusterNode,
+    private readonly epoch: number,
+    private readonly slots: Uint8Array,
+  ) {
+    this.#ours = context.myPrimary;
+    this.#sameShard = sameShard(claimer, context.myself);
+  }
+
+  run(): void {
+    const { claimer } = this;
+    const { table } = this.context;
+    const gained = claimer.slots.missing(this.slots);
+    const ceded = claimer.slots.surplus(this.slots);
+    this.#claimed = claimer.slots.count + countOf(gained) - countOf(ceded);
+    for (const [first, last] of gained) {
+      for (let from = first; from <= last; ) {
+        const to = this.#endOfRun(from, last);
+        this.#areClaimed(from, to);
+        from = to + 1;
+      }
+    }
+    // Slots that the claimer no longer claims stay assigned to it until another node claims them, so that
+    // clients can be redirected.
+    for (const [first, last] of ceded) table.unclaim(first, last);
+    // A replica has to remember across a restart which slots its primary has offered.
+    if (ceded.length > 0 && claimer === this.#ours) this.context.save();
+    this.#inheritDoubtfulSlots();
+    this.#logRun();
+    this.#updateOpenSlots();
+    this.#applyRoleChanges();
+  }
+
+  /** A new primary of our shard inherits the slots in doubt, although it does not claim them (doubtful.ts). */
+  #inheritDoubtfulSlots(): void {
+    const { context, claimer } = this;
+    const old = this.#ours;
+    if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
+    // A second primary in the shard, with slots of its own, has not replaced the old one.
+    if (this.#lost === 0 && this.#claimed > 0) return;
+    const left = [...context.table.unclaimedOf(old), ...context.offered];
+    for (const slot of left) {
+      context.setOwner(slot, claimer);
+      context.table.unclaim(slot);
+      context.saveAndUpdateState(true);
+      this.#lost++;
+      if (old === context.myself) this.#given.push([slot, slot]);
+    }
+  }
+
+  /**
+   * Returns the last slot, at most `end`, of the run from `first` in which all slots have the same state. An
+   * open (migrating or importing) slot is a run of its own.
+   */
+  #endOfRun(first: number, end: number): number {
+    const { granted, table } = this.context;
+    const { migrating, importing } = table;
+    const isOpen = (slot: number) => migrating.has(slot) || importing.has(slot);
+    if (isOpen(first)) return first;
+    const runEnd = table.endOfRun(first, end);
+    if (granted.size + migrating.size + importing.size === 0) return runEnd;
+    const grant = granted.get(first);
+    let last = first;
+    while (last < runEnd && granted.get(last + 1) === grant && !isOpen(last + 1)) last++;
+    return last;
+  }
+
+  /** Applies the claim to a run of slots (see #endOfRun) that are unassigned or belong to another node. */
+  #areClaimed(first: number, last: number): void {
+    const { context, claimer } = this;
+    const { table } = context;
+    const owner = table.owner(first);
+    const unclaimed = table.isUnclaimed(first);
+    const granted = this.#granted(first);
+    if (!unclaimed && owner!.configEpoch >= this.epoch && !granted) return;
+    // A replaced primary of any shard may restart with its old claims. Those must not win a slot that our
+    // shard has offered or holds in doubt: a replica that gave up the slot would delete its keys when
+    // promoted.
+    if (owner !== null && owner === this.#ours && owner.configEpoch >= this.epoch) {
+      if (this.#sameShard && owner === context.myself) return;
+      if (!granted && table.rivalEpoch(claimer) > this.epoch && !this.#wasHandedOver(owner, first, last))
+        return;
+    }
+    if (!unclaimed && !sameShard(owner!, claimer)) this.#extendRun(first, last, owner!);
+    if (owner === context.myself) this.#given.push([first, last]);
+    if (owner !== null && owner === this.#ours) this.#lost += last - first + 1;
+    // A slot that is migrated key by key needs no fsync: if we lose the change, the claimer repeats its
+    // claim. A granted slot (handover.ts) needs an fsync. Otherwise the slot would be in doubt after a power
+    // loss. If its new owner had meanwhile offered it to a third shard, no node would claim it, and we would
+    // take it back without its keys.
+    const given = table.migrating.get(first) === claimer;
+    if (context.granted.size > 0) for (let slot = first; slot <= last; slot++) context.granted.delete(slot);
+    this.#endMoves(first);
+    context.setOwners(first, last, claimer);
+    context.pendingWork.state = true;
+    if (owner !== null && owner === this.#ours) context.save(!given);
+    // A replica that forgot its primary's new slots would delete their keys when promoted.
+    else if (claimer === this.#ours) context.save(true);
+    else context.saveLater();
+  }
+
+  /**
+   * Whether we granted the slot to the claimer, or to the primary that the claimer replaced. A target takes
+   * slots with an epoch newer than ours at the grant. Any other claim is stale: it comes from a former owner
+   * that has lost its disk.
+   */
+  #granted(slot: number): boolean {
+    const granted = this.context.granted.get(slot);
+    if (granted === undefined || this.epoch <= granted.epoch) return false;
+    const node = this.context.table.find(granted.id);
+    return node !== undefined && (node === this.claimer || sameShard(node, this.claimer));
+  }
+
+  /** Whether our primary has completed the handover of these slots, which a replica may have missed on the bus. */
+  #wasHandedOver(owner: ClusterNode, first: number, last: number): boolean {
+    const { myself, world } = this.context;
+    if (owner === myself || owner.failed || owner.withholds) return false;
+    return world.slotsWithKeys([[first, last]]).length === 0;
+  }
+
+  /** Updates an open slot. A claim from another shard is an operator's decision; one from the same shard is a failover. */
+  #endMoves(slot: number): void {
+    const { context, claimer } = this;
+    const { migrating, importing } = context.table;
+    const target = migrating.get(slot);
+    if (target !== undefined && !this.#sameShard) {
+      context.notice(
+        `Slot ${slot} is no longer being migrated to node ${context.name(target)} in shard ${target.shardId}.`,
+      );
+      migrating.delete(slot);
+    }
+    const source = importing.get(slot);
+    if (source === undefined || source === claimer) return;
+    if (sameShard(claimer, source)) {
+      context.log(
+        'verbose',
+        `Failover occurred in migration source. Update importing source for slot ${slot} to node ` +
+          `${context.name(claimer)} in shard ${claimer.shardId}.`,
+      );
+      importing.set(slot, claimer);
+    } else {
+      context.notice(
+        `Slot ${slot} is no longer being imported from node ${context.name(source)} in shard ${source.shardId}.`,
+      );
+      importing.delete(slot);
+    }
+  }
+
+  /** Updates the migrating and importing slots that the claim does not include. */
+  #updateOpenSlots(): void {
+    const { context, claimer } = this;
+    const { migrating, importing } = context.table;
+    for (const [slot, target] of migrating) {
+      if (bitmapHas(this.slots, slot) || target === claimer || !sameShard(target, claimer)) continue;
+      if (target.configEpoch >= this.epoch && !target.isReplica) continue;
+      context.log(
+        'verbose',
+        `Failover occurred in migration target. Slot ${slot} is now being migrated to node ${context.name(claimer)} in ` +
+          `shard ${claimer.shardId}.`,
+      );
+      migrating.set(slot, claimer);
+      context.pendingWork.slots = true;
+      context.saveAndUpdateState(true);
+    }
+    if (!context.myself.isPrimary) return;
+    for (const [slot, source] of importing) {
+      if (bitmapHas(this.slots, slot) || source !== claimer) continue;
+      // If the slot is ours, the primary that we replaced has completed the import. For a slot that is not
+      // ours yet, see ceded-imports.ts.
+      if (context.table.owner(slot) !== context.myself) continue;
+      importing.delete(slot);
+      context.pendingWork.slots = true;
+    }
+  }
+
+  #applyRoleChanges(): void {
+    const { context, claimer } = this;
+    const { myself } = context;
+    const dirty = this.#given.length === 0 ? [] : context.world.slotsWithKeys(this.#given);
+    let deletes = dirty.length > 0;
+    // If neither node has slots, the epochs alone decide which one leads the shard.
+    const leadsEmptyShard =
+      this.#lost === 0 &&
+      myself.primary !== claimer &&
+      this.#claimed === 0 &&
+      myself.slots.count === 0 &&
+      myself.epoch < this.epoch &&
+      this.#sameShard;
+    const emptied =
+      (this.#lost > 0 || leadsEmptyShard) && this.#ours !== null && this.#ours.slots.count === 0;
+    if (emptied) {
+      deletes = false;
+      const successor = this.#sameShard ? claimer : this.#successor();
+      if (this.roles.mayLeaveEmptyShard || successor !== undefined) {
+        const leader = successor ?? claimer;
+        context.notice(
+          'Configuration change detected. Reconfiguring myself as a replica of node ' +
+            `${context.name(leader)} in shard ${leader.shardId}`,
+        );
+        // Within the shard, the replication history is shared and open slots stay open.
+        this.roles.follow(leader, !this.#sameShard, !this.#sameShard);
+        context.saveAndUpdateState(true);
+        context.pendingWork.broadcast = true;
+      } else if (myself.isPrimary && this.#claimed >= this.#lost) {
+        context.notice(
+          `My last slot was migrated to node ${context.name(claimer)} in shard ${claimer.shardId}. I am now an empty ` +
+            'primary.',
+        );
+        deletes = dirty.length > 0;
+      }
+    }
+    if (!deletes) return;
+    const where = `on node ${context.name(myself)} in shard ${myself.shardId}`;
+    context.world.deleteKeys(dirty, (slot) => `Deleting keys in dirty slot ${slot} ${where}`);
+  }
+
+  /**
+   * Returns a newer primary of our shard, if there is one. It is not always the claimer: the new primary may
+   * have migrated our last slot to another shard before we learned of its promotion.
+   */
+  #successor(): ClusterNode | undefined {
+    const { myself, table } = this.context;
+    const { configEpoch } = this.#ours!;
+    return table.shards
+      .get(myself.shardId)
+      ?.find((node) => node.isPrimary && node.slots.count > 0 && node.configEpoch > configEpoch);
+  }
+
+  // ------------------------------------------------------------------ logging of slots that move between shards
+
+  #extendRun(first: number, last: number, from: ClusterNode): void {
+    if (this.#run !== null && this.#run.from === from && this.#run.last === first - 1) {
+      this.#run.last = last;
+      return;
+    }
+    this.#logRun();
+    this.#run = { first, last, from };
+  }
+
+  #logRun(): void {
+    const { context, claimer } = this;
+    if (this.#run === null) return;
+    const { first, last, from } = this.#run;
+    context.notice(
+      `Slot range [${first}, ${last}] is migrated from node ${context.name(from)} in shard ${from.shardId} to node ` +
+        `${context.name(claimer)} in shard ${claimer.shardId}.`,
+    );
+    this.#run = null;
+  }
+}
