@@ -16,6 +16,9 @@ import type { Sender } from './sender.js';
 /** Epochs must stay safe integers, even after later increments. */
 const MAX_ASSIGNED_EPOCH = 2 ** 52;
 
+/** The reply to a command that a frozen bus refuses (ClusterBus.frozen). */
+export const FROZEN = 'The cluster is changing to durable-replication. Try again.';
+
 /** An error message, or null on success. */
 export type Refusal = string | null;
 
@@ -41,6 +44,7 @@ export class Commands {
 
   /** `by` describes the requesting client, for the log. Ports are in [1, 65535]. */
   meet(ip: string, port: number, busPort: number, by: string): Refusal {
+    if (this.context.frozen) return FROZEN;
     if (isIP(ip) === 0 || ip.includes('%')) return `Invalid node address specified: ${ip}:${port}`;
     // A handshake already in progress with this address also counts as success.
     this.parts.links.meet(normalised(ip), port, busPort);
@@ -85,6 +89,7 @@ export class Commands {
   }
 
   #setOwners(slots: readonly number[], owner: ClusterNode | null): Refusal {
+    if (this.context.frozen) return FROZEN;
     const { context } = this;
     const { table } = context;
     const seen = new Set<number>();
@@ -103,6 +108,7 @@ export class Commands {
   }
 
   flushSlots(): Refusal {
+    if (this.context.frozen) return FROZEN;
     const { context } = this;
     if (context.world.hasKeys()) return 'DB must be empty to perform CLUSTER FLUSHSLOTS.';
     if (this.#awaitsReplica) return RECOVERING;
@@ -135,6 +141,7 @@ export class Commands {
   checkSetSlot(slot: number, order: SetSlot, fromPrimary: boolean): Refusal {
     const { table, myself, world } = this.context;
     if (!fromPrimary && myself.isReplica) return 'Please use SETSLOT only with masters.';
+    if (!fromPrimary && this.context.frozen) return FROZEN;
     if (order.action === 'stable') return null;
     const node = table.find(order.id);
     const owner = table.owner(slot);
@@ -235,13 +242,14 @@ export class Commands {
 
   // ------------------------------------------------------------------ epochs
 
-  /** `bumped` is false if our epoch was already the greatest. */
+  /** `bumped` is false if our epoch was already the greatest, or if the bus is frozen. */
   bumpEpoch(): { bumped: boolean; epoch: number } {
-    const bumped = this.context.bumpEpoch();
+    const bumped = !this.context.frozen && this.context.bumpEpoch();
     return { bumped, epoch: this.context.myself.configEpoch };
   }
 
   setConfigEpoch(epoch: number): Refusal {
+    if (this.context.frozen) return FROZEN;
     const { context } = this;
     const { myself, table } = context;
     if (epoch < 0 || epoch > MAX_ASSIGNED_EPOCH) return `Invalid config epoch specified: ${epoch}`;
@@ -258,6 +266,7 @@ export class Commands {
   // ------------------------------------------------------------------ roles
 
   replicate(id: string): Refusal {
+    if (this.context.frozen) return FROZEN;
     const { context, parts } = this;
     const { myself, world } = context;
     const node = this.find(id);
@@ -276,6 +285,7 @@ export class Commands {
 
   /** CLUSTER REPLICATE NO ONE: an empty primary in a shard of its own. */
   replicateNoOne(by: string): Refusal {
+    if (this.context.frozen) return FROZEN;
     const { context } = this;
     const { myself, table, manual } = context;
     if (myself.isPrimary) return null;
@@ -307,6 +317,7 @@ export class Commands {
     const { context, parts } = this;
     const { myself, manual, now, settings } = context;
     const { failover, roles, sender } = parts;
+    if (context.frozen && how !== 'takeover' && !fromPrimary) return FROZEN;
     if (myself.isPrimary) return 'You should send CLUSTER FAILOVER to a replica';
     const { primary } = myself;
     if (primary === null) return "I'm a replica but my master is unknown to me";

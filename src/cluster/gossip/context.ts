@@ -58,6 +58,8 @@ export class BusContext implements ClusterView {
   recovering = false;
   /** While recovering, the replication offset of the loaded data. */
   loadedOffset = 0;
+  /** See ClusterBus.frozen. */
+  frozen = false;
   /** When any node last answered a ping of ours. */
   lastPong = 0;
   readonly pendingWork: PendingWork = noPendingWork();

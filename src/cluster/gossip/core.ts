@@ -27,7 +27,7 @@ import { GossipReader } from './membership/gossip.js';
 import { Links } from './membership/links.js';
 import { Rediscovery } from './membership/rediscovery.js';
 import { Receiver } from './receiver.js';
-import { varsLine } from './saved-state.js';
+import { type ExtraVars, varsLine } from './saved-state.js';
 import { Sender } from './sender.js';
 import { CededImports } from './slots/ceded-imports.js';
 import { Claims } from './slots/claims.js';
@@ -158,9 +158,33 @@ export class ClusterBus {
     return this.#context.debug;
   }
 
-  /** A manual failover is under way, on either side. */
+  /** A manual failover is under way on either side, or the bus is frozen. An import must not take its slots. */
   get handingOver(): boolean {
-    return this.#context.manual.pending;
+    return this.#context.manual.pending || this.frozen;
+  }
+
+  /**
+   * Whether no change is under way in our view, so that the controller could start from it. An election needs
+   * a failed primary or a manual failover, so it needs no test of its own.
+   */
+  get isSteady(): boolean {
+    const { table, manual, recovering, offered, granted } = this.#context;
+    if (recovering || manual.pending || table.unclaimed.count + offered.count + granted.size > 0)
+      return false;
+    return table.nodes.every(isSteadyNode);
+  }
+
+  /**
+   * Set while the cluster changes to the controller. This node then starts no election or replica migration,
+   * takes no new epoch, and refuses the commands that change slots, roles or membership, except FORGET, RESET
+   * and FAILOVER TAKEOVER. It still pings, votes, and applies the claims of other nodes.
+   */
+  get frozen(): boolean {
+    return this.#context.frozen;
+  }
+
+  set frozen(frozen: boolean) {
+    this.#context.frozen = frozen;
   }
 
   get successors(): ClusterNode[] {
@@ -286,9 +310,9 @@ export class ClusterBus {
     return this.nodesConfBytes(durability).toString('latin1');
   }
 
-  /** Like nodesConf(), but returns bytes, which are valid until the next call of either method. */
-  nodesConfBytes(durability: string | null): Buffer {
-    return this.#nodesConf.write(varsLine(this.#context, this.recovering ? null : durability));
+  /** Like nodesConf(), but with `extra` variables. The bytes are valid until the next call of either method. */
+  nodesConfBytes(durability: string | null, extra: ExtraVars = []): Buffer {
+    return this.#nodesConf.write(varsLine(this.#context, this.recovering ? null : durability, extra));
   }
 
   // ------------------------------------------------------------------ links and messages
@@ -364,6 +388,9 @@ export class ClusterBus {
     table.wakeAll();
     table.setAddress(myself, ip, settings.tcpPort, settings.tlsPort, settings.busPort);
     myself.announced = acceptable(settings.announced);
+    const wantsController = settings.wantsController ?? false;
+    if (myself.wantsController === !wantsController) context.pendingWork.broadcast = true;
+    myself.wantsController = wantsController;
     myself.flags &= ~Flag.nofailover;
     myself.flags |= SUPPORTED_FLAGS | (settings.replicaNoFailover ? Flag.nofailover : 0);
     // Save only on a change, because a failed save stops the server.
@@ -429,4 +456,11 @@ export class ClusterBus {
   sendModule(to: ClusterNode | null, module: bigint, event: number, payload: Uint8Array): void {
     this.#sender.module(to, module, event, payload);
   }
+}
+
+function isSteadyNode(node: ClusterNode): boolean {
+  if (node.is(Flag.handshake | Flag.fail | Flag.pfail | Flag.noaddr)) return false;
+  // A node learns its own address only from another node.
+  if (node.ip === '' && !node.is(Flag.myself)) return false;
+  return node.isReplica ? node.primary?.isPrimary === true : node.isPrimary;
 }

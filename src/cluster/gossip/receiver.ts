@@ -198,6 +198,7 @@ export class Receiver {
     sender.dataReceived = context.now;
     if (sender.is(Flag.handshake)) return;
     sender.currentEpoch = header.currentEpoch;
+    sender.wantsController = (header.messageFlags & MessageFlag.wantsController) !== 0;
     context.currentEpoch = Math.max(context.currentEpoch, header.currentEpoch);
     if (header.replicaOf === null && header.configEpoch > sender.configEpoch) {
       sender.configEpoch = header.configEpoch;

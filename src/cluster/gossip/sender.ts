@@ -329,7 +329,10 @@ export class Sender {
       flags: myself.flags & 0xffff,
       state: context.up ? 0 : 1,
       messageFlags:
-        flags | (this.#stoppedForReplica ? MessageFlag.paused : 0) | (withholds ? MessageFlag.withholds : 0),
+        flags |
+        (myself.wantsController ? MessageFlag.wantsController : 0) |
+        (this.#stoppedForReplica ? MessageFlag.paused : 0) |
+        (withholds ? MessageFlag.withholds : 0),
     });
   }
 

@@ -26,6 +26,8 @@ export interface BusSettings {
   noFailoverIfEmpty: boolean;
   /** cluster-replica-priority */
   replicaPriority: number;
+  /** durable-replication. Gossip only announces it. */
+  wantsController?: boolean;
   manualFailoverTimeout: number;
   /** cluster-blacklist-ttl */
   blacklistTtl: number;

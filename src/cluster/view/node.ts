@@ -83,6 +83,8 @@ export class ClusterNode {
    * Its cluster-replica-priority, as last reported. Not in nodes.conf: older releases refuse unknown fields.
    */
   replicaPriority = 0;
+  /** Its last message had MessageFlag.wantsController; null: we have had none since our start. */
+  wantsController: boolean | null = null;
   /** Its last claim had MessageFlag.withholds. */
   withholds = false;
   /** The primaries that report it as unreachable. */

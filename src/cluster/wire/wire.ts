@@ -118,6 +118,8 @@ export const MessageFlag = {
   /** Requests a vote even though the primary may be up. */
   forceAck: 2,
   extensions: 4,
+  /** The sender has durable-replication on, and is ready to change to the controller. */
+  wantsController: 1 << 20,
   /**
    * The sender may have slots that this message does not claim: they are offered, granted (handover.ts) or in
    * doubt (doubtful.ts).

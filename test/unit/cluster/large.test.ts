@@ -92,9 +92,9 @@ test('a new epoch is announced in one short message that all but our replicas sh
 describe('the slot map', () => {
   function mayWaitAfter(harness: Harness, change: (harness: Harness) => unknown): boolean {
     const map = new ClusterMapWriter({ cluster: { setMap: () => {} } } as unknown as NativeServer);
-    map.write(harness.bus, 'ip');
+    map.write(harness.bus.view, 'ip');
     change(harness);
-    return map.mayWait(harness.bus);
+    return map.mayWait(harness.bus.view);
   }
   const move = (slot: number, to: string) => (harness: Harness) =>
     harness.bus.table.setOwners(slot, slot, harness.node(to));

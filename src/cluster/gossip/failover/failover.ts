@@ -37,12 +37,22 @@ const LONGEST_TICK = 1000;
 /** The minimum interval between identical log lines, in ms. */
 const LOG_PERIOD = 1000;
 
-type Obstacle = 'none' | 'diverged' | 'incomplete' | 'empty' | 'age' | 'delay' | 'expired' | 'votes';
+type Obstacle =
+  | 'frozen'
+  | 'none'
+  | 'diverged'
+  | 'incomplete'
+  | 'empty'
+  | 'age'
+  | 'delay'
+  | 'expired'
+  | 'votes';
 
 const OBSTACLES: Record<Exclude<Obstacle, 'none'>, string> = {
   age:
     'Disconnected from primary for longer than allowed. Please check the ' +
     "'cluster-replica-validity-factor' configuration option.",
+  frozen: 'The cluster is changing to durable-replication.',
   diverged: 'My data have diverged from my primary.',
   empty: "I have received no data from my primary, and 'cluster-replica-no-failover' is 'if-empty'.",
   incomplete: 'My data are not completely loaded.',
@@ -99,6 +109,10 @@ export class Failover {
     const primary = myself.isReplica ? myself.primary : null;
     if (primary === null || (!wanted && (!primary.failed || settings.replicaNoFailover))) {
       this.#obstacle = 'none';
+      return;
+    }
+    if (context.frozen) {
+      this.#logCantFailover('frozen');
       return;
     }
     if (context.world.diverged()) {
@@ -422,7 +436,7 @@ export class Failover {
   takeOverRequested(primary: ClusterNode): void {
     const { context } = this;
     const { manual, myself, settings, now } = context;
-    if (myself.primary !== primary || settings.replicaNoFailover) return;
+    if (myself.primary !== primary || settings.replicaNoFailover || context.frozen) return;
     context.notice(
       `Primary ${context.name(primary)} has restarted with older data. Starting a manual failover.`,
     );
@@ -540,7 +554,8 @@ export class Failover {
     const { context } = this;
     const { now, myself, settings, table } = context;
     const primary = myself.isReplica ? myself.primary : null;
-    if (!settings.allowReplicaMigration || !context.up || primary === null || primary.failed) return;
+    if (!settings.allowReplicaMigration || context.frozen) return;
+    if (!context.up || primary === null || primary.failed) return;
     const replicaCount = primary.workingReplicas;
     const reachable = primary.replicas.filter((replica) => !replica.is(Flag.fail | Flag.pfail)).length;
     if (replicaCount < 2 || reachable <= settings.migrationBarrier || !this.#hasOrphanedPrimary(replicaCount))

@@ -141,7 +141,7 @@ export class Roles {
     const { context } = this;
     const { myself } = context;
     if (other.configEpoch !== myself.configEpoch || !other.isPrimary || !myself.isPrimary) return;
-    if (other.id <= myself.id) return;
+    if (other.id <= myself.id || context.frozen) return;
     // After a start, a stall or a partition we may have been replaced. A new epoch would take back slots that other nodes now own.
     if (!context.safeToVote || context.mayBeReplaced) return;
     context.currentEpoch++;

@@ -35,7 +35,8 @@ export class CededImports {
     const silent = table.nodes.filter(
       (node) => node.isPrimary && node !== myself && !barrier.answered(node.link),
     );
-    if (context.mayBeReplaced || silent.some((node) => isReplyRequired(context, node))) return;
+    if (context.mayBeReplaced || context.frozen || silent.some((node) => isReplyRequired(context, node)))
+      return;
     for (const [slot, source] of ceded) {
       context.notice(
         `Slot ${slot} is no longer being imported from node ${context.name(source)} in shard ${source.shardId}; Clear ` +

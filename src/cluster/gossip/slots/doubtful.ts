@@ -61,7 +61,7 @@ export class DoubtfulSlots {
       this.#inquiry = null;
     } else if (this.#inquiry === null) {
       this.#inquire(now + Math.max(HANDOVER_PAUSE * settings.manualFailoverTimeout, SHORTEST_GRANT));
-    } else if (now >= this.#inquiry.notBefore && !this.context.mayBeReplaced) {
+    } else if (now >= this.#inquiry.notBefore && !this.context.mayBeReplaced && !this.context.frozen) {
       const { barrier } = this.#inquiry;
       const silent = table.nodes.filter(
         (node) => node.isPrimary && node !== myself && (!barrier.answered(node.link) || this.#mayHold(node)),

@@ -34,6 +34,7 @@ export class Handover {
       this.revoke(slots);
       return 'a manual failover is in progress';
     }
+    if (context.frozen) return 'the cluster is changing to durable-replication';
     if (table.unclaimed.count > 0 && slots.some((slot) => table.isUnclaimed(slot))) {
       return 'the outcome of an earlier migration of these slots is unknown';
     }
