@@ -205,7 +205,7 @@ export class Commands {
           'Lost my last slot during slot migration. Reconfiguring myself as a replica of ' +
             `${context.name(node)} in shard ${node.shardId}`,
         );
-        parts.roles.follow(node, true, true);
+        parts.roles.follow(node, 'other-shard');
         context.save(true);
         context.pendingWork.broadcast = true;
       } else if (myself.isPrimary) {
@@ -277,7 +277,7 @@ export class Commands {
       return 'To set a master the node must be empty and without assigned slots.';
     }
     if (myself.primary === node) return null;
-    parts.roles.follow(node, true, true);
+    parts.roles.follow(node, 'other-shard');
     context.saveAndUpdateState();
     context.pendingWork.broadcast = true;
     return null;
@@ -362,7 +362,6 @@ export class Commands {
     context.notice(`Cluster reset (user request from '${by}').`);
     table.closeSlots();
     manual.reset();
-    context.granted.clear();
     this.#dropOwnSlots();
     const wasReplica = myself.isReplica;
     for (const node of [...table.nodes]) {

@@ -6,9 +6,9 @@
 import type { ClusterView } from '../view/cluster-view.js';
 import { ClusterNode, type Link } from '../view/node.js';
 import { NodeTable } from '../view/node-table.js';
-import { SlotSet } from '../view/slot-set.js';
 import { Flag } from '../wire/wire.js';
 import { Election, ManualFailover } from './failover/failover-state.js';
+import { OwnSlots } from './slots/own-slots.js';
 import type { BusSettings, BusWorld, Level } from './world.js';
 
 /** Fault injection for tests, set by DEBUG. */
@@ -66,13 +66,7 @@ export class BusContext implements ClusterView {
   readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
   readonly election = new Election();
   readonly manual: ManualFailover;
-  /**
-   * Slots that a migration's target has been allowed to take (handover.ts), with the target's ID and our
-   * epoch at the time of this grant. The target's claim wins even if our epoch grows later.
-   */
-  readonly granted = new Map<number, { readonly id: string; readonly epoch: number }>();
-  /** Slots of ours that are granted, or about to be: see handover.ts. */
-  readonly offered = new SlotSet();
+  readonly slots: OwnSlots = new OwnSlots(this);
 
   constructor(
     readonly world: BusWorld,
@@ -226,8 +220,14 @@ export class BusContext implements ClusterView {
   /** The range is inclusive. */
   setOwners(first: number, last: number, node: ClusterNode | null): void {
     this.table.setOwners(first, last, node);
-    this.offered.deleteRange(first, last);
+    this.slots.ownerChanged(first, last);
     this.pendingWork.slots = true;
+  }
+
+  /** Lists slots as a node's although it has not claimed them. */
+  setOwnersUnclaimed(first: number, last: number, node: ClusterNode): void {
+    this.setOwners(first, last, node);
+    this.table.unclaim(first, last);
   }
 
   /** Takes a new config epoch without consensus. Returns false if ours is already the greatest. */

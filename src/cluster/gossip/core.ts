@@ -12,7 +12,6 @@ import type { ClusterNode, Link } from '../view/node.js';
 import type { NodeTable } from '../view/node-table.js';
 import { restoreTable, type SavedCluster, savedLine } from '../view/nodes-conf.js';
 import { NodesConfWriter } from '../view/nodes-conf-writer.js';
-import { ranges } from '../view/slot-set.js';
 import { Views } from '../view/views.js';
 import type { BusStats } from '../wire/stats.js';
 import { Flag } from '../wire/wire.js';
@@ -168,9 +167,8 @@ export class ClusterBus {
    * a failed primary or a manual failover, so it needs no test of its own.
    */
   get isSteady(): boolean {
-    const { table, manual, recovering, offered, granted } = this.#context;
-    if (recovering || manual.pending || table.unclaimed.count + offered.count + granted.size > 0)
-      return false;
+    const { table, manual, recovering, slots } = this.#context;
+    if (recovering || manual.pending || table.unclaimed.count > 0 || slots.hasHandovers) return false;
     return table.nodes.every(isSteadyNode);
   }
 
@@ -226,7 +224,7 @@ export class ClusterBus {
     this.#rediscovery.tick();
     const primary = myself.primary;
     if (myself.isReplica && primary !== null && !primary.is(Flag.noaddr) && !world.replicates()) {
-      this.#roles.replicate(primary, false, false);
+      this.#roles.replicate(primary, 'resume');
     }
     this.#failover.tick();
     this.#failover.checkManualTimeout();
@@ -396,7 +394,7 @@ export class ClusterBus {
     // Save only on a change, because a failed save stops the server.
     if (savedLine(context, myself) !== line) context.save();
     if (otherReplicationPort && myself.primary !== null && !myself.primary.is(Flag.noaddr))
-      this.#roles.replicate(myself.primary, false, true);
+      this.#roles.replicate(myself.primary, 'new-address');
     context.pendingWork.state = true;
     context.pendingWork.slots = true;
   }
@@ -435,9 +433,8 @@ export class ClusterBus {
   take(slots: Iterable<number>): void {
     const context = this.#context;
     context.bumpEpoch();
-    for (const [first, last] of ranges(slots)) context.setOwners(first, last, context.myself);
+    context.slots.serve(slots);
     context.saveAndUpdateState(true);
-    context.pendingWork.broadcast = true;
   }
 
   /** The replication log says that our primary has taken these slots with this epoch. */

@@ -489,9 +489,7 @@ export class Receiver {
     const head = primary?.primary;
     if (!primary || !head || head === myself) return;
     context.notice(`I'm a sub-replica! Reconfiguring myself as a replica of ${head.id} from ${primary.id}`);
-    // Within the shard the open slots stay: a partial resync would not bring them back.
-    const otherShard = !sameShard(head, myself);
-    parts.roles.follow(head, otherShard, otherShard);
+    parts.roles.follow(head, sameShard(head, myself) ? 'same-shard' : 'other-shard');
     context.saveAndUpdateState(true);
     context.pendingWork.broadcast = true;
   }
@@ -515,8 +513,8 @@ export class Receiver {
     // A replaced primary must also give up the slots that we hold in doubt. Our pings do not claim those, so
     // send it an UPDATE.
     const replaced = header.configEpoch < Math.min(myself.configEpoch, table.rivalEpoch(sender));
-    if (replaced && table.unclaimedOf(myself).some((slot) => bitmapHas(header.slots, slot)))
-      parts.sender.update(sender, myself, true);
+    if (replaced && context.slots.inDoubt.some((slot) => bitmapHas(header.slots, slot)))
+      parts.sender.updateWithSlotsInDoubt(sender);
   }
 
   // ------------------------------------------------------------------ the other messages

@@ -1,14 +1,15 @@
 /** What gossip keeps in nodes.conf, apart from the nodes' lines. */
 
 import { rangeText } from '../view/nodes-conf.js';
+import { ranges } from '../view/slot-set.js';
 import type { BusContext } from './context.js';
 
 /** Variables of the host for nodes.conf. A name and a value are one word each. */
 export type ExtraVars = Iterable<readonly [name: string, value: string]>;
 
 export function varsLine(context: BusContext, durability: string | null, extra: ExtraVars): string {
-  const { currentEpoch, lastVoteEpoch, table, offered } = context;
-  const doubtful = [...table.unclaimed.ranges(), ...offered.ranges()];
+  const { currentEpoch, lastVoteEpoch, table, slots } = context;
+  const doubtful = [...table.unclaimed.ranges(), ...ranges(slots.handovers)];
   let also = doubtful.length === 0 ? '' : ` doubtfulSlots ${doubtful.map(rangeText).join(',')}`;
   if (durability !== null) also += ` durability ${durability}`;
   for (const [name, value] of extra) also += ` ${name} ${value}`;

@@ -18,6 +18,7 @@ import {
   messageName,
 } from '../wire/wire.js';
 import type { BusContext } from './context.js';
+import type { Audience } from './slots/own-slots.js';
 
 /** The minimum number of gossip entries in a ping, if there are that many other nodes. */
 const MIN_GOSSIP = 3;
@@ -107,8 +108,7 @@ export class Sender {
    * has never seen us claim such a slot would delete the slot's keys when promoted.
    */
   #sendWithheld(link: Link): void {
-    const { offered, table, myself } = this.context;
-    const slots = [...offered, ...table.unclaimedOf(myself)];
+    const slots = [...this.context.slots.handovers, ...this.context.slots.inDoubt];
     if (slots.length === 0) return;
     const bitmap = Buffer.alloc(BITMAP_BYTES);
     for (const slot of slots) bitmap[slot >> 3]! |= 1 << (slot & 7);
@@ -177,18 +177,31 @@ export class Sender {
   }
 
   /** Sends an UPDATE with the slots of `about` to a receiver whose view is outdated. */
-  update(receiver: ClusterNode, about: ClusterNode, all = false): void {
-    if (receiver.link === null) return;
+  update(receiver: ClusterNode, about: ClusterNode): void {
+    const { context } = this;
     const slots = Buffer.alloc(BITMAP_BYTES);
-    if (about === this.context.myself && !all) this.#writeClaims(slots, 0, receiver);
+    if (about === context.myself) context.slots.writeClaims(slots, 0, this.#audience(receiver));
     else about.slots.writeTo(slots, 0);
     // Omit the slots that it no longer claims.
-    if (!all) for (const slot of this.context.table.unclaimed) slots[slot >> 3]! &= ~(1 << (slot & 7));
-    const body = updateBody(about.configEpoch, about.id, slots);
-    this.#send(receiver.link, MessageType.update, this.#full(MessageType.update, body));
+    for (const slot of context.table.unclaimed) slots[slot >> 3]! &= ~(1 << (slot & 7));
+    this.#sendUpdate(receiver, about, slots);
   }
 
-  requestVotes(force: boolean): void {
+  /** Sends an UPDATE with all our slots, whatever their state. */
+  updateWithSlotsInDoubt(receiver: ClusterNode): void {
+    const { myself } = this.context;
+    const slots = Buffer.alloc(BITMAP_BYTES);
+    myself.slots.writeTo(slots, 0);
+    this.#sendUpdate(receiver, myself, slots);
+  }
+
+  #sendUpdate({ link }: ClusterNode, about: ClusterNode, slots: Buffer): void {
+    if (link === null) return;
+    const body = updateBody(about.configEpoch, about.id, slots);
+    this.#send(link, MessageType.update, this.#full(MessageType.update, body));
+  }
+
+  requestVotes({ force }: { force: boolean }): void {
     const flags = force ? MessageFlag.forceAck : 0;
     this.#broadcast(MessageType.authRequest, this.#full(MessageType.authRequest, EMPTY, flags));
   }
@@ -262,21 +275,8 @@ export class Sender {
     return bytes;
   }
 
-  /**
-   * Writes the slots that we claim. A granted slot stays ours until we learn that the target took it. But if
-   * our epoch has grown since the grant, because we imported other slots, claiming it would take it back from
-   * the target, so it is omitted. Also omitted are slots that our former primary may have granted
-   * (doubtful.ts). Messages to our replicas also omit offered slots (handover.ts).
-   */
-  #writeClaims(target: Uint8Array, at: number, receiver: ClusterNode | null): void {
-    const { granted, offered, myself, table } = this.context;
-    const omitSlot = (slot: number) => {
-      target[at + (slot >> 3)]! &= ~(1 << (slot & 7));
-    };
-    myself.slots.writeTo(target, at);
-    for (const [slot, { epoch }] of granted) if (epoch < myself.configEpoch) omitSlot(slot);
-    for (const slot of table.unclaimedOf(myself)) omitSlot(slot);
-    if (receiver?.primary === myself) for (const slot of offered) omitSlot(slot);
+  #audience(receiver: ClusterNode | null): Audience {
+    return receiver?.primary === this.context.myself ? 'our-replica' : 'other-node';
   }
 
   /**
@@ -284,8 +284,8 @@ export class Sender {
    * would claim them too.
    */
   get #stoppedForReplica(): boolean {
-    const { manual, myself, offered } = this.context;
-    return manual.active && myself.isPrimary && offered.count === 0;
+    const { manual, myself, slots } = this.context;
+    return manual.active && myself.isPrimary && !slots.hasHandovers;
   }
 
   /**
@@ -307,20 +307,16 @@ export class Sender {
     receiver: ClusterNode | null = null,
   ): void {
     const { context } = this;
-    const { myself, settings, table } = context;
+    const { myself, settings, slots } = context;
     const shown = (myself.isReplica ? myself.primary : null) ?? myself;
-    const doubts = context.offered.count > 0 || table.unclaimed.count > 0;
-    const showsOffer = context.offered.count > 0 && receiver?.primary === myself;
-    const withholds = showsOffer || context.granted.size > 0 || table.unclaimedOf(myself).length > 0;
+    const audience = this.#audience(receiver);
     writeHeader(target, type, length, {
       currentEpoch: context.currentEpoch,
       configEpoch: shown.configEpoch,
       offset: this.#offset,
       sender: myself.id,
       slots:
-        shown !== myself || !doubts
-          ? shown.slots
-          : { writeTo: (bytes, at) => this.#writeClaims(bytes, at, receiver) },
+        shown === myself ? { writeTo: (bytes, at) => slots.writeClaims(bytes, at, audience) } : shown.slots,
       replicaOf: myself.primary?.id ?? null,
       ip: settings.ip,
       port: settings.tls ? settings.tlsPort : settings.tcpPort,
@@ -332,7 +328,7 @@ export class Sender {
         flags |
         (myself.wantsController ? MessageFlag.wantsController : 0) |
         (this.#stoppedForReplica ? MessageFlag.paused : 0) |
-        (withholds ? MessageFlag.withholds : 0),
+        (slots.withholdsFrom(audience) ? MessageFlag.withholds : 0),
     });
   }
 

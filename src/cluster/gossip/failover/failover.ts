@@ -285,7 +285,7 @@ export class Failover {
     );
     // Force the vote in a manual failover, or if we are the best candidate, because voters may not have heard
     // yet that our primary failed.
-    this.sender.requestVotes(manual.active || this.#isBest(primary));
+    this.sender.requestVotes({ force: manual.active || this.#isBest(primary) });
     election.asked = true;
     context.saveAndUpdateState(true);
   }
@@ -575,7 +575,7 @@ export class Failover {
     }
     if (target === null || candidate !== myself || now - target.orphanedSince < ORPHANED_FOR) return;
     context.notice(`Migrating to orphaned primary ${context.name(target)} in shard ${target.shardId}`);
-    this.roles.follow(target, true, true);
+    this.roles.follow(target, 'other-shard');
     context.save(true);
     context.pendingWork.broadcast = true;
   }

@@ -1,5 +1,6 @@
 /** Changes of role, primary and shard, for this node and for others. */
 
+import { check } from '../../../base/check.js';
 import type { ClusterNode } from '../../view/node.js';
 import { BITMAP_BYTES, Flag } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
@@ -39,11 +40,15 @@ export class Roles {
     else context.saveLaterAndUpdateState();
   }
 
-  /** Makes this node, which must own no slots, a replica of `primary`. */
-  follow(primary: ClusterNode, closeSlots: boolean, fullSync: boolean): void {
+  /**
+   * Makes this node a replica of `primary`. Within our shard, the replication history is shared, and open slots
+   * stay open because a partial resync would not bring them back.
+   */
+  follow(primary: ClusterNode, shard: 'same-shard' | 'other-shard'): void {
     const { context } = this;
     const { myself } = context;
     if (myself.isPrimary) {
+      check(myself.slots.count === 0, 'a primary that becomes a replica owns no slots');
       myself.flags &= ~(Flag.primary | Flag.migrateTo);
       myself.flags |= Flag.replica;
     } else {
@@ -51,13 +56,12 @@ export class Roles {
     }
     myself.flags &= ~Flag.myPrimaryFail;
     if (primary.failed) myself.flags |= Flag.myPrimaryFail;
-    if (closeSlots) context.table.closeSlots();
+    if (shard === 'other-shard') context.table.closeSlots();
     myself.primary = primary;
     this.updateShard(myself, primary.shardId);
     primary.addReplica(myself);
-    this.replicate(primary, fullSync, false);
+    this.replicate(primary, shard === 'other-shard' ? 'full-sync' : 'resume');
     context.manual.reset();
-    context.granted.clear();
     context.election.at = 0;
     context.pendingWork.slots = true;
   }
@@ -73,14 +77,18 @@ export class Roles {
     context.notice(`Node ${context.name(node)} leads my shard now. Reconfiguring myself as its replica.`);
     // We may have deleted the keys of the lost slots, so our offset does not describe our data. Force a full
     // sync.
-    this.follow(node, true, true);
+    this.follow(node, 'other-shard');
     context.saveAndUpdateState(true);
     context.pendingWork.broadcast = true;
   }
 
-  replicate(primary: ClusterNode, fullSync: boolean, moved: boolean): void {
+  replicate(primary: ClusterNode, how: 'resume' | 'full-sync' | 'new-address'): void {
     const port = this.context.settings.tlsReplication ? primary.tlsPort : primary.tcpPort;
-    this.context.world.replicate({ id: primary.id, host: primary.ip, port }, fullSync, moved);
+    this.context.world.replicate(
+      { id: primary.id, host: primary.ip, port },
+      how === 'full-sync',
+      how === 'new-address',
+    );
   }
 
   /** Applies the shard ID that a node reports. A replica always stays in its primary's shard. */
@@ -110,10 +118,9 @@ export class Roles {
     const { table } = context;
     const { count } = from.slots;
     for (const [first, last] of from.slots.ranges()) {
-      context.setOwners(first, last, to);
       // We learned of the failover from the old primary. The new one may since have handed some of these
       // slots to another shard, so mark them unclaimed until it claims them.
-      table.unclaim(first, last);
+      context.setOwnersUnclaimed(first, last, to);
     }
     const redirect = (map: Map<number, ClusterNode>, line: (slot: number) => string) => {
       let count = 0;
@@ -193,11 +200,7 @@ export class Roles {
     this.setAsPrimary(myself);
     const unclaimed = [...context.table.unclaimedOf(old), ...this.#slotsOfPredecessors()];
     for (const [first, last] of old.slots.ranges()) context.setOwners(first, last, myself);
-    // Take the unclaimed slots too, but hold them in doubt (doubtful.ts).
-    for (const slot of unclaimed) {
-      context.setOwner(slot, myself);
-      context.table.unclaim(slot);
-    }
+    context.slots.holdInDoubt(unclaimed);
     context.saveAndUpdateState(true);
     context.pendingWork.broadcast = true;
     context.manual.reset();

@@ -22,10 +22,17 @@ export class Links {
   // ------------------------------------------------------------------ connections
 
   accepted(peerIp: string, localIp: string, handle: unknown): Link {
-    return this.#link(null, true, peerIp, localIp, handle);
+    return this.#link(null, 'inbound', peerIp, localIp, handle);
   }
 
-  #link(node: ClusterNode | null, inbound: boolean, peerIp: string, localIp: string, handle: unknown): Link {
+  #link(
+    node: ClusterNode | null,
+    direction: 'inbound' | 'outbound',
+    peerIp: string,
+    localIp: string,
+    handle: unknown,
+  ): Link {
+    const inbound = direction === 'inbound';
     const createdAt = this.context.now;
     return {
       node,
@@ -44,7 +51,7 @@ export class Links {
 
   /** Opens an extra link to an address that the node may have. */
   probe(node: ClusterNode, ip: string, busPort: number): Link {
-    const link: Link = { ...this.#link(node, false, ip, '', null), probe: true };
+    const link: Link = { ...this.#link(node, 'outbound', ip, '', null), probe: true };
     this.context.world.connect(link, ip, busPort);
     return link;
   }
@@ -156,7 +163,8 @@ export class Links {
     context.table.setAddress(node, ip, tcpPort, tlsPort, busPort);
     node.flags &= ~Flag.noaddr;
     context.notice(`Address updated for node ${context.name(node)}, now ${ip}:${context.table.port(node)}`);
-    if (context.myself.isReplica && context.myself.primary === node) this.roles.replicate(node, false, true);
+    if (context.myself.isReplica && context.myself.primary === node)
+      this.roles.replicate(node, 'new-address');
     context.pendingWork.slots = true;
     context.saveAndUpdateState();
     return true;
@@ -214,7 +222,7 @@ export class Links {
     // An inbound link shows that the node is up, so the backoff does not apply.
     if (node.inbound === null && backingOff) return;
     node.connectAttempt = now;
-    node.link = this.#link(node, false, node.ip, '', null);
+    node.link = this.#link(node, 'outbound', node.ip, '', null);
     context.world.connect(node.link, node.ip, node.busPort);
   }
 

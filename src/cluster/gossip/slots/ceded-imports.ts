@@ -43,11 +43,10 @@ export class CededImports {
           'my importing source for the slot.',
       );
       table.importing.delete(slot);
-      context.setOwner(slot, myself);
     }
+    context.slots.serve(ceded.map(([slot]) => slot));
     context.bumpEpoch();
     context.saveAndUpdateState(true);
-    context.pendingWork.slots = context.pendingWork.broadcast = true;
   }
 
   #isCeded(slot: number, source: ClusterNode): boolean {

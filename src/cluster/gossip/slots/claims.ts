@@ -1,5 +1,5 @@
 /**
- * Applies a primary's slot claim, received in its own message or in an UPDATE about it. For each slot, the newer epoch wins.
+ * Applies a primary's slot claim, received in its own message or in an UPDATE about it. claim-rule.ts decides each slot.
  * Also updates open slots, deletes the keys of lost slots, and changes our role if necessary.
  */
 
@@ -7,6 +7,7 @@ import type { ClusterNode } from '../../view/node.js';
 import { bitmapHas, countOf, type SlotRange } from '../../view/slot-set.js';
 import { type BusContext, sameShard } from '../context.js';
 import type { Roles } from '../failover/roles.js';
+import { claimWins, type Standing } from './claim-rule.js';
 
 export class Claims {
   constructor(
@@ -32,8 +33,7 @@ export class Claims {
     for (const [first, last] of primary.slots.missing(slots)) {
       for (let slot = first; slot <= last; slot++) {
         if (!table.isUnclaimed(slot) && table.owner(slot)!.configEpoch >= primary.configEpoch) continue;
-        context.setOwner(slot, primary);
-        table.unclaim(slot);
+        context.setOwnersUnclaimed(slot, slot, primary);
         context.saveAndUpdateState(true);
       }
     }
@@ -71,6 +71,7 @@ class Claim {
   /** The primary of our shard: this node, or the one it replicates. */
   readonly #ours: ClusterNode | null;
   readonly #sameShard: boolean;
+  readonly #isReplaced: boolean;
   /** The slots that this node loses to the claim. */
   readonly #given: SlotRange[] = [];
   #claimed = 0;
@@ -86,6 +87,7 @@ class Claim {
   ) {
     this.#ours = context.myPrimary;
     this.#sameShard = sameShard(claimer, context.myself);
+    this.#isReplaced = context.table.rivalEpoch(claimer) > epoch;
   }
 
   run(): void {
@@ -119,10 +121,9 @@ class Claim {
     if (!this.#sameShard || old === null || old === claimer || old.configEpoch >= this.epoch) return;
     // A second primary in the shard, with slots of its own, has not replaced the old one.
     if (this.#lost === 0 && this.#claimed > 0) return;
-    const left = [...context.table.unclaimedOf(old), ...context.offered];
+    const left = [...context.table.unclaimedOf(old), ...context.slots.handovers];
     for (const slot of left) {
-      context.setOwner(slot, claimer);
-      context.table.unclaim(slot);
+      context.setOwnersUnclaimed(slot, slot, claimer);
       context.saveAndUpdateState(true);
       this.#lost++;
       if (old === context.myself) this.#given.push([slot, slot]);
@@ -134,15 +135,15 @@ class Claim {
    * open (migrating or importing) slot is a run of its own.
    */
   #endOfRun(first: number, end: number): number {
-    const { granted, table } = this.context;
+    const { slots, table } = this.context;
     const { migrating, importing } = table;
     const isOpen = (slot: number) => migrating.has(slot) || importing.has(slot);
     if (isOpen(first)) return first;
     const runEnd = table.endOfRun(first, end);
-    if (granted.size + migrating.size + importing.size === 0) return runEnd;
-    const grant = granted.get(first);
+    if (!slots.hasHandovers && migrating.size + importing.size === 0) return runEnd;
+    const state = slots.stateOf(first);
     let last = first;
-    while (last < runEnd && granted.get(last + 1) === grant && !isOpen(last + 1)) last++;
+    while (last < runEnd && slots.stateOf(last + 1) === state && !isOpen(last + 1)) last++;
     return last;
   }
 
@@ -151,18 +152,14 @@ class Claim {
     const { context, claimer } = this;
     const { table } = context;
     const owner = table.owner(first);
-    const unclaimed = table.isUnclaimed(first);
-    const granted = this.#granted(first);
-    if (!unclaimed && owner!.configEpoch >= this.epoch && !granted) return;
-    // A replaced primary of any shard may restart with its old claims. Those must not win a slot that our
-    // shard has offered or holds in doubt: a replica that gave up the slot would delete its keys when
-    // promoted.
-    if (owner !== null && owner === this.#ours && owner.configEpoch >= this.epoch) {
-      if (this.#sameShard && owner === context.myself) return;
-      if (!granted && table.rivalEpoch(claimer) > this.epoch && !this.#wasHandedOver(owner, first, last))
-        return;
-    }
-    if (!unclaimed && !sameShard(owner!, claimer)) this.#extendRun(first, last, owner!);
+    const wins = claimWins(this.#standing(first, last), {
+      isNewer: owner === null || this.epoch > owner.configEpoch,
+      fromOurShard: this.#sameShard,
+      fromReplacedPrimary: this.#isReplaced,
+      redeemsGrant: this.#redeemsGrant(first),
+    });
+    if (!wins) return;
+    if (!table.isUnclaimed(first) && !sameShard(owner!, claimer)) this.#extendRun(first, last, owner!);
     if (owner === context.myself) this.#given.push([first, last]);
     if (owner !== null && owner === this.#ours) this.#lost += last - first + 1;
     // A slot that is migrated key by key needs no fsync: if we lose the change, the claimer repeats its
@@ -170,7 +167,6 @@ class Claim {
     // loss. If its new owner had meanwhile offered it to a third shard, no node would claim it, and we would
     // take it back without its keys.
     const given = table.migrating.get(first) === claimer;
-    if (context.granted.size > 0) for (let slot = first; slot <= last; slot++) context.granted.delete(slot);
     this.#endMoves(first);
     context.setOwners(first, last, claimer);
     context.pendingWork.state = true;
@@ -180,23 +176,30 @@ class Claim {
     else context.saveLater();
   }
 
+  /** The standing of a run of slots (see #endOfRun). */
+  #standing(first: number, last: number): Standing {
+    const { table, slots, world } = this.context;
+    const owner = table.owner(first);
+    if (owner === null) return 'unassigned';
+    const own = slots.stateOf(first);
+    if (own !== null) return own.kind;
+    if (!table.isUnclaimed(first)) return 'claimed';
+    if (owner !== this.#ours) return 'ceded';
+    // Our primary has completed the handover if it is working, withholds nothing, and has deleted the keys.
+    const mayHold = owner.failed || owner.withholds || world.slotsWithKeys([[first, last]]).length > 0;
+    return mayHold ? 'withheld' : 'ceded';
+  }
+
   /**
    * Whether we granted the slot to the claimer, or to the primary that the claimer replaced. A target takes
    * slots with an epoch newer than ours at the grant. Any other claim is stale: it comes from a former owner
    * that has lost its disk.
    */
-  #granted(slot: number): boolean {
-    const granted = this.context.granted.get(slot);
-    if (granted === undefined || this.epoch <= granted.epoch) return false;
-    const node = this.context.table.find(granted.id);
+  #redeemsGrant(slot: number): boolean {
+    const own = this.context.slots.stateOf(slot);
+    if (own?.kind !== 'granted' || this.epoch <= own.epoch) return false;
+    const node = this.context.table.find(own.target);
     return node !== undefined && (node === this.claimer || sameShard(node, this.claimer));
-  }
-
-  /** Whether our primary has completed the handover of these slots, which a replica may have missed on the bus. */
-  #wasHandedOver(owner: ClusterNode, first: number, last: number): boolean {
-    const { myself, world } = this.context;
-    if (owner === myself || owner.failed || owner.withholds) return false;
-    return world.slotsWithKeys([[first, last]]).length === 0;
   }
 
   /** Updates an open slot. A claim from another shard is an operator's decision; one from the same shard is a failover. */
@@ -278,8 +281,7 @@ class Claim {
           'Configuration change detected. Reconfiguring myself as a replica of node ' +
             `${context.name(leader)} in shard ${leader.shardId}`,
         );
-        // Within the shard, the replication history is shared and open slots stay open.
-        this.roles.follow(leader, !this.#sameShard, !this.#sameShard);
+        this.roles.follow(leader, this.#sameShard ? 'same-shard' : 'other-shard');
         context.saveAndUpdateState(true);
         context.pendingWork.broadcast = true;
       } else if (myself.isPrimary && this.#claimed >= this.#lost) {

@@ -2,8 +2,6 @@
  * Slots that our shard may have handed to another shard (handover.ts): we replaced the source, restarted, or got no answer to
  * a grant. If the target took them, it has accepted writes since. So we neither serve nor claim them until the grant has
  * expired and every primary has answered a ping without claiming them.
- *
- * The table marks them as ours but unclaimed, so that any claim to them wins.
  */
 
 import type { ClusterNode } from '../../view/node.js';
@@ -39,9 +37,8 @@ export class DoubtfulSlots {
   /** Puts slots in doubt whose grant has expired without an answer. */
   add(slots: readonly number[]): void {
     const { context } = this;
-    for (const slot of slots) if (context.myself.slots.has(slot)) context.table.unclaim(slot);
+    context.slots.holdInDoubt(slots.filter((slot) => context.myself.slots.has(slot)));
     this.#inquire(this.#inquiry?.notBefore ?? context.now);
-    context.pendingWork.slots = true;
   }
 
   #inquire(notBefore: number): void {
@@ -56,7 +53,7 @@ export class DoubtfulSlots {
   /** Called every 100 ms. */
   tick(): void {
     const { table, myself, now, settings } = this.context;
-    const slots = table.unclaimedOf(myself);
+    const slots = this.context.slots.inDoubt;
     if (slots.length === 0 || myself.isReplica) {
       this.#inquiry = null;
     } else if (this.#inquiry === null) {
@@ -91,8 +88,7 @@ export class DoubtfulSlots {
       context.currentEpoch++;
       context.bumpEpoch();
     }
-    for (const slot of slots) context.setOwner(slot, myself);
+    context.slots.serve(slots);
     context.saveAndUpdateState(true);
-    context.pendingWork.broadcast = true;
   }
 }

@@ -29,17 +29,16 @@ export class Handover {
   /** Offers the slots. Returns the reason why they cannot be granted yet, or null. Call it repeatedly until it returns null. */
   offer(slots: readonly number[], target: ClusterNode): string | null {
     const { context } = this;
-    const { offered, table } = context;
     if (context.manual.pending) {
       this.revoke(slots);
       return 'a manual failover is in progress';
     }
     if (context.frozen) return 'the cluster is changing to durable-replication';
-    if (table.unclaimed.count > 0 && slots.some((slot) => table.isUnclaimed(slot))) {
-      return 'the outcome of an earlier migration of these slots is unknown';
-    }
-    if (!offered.has(slots[0]!)) {
-      for (const slot of slots) offered.add(slot);
+    const states = new Set(slots.map((slot) => context.slots.stateOf(slot)?.kind));
+    if (states.has(undefined)) return 'the slots are no longer owned by this node';
+    if (states.has('in-doubt')) return 'the outcome of an earlier migration of these slots is unknown';
+    if (states.has('served')) {
+      context.slots.offer(slots);
       this.#barrier = new PingBarrier(context, this.sender);
       context.save(true);
     }
@@ -62,22 +61,14 @@ export class Handover {
 
   /** From now on a claim from the target's shard is accepted, even if we get a newer epoch meanwhile. */
   grant(slots: readonly number[], target: ClusterNode): void {
-    const { granted, myself } = this.context;
-    const grant = { id: target.id, epoch: myself.configEpoch };
-    for (const slot of slots) granted.set(slot, grant);
+    this.context.slots.grant(slots, target);
   }
 
   /** Ends the offer and the grant. */
   revoke(slots: readonly number[]): void {
     const { context } = this;
-    const { granted, offered, myself } = context;
-    const before = offered.count;
-    for (const slot of slots) {
-      granted.delete(slot);
-      offered.delete(slot);
-    }
-    if (offered.count === before) return;
+    if (!context.slots.revoke(slots)) return;
     context.save();
-    this.sender.broadcastPong((node) => node.primary === myself);
+    this.sender.broadcastPong((node) => node.primary === context.myself);
   }
 }
