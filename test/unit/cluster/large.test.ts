@@ -1,9 +1,9 @@
 /** The shortcuts that keep a large cluster cheap must not change what a node saves, announces or serves. */
 import { describe, expect, test } from 'vitest';
-import { NOTHING_ANNOUNCED } from '../../../src/cluster/bus/extensions.js';
-import { ClusterNode } from '../../../src/cluster/bus/node.js';
-import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/cluster/bus/wire.js';
 import { ClusterMapWriter } from '../../../src/cluster/map.js';
+import { ClusterNode } from '../../../src/cluster/view/node.js';
+import { NOTHING_ANNOUNCED } from '../../../src/cluster/wire/extensions.js';
+import { Flag, GOSSIP_ENTRY, MessageType } from '../../../src/cluster/wire/wire.js';
 import type { NativeServer } from '../../../src/native/addon.js';
 import { Harness, id, type Member, slotRange } from './harness.js';
 
@@ -92,9 +92,9 @@ test('a new epoch is announced in one short message that all but our replicas sh
 describe('the slot map', () => {
   function mayWaitAfter(harness: Harness, change: (harness: Harness) => unknown): boolean {
     const map = new ClusterMapWriter({ cluster: { setMap: () => {} } } as unknown as NativeServer);
-    map.write(harness.bus, 'ip');
+    map.write(harness.bus.view, 'ip');
     change(harness);
-    return map.mayWait(harness.bus);
+    return map.mayWait(harness.bus.view);
   }
   const move = (slot: number, to: string) => (harness: Harness) =>
     harness.bus.table.setOwners(slot, slot, harness.node(to));
