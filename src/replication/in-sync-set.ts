@@ -31,7 +31,7 @@ export interface InSyncPolicy {
 }
 
 /** A client ID that no replica has. Waiting for it blocks all commits. */
-const NO_CLIENT = 0;
+export const NO_CLIENT = 0;
 /** A replica that lags by more than this, in ms, would slow the writers too much by joining. */
 const MAX_JOIN_LAG = 1000;
 /**

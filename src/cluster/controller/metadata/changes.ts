@@ -53,7 +53,8 @@ export type Change =
   | { readonly type: 'close-move'; readonly id: string }
   | { readonly type: 'mark-used'; readonly used: boolean }
   | { readonly type: 'dissolve'; readonly into: Contact }
-  | { readonly type: 'absorb'; readonly image: Image }
+  /** `id`: the cluster that has ended. */
+  | { readonly type: 'absorb'; readonly id: string; readonly image: Image }
   /** The sender's last record of its shard in an earlier generation. */
   | { readonly type: 'confirm'; readonly shard: ShardRecord }
   | { readonly type: 'command'; readonly number: number; readonly command: Command };

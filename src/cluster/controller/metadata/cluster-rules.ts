@@ -15,9 +15,6 @@ import {
   voterKey,
 } from './state.js';
 
-/** A term that no earlier generation can have reached, so that TAKEOVER wins over its elections. */
-const TERMS_PER_GENERATION = 1000;
-
 export interface Founder {
   readonly id: string;
   readonly process: string;
@@ -116,11 +113,11 @@ export function newGeneration(newest: Image, id: string, founder: Founder): Imag
   const generation = { number: state.header.generation.number + 1, id };
   draft.header = { ...draft.header, generation, successor: null };
   draft.closeMoves(() => true);
-  for (const shard of state.shards.values()) draft.updateShard(shard.id, { unconfirmed: shard.nodes });
+  for (const { id, nodes, term, version } of state.shards.values())
+    draft.shards.put({ ...state.shards.get(id)!, unconfirmed: nodes, inherited: { term, version } });
   const incarnation = node.incarnation + 1;
   draft.updateNode(node.id, { ...founder, incarnation, health: 'up', command: 0, refusal: null });
-  const shard = draft.shardOf(node);
-  beginTerm(draft, { ...shard, term: shard.term + TERMS_PER_GENERATION }, node.id, [], []);
+  beginTerm(draft, draft.shardOf(node), node.id, [], []);
   state.write(draft.patch!);
   return { ...state.image, index: state.index + 1, voters: [voterKey(node.id, founder.description.file)] };
 }
@@ -131,22 +128,19 @@ export function confirm(draft: Draft, sender: NodeRecord, { shard: theirs }: Cha
   if (!ours.unconfirmed.includes(sender.id)) return null;
   const isOurs = (id: string) => ours.nodes.includes(id);
   const isComparable = theirs.id === ours.id && isOurs(theirs.primary);
-  const lead = isComparable ? theirs.term - ours.term || theirs.version + 1 - ours.version : -1;
-  if (lead > 0) {
-    const { primary, led, term, version } = theirs;
+  const { primary, led, term, version } = theirs;
+  if (isComparable && (term - ours.inherited.term || version - ours.inherited.version) > 0) {
     const inSync = theirs.inSync.filter(isOurs);
     const candidates = theirs.candidates.filter(isOurs);
     const epoch = primary === ours.primary ? ours.epoch : draft.nextEpoch();
-    draft.updateShard(ours.id, { primary, led, term, version, epoch, inSync, candidates });
+    const inherited = { term, version };
+    draft.updateShard(ours.id, { primary, led, term, version, epoch, inSync, candidates, inherited });
     const confirmed = draft.shards.all.filter(({ unconfirmed }) => unconfirmed.length === 0);
-    const kept = confirmed.reduce((all: Slots, { slots }) => union(all, slots), []);
-    const slots = subtract(theirs.slots, kept);
+    const slots = confirmed.reduce((left: Slots, shard) => subtract(left, shard.slots), theirs.slots);
     release(draft, union(ours.slots, slots), false);
     acquire(draft, ours.id, slots);
   }
-  const isFinal = isComparable && theirs.term >= ours.term && isLedBy(theirs, sender.id);
-  // The version stays, because later reports are compared with it.
-  const unconfirmed = isFinal ? [] : without(ours.unconfirmed, sender.id);
-  draft.shards.put({ ...draft.shardOf(sender), unconfirmed });
+  const isFinal = isComparable && term >= ours.term && isLedBy(theirs, sender.id);
+  draft.updateShard(ours.id, { unconfirmed: isFinal ? [] : without(ours.unconfirmed, sender.id) });
   return null;
 }

@@ -24,6 +24,7 @@ export function newShard(id: string, primary: string, epoch: number): ShardRecor
     slots: [],
     ceded: [],
     unconfirmed: [],
+    inherited: { term: 0, version: 0 },
   };
 }
 

@@ -66,6 +66,8 @@ export interface ShardRecord {
   readonly ceded: Slots;
   /** After a new generation has begun: the nodes that may know a newer record. The shard does not change until there are none. */
   readonly unconfirmed: readonly string[];
+  /** The newest record of an earlier generation that this one continues. */
+  readonly inherited: { readonly term: number; readonly version: number };
 }
 
 /** An atomic slot migration that may be handed over. `source` and `target` are shards. */

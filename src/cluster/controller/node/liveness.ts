@@ -1,0 +1,115 @@
+/** The leader's knowledge of the other processes: their heartbeats and reports, and what answers at their addresses. */
+import type { Report } from '../metadata/election.js';
+import type { Health, NodeRecord } from '../metadata/state.js';
+import type { Peers } from './peers.js';
+import type { Store } from './store.js';
+import { failureTimeout, heartbeatInterval, TICK } from './timing.js';
+import type { Connection, ControllerWorld } from './world.js';
+
+/** The time that nodes get to find a new leader, in ms, however long they have been silent. */
+const GRACE = 2000;
+/** A node that has missed so many heartbeats is probed. */
+const LATE = 1.5;
+
+interface Process {
+  heardAt: number;
+  /** Null until its first heartbeat to this leader. */
+  report: Report | null;
+  connection: Connection | null;
+  probeAt: number;
+  probes: number;
+  isDead: boolean;
+}
+
+export class Liveness {
+  /** By process ID. */
+  readonly #processes = new Map<string, Process>();
+
+  /** `silentSince`: when we last knew that the nodes had a leader. */
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly peers: Peers,
+    silentSince: number,
+  ) {
+    const timeout = failureTimeout(world.settings.nodeTimeout);
+    const heardAt = Math.max(silentSince, world.now() - timeout + Math.min(timeout, GRACE));
+    for (const { process } of store.state.nodes.values()) this.#of(process).heardAt = heardAt;
+  }
+
+  /** Returns true if the heartbeat may allow a new decision. */
+  heard(id: string, connection: Connection, report: Report): boolean {
+    const process = this.#of(id);
+    const old = process.report;
+    const isNews = process.isDead || old?.stoppedIn !== report.stoppedIn || old.complete !== report.complete;
+    Object.assign(process, { heardAt: this.world.now(), report, connection, isDead: false, probes: 0 });
+    return isNews;
+  }
+
+  closed(id: string, connection: Connection): void {
+    const process = this.#processes.get(id);
+    if (process?.connection !== connection) return;
+    process.connection = null;
+    process.probeAt = 0;
+  }
+
+  /** The node's recorded address has refused a connection, or another process has answered there. */
+  vacated(node: NodeRecord): void {
+    const process = this.#of(node.process);
+    if (this.#isLate(process)) process.isDead = true;
+  }
+
+  excuseSilence(stall: number): void {
+    for (const process of this.#processes.values())
+      process.heardAt = Math.min(this.world.now(), process.heardAt + stall);
+  }
+
+  healthOf(node: NodeRecord): Health {
+    if (node.process === this.store.process) return 'up';
+    const { heardAt, report, connection, isDead } = this.#of(node.process);
+    if (this.world.now() - heardAt > failureTimeout(this.world.settings.nodeTimeout)) return 'failed';
+    const hasLeft = node.description.leaving && report !== null && connection === null;
+    const isOurPredecessor = node.id === this.store.id && this.store.state.nodes.size === 1;
+    if (isDead || hasLeft || isOurPredecessor) return node.health === 'failed' ? 'failed' : 'gone';
+    return report === null ? node.health : 'up';
+  }
+
+  reportOf(node: NodeRecord): Report | undefined {
+    return node.health === 'up' ? (this.#processes.get(node.process)?.report ?? undefined) : undefined;
+  }
+
+  isLive(node: NodeRecord): boolean {
+    return this.reportOf(node) !== undefined && !this.#isLate(this.#of(node.process));
+  }
+
+  /** Probes the silent nodes, which also tells them who leads. */
+  probe(): void {
+    const { store, world } = this;
+    const now = world.now();
+    const recorded = new Set<string>();
+    for (const { id, process: processId, description } of store.state.nodes.values()) {
+      recorded.add(processId);
+      const process = this.#of(processId);
+      if (processId === store.process || now < process.probeAt || !this.#isLate(process)) continue;
+      process.probeAt = now + Math.min(TICK * ++process.probes, heartbeatInterval(world.settings.nodeTimeout));
+      if (description.ip !== '') this.peers.sendTo(description, id, { type: 'probe' });
+    }
+    for (const [id, { connection }] of this.#processes)
+      if (connection === null && !recorded.has(id)) this.#processes.delete(id);
+  }
+
+  #isLate({ connection, heardAt }: Process): boolean {
+    const interval = heartbeatInterval(this.world.settings.nodeTimeout);
+    return connection === null || this.world.now() - heardAt > LATE * interval + TICK;
+  }
+
+  #of(id: string): Process {
+    let process = this.#processes.get(id);
+    if (process === undefined) {
+      const heardAt = this.world.now();
+      process = { heardAt, report: null, connection: null, probeAt: 0, probes: 0, isDead: false };
+      this.#processes.set(id, process);
+    }
+    return process;
+  }
+}

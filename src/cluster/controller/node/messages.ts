@@ -1,0 +1,49 @@
+/** The messages between the nodes of a durable cluster. An answer returns on the connection of its question. */
+import type { Change } from '../metadata/changes.js';
+import type { Rank } from '../metadata/cluster-rules.js';
+import type { Report } from '../metadata/election.js';
+import type { BusAddress, Generation, Image, LogEntry, Patch } from '../metadata/state.js';
+import type { RaftMessage } from '../raft/types.js';
+
+export type Message =
+  /** `image` comes with a snapshot. */
+  | { readonly type: 'raft'; readonly raft: RaftMessage<Patch>; readonly image: Image | null }
+  /** To the leader, which answers `update`. Another node answers `redirect`. `index`: the last applied entry. */
+  | { readonly type: 'heartbeat'; readonly index: number; readonly report: Report }
+  | { readonly type: 'request'; readonly change: Change }
+  /** Committed entries, or the whole state. `offsets`: the replication offsets of some nodes, for CLUSTER SHARDS. */
+  | {
+      readonly type: 'update';
+      readonly entries: readonly LogEntry[];
+      readonly image: Image | null;
+      readonly offsets: readonly (readonly [node: string, offset: number])[];
+    }
+  | { readonly type: 'redirect'; readonly leader: string | null }
+  /** From the leader to a silent node's address. The envelope of `present` tells which process is there. */
+  | { readonly type: 'probe' }
+  | { readonly type: 'present' }
+  | { readonly type: 'want-state' }
+  | { readonly type: 'state'; readonly image: Image }
+  /** CLUSTER MEET, and its answer. */
+  | { readonly type: 'meet'; readonly rank: Rank }
+  | { readonly type: 'met'; readonly rank: Rank }
+  /** The last state of a cluster that has ended. Answered with `state` once it is absorbed. */
+  | { readonly type: 'join'; readonly image: Image }
+  /** The answer of a node that runs gossip. `ended`: the last cluster that it has seen return to gossip. */
+  | { readonly type: 'gossip'; readonly ended: string | null }
+  /** CLUSTER FAILOVER, from a replica to its primary. */
+  | { readonly type: 'switch-to-me' }
+  | { readonly type: 'abort-migration'; readonly name: string; readonly reason: string };
+
+export type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
+
+/** The address is the sender's. Its `ip` is '' if the receiver should take that of the connection. */
+export interface Envelope extends BusAddress {
+  readonly cluster: string;
+  readonly generation: Generation;
+  readonly from: string;
+  readonly process: string;
+  /** The node that the sender expects at this address; '' for any. */
+  readonly to: string;
+  readonly message: Message;
+}

@@ -1,0 +1,179 @@
+/** Connections to other nodes, opened on demand and closed when idle. A message that cannot be sent is dropped. */
+import type { BusAddress } from '../metadata/state.js';
+import type { Envelope, Message } from './messages.js';
+import type { Store } from './store.js';
+import { answerTimeout } from './timing.js';
+import type { Connection, ControllerWorld } from './world.js';
+
+/** Messages to this node itself take this connection. */
+export const LOOPBACK: Connection = { inbound: true, peerIp: '', localIp: '' };
+
+const FIRST_BACKOFF = 25;
+const LONGEST_BACKOFF = 1000;
+/** In answer timeouts. The side that has accepted a connection waits longer. */
+const OUTBOUND_IDLE = 4;
+const INBOUND_IDLE = 60_000;
+const UNANSWERED: readonly Message['type'][] = ['request', 'join', 'switch-to-me', 'abort-migration'];
+
+/** The far end of an outbound connection. */
+export interface Destination {
+  /** '' for any node. */
+  readonly node: string;
+  /** Null: wherever the node is. */
+  readonly address: BusAddress | null;
+}
+
+interface Route extends Destination {
+  connection: Connection | null;
+  /** The process that has answered on the connection. */
+  process: string | null;
+  /** The connections in a row that got no answer. It selects the next address. */
+  failures: number;
+  notBefore: number;
+  usedAt: number;
+  askedAt: number | null;
+}
+
+export class Peers {
+  /** By node ID, or by node ID and address. */
+  readonly #routes = new Map<string, Route>();
+  readonly #outbound = new Map<Connection, Route>();
+  /** When each inbound connection last had a message. */
+  readonly #inbound = new Map<Connection, number>();
+  /** Where nodes have connected from that are not at their recorded addresses, as after a restart. */
+  readonly #learned = new Map<string, BusAddress>();
+  #loopback: Envelope[] = [];
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+  ) {}
+
+  send(node: string, message: Message): void {
+    if (node === this.store.id) this.reply(LOOPBACK, message);
+    else this.#sendOn(this.#route(node, { node, address: null }), message);
+  }
+
+  sendTo(address: BusAddress, node: string, message: Message): void {
+    this.#sendOn(this.#route(`${node} ${address.ip} ${address.busPort}`, { node, address }), message);
+  }
+
+  reply(connection: Connection, message: Message): void {
+    if (connection === LOOPBACK) this.#loopback.push(this.#envelope('', message));
+    else this.world.send(connection, this.#envelope('', message));
+  }
+
+  takeLoopback(): Envelope[] {
+    const envelopes = this.#loopback;
+    this.#loopback = [];
+    return envelopes;
+  }
+
+  destinationOf(connection: Connection): Destination | undefined {
+    return this.#outbound.get(connection);
+  }
+
+  /** Whether the far end has answered on this outbound connection. */
+  hasAnswered(connection: Connection): boolean {
+    return (this.#outbound.get(connection)?.process ?? null) !== null;
+  }
+
+  /** Called for each message from the node that the connection was meant for. */
+  heard(connection: Connection, { from, process, ip, busPort }: Envelope): void {
+    if (connection === LOOPBACK) return;
+    const own = this.#outbound.get(connection);
+    if (own !== undefined) {
+      own.process = process;
+      own.askedAt = null;
+      return;
+    }
+    this.#inbound.set(connection, this.world.now());
+    const record = this.store.state.nodes.get(from);
+    if (record === undefined) return;
+    this.#learned.set(from, { ip: ip || connection.peerIp, busPort });
+    // Our connection may lead to a dead process, or to a copy of the node.
+    const route = this.#routes.get(from);
+    if (route?.connection && route.process !== null && route.process !== process && record.process === process)
+      this.close(route.connection);
+  }
+
+  close(connection: Connection): void {
+    if (connection === LOOPBACK) return;
+    this.forget(connection);
+    this.world.close(connection);
+  }
+
+  /** The connection has ended. */
+  forget(connection: Connection): void {
+    this.#inbound.delete(connection);
+    const route = this.#outbound.get(connection);
+    if (route === undefined) return;
+    this.#outbound.delete(connection);
+    route.failures = route.process === null ? route.failures + 1 : 0;
+    const backoff = route.failures === 0 ? 0 : FIRST_BACKOFF * 2 ** Math.min(route.failures - 1, 8);
+    route.notBefore = this.world.now() + Math.min(backoff, LONGEST_BACKOFF);
+    route.connection = route.process = route.askedAt = null;
+  }
+
+  /** Returns the connections that are idle, or have left a question unanswered. */
+  expired(): Connection[] {
+    const now = this.world.now();
+    const timeout = answerTimeout(this.world.settings.nodeTimeout);
+    const expired: Connection[] = [];
+    for (const [key, { connection, usedAt, askedAt }] of this.#routes) {
+      const isIdle = now - usedAt > OUTBOUND_IDLE * timeout;
+      if (connection === null && isIdle) this.#routes.delete(key);
+      else if (connection !== null && (isIdle || now - (askedAt ?? now) > timeout)) expired.push(connection);
+    }
+    for (const [connection, heardAt] of this.#inbound) if (now - heardAt > INBOUND_IDLE) expired.push(connection);
+    for (const node of this.#learned.keys()) if (!this.store.state.nodes.has(node)) this.#learned.delete(node);
+    return expired;
+  }
+
+  /** After a stall of this process, answers may be waiting to be read. */
+  excuseSilence(): void {
+    for (const route of this.#outbound.values()) if (route.askedAt !== null) route.askedAt = this.world.now();
+  }
+
+  #route(key: string, destination: Destination): Route {
+    let route = this.#routes.get(key);
+    if (route === undefined) {
+      route = { ...destination, connection: null, process: null, failures: 0, notBefore: 0, usedAt: 0, askedAt: null };
+      this.#routes.set(key, route);
+    }
+    return route;
+  }
+
+  #sendOn(route: Route, message: Message): void {
+    const now = this.world.now();
+    route.usedAt = now;
+    if (route.connection === null) {
+      const addresses = route.address === null ? this.#addressesOf(route.node) : [route.address];
+      const address = addresses[route.failures % addresses.length];
+      if (address === undefined || now < route.notBefore) return;
+      route.connection = this.world.connect(address.ip, address.busPort);
+      this.#outbound.set(route.connection, route);
+    }
+    if (!UNANSWERED.includes(message.type)) route.askedAt ??= now;
+    this.world.send(route.connection, this.#envelope(route.node, message));
+  }
+
+  #addressesOf(node: string): BusAddress[] {
+    const recorded = this.store.state.nodes.get(node)?.description;
+    if (recorded === undefined) return [];
+    const addresses: BusAddress[] = recorded.ip === '' ? [] : [recorded];
+    const learned = this.#learned.get(node);
+    if (learned !== undefined && (learned.ip !== recorded.ip || learned.busPort !== recorded.busPort))
+      addresses.push(learned);
+    const { hostname } = recorded.announced;
+    if (hostname !== '') addresses.push({ ip: hostname, busPort: recorded.busPort });
+    return addresses;
+  }
+
+  #envelope(to: string, message: Message): Envelope {
+    const { id: from, process, state } = this.store;
+    const { cluster, generation } = state.header;
+    const { ip, busPort } = this.world.settings.description;
+    return { cluster, generation, from, process, to, ip, busPort, message };
+  }
+}

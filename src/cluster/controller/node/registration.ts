@@ -1,0 +1,81 @@
+/** Gets this process its start entry, and keeps the node's record equal to its description. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Description } from '../metadata/state.js';
+import type { Session } from './session.js';
+import type { Store } from './store.js';
+import type { Connection, ControllerWorld } from './world.js';
+
+const MAX_PROCESSES = 64;
+
+function isLoopback(ip: string): boolean {
+  return ip.startsWith('127.') || ip === '::1';
+}
+
+export class Registration {
+  /** Our address on a connection with another node; '' until there was one. */
+  #localIp = '';
+  #hasWarned = false;
+  #askedAt: number | null = null;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly session: Session,
+  ) {}
+
+  /** `intact`: the files had every write that the last process acknowledged. */
+  loaded(intact: boolean): void {
+    const { store } = this;
+    const { copy, processes } = store.local;
+    if (store.isRegistered) return;
+    const complete = copy.complete && intact;
+    store.update({ processes: [...processes, store.process].slice(-MAX_PROCESSES), copy: { ...copy, complete } });
+    store.save();
+  }
+
+  /** A node on the same host may reach us at a loopback address, which other nodes cannot use. */
+  learnAddress({ localIp }: Connection): void {
+    const known = this.#localIp || (this.store.myself?.description.ip ?? '');
+    const isWorse = isLoopback(localIp) && known !== '' && !isLoopback(known);
+    const isBetter = isLoopback(this.#localIp) && !isLoopback(localIp);
+    if (localIp !== '' && !isWorse && (this.#localIp === '' || isBetter)) this.#localIp = localIp;
+  }
+
+  describe(leaving: boolean): Description {
+    const { description } = this.world.settings;
+    const ip = description.ip || this.#localIp || (this.store.myself?.description.ip ?? '');
+    return { ...description, ip, file: this.store.local.file, leaving };
+  }
+
+  update(leaving: boolean): void {
+    const { session, store } = this;
+    const { myself, myShard, local } = store;
+    if (myself === undefined || myShard === undefined) return;
+    const description = this.describe(leaving);
+    if (myShard.unconfirmed.length > 0) {
+      if (myShard.unconfirmed.includes(store.id)) session.ask({ type: 'confirm', shard: local.inherited ?? myShard });
+    } else if (store.isRegistered) {
+      this.#askedAt = null;
+      if (local.processes.length !== 1) store.update({ processes: [store.process] });
+      if (!isDeepStrictEqual(description, myself.description)) session.ask({ type: 'describe', description });
+    } else if (session.isConnected) {
+      // Another process has held our node ID since this file was written, and may have acknowledged more.
+      if (local.copy.complete && !local.processes.includes(myself.process))
+        store.update({ copy: { ...local.copy, complete: false } });
+      session.ask({ type: 'start', description, replaces: myself.incarnation });
+      this.#warnOfTwin(myself.description);
+    }
+  }
+
+  #warnOfTwin({ ip, tcpPort, tlsPort }: Description): void {
+    const { world } = this;
+    this.#askedAt ??= world.now();
+    if (this.#hasWarned || world.now() - this.#askedAt <= 2 * world.settings.nodeTimeout) return;
+    this.#hasWarned = true;
+    world.log(
+      'warning',
+      `Another process holds this node's ID, at ${ip}:${tcpPort || tlsPort}. Not serving until it stops. ` +
+        'To use this directory as a copy, remove the cluster configuration file.',
+    );
+  }
+}

@@ -1,0 +1,77 @@
+/** A replica during one term and incarnation: it follows the primary, and guards its data against a full sync. */
+import { holdersOf, type NodeRecord, type ShardRecord } from '../metadata/state.js';
+import { copyIdOf } from './primary.js';
+import type { Session } from './session.js';
+import type { Store } from './store.js';
+import type { ControllerWorld } from './world.js';
+
+/** The primary may apply its election a moment after we do, so the first attempts come quickly. In ms. */
+const FIRST_RETRY = 4;
+/** From here on replication retries by itself. */
+const LAST_RETRY = 1000;
+
+export class Replica {
+  #address = '';
+  #hasPresented = false;
+  /** An entry that makes us a member may be on its way: we have acknowledged in this term, or asked to be promoted. */
+  #mayBeAdded = false;
+  #needsFullSync = false;
+  #retryDelay = FIRST_RETRY;
+  #retryAt = 0;
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly session: Session,
+  ) {}
+
+  get isBusy(): boolean {
+    return !this.#hasPresented || this.#needsFullSync || this.world.data.link() !== 'synced';
+  }
+
+  keepData(): void {
+    this.#mayBeAdded = true;
+  }
+
+  /** Whether a full sync may discard the data now. If not, asks for a new incarnation, in which it may. */
+  permitFullSync(): boolean {
+    const { id, myShard } = this.store;
+    this.#needsFullSync = this.#mayBeAdded || myShard === undefined || holdersOf(myShard).includes(id);
+    return !this.#needsFullSync;
+  }
+
+  update({ incarnation }: NodeRecord, shard: ShardRecord): void {
+    const { store, world } = this;
+    const { data } = world;
+    const now = world.now();
+    const primary = store.state.nodes.get(shard.primary)!;
+    const { ip, tcpPort, tlsPort } = primary.description;
+    const address = `${ip} ${tcpPort} ${tlsPort}`;
+    if (ip === '') return;
+    if (address !== this.#address) {
+      this.#address = address;
+      this.#retryAt = now + FIRST_RETRY;
+      data.follow(primary, store.local.copy.shard !== shard.id);
+    }
+    if (this.#needsFullSync) this.session.ask({ type: 'renew', incarnation, term: shard.term });
+    const link = data.link();
+    if (link === 'synced') {
+      this.#retryDelay = FIRST_RETRY;
+      if (!this.#hasPresented) this.#present(incarnation, shard);
+    } else if (link === 'down' && !this.#needsFullSync && now >= this.#retryAt && this.#retryDelay < LAST_RETRY) {
+      this.#retryDelay *= 2;
+      this.#retryAt = now + this.#retryDelay;
+      data.reconnect();
+    }
+  }
+
+  /** An election compares the terms of copies, so ours is on disk before it counts in this term. */
+  #present(incarnation: number, { id, term }: ShardRecord): void {
+    const { store } = this;
+    const { copy } = store.local;
+    if (copy.shard !== id || copy.term !== term) store.update({ copy: { ...copy, shard: id, term } });
+    if (!store.save()) return;
+    this.#hasPresented = this.#mayBeAdded = true;
+    this.world.data.present(copyIdOf(incarnation, term));
+  }
+}

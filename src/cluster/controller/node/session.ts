@@ -1,0 +1,145 @@
+/** A node's link with the controller's leader: it finds the leader, sends heartbeats and requests, and applies updates. */
+import type { Change } from '../metadata/changes.js';
+import type { Report } from '../metadata/election.js';
+import { nodeOfVoter } from '../metadata/state.js';
+import type { MessageOf } from './messages.js';
+import type { Peers } from './peers.js';
+import type { Store } from './store.js';
+import { answerTimeout, heartbeatInterval, RETRY, TICK } from './timing.js';
+import type { Connection, ControllerWorld } from './world.js';
+
+/** Every so many attempts to find the leader ask any node, because the voters that we know may be long gone. */
+const ASK_ANY_NODE = 4;
+const LONGEST_SEARCH_PAUSE = 1000;
+
+export class Session {
+  /** The node that we take for the leader. */
+  leader: string | null = null;
+  /** When a leader last answered. */
+  heardAt = Number.NEGATIVE_INFINITY;
+  /** The replication offsets that the leader has passed on, by node. */
+  offsets: ReadonlyMap<string, number> = new Map();
+  #isAnswered = false;
+  #askedAt: number | null = null;
+  #heartbeatAt = 0;
+  #attempts = 0;
+  #reported = '';
+  /** The last request of each kind. */
+  readonly #requests = new Map<string, { readonly text: string; readonly at: number }>();
+
+  constructor(
+    private readonly world: ControllerWorld,
+    private readonly store: Store,
+    private readonly peers: Peers,
+  ) {}
+
+  /** A leader answers, so a majority of the voters is reachable. */
+  get isConnected(): boolean {
+    return this.leader !== null && this.#isAnswered;
+  }
+
+  get dueAt(): number {
+    return this.#requests.size > 0 ? this.world.now() + TICK : this.#heartbeatAt;
+  }
+
+  /** Callers repeat this until they see the result. It sends only what is new, or has had time to get lost. */
+  ask(change: Change): void {
+    const key = 'id' in change ? `${change.type} ${change.id}` : change.type;
+    const text = JSON.stringify(change);
+    const now = this.world.now();
+    const last = this.#requests.get(key);
+    if (this.leader === null || (last?.text === text && now - last.at < RETRY)) return;
+    this.#requests.set(key, { text, at: now });
+    this.peers.send(this.leader, { type: 'request', change });
+  }
+
+  follow(leader: string | null): void {
+    if (leader === this.leader) return;
+    this.leader = leader;
+    this.#isAnswered = false;
+    this.#askedAt = null;
+    this.#requests.clear();
+    this.#heartbeatAt = leader === null ? this.world.now() + TICK : 0;
+  }
+
+  /** Sends the next heartbeat at once. */
+  hurry(): void {
+    this.#heartbeatAt = this.#attempts = 0;
+  }
+
+  /** Takes a hint from another node, unless our leader answers. */
+  suggest(leader: string): void {
+    if (!this.isConnected || this.#isOverdue(RETRY)) this.follow(leader);
+  }
+
+  update(report: Report): void {
+    const { store, world } = this;
+    const now = world.now();
+    const { nodeTimeout } = world.settings;
+    if (this.#isOverdue(answerTimeout(nodeTimeout))) this.follow(null);
+    if (store.raft.leader !== null) this.follow(nodeOfVoter(store.raft.leader));
+    for (const [key, { at }] of this.#requests) if (now - at > 2 * RETRY) this.#requests.delete(key);
+
+    const news = `${report.stoppedIn} ${report.complete} ${store.isRegistered}`;
+    if (now < this.#heartbeatAt && (news === this.#reported || this.leader === null)) return;
+    this.#reported = news;
+    const to = this.leader ?? this.#nextContact();
+    if (this.leader !== null) this.#askedAt ??= now;
+    const searchPause = Math.min(TICK * (1 + Math.floor(this.#attempts / 10)), LONGEST_SEARCH_PAUSE);
+    this.#heartbeatAt = now + (this.isConnected ? heartbeatInterval(nodeTimeout) : searchPause);
+    if (to !== undefined) this.peers.send(to, { type: 'heartbeat', index: store.state.index, report });
+  }
+
+  received(connection: Connection, from: string, { entries, image, offsets }: MessageOf<'update'>): void {
+    const { store, world } = this;
+    if (image !== null) store.advanceTo(image);
+    if (!store.apply(entries)) {
+      // The leader starts again from our index on a new connection.
+      this.peers.close(connection);
+      this.lost(from);
+      return;
+    }
+    if (this.leader === null) this.follow(from);
+    if (from !== this.leader) return;
+    this.#isAnswered = true;
+    this.#askedAt = null;
+    this.#attempts = 0;
+    this.heardAt = world.now();
+    if (offsets.length > 0) this.offsets = new Map(offsets);
+  }
+
+  redirected(from: string, leader: string | null): void {
+    if (from === this.leader) this.follow(null);
+    // Two nodes that name each other must not be asked in a tight loop.
+    if (leader !== null && this.leader === null && leader !== this.store.id) {
+      const pause = this.#heartbeatAt;
+      this.follow(leader);
+      if (this.#attempts++ > ASK_ANY_NODE) this.#heartbeatAt = pause;
+    }
+  }
+
+  /** The connection with this node has ended. If it is the leader, a new one shows at once whether it is dead. */
+  lost(node: string): void {
+    if (node !== this.leader) return;
+    this.#heartbeatAt = Math.min(this.#heartbeatAt, this.#isAnswered ? 0 : this.world.now() + TICK);
+    this.#isAnswered = false;
+    this.#requests.clear();
+  }
+
+  /** After a stall of this process, the answer may be waiting to be read. */
+  excuseSilence(): void {
+    if (this.#askedAt !== null) this.#askedAt = this.world.now();
+  }
+
+  #isOverdue(limit: number): boolean {
+    return this.#askedAt !== null && this.world.now() - this.#askedAt > limit;
+  }
+
+  #nextContact(): string | undefined {
+    const { id, state } = this.store;
+    const voters = state.voters.map(nodeOfVoter).filter((node) => node !== id);
+    const asksAny = ++this.#attempts % ASK_ANY_NODE === 0 || voters.length === 0;
+    const choices = asksAny ? [...state.nodes.keys()].filter((node) => node !== id) : voters;
+    return choices.length === 0 ? undefined : choices[this.world.random(choices.length)];
+  }
+}

@@ -1,0 +1,34 @@
+/** The intervals that derive from cluster-node-timeout, in ms. */
+
+/** How often work that waits for another node is repeated. */
+export const RETRY = 200;
+/** The interval of the host's regular calls while there is work. */
+export const TICK = 100;
+
+const clamp = (value: number, least: number, most: number): number =>
+  Math.min(most, Math.max(least, Math.floor(value)));
+
+/** Between a node's heartbeats to the leader. */
+export function heartbeatInterval(nodeTimeout: number): number {
+  return clamp(nodeTimeout / 5, TICK, 3000);
+}
+
+/** An election takes at most twice this, so it ends before the node timeout does. */
+export function electionTimeout(nodeTimeout: number): number {
+  return clamp(nodeTimeout / 3, 400, 2000);
+}
+
+/** How long a question may go unanswered before its connection is given up. */
+export function answerTimeout(nodeTimeout: number): number {
+  return clamp(nodeTimeout / 2, 1000, 10_000);
+}
+
+/** The silence after which a node counts as failed. It is never less than a few heartbeats. */
+export function failureTimeout(nodeTimeout: number): number {
+  return Math.max(nodeTimeout, 5 * TICK);
+}
+
+/** How long a command waits for the controller. */
+export function commandTimeout(nodeTimeout: number): number {
+  return clamp(nodeTimeout, 5000, 15_000);
+}
