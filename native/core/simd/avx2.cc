@@ -171,7 +171,8 @@ const Kernels kAvx2 = {"avx2",
                        hll_merge,
                        hll_pack,
                        portable::hll_count_dense,
-                       portable::hll_count_raw};
+                       portable::hll_count_raw,
+                       &kAvx2Distances};
 
 }  // namespace kvasir::simd
 #endif

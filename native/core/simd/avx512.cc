@@ -258,8 +258,8 @@ KVASIR_TARGET void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
 
 }  // namespace
 
-const Kernels kAvx512 = {"avx512", popcount,  prefix_of, combine<And>,    combine<Or>,  combine<Xor>,
-                         bit_not,  hll_merge, hll_pack,  hll_count_dense, hll_count_raw};
+const Kernels kAvx512 = {"avx512", popcount,  prefix_of, combine<And>,    combine<Or>,   combine<Xor>,
+                         bit_not,  hll_merge, hll_pack,  hll_count_dense, hll_count_raw, &kAvx512Distances};
 
 }  // namespace kvasir::simd
 #endif

@@ -24,7 +24,7 @@ X86Features detect_x86_features() {
   unsigned a = 0, b = 0, c = 0, d = 0;
   __get_cpuid(1, &a, &b, &c, &d);
   cpu.sse42 = has(c, bit_SSE4_2 | bit_POPCNT);
-  if (!cpu.sse42 || !has(c, bit_OSXSAVE | bit_AVX) || __get_cpuid_count(7, 0, &a, &b, &c, &d) == 0)
+  if (!cpu.sse42 || !has(c, bit_OSXSAVE | bit_AVX | bit_F16C) || __get_cpuid_count(7, 0, &a, &b, &c, &d) == 0)
     return cpu;
   // XCR0 lists the registers that the operating system saves.
   constexpr unsigned kYmmState = 0x06, kZmmState = 0xe6;

@@ -1,5 +1,5 @@
-// The loops over bits and HyperLogLog registers, one set per instruction set: portable code, SSE4.2 with
-// POPCNT, AVX2, AVX-512 (BW, VL, VBMI, VPOPCNTDQ, GFNI) and NEON.
+// The loops over bits, vectors and HyperLogLog registers, one set per instruction set: portable code, SSE4.2
+// with POPCNT, AVX2, AVX-512 (BW, VL, VBMI, VPOPCNTDQ, GFNI) and NEON.
 //
 // The set is chosen at process start from the CPU's features (AVX counts as absent if the operating system
 // does not save its registers); select() overrides the choice. All sets give identical results for any
@@ -22,6 +22,8 @@ inline constexpr size_t kHllRegisters = 16384;
 inline constexpr size_t kHllDenseBytes = kHllRegisters * 6 / 8;
 inline constexpr size_t kHllValues = 64;  // possible values of a register
 
+struct DistanceKernels;
+
 struct Kernels {
   const char* name;
   // The number of set bits.
@@ -40,6 +42,7 @@ struct Kernels {
   // How many registers have each value. Raw registers must be below 64.
   void (*hll_count_dense)(const uint8_t* dense, uint32_t* histogram);
   void (*hll_count_raw)(const uint8_t* raw, uint32_t* histogram);
+  const DistanceKernels* distances;
 };
 
 // The sets that this CPU supports, from slowest to fastest.

@@ -97,7 +97,8 @@ const Kernels kNeon = {"neon",
                        hll_merge,
                        hll_pack,
                        portable::hll_count_dense,
-                       portable::hll_count_raw};
+                       portable::hll_count_raw,
+                       &kNeonDistances};
 
 }  // namespace kvasir::simd
 #endif

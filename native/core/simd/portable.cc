@@ -151,8 +151,8 @@ void hll_count_raw(const uint8_t* raw, uint32_t* histogram) {
 }  // namespace portable
 
 const Kernels kPortable = {
-    "portable",       portable::popcount,        portable::prefix_of,    portable::bit_and,
-    portable::bit_or, portable::bit_xor,         portable::bit_not,      hll_merge,
-    hll_pack,         portable::hll_count_dense, portable::hll_count_raw};
+    "portable",       portable::popcount,        portable::prefix_of,     portable::bit_and,
+    portable::bit_or, portable::bit_xor,         portable::bit_not,       hll_merge,
+    hll_pack,         portable::hll_count_dense, portable::hll_count_raw, &kPortableDistances};
 
 }  // namespace kvasir::simd

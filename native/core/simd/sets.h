@@ -2,6 +2,7 @@
 // its own instructions do not help.
 #pragma once
 
+#include "simd/distance.h"
 #include "simd/kernels.h"
 
 #if defined(__x86_64__)
@@ -13,11 +14,14 @@
 namespace kvasir::simd {
 
 extern const Kernels kPortable;
+extern const DistanceKernels kPortableDistances;
 #ifdef KVASIR_X86
 extern const Kernels kSse42, kAvx2, kAvx512;
+extern const DistanceKernels kAvx2Distances, kAvx512Distances;
 #endif
 #ifdef KVASIR_ARM64
 extern const Kernels kNeon;
+extern const DistanceKernels kNeonDistances;
 #endif
 
 // Inputs of this size exceed the caches, and are read as several interleaved streams. The CPU prefetches each

@@ -125,7 +125,8 @@ const Kernels kSse42 = {"sse4.2",
                         hll_merge,
                         hll_pack,
                         portable::hll_count_dense,
-                        portable::hll_count_raw};
+                        portable::hll_count_raw,
+                        &kPortableDistances};
 
 }  // namespace kvasir::simd
 #endif

@@ -1,0 +1,215 @@
+#include "types/vector/searcher.h"
+
+#include <algorithm>
+
+#include "base/prefetch.h"
+
+namespace kvasir::vec {
+
+namespace {
+
+constexpr size_t kCacheLine = 64;
+
+// The CPU's own prefetcher follows a long vector once its start is being read.
+void prefetch_vector(const uint8_t* vector, size_t bytes) {
+  constexpr size_t kMostBytes = 1024;
+  for (size_t at = kCacheLine; at < std::min(bytes, kMostBytes); at += kCacheLine) prefetch(vector + at);
+  prefetch(vector + bytes - 1);
+}
+
+// The nearest of the neighbors that it is offered, as a heap with the farthest on top.
+class Nearest {
+ public:
+  explicit Nearest(size_t limit) : limit_(limit) {}
+
+  [[nodiscard]] bool full() const { return heap_.size() == limit_; }
+  [[nodiscard]] Neighbor farthest() const { return heap_.front(); }
+  // A tie does not count, so that a walk among equal vectors ends.
+  [[nodiscard]] bool improved_by(float distance) const { return !full() || distance < farthest().distance; }
+  void offer(Neighbor neighbor) {
+    if (full()) {
+      if (!(neighbor < farthest())) return;
+      std::pop_heap(heap_.begin(), heap_.end());
+      heap_.pop_back();
+    }
+    heap_.push_back(neighbor);
+    std::push_heap(heap_.begin(), heap_.end());
+  }
+  std::vector<Neighbor> take_sorted() {
+    YieldPoints points;
+    constexpr size_t kSortedAtOnce = 16384;
+    auto end = heap_.end();
+    for (; static_cast<size_t>(end - heap_.begin()) > kSortedAtOnce; --end, points.pass())
+      std::pop_heap(heap_.begin(), end);
+    std::sort(heap_.begin(), end);
+    return std::move(heap_);
+  }
+
+ private:
+  size_t limit_;
+  std::vector<Neighbor> heap_;
+};
+
+// Compares a query with vectors one by one.
+class ExactScan {
+ public:
+  ExactScan(const Graph& graph, const Query& query) : graph_(graph), query_(query), nearest_(query.count) {}
+
+  void offer(Neighbor neighbor) {
+    if (neighbor.distance <= query_.radius) nearest_.offer(neighbor);
+  }
+  // The distance is computed one call later, when the vector has been fetched.
+  void consider(Id id) {
+    points_.pass();
+    if (query_.filter != nullptr && !query_.filter->accepts(id)) return;
+    prefetch(graph_.vector(id));
+    prefetch_vector(graph_.vector(id), graph_.space().stored_bytes());
+    measure_held();
+    held_ = id;
+  }
+  std::vector<Neighbor> finish() {
+    measure_held();
+    return nearest_.take_sorted();
+  }
+
+ private:
+  void measure_held() {
+    if (held_ != kNoId) offer({graph_.space().distance(query_.vector, graph_.vector(held_)), held_});
+  }
+
+  const Graph& graph_;
+  const Query& query_;
+  Nearest nearest_;
+  YieldPoints points_;
+  Id held_ = kNoId;
+};
+
+// The linked vectors that answer the query, among others. Nothing if a scan is cheaper or a walk falls short.
+std::optional<std::vector<Neighbor>> walk_for(const Graph& graph, const Query& query) {
+  if (query.exact || graph.height() == 0 || (query.candidates && query.filter == nullptr))
+    return std::nullopt;
+  // Visiting a node costs about twice as much as scanning it. A walk visits several nodes for each that it
+  // keeps, and more by the share that the filter rejects.
+  constexpr size_t kVisitsPerKept = 4;
+  const size_t scanned =
+      std::clamp<size_t>(query.candidates ? query.candidates->size() : SIZE_MAX, 1, graph.size());
+  const size_t budget = scanned / 2;
+  const size_t most_effort = budget / kVisitsPerKept * scanned / graph.size();
+  const bool bounded = query.radius < std::numeric_limits<float>::infinity();
+
+  // Within a radius, the effort grows until half of the kept nodes are outside it or not needed.
+  size_t effort = std::max({query.effort, bounded ? 0 : query.count, size_t{2}});
+  if (effort > most_effort) return std::nullopt;
+  Searcher searcher(graph, query.vector, query.filter != nullptr ? SIZE_MAX : query.count,
+                    Searcher::Pausing::kAtYieldPoints);
+  std::vector<Neighbor> found = searcher.descend(0, effort);
+  for (; effort <= most_effort; effort *= 2) {
+    if (!searcher.walk(0, effort, &found, query.filter, budget) || found.size() < effort) break;
+    if (effort >= query.count || found[effort / 2].distance > query.radius) return found;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Searcher::Searcher(const Graph& graph, const uint8_t* target, size_t most_copies, Pausing pausing)
+    : graph_(graph), target_(target), most_copies_(most_copies), pausing_(pausing) {
+  marks_.swap(graph.spare_marks_);
+  marks_.resize(graph.nodes_.limit() / 64);
+}
+
+Searcher::~Searcher() { marks_.swap(graph_.spare_marks_); }
+
+bool Searcher::mark(Id id) {
+  uint64_t& word = marks_[id / 64];
+  const uint64_t bit = uint64_t{1} << id % 64;
+  const bool fresh = (word & bit) == 0;
+  word |= bit;
+  return fresh;
+}
+
+template <class F>
+void Searcher::measure(std::span<const Id> ids, const F& visit) const {
+  constexpr size_t kAhead = 2;
+  const size_t bytes = graph_.space().stored_bytes();
+  for (const Id id : ids) prefetch(graph_.vector(id));
+  for (size_t i = 0; i < std::min(kAhead, ids.size()); i++) prefetch_vector(graph_.vector(ids[i]), bytes);
+  for (size_t i = 0; i < ids.size(); i++) {
+    if (i + kAhead < ids.size()) prefetch_vector(graph_.vector(ids[i + kAhead]), bytes);
+    visit(Neighbor{graph_.space().distance(target_, graph_.vector(ids[i])), ids[i]});
+  }
+}
+
+// A greedy descent, with one node, often ends in the wrong one of several distant clusters.
+std::vector<Neighbor> Searcher::descend(unsigned layer, size_t effort) {
+  std::vector<Neighbor> found = {
+      {graph_.space().distance(target_, graph_.vector(graph_.entry_)), graph_.entry_}};
+  for (unsigned above = graph_.height() - 1; above > layer; above--)
+    walk(above, std::max<size_t>(effort / 8, 1), &found);
+  return found;
+}
+
+bool Searcher::walk(unsigned layer, size_t effort, std::vector<Neighbor>* found, Filter* filter,
+                    size_t budget) {
+  const auto farther = [](Neighbor a, Neighbor b) { return b < a; };
+  Nearest nearest(effort);
+  std::vector<Neighbor> frontier;  // a heap with the nearest on top
+  const auto visit = [&](Neighbor n) {
+    if (!nearest.improved_by(n.distance)) return;
+    prefetch(graph_.tail(n.id).links);
+    frontier.push_back(n);
+    std::push_heap(frontier.begin(), frontier.end(), farther);
+    if (filter == nullptr || filter->accepts(n.id)) nearest.offer(n);
+  };
+  for (const Neighbor start : *found) {
+    mark(start.id);
+    marked_.push_back(start.id);
+    visit(start);
+  }
+  YieldPoints points;
+  size_t copies = 0;
+  while (!frontier.empty() && marked_.size() <= budget) {
+    const Neighbor from = frontier.front();
+    if (nearest.full() && nearest.farthest().distance < from.distance) break;
+    std::pop_heap(frontier.begin(), frontier.end(), farther);
+    frontier.pop_back();
+
+    const std::span<const Id> links = graph_.links(from.id, layer);
+    const size_t first = marked_.size();
+    size_t end = first;
+    marked_.resize(first + links.size());
+    for (const Id id : links) {  // without a branch, which could not be predicted
+      marked_[end] = id;
+      end += mark(id) ? 1 : 0;
+    }
+    marked_.resize(end);
+    measure(std::span(marked_).subspan(first), [&](Neighbor n) {
+      if (n.distance != from.distance || !graph_.same_vector(n.id, from.id) || copies++ < most_copies_)
+        visit(n);
+    });
+    if (pausing_ == Pausing::kAtYieldPoints) points.pass();
+  }
+  const bool within_budget = marked_.size() <= budget;
+  for (const Id id : marked_) marks_[id / 64] = 0;
+  marked_.clear();
+  *found = nearest.take_sorted();
+  return within_budget;
+}
+
+std::vector<Neighbor> Graph::search(const Query& query) const {
+  if (query.count == 0) return {};
+  ExactScan scan(*this, query);
+  if (const auto found = walk_for(*this, query)) {
+    for (const Neighbor neighbor : *found) scan.offer(neighbor);
+    for (const Id id : pending_) scan.consider(id);
+  } else if (query.candidates) {
+    for (const Id id : *query.candidates) {
+      if (contains(id)) scan.consider(id);
+    }
+  } else {
+    for (Id id = next(0); id != kNoId; id = next(id + 1)) scan.consider(id);
+  }
+  return scan.finish();
+}
+
+}  // namespace kvasir::vec

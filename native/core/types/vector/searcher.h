@@ -1,0 +1,45 @@
+// Walks through a graph toward one vector.
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "base/time_slice.h"
+#include "types/vector/graph.h"
+
+namespace kvasir::vec {
+
+class Searcher {
+ public:
+  enum class Pausing : uint8_t { kNever, kAtYieldPoints };
+
+  // A walk steps from a vector to a copy of it at most `most_copies` times, so that many copies do not crowd
+  // out all other nodes.
+  Searcher(const Graph& graph, const uint8_t* target, size_t most_copies, Pausing pausing);
+  ~Searcher();
+  Searcher(const Searcher&) = delete;
+  Searcher& operator=(const Searcher&) = delete;
+
+  // Descends from the graph's entry, and returns the nodes at which to start a walk of `effort` in `layer`.
+  [[nodiscard]] std::vector<Neighbor> descend(unsigned layer, size_t effort);
+  // Replaces the starting nodes in `found` by the `effort` nearest ones of the layer that the filter accepts,
+  // nearest first. Returns false, with `found` unspecified, if that would visit more than `budget` nodes.
+  bool walk(unsigned layer, size_t effort, std::vector<Neighbor>* found, Filter* filter = nullptr,
+            size_t budget = SIZE_MAX);
+
+ private:
+  // Returns false if the node was marked already.
+  bool mark(Id id);
+  // Calls visit(neighbor) for each id, and fetches the vectors ahead of their use.
+  template <class F>
+  void measure(std::span<const Id> ids, const F& visit) const;
+
+  const Graph& graph_;
+  const uint8_t* const target_;
+  const size_t most_copies_;
+  const Pausing pausing_;
+  FlatArray<uint64_t> marks_;  // a bit for each id
+  std::vector<Id> marked_;
+};
+
+}  // namespace kvasir::vec

@@ -1,0 +1,234 @@
+#include "types/vector/space.h"
+
+#include <algorithm>
+#include <bit>
+#include <cfloat>
+#include <cmath>
+#include <cstring>
+#include <limits>
+#include <vector>
+
+#include "base/check.h"
+#include "simd/distance.h"
+#include "simd/kernels.h"
+
+namespace kvasir::vec {
+
+namespace {
+
+size_t bytes_of_components(Component component, size_t dimensions) {
+  switch (component) {
+    case Component::kFloat32:
+      return 4 * dimensions;
+    case Component::kFloat16:
+    case Component::kBfloat16:
+      return 2 * dimensions;
+    case Component::kInt8:
+    case Component::kUint8:
+    case Component::kScaledInt8:
+      return dimensions;
+    case Component::kBit:
+      return (dimensions + 63) / 64 * 8;
+  }
+  fatal("Unknown type of vector component");
+}
+
+float from_half(uint16_t half) {
+  if ((half & 0x7c00) == 0x7c00) return std::numeric_limits<float>::infinity();
+  return std::bit_cast<float>((half & 0x8000u) << 16 | (half & 0x7fffu) << 13) * 0x1p112f;
+}
+
+// Drops the lowest bits of a number, rounding to even.
+uint32_t shift_rounding(uint32_t bits, unsigned shift) {
+  return (bits + (1u << (shift - 1)) - 1 + (bits >> shift & 1)) >> shift;
+}
+
+uint16_t to_half(float value) {
+  const float size = std::min(std::fabs(value), 65536.0f);  // the limit becomes infinity
+  const uint32_t bits = size < 0x1p-14f ? static_cast<uint32_t>(std::nearbyint(size * 0x1p24f))
+                                        : shift_rounding(std::bit_cast<uint32_t>(size * 0x1p-112f), 13);
+  return static_cast<uint16_t>(bits | (std::signbit(value) ? 0x8000 : 0));
+}
+
+template <class T>
+T component_at(const uint8_t* components, size_t i) {
+  T value;
+  memcpy(&value, components + i * sizeof value, sizeof value);
+  return value;
+}
+
+// The square of a float is exact as a double, so fusing it with the addition changes nothing.
+double euclidean_length(std::span<const float> values) {
+  double sum = 0;
+  for (const float value : values) sum += double{value} * value;
+  return std::sqrt(sum);
+}
+
+float to_finite_float(double value) { return static_cast<float>(std::min<double>(value, FLT_MAX)); }
+
+// Derives the trailer from the components. False if one of them is not finite.
+bool finish_stored(const Space& space, uint8_t* stored) {
+  space.set_trailer(stored, {1, 0});
+  std::vector<float> values(space.dimensions());
+  space.to_floats(stored, values.data());
+  const double length = euclidean_length(values);
+  if (!std::isfinite(length)) return false;
+  const double scale = space.metric() != Metric::kCosine ? 1 : length == 0 ? 0 : 1 / length;
+  space.set_trailer(stored, {to_finite_float(scale), to_finite_float(length)});
+  return true;
+}
+
+// For vectors so long or so short that their dot product is outside the range of a float.
+[[gnu::cold]] double wide_dot(const Space& space, const uint8_t* a, const uint8_t* b) {
+  std::vector<float> x(space.dimensions()), y(space.dimensions());
+  space.to_floats(a, x.data());
+  space.to_floats(b, y.data());
+  double sum = 0;
+  for (size_t i = 0; i < x.size(); i++) sum += double{x[i]} * y[i];
+  return sum;
+}
+
+}  // namespace
+
+Space::Space(Component component, Metric metric, size_t dimensions)
+    : component_(component),
+      metric_(metric),
+      dimensions_(static_cast<uint32_t>(dimensions)),
+      component_bytes_(static_cast<uint32_t>(bytes_of_components(component, dimensions))) {
+  CHECK(dimensions >= 1 && dimensions <= kMaxDimensions);
+}
+
+Space::Trailer Space::trailer(const uint8_t* stored) const {
+  return component_at<Trailer>(stored + component_bytes_, 0);
+}
+
+void Space::set_trailer(uint8_t* stored, Trailer trailer) const {
+  memcpy(stored + component_bytes_, &trailer, sizeof trailer);
+}
+
+bool Space::from_bytes(Slice components, uint8_t* out) const {
+  CHECK(component_ != Component::kScaledInt8);
+  if (components.size != component_bytes_) return false;
+  memcpy(out, components.data, components.size);
+  if (component_ == Component::kBit) {
+    for (size_t i = dimensions_; i < 8 * size_t{component_bytes_}; i++) out[i / 8] &= ~(1u << i % 8);
+  }
+  return finish_stored(*this, out);
+}
+
+bool Space::from_floats(std::span<const float> values, uint8_t* out) const {
+  if (values.size() != dimensions_ || !std::isfinite(euclidean_length(values))) return false;
+  const auto put = [&](auto convert) {
+    for (size_t i = 0; i < dimensions_; i++) {
+      const auto component = convert(values[i]);
+      memcpy(out + i * sizeof component, &component, sizeof component);
+    }
+  };
+  const auto [least, most] = std::ranges::minmax(values);
+  switch (component_) {
+    case Component::kFloat32:
+      memcpy(out, values.data(), component_bytes_);
+      break;
+    case Component::kFloat16:
+      put(to_half);
+      break;
+    case Component::kBfloat16:
+      put([](float v) { return static_cast<uint16_t>(shift_rounding(std::bit_cast<uint32_t>(v), 16)); });
+      break;
+    case Component::kInt8:
+      if (least < INT8_MIN || most > INT8_MAX) return false;
+      put([](float v) { return static_cast<int8_t>(std::round(v)); });
+      break;
+    case Component::kUint8:
+      if (least < 0 || most > UINT8_MAX) return false;
+      put([](float v) { return static_cast<uint8_t>(std::round(v)); });
+      break;
+    case Component::kBit:
+      memset(out, 0, component_bytes_);
+      for (size_t i = 0; i < dimensions_; i++) out[i / 8] |= (values[i] > 0 ? 1u : 0u) << i % 8;
+      break;
+    case Component::kScaledInt8: {
+      const double step = std::max(-least, most) / 127.0;
+      put([&](float v) { return static_cast<int8_t>(step == 0 ? 0 : std::round(v / step)); });
+      const double length = std::sqrt(simd::kernels().distances->int8.dot(out, out, dimensions_));
+      const double scale = metric_ == Metric::kCosine && length != 0 ? 1 / length : step;
+      set_trailer(out, {to_finite_float(scale), to_finite_float(length * step)});
+      return true;
+    }
+  }
+  return finish_stored(*this, out);
+}
+
+void Space::to_floats(const uint8_t* stored, float* out) const {
+  const auto get = [&](auto convert) {
+    for (size_t i = 0; i < dimensions_; i++) out[i] = static_cast<float>(convert(i));
+  };
+  const float scale = trailer(stored).scale;
+  switch (component_) {
+    case Component::kFloat32:
+      memcpy(out, stored, component_bytes_);
+      return;
+    case Component::kFloat16:
+      return get([&](size_t i) { return from_half(component_at<uint16_t>(stored, i)); });
+    case Component::kBfloat16:
+      return get(
+          [&](size_t i) { return std::bit_cast<float>(uint32_t{component_at<uint16_t>(stored, i)} << 16); });
+    case Component::kInt8:
+      return get([&](size_t i) { return static_cast<int8_t>(stored[i]); });
+    case Component::kUint8:
+      return get([&](size_t i) { return stored[i]; });
+    case Component::kScaledInt8:
+      return get([&](size_t i) { return static_cast<float>(static_cast<int8_t>(stored[i])) * scale; });
+    case Component::kBit:
+      return get([&](size_t i) { return (stored[i / 8] >> i % 8 & 1) != 0 ? 1 : -1; });
+  }
+}
+
+float Space::distance(const uint8_t* a, const uint8_t* b) const {
+  const simd::DistanceKernels& kernels = *simd::kernels().distances;
+  const bool l2 = metric_ == Metric::kL2;
+  const auto run = [&](const auto& pair) {
+    return static_cast<double>((l2 ? pair.squared_distance : pair.dot)(a, b, dimensions_));
+  };
+  double sum = 0;
+  switch (component_) {
+    case Component::kFloat32:
+      sum = run(kernels.float32);
+      break;
+    case Component::kFloat16:
+      sum = run(kernels.float16);
+      break;
+    case Component::kBfloat16:
+      sum = run(kernels.bfloat16);
+      break;
+    case Component::kInt8:
+      sum = run(kernels.int8);
+      break;
+    case Component::kUint8:
+      sum = run(kernels.uint8);
+      break;
+    case Component::kScaledInt8:
+      sum = static_cast<double>(kernels.int8.dot(a, b, dimensions_));
+      break;
+    case Component::kBit: {
+      const auto differing = static_cast<int64_t>(kernels.hamming(a, b, component_bytes_ / 8));
+      if (metric_ == Metric::kCosine)
+        return static_cast<float>(2 * differing) / static_cast<float>(dimensions_);
+      sum = static_cast<double>(l2 ? 4 * differing : dimensions_ - 2 * differing);
+    }
+  }
+  const bool scaled = component_ == Component::kScaledInt8;
+  if (l2 && !scaled) return static_cast<float>(sum);
+
+  const Trailer x = trailer(a), y = trailer(b);
+  const double scale = double{x.scale} * y.scale;
+  if (!scaled && (!std::isfinite(sum) || scale > 0x1p80)) [[unlikely]]
+    sum = wide_dot(*this, a, b);
+  const double dot = simd::unfused(sum * scale);
+  if (l2)
+    return static_cast<float>(
+        std::max(double{x.length} * x.length + double{y.length} * y.length - 2 * dot, 0.0));
+  return static_cast<float>(metric_ == Metric::kCosine ? std::clamp(1 - dot, 0.0, 2.0) : 1 - dot);
+}
+
+}  // namespace kvasir::vec
