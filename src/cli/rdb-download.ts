@@ -2,8 +2,7 @@
 
 import { errorCode } from '../base/errno.js';
 import { parseInfo } from '../base/info-text.js';
-import type { Address } from '../client/address.js';
-import { type Access, Connection, encodeRequest } from '../client/connection.js';
+import { type Connection, encodeRequest } from '../client/connection.js';
 import { NodeError } from '../client/errors.js';
 
 /** The default of repl-timeout. A server that is still preparing the snapshot sends newlines. */
@@ -11,12 +10,11 @@ const IDLE_TIMEOUT_MS = 60_000;
 
 /** Yields the bytes of an RDB file. @throws NodeError */
 export async function* downloadRdb(
-  address: Address,
-  access: Access,
+  open: () => Promise<Connection>,
   content: 'all' | 'functions' = 'all',
 ): AsyncGenerator<Buffer> {
-  const connection = await Connection.open(address, access);
-  const { socket, name } = connection;
+  const connection = await open();
+  const { socket, name, access } = connection;
   try {
     await connection.ask(['REPLCONF', 'capa', 'eof', 'rdb-only', 1]);
     if (content !== 'all') await connection.ask(['REPLCONF', 'rdb-filter-only', content]);

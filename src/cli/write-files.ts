@@ -38,10 +38,9 @@ export async function writeFiles(files: readonly FileContent[], verify?: () => P
     await Promise.all(writes);
     await verify?.();
     // Synchronous, so that a signal cannot leave a mix of old and new files.
-    for (const [path] of files) {
-      renameSync(temporary(path), path);
-      syncDirectory(Buffer.from(dirname(path)));
-    }
+    for (const [path] of files) renameSync(temporary(path), path);
+    for (const directory of new Set(files.map(([path]) => dirname(path))))
+      syncDirectory(Buffer.from(directory));
   } finally {
     cleanUp();
   }

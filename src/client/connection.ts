@@ -13,6 +13,8 @@ export interface Access {
   readonly timeoutMs: number;
   /** null: connections are plain. */
   readonly tls?: TlsSettings | null;
+  /** By node ID, the addresses that the operator gave. They are used for nodes whose client address is out of reach. */
+  readonly addresses?: ReadonlyMap<string, Address>;
 }
 
 export interface TlsSettings extends ConnectionOptions {

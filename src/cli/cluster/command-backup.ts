@@ -1,44 +1,73 @@
 /** `kvasir cluster backup`: an RDB file of each primary, and nodes.json. Names and fields are valkey-cli's. */
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Address } from '../../client/address.js';
+import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { formatSlots } from '../../client/node-state.js';
-import { ClusterView, type Member } from '../../client/view.js';
+import { ClusterView, type Member, reopen } from '../../client/view.js';
 import { downloadRdb } from '../rdb-download.js';
+import { readText } from '../read-text.js';
 import { type FileContent, writeFiles } from '../write-files.js';
 import { showFindings } from './command-check.js';
 import type { Context } from './context.js';
 
+const INDEX = 'nodes.json';
+
 /**
  * Returns false if the cluster has errors. It is saved anyway, because the operator may want a backup before
- * a repair.
+ * a repair, but it never replaces an earlier backup.
  */
-export function runBackup(context: Context, seed: Address, directory: string): Promise<boolean> {
+export function runBackup(context: Context, seed: Address, given: string): Promise<boolean> {
   const { report, access } = context;
   return ClusterView.use(seed, access, async (view) => {
     const errors = showFindings(context, view).errors.length;
+    const stamp = new Date().toISOString().replace(/[-:.]/g, '');
+    const directory =
+      errors > 0 && existsSync(join(given, INDEX)) ? join(given, `incomplete-${stamp}`) : given;
+    if (directory !== given)
+      report.warning(`The earlier backup in ${given} is kept. This one goes to ${directory}`);
     mkdirSync(directory, { recursive: true });
-    const snapshots = view.primaries.map(({ name, address, id }): FileContent => {
+    const snapshots = view.primaries.map((primary): FileContent => {
+      const { name, address, id } = primary;
       const file = `valkey-node-${address.host}-${address.port}-${id}.rdb`.replaceAll('/', '_');
       report.step(`Saving ${name} to ${file}`);
-      return [join(directory, file), downloadRdb(address, access)];
+      const open = () => reopen(primary, (at) => Connection.open(at, access), String);
+      return [join(directory, file), downloadRdb(open)];
     });
+    const kept = foreignIndex(view, join(directory, INDEX));
+    const keptFile = join(directory, `nodes-${stamp}.json`);
     const nodes = JSON.stringify(
       view.members.map((member) => describeNode(member, errors)),
       null,
       2,
     );
-    await writeFiles([...snapshots, [join(directory, 'nodes.json'), `${nodes}\n`]], async () => {
+    const indexes: FileContent[] = [[join(directory, INDEX), `${nodes}\n`]];
+    if (kept !== null) indexes.unshift([keptFile, kept]);
+    await writeFiles([...snapshots, ...indexes], async () => {
       // The primaries are saved at different times, so a slot that moved meanwhile may be in no snapshot.
       if (slotLayout(view) !== (await ClusterView.use(seed, access, async (now) => slotLayout(now)))) {
         throw new ToolError('Backup discarded: slots moved while it was taken. Try again.');
       }
     });
+    if (kept !== null)
+      report.warning(
+        `${directory} held a backup of another cluster. To restore that, rename ${keptFile} to ${INDEX}.`,
+      );
     if (errors === 0) report.ok(`Backup written to ${directory}`);
     else report.error(`The backup in ${directory} may lack keys, because the cluster has errors.`);
     return errors === 0;
   });
+}
+
+/**
+ * The text of an index that names none of this cluster's nodes, or null. After a cluster was lost and created anew, it
+ * belongs to the only copy of the old data.
+ */
+function foreignIndex({ members, absent }: ClusterView, file: string): string | null {
+  if (!existsSync(file)) return null;
+  const text = readText(file);
+  return [...members, ...absent].some(({ id }) => text.includes(id)) ? null : text;
 }
 
 function slotLayout({ primaries }: ClusterView): string {

@@ -5,9 +5,9 @@ import type { Address } from '../../client/address.js';
 import { Connection } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import type { NodeState } from '../../client/node-state.js';
-import { ClusterView, type Member } from '../../client/view.js';
+import { ClusterView, type Member, reopen } from '../../client/view.js';
 import { formatRaw } from '../shell/format.js';
-import { FRAMES } from '../shell/frame.js';
+import { FRAMES, textOf } from '../shell/frame.js';
 import type { Context } from './context.js';
 
 export interface CallOptions {
@@ -24,8 +24,12 @@ export function runCall(
   const selected = ({ replica }: NodeState): boolean =>
     !(replica ? options.onlyPrimaries : options.onlyReplicas);
   context.report.step(`Calling ${words.join(' ')}`);
-  return onEachNode(context, seed, selected, async ({ address }) => {
-    const connection = await Connection.openWith(address, context.access, FRAMES);
+  return onEachNode(context, seed, selected, async (member) => {
+    const connection = await reopen(
+      member,
+      (address) => Connection.openWith(address, context.access, FRAMES),
+      textOf,
+    );
     try {
       return formatRaw(await connection.ask(words.map(fromUtf8), 0), '\n', '').toString();
     } finally {

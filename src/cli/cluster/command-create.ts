@@ -1,8 +1,9 @@
 /** `kvasir cluster create`: forms a cluster from empty nodes. */
-import type { Address } from '../../client/address.js';
+import { type Address, formatAddress } from '../../client/address.js';
 import { ToolError } from '../../client/errors.js';
 import { totalKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
+import { peerAddress } from '../../client/peer-address.js';
 import { ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, showFindings } from './command-check.js';
 import type { Context } from './context.js';
@@ -42,9 +43,15 @@ export function requireDistinct(nodes: readonly Member[]): void {
   if (twice !== undefined) throw new ToolError(`${twice.name} is listed twice`);
 }
 
+/** Hosts are told apart by their peer addresses, because all nodes may be behind one load balancer. */
+export async function planCluster(nodes: readonly Member[], replicas: number): Promise<CreatePlan<Member>> {
+  const addresses = await Promise.all(nodes.map((node) => peerAddress(node)));
+  return createPlan(nodes, replicas, (node) => addresses[nodes.indexOf(node)]!.host);
+}
+
 async function create(context: Context, nodes: readonly Member[], replicas: number): Promise<boolean> {
   const { report } = context;
-  const plan = createPlan(nodes, replicas, ({ connection }) => connection.ip);
+  const plan = await planCluster(nodes, replicas);
   showPlan(context, plan);
   if (context.dryRun) return true;
   if (!context.yes && !(await report.confirm('Create this cluster?'))) return false;
@@ -71,10 +78,10 @@ export async function applyPlan(
   );
   report.step('Joining the nodes');
   const [first, ...others] = nodes;
-  const { connection, address, busPort } = first!;
-  for (const node of others) await meet(node, { host: connection.ip, port: address.port }, busPort);
+  const address = await peerAddress(first!);
+  for (const node of others) await meet(node, address, first!.busPort);
   const view = ClusterView.of(nodes);
-  await requireJoined(context, view);
+  await requireJoined(context, view, { ...address, port: first!.busPort });
   if (plan.replicas.length > 0) report.step('Configuring the replicas');
   for (const { node, primary } of plan.replicas) {
     await node.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
@@ -132,8 +139,11 @@ export async function meet({ connection }: Member, to: Address, busPort: number)
   await connection.ask(['CLUSTER', 'MEET', to.host, to.port, ...(busPort === 0 ? [] : [busPort])]);
 }
 
-/** @throws ToolError that lists the nodes that do not know each other */
-export async function requireJoined(context: Context, view: ClusterView): Promise<void> {
+/**
+ * @param bus the bus address that was given to CLUSTER MEET
+ * @throws ToolError that lists the nodes that do not know each other
+ */
+export async function requireJoined(context: Context, view: ClusterView, bus: Address): Promise<void> {
   if (await waitForJoin(context, view)) return;
   const { members } = await view.refresh();
   const unjoined = members.flatMap(({ name, lines }) =>
@@ -143,6 +153,7 @@ export async function requireJoined(context: Context, view: ClusterView): Promis
   );
   const detail = unjoined.length > 0 ? unjoined.join(', ') : 'they do not agree about slots';
   throw new ToolError(
-    `The nodes did not join: ${detail}. Check that they can reach each other's cluster bus ports.`,
+    `The nodes did not join: ${detail}. Check that they can reach each other's cluster bus ports, ` +
+      `such as ${formatAddress(bus)}. Behind NAT, set cluster-announce-ip and cluster-announce-bus-port.`,
   );
 }

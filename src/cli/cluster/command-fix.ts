@@ -4,17 +4,19 @@ import type { Findings } from '../../client/check.js';
 import { ToolError } from '../../client/errors.js';
 import { countKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
-import { ClusterView } from '../../client/view.js';
+import { strandedReplicas } from '../../client/stranded.js';
+import { ClusterView, type Member, openMember, withAddresses } from '../../client/view.js';
 import { showFindings, showStraySlots } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
-import { fixAddresses } from './fix-addresses.js';
+import { type AddressOutcome, fixAddresses } from './fix-addresses.js';
+import { promoteReplicas, promotionAdvice, requireLostByPeers } from './fix-promotions.js';
 import { describeStep, runStep } from './fix-steps.js';
 import { KeyMover } from './key-mover.js';
 import { type FixStep, slotPlan, spreadPlan } from './plan-fix.js';
 import { waitForAgreement, waitForNoDoubt, waitForService } from './waiting.js';
 
 export interface FixOptions extends MoveOptions {
-  /** Reassign the slots of unreachable primaries, losing their keys. */
+  /** Replace unreachable primaries by their replicas, or else reassign their slots and lose their keys. */
   readonly withUnreachable: boolean;
   /** Also move keys that are on a primary that does not own their slot. */
   readonly searchMultipleOwners: boolean;
@@ -26,11 +28,20 @@ export async function runFix(
   addresses: readonly Address[],
   options: FixOptions,
 ): Promise<boolean> {
-  const outcome = addresses.length > 1 ? await fixAddresses(context, addresses) : 'unchanged';
+  const named: Member[] = [];
+  let outcome: AddressOutcome = 'unchanged';
+  try {
+    if (addresses.length > 1) {
+      for (const address of addresses) named.push(await openMember(address, context.access));
+      outcome = await fixAddresses(context, named);
+    }
+  } finally {
+    ClusterView.of(named).close();
+  }
   if (outcome === 'declined') return false;
   // Stop the dry run here: while the nodes cannot reach each other, their slots wrongly look unassigned.
   if (outcome === 'planned') return true;
-  return ClusterView.use(addresses[0]!, context.access, async (view) => {
+  return ClusterView.use(addresses[0]!, withAddresses(context.access, named), async (view) => {
     if (outcome === 'unchanged') return fix(context, view, options);
     // Roles and failure flags take a moment to settle.
     if (view.absent.length === 0 && !(await waitForService(context, view)))
@@ -42,6 +53,14 @@ export async function runFix(
 async function fix(context: Context, view: ClusterView, options: FixOptions): Promise<boolean> {
   const { report } = context;
   const found = showFindings(context, view);
+  if (options.withUnreachable) requireLostByPeers(view);
+  const stranded = await strandedReplicas(view);
+  if (stranded.length > 0) {
+    if (!options.withUnreachable) throw new ToolError(promotionAdvice(stranded));
+    if (!(await promoteReplicas(context, view, stranded))) return false;
+    // A dry run stops here, because the remaining steps depend on the promotions.
+    return context.dryRun || fix(context, await view.refresh(), options);
+  }
   if (found.inDoubt > 0) {
     // A slot is in doubt after an interrupted migration (src/cluster/bus/doubtful.ts). Resolving it may need
     // an answer from an unreachable primary. That primary's own slots are not in doubt, so they can be
@@ -73,7 +92,7 @@ async function waitForSlotsInDoubt(context: Context, view: ClusterView): Promise
   }
   report.error(
     'Slots stay in doubt until the grant has expired and every primary has answered. ' +
-      'Start the unreachable primaries, or run CLUSTER FORGET for any that is gone for good.',
+      'Start the unreachable primaries or their replicas. Run CLUSTER FORGET only for a shard that is gone for good.',
   );
   return false;
 }
@@ -87,6 +106,11 @@ async function fixSlots(
 ): Promise<boolean> {
   const { report } = context;
   refuseUnreachable(view, options);
+  for (const { name, primaryId } of view.absent)
+    if (view.absentPrimaries.some(({ id, slots: owned }) => id === primaryId && owned.count > 0))
+      report.warning(
+        `The replica ${name} does not answer either. It may have the keys, and loses them if it starts later.`,
+      );
   const steps = await planSteps(view, found, slots);
   report.step(`Plan for fixing ${counted(slots.length, 'slot')}:`);
   for (const step of steps) report.line(`  ${describeStep(step)}`);

@@ -10,12 +10,13 @@ import { NodeError, ToolError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 import { totalKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
-import { ClusterView, type Member, openMember } from '../../client/view.js';
+import { strandedReplicas } from '../../client/stranded.js';
+import { ClusterView, type Member, openMember, withAddresses } from '../../client/view.js';
 import { requireEqualSettings } from './command-check.js';
-import { applyPlan, requireDistinct, requireEnoughNodes, showPlan } from './command-create.js';
+import { applyPlan, planCluster, requireDistinct, requireEnoughNodes, showPlan } from './command-create.js';
 import { follow, runAddNode, runDelNode } from './command-nodes.js';
 import type { Context } from './context.js';
-import { createPlan } from './plan-create.js';
+import { promotionAdvice } from './fix-promotions.js';
 import { isAlone, remainingCreation, replacedNodes, replicaAssignments } from './plan-form.js';
 import { ClusterWatcher } from './restart/watcher.js';
 
@@ -34,7 +35,7 @@ export async function runForm(
     for (const address of addresses) nodes.push(await waitForNode(context, address, deadline));
     requireDistinct(nodes);
     await requireEqualSettings(context, nodes);
-    const plan = createPlan(nodes, replicas, ({ connection }) => connection.ip);
+    const plan = await planCluster(nodes, replicas);
     const keys = await Promise.all(nodes.map(({ connection }) => totalKeys(connection)));
     const remaining = keys.some((count) => count > 0) ? null : remainingCreation(nodes, plan);
     if (remaining === null) {
@@ -73,7 +74,9 @@ async function waitForNode({ access, report }: Context, address: Address, deadli
 }
 
 /** Adds the empty nodes to the cluster of the other listed nodes, and gives them their roles. */
-async function completeCluster(context: Context, nodes: readonly Member[], replicas: number): Promise<void> {
+async function completeCluster(given: Context, listed: readonly Member[], replicas: number): Promise<void> {
+  let nodes = listed;
+  let context = { ...given, access: withAddresses(given.access, nodes) };
   const seed = nodes.find((node) => !isAlone(node));
   if (seed === undefined) throw new ToolError('A node has keys but no cluster. Nothing was changed.');
   const stranger = nodes.find((node) => !isAlone(node) && !seed.lines.some(({ id }) => id === node.id));
@@ -82,8 +85,14 @@ async function completeCluster(context: Context, nodes: readonly Member[], repli
   const added = nodes.filter(isAlone);
   if (added.length > 0) await forgetReplaced(context, seed.address, nodes);
   for (const { address, name } of added) {
-    if (context.dryRun) context.report.step(`${name} joins the cluster`);
-    else await runAddNode(context, address, seed.address, { replica: false, replicaOf: null });
+    if (context.dryRun) {
+      context.report.step(`${name} joins the cluster`);
+      continue;
+    }
+    await runAddNode(context, address, seed.address, { replica: false, replicaOf: null });
+    // A node that was removed a moment ago has joined under a new ID.
+    nodes = (await ClusterView.of(nodes).refresh()).members;
+    context = { ...given, access: withAddresses(given.access, nodes) };
   }
   if (nodes.some(({ replica, slots }) => !replica && slots.count === 0))
     await assignReplicas(context, seed.address, nodes, replicas);
@@ -98,13 +107,25 @@ async function forgetReplaced(context: Context, seed: Address, nodes: readonly M
       return owner ? `no replica has taken over the slots of ${owner.name}, which has lost its files` : null;
     }, context.waitMs);
     if (problem !== null)
-      throw new ToolError(
-        `Timed out: ${problem}. Restore its files, or give up its keys with "kvasir cluster fix --with-unreachable-primaries".`,
-      );
+      throw new ToolError(`Timed out: ${problem}. ${await recoveryAdvice(context, seed)}`);
     for (const { id } of replacedNodes(watcher.view, nodes)) await runDelNode(context, seed, id);
   } finally {
     watcher.view.close();
   }
+}
+
+/** Names the safest way to get the slots of a lost primary served again. */
+function recoveryAdvice({ access }: Context, seed: Address): Promise<string> {
+  return ClusterView.use(seed, access, async (view) => {
+    const stranded = await strandedReplicas(view);
+    if (stranded.length > 0) return `${promotionAdvice(stranded)} Then run this command again.`;
+    const stopped = view.absent.find(({ primaryId }) =>
+      view.absentPrimaries.some(({ id }) => id === primaryId),
+    );
+    if (stopped !== undefined)
+      return `Restore its files, or start the replica ${stopped.name}, which may have its keys.`;
+    return 'Restore its files, or give up its keys with "kvasir cluster fix --with-unreachable-primaries".';
+  });
 }
 
 function assignReplicas(

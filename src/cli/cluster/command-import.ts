@@ -8,7 +8,7 @@ import { isClusterNode, readInfo, requireDataServer } from '../../client/info.js
 import { databases, keysByDatabase } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
 import { ReconnectingConnection } from '../../client/reconnecting.js';
-import { ClusterView } from '../../client/view.js';
+import { ClusterView, type Member } from '../../client/view.js';
 import { quote } from '../../config/quoting.js';
 import {
   type AccessOptions,
@@ -19,7 +19,6 @@ import {
 } from '../access.js';
 import { libraryName } from '../import/library.js';
 import { requireHealthy } from './command-check.js';
-import { meetAddress } from './command-nodes.js';
 import type { Context } from './context.js';
 import { Headroom } from './import-headroom.js';
 import { credentials } from './key-mover.js';
@@ -137,6 +136,13 @@ async function listLibraries(server: Requester): Promise<string[]> {
   return Array.isArray(reply) ? reply.map((fields) => String((fields as Value[]).at(-1))) : [];
 }
 
+/** The address at which clients, such as the source, reach `member`. The operator may have given localhost. */
+function listedAddress({ members }: ClusterView, member: Member): Address {
+  const lines = members.filter(({ id }) => id !== member.id).flatMap((other) => other.lines);
+  const listed = lines.find(({ id, address }) => id === member.id && address !== null)?.address;
+  return listed ?? { host: member.connection.ip, port: member.address.port };
+}
+
 /** Yields each key with the reply to its MIGRATE. */
 async function* migrateDatabase(
   view: ClusterView,
@@ -149,7 +155,7 @@ async function* migrateDatabase(
     view.primaries.map(async (primary) => ({
       slots: primary.slots,
       headroom: copy ? null : await Headroom.of(primary.connection),
-      ...meetAddress(view, primary),
+      ...listedAddress(view, primary),
     })),
   );
   const flags = [...(copy ? ['COPY'] : []), ...(replace ? ['REPLACE'] : []), ...credentials(node.access)];

@@ -2,13 +2,18 @@
 
 import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
+import { runningMigrations } from '../../client/atomic.js';
 import type { Value } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
+import { totalKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
-import { ClusterView, type Member } from '../../client/view.js';
+import { peerAddress } from '../../client/peer-address.js';
+import { strandedReplicas } from '../../client/stranded.js';
+import { type AbsentNode, ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
+import { promotionAdvice } from './fix-promotions.js';
 import { waitForReplicas, waitForService } from './waiting.js';
 
 export interface AddOptions {
@@ -27,8 +32,9 @@ export function runAddNode(
   const { report } = context;
   return ClusterView.use(seed, context.access, async (view) => {
     requireHealthy(context, view);
-    const primary = replicaOf !== null ? view.findPrimary(replicaOf) : replica ? fewestReplicas(view) : null;
-    const member = await openEmpty(context, address);
+    const primary =
+      replicaOf !== null ? await view.findPrimary(replicaOf) : replica ? fewestReplicas(view) : null;
+    let member = await openEmpty(context, address);
     try {
       await requireEqualSettings(context, [...view.members, member]);
       const role = primary === null ? 'a primary without slots' : `a replica of ${primary.name}`;
@@ -36,10 +42,12 @@ export function runAddNode(
       if (context.dryRun) return true;
       // A replica gets the function libraries from its primary.
       if (primary === null) await copyFunctions(context, view.members[0]!, member);
-      const [first] = view.members;
-      await meet(member, meetAddress(view, first!), first!.busPort);
+      if (await wasRemoved(view, member)) member = await renew(context, member);
+      const first = view.members[0]!;
+      const peer = await peerAddress(first, view.members);
+      await meet(member, peer, first.busPort);
       const extendedView = ClusterView.of([...view.members, member]);
-      await requireJoined(context, extendedView);
+      await requireJoined(context, extendedView, { ...peer, port: first.busPort });
       if (primary !== null) await follow(context, extendedView, member, primary);
       if (!(await waitForService(context, extendedView)))
         throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
@@ -62,14 +70,24 @@ export async function follow(
   if (!known) throw new ToolError(`Timed out waiting for every node to see ${member.name} as a replica.`);
 }
 
-/** The address at which other nodes reach `member`. The operator may have given a host name or localhost. */
-export function meetAddress(view: ClusterView, member: Member): Address {
-  for (const { id, lines } of view.members) {
-    if (id === member.id) continue;
-    const address = lines.find((line) => line.id === member.id)?.address;
-    if (address) return address;
-  }
-  return { host: member.connection.ip, port: member.address.port };
+/**
+ * Whether some member still ignores gossip about the node, as it does for `cluster-blacklist-ttl` after a
+ * removal. For an unknown node, CLUSTER FORGET changes nothing, and answers OK only in that case.
+ */
+async function wasRemoved({ members }: ClusterView, { id }: Member): Promise<boolean> {
+  if (members.some(({ lines }) => lines.some((line) => line.id === id))) return false;
+  const replies = await Promise.all(
+    members.map(({ connection }) => connection.request(['CLUSTER', 'FORGET', id])),
+  );
+  return replies.includes('OK');
+}
+
+/** Gives an empty node a new ID. */
+async function renew({ report, access }: Context, { name, address, connection }: Member): Promise<Member> {
+  report.line(`${name} gets a new ID, because the cluster has just removed its present one.`);
+  await connection.ask(['CLUSTER', 'RESET', 'HARD']);
+  connection.close();
+  return openMember(address, access);
 }
 
 /** Copies the function libraries to a new primary, because all primaries must have the same ones. */
@@ -107,12 +125,8 @@ function fewestReplicas(view: ClusterView): Member {
 export function runDelNode(context: Context, seed: Address, text: string): Promise<boolean> {
   const { report } = context;
   return ClusterView.use(seed, context.access, async (view) => {
-    const node = view.find(text);
-    if (node.slots.count > 0) {
-      throw new ToolError(
-        `${node.name} has ${counted(node.slots.count, 'slot')}. Move them first with "kvasir cluster reshard".`,
-      );
-    }
+    const node = await view.find(text);
+    await requireDispensable(view, node);
     const others = ClusterView.of(view.members.filter(({ id }) => id !== node.id));
     if (others.members.length === 0) throw new ToolError(`${node.name} is the only node of its cluster`);
     const orphans = view.replicasOf(node.id);
@@ -130,6 +144,37 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
     report.ok(`${node.name} has left the cluster.`);
     return true;
   });
+}
+
+/** Refuses to remove a node that has slots, or keys that no other reachable node has. @throws ToolError */
+async function requireDispensable(view: ClusterView, node: Member | AbsentNode): Promise<void> {
+  const { id, name, slots } = node;
+  const stranded = (await strandedReplicas(view)).filter(({ replica }) =>
+    [replica.id, replica.primaryId].includes(id),
+  );
+  if (stranded.length > 0) throw new ToolError(`${name} was not removed. ${promotionAdvice(stranded)}`);
+  if (slots.count > 0) {
+    const remedy =
+      'connection' in node
+        ? 'Move them first with "kvasir cluster reshard".'
+        : 'Start it, or run "kvasir cluster fix".';
+    throw new ToolError(`${name} has ${counted(slots.count, 'slot')}. ${remedy}`);
+  }
+  if (node.replica || !('connection' in node)) return;
+  if (
+    node.importing.size > 0 ||
+    (await runningMigrations(view.primaries)).some(({ target }) => target === id)
+  )
+    throw new ToolError(
+      `${name} is importing slots. Wait for the move, or finish it with "kvasir cluster fix".`,
+    );
+  // CLUSTER RESET would refuse, but only after the other nodes have forgotten this one.
+  const keys = await totalKeys(node.connection);
+  if (keys > 0)
+    throw new ToolError(
+      `${name} has no slots, but ${counted(keys, 'key')}. If it has just given away slots, try again. ` +
+        'Otherwise "kvasir cluster fix --search-multiple-owners" moves the keys to their primaries.',
+    );
 }
 
 /** Reassigns each replica of the departing node to the primary that then has the fewest replicas. */

@@ -34,14 +34,16 @@ export function runRebalance(context: Context, seed: Address, options: Rebalance
     throw new ToolError('--sample-keys needs --by memory');
   if (options.sampleSeconds !== undefined && by !== 'load')
     throw new ToolError('--sample-seconds needs --by load');
+  const weightsById = (find: (text: string) => Promise<NodeState>) =>
+    Promise.all(options.weights.map(async ({ node, weight }) => [(await find(node)).id, weight] as const));
   return runPlan(context, seed, options, async (view) => ({
     words: [
       `rebalance --by ${by} --threshold ${threshold}`,
       ...(useEmpty ? ['--use-empty'] : []),
-      ...options.weights.map(({ node, weight }) => `--weight ${view.find(node).id}=${weight}`),
+      ...(await weightsById((text) => view.find(text))).map(([id, weight]) => `--weight ${id}=${weight}`),
     ],
     plan: async () => {
-      const weights = new Map(options.weights.map(({ node, weight }) => [view.findPrimary(node).id, weight]));
+      const weights = new Map(await weightsById((text) => view.findPrimary(text)));
       const goals = { weights, useEmpty, threshold };
       checkWeights(context, view.primaries, goals);
       if (by === 'slots') return planBySlots(context, view, goals);

@@ -25,14 +25,14 @@ export function runReshard(context: Context, seed: Address, options: ReshardOpti
     const slots =
       options.slots ?? integer(await askFor(context, '--slots', 'Number of slots to move'), 1, SLOTS);
     const target = options.to ?? (await askFor(context, '--to', 'Target (id or host:port)'));
-    const targetId = view.find(target).id;
+    const targetId = (await view.find(target)).id;
     const from = options.from ?? (await askForSources(context));
-    const sourceIds = from.includes('all') ? ['all'] : new Set(from.map((text) => view.find(text).id));
+    const sourceIds = from.includes('all') ? ['all'] : new Set(await view.findIds(from));
     return {
       words: [`reshard --slots ${slots} --to ${targetId}`, ...[...sourceIds].map((id) => `--from ${id}`)],
       plan: async () => {
-        const to = view.findPrimary(target);
-        const moves = reshardPlan(sourcesOf(view, from, to), to, slots);
+        const to = await view.findPrimary(targetId);
+        const moves = reshardPlan(await sourcesOf(view, [...sourceIds], to), to, slots);
         const total = totalSlots(moves);
         if (total === 0) throw new ToolError('The source nodes have no slots.');
         if (total < slots) context.report.warning(`The source nodes have only ${counted(total, 'slot')}.`);
@@ -62,9 +62,9 @@ async function askForSources(context: Context): Promise<string[]> {
   return sources;
 }
 
-function sourcesOf(view: ClusterView, from: readonly string[], to: Member): Member[] {
+async function sourcesOf(view: ClusterView, from: readonly string[], to: Member): Promise<Member[]> {
   if (from.includes('all')) return view.primaries.filter(({ id }) => id !== to.id);
-  const sources = from.map((text) => view.findPrimary(text));
+  const sources = await Promise.all(from.map((text) => view.findPrimary(text)));
   if (sources.includes(to)) throw new ToolError(`${to.name} cannot be both source and target`);
-  return [...new Set(sources)];
+  return sources;
 }

@@ -141,7 +141,7 @@ export function addClusterCommand(program: Command, screen: Screen = processScre
     .option('--search-multiple-owners', 'also move keys to the primary that owns their slot')
     .option(
       '--with-unreachable-primaries',
-      'reassign the slots of unreachable primaries (their keys are lost)',
+      'promote a replica of each unreachable primary; without one, reassign its slots (its keys are lost)',
     )
     .option('-y, --yes', 'do not ask for confirmation')
     .action((words: string[], options: CommonOptions & KeyOptions & RepairFlags) => {

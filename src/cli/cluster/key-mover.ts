@@ -4,9 +4,11 @@
  */
 
 import { ReplyError } from '../../base/reply-reader.js';
+import type { Address } from '../../client/address.js';
 import type { Access, Argument, Requester, Value } from '../../client/connection.js';
 import { NodeError } from '../../client/errors.js';
 import { inEachDatabase } from '../../client/keys.js';
+import { peerAddress } from '../../client/peer-address.js';
 import type { ClusterView, Member } from '../../client/view.js';
 import type { MoveOptions } from './context.js';
 
@@ -17,6 +19,9 @@ import type { MoveOptions } from './context.js';
 const EXPECTED_OF_SOURCE = /^(ERR Please use SETSLOT only with (masters|primaries)|UNBLOCKED|NOREPLICAS)/;
 
 export class KeyMover {
+  /** The peer address of each target, by its ID. */
+  readonly #targets = new Map<string, Address>();
+
   constructor(
     private readonly view: ClusterView,
     private readonly options: MoveOptions,
@@ -67,10 +72,16 @@ export class KeyMover {
     if (again instanceof ReplyError) throw new NodeError(from.name, again.message);
   }
 
-  #request(from: Member, to: Member, db: number, keys: readonly string[], replace: boolean): Promise<Value> {
+  async #request(
+    from: Member,
+    to: Member,
+    db: number,
+    keys: readonly string[],
+    replace: boolean,
+  ): Promise<Value> {
     const { migrateTimeoutMs } = this.options;
-    // Use the address that the source knows for the target. The operator may have given localhost.
-    const address = from.lines.find(({ id }) => id === to.id)?.address ?? to.address;
+    const address = this.#targets.get(to.id) ?? (await peerAddress(to, [from]));
+    this.#targets.set(to.id, address);
     const args: Argument[] = ['MIGRATE', address.host, address.port, '', db, migrateTimeoutMs];
     if (replace) args.push('REPLACE');
     args.push(...credentials(from.connection.access), 'KEYS', ...keys);

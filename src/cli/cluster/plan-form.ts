@@ -1,8 +1,9 @@
 /** Plans the steps of `kvasir cluster form` from the state that the nodes report. */
+import { type Address, formatAddress } from '../../client/address.js';
 import { joined, type QueriedNode } from '../../client/check.js';
 import { formatSlots, type NodeState } from '../../client/node-state.js';
 import type { NodeLine } from '../../client/nodes-text.js';
-import type { AbsentNode, ClusterView, Member } from '../../client/view.js';
+import { type AbsentNode, type ClusterView, clientAddress, type Member, ownLine } from '../../client/view.js';
 import type { CreatePlan } from './plan-create.js';
 
 function peersOf({ id, lines }: QueriedNode): NodeLine[] {
@@ -40,16 +41,21 @@ export function remainingCreation<N extends QueriedNode>(
 /** The unreachable nodes whose address or announced hostname now belongs to an empty node of `listed`. */
 export function replacedNodes({ members, absent }: ClusterView, listed: readonly Member[]): AbsentNode[] {
   const added = listed.filter(isAlone);
-  const hostnameOf = ({ id, lines }: Member) => lines.find((line) => line.id === id)?.hostname;
+  const hostnameOf = (node: Member) => ownLine(node).hostname;
   // A name that a member also announces, such as a load balancer's, identifies no node.
-  const shared = new Set([undefined, '', ...members.map(hostnameOf)]);
+  const shared = new Set(['', ...members.map(hostnameOf)]);
   // Peers erase a node's address as soon as another ID answers there. If such a node has no name either, only
   // its absence from a list that has every member shows that it was replaced.
   const listsAllMembers = members.every(({ id }) => listed.some((node) => node.id === id));
+  const hasClientAddress = (node: Member, address: Address | null): boolean => {
+    const own = clientAddress(node);
+    return own !== null && address !== null && formatAddress(own) === formatAddress(address);
+  };
   const isReplaced = ({ address, hostname, flags }: NodeLine): boolean =>
     added.some(
       (node) =>
         (address?.host === node.connection.ip && address.port === node.address.port) ||
+        (hasClientAddress(node, address) && !members.some((member) => hasClientAddress(member, address))) ||
         (shared.has(hostname) ? listsAllMembers && flags.has('noaddr') : hostname === hostnameOf(node)),
     );
   const lines = members.flatMap((member) => member.lines);

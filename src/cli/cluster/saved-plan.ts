@@ -2,13 +2,14 @@
  * The plan of a reshard or rebalance, kept in a file until it is finished. It names slots, not amounts, so
  * the cluster's slot map shows which moves remain, and continuing can never move more than was planned.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ToolError } from '../../client/errors.js';
 import { formatSlots, type Move, slotSet } from '../../client/node-state.js';
 import type { ClusterView } from '../../client/view.js';
 import { type SlotRange, SlotSet, validSlot } from '../../cluster/bus/slot-set.js';
+import { readText } from '../read-text.js';
 import { writeFiles } from '../write-files.js';
 
 interface PlanContent {
@@ -137,7 +138,7 @@ function setOf(ranges: readonly SlotRange[]): SlotSet {
 
 function readPlan(file: string): PlanContent {
   try {
-    const plan = JSON.parse(readFileSync(file, 'utf8')) as PlanContent;
+    const plan = JSON.parse(readText(file)) as PlanContent;
     const valid =
       plan.request.every((word) => typeof word === 'string') &&
       plan.moves.every(({ slots }) =>

@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { fromUtf8 } from '../../base/bytes.js';
 import { formatAddress } from '../../client/address.js';
 import type { Argument } from '../../client/connection.js';
+import { Connection } from '../../client/connection.js';
 import { ToolError } from '../../client/errors.js';
 import { withAskedPassword } from '../access.js';
 import { exitOnOutputError } from '../output-errors.js';
@@ -50,8 +51,7 @@ export async function runShell(words: readonly string[], options: ShellOptions):
   const rdbFile = options.rdb ?? options.functionsRdb;
   if (rdbFile !== undefined) {
     const rdb = downloadRdb(
-      settings.address,
-      settings.access,
+      () => Connection.open(settings.address, settings.access),
       options.rdb === undefined ? 'functions' : 'all',
     );
     await (rdbFile === '-' ? pipeline(rdb, process.stdout, { end: false }) : writeFiles([[rdbFile, rdb]]));

@@ -1,5 +1,5 @@
 /** The directory of a local cluster: cluster.json, and a subdirectory for each node, named after its port. */
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { fromUtf8 } from '../../../base/bytes.js';
@@ -7,6 +7,7 @@ import type { Address } from '../../../client/address.js';
 import { ToolError } from '../../../client/errors.js';
 import { parseArguments } from '../../../config/file.js';
 import { quote } from '../../../config/quoting.js';
+import { readText } from '../../read-text.js';
 import { writeFiles } from '../../write-files.js';
 import { lastValue, nameOf, withPassword } from './node-config.js';
 import { certificateParameters, listenerParameters, type TlsStartOptions } from './tls.js';
@@ -159,7 +160,7 @@ function readManifest(directory: string): Manifest | null {
   const file = manifestFile(directory);
   if (!existsSync(file)) return null;
   try {
-    const manifest = JSON.parse(readFileSync(file, 'utf8')) as Manifest;
+    const manifest = JSON.parse(readText(file)) as Manifest;
     const { shards, replicas, port, parameters, created } = manifest;
     const valid =
       [shards, replicas + 1, port].every((number) => Number.isInteger(number) && number > 0) &&

@@ -7,9 +7,9 @@ import { HealthCheck } from '../../../client/health.js';
 import { readInfo, readSetting } from '../../../client/info.js';
 import { totalKeys } from '../../../client/keys.js';
 import { counted } from '../../../client/node-state.js';
+import { peerAddress } from '../../../client/peer-address.js';
 import { compareSettings } from '../../../client/settings.js';
 import { ClusterView, type Member } from '../../../client/view.js';
-import { meetAddress } from '../command-nodes.js';
 import type { Context } from '../context.js';
 import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { expandCommand, type NodeFacts, runNodeCommand } from './node-command.js';
@@ -44,7 +44,7 @@ export async function runRestart(context: Context, seed: Address, options: Resta
       Math.min(SETTLE_MS, context.waitMs),
     );
     if (problem !== null) throw new ToolError(`Nothing was restarted: ${problem}.`);
-    const nodes = restartOrder(watcher.view, options.nodes);
+    const nodes = await restartOrder(watcher.view, options.nodes);
     await showPlan(context, watcher.view, nodes, options);
     if (context.dryRun) return true;
     if (!context.yes && !(await report.confirm('Restart these nodes?'))) return false;
@@ -66,8 +66,8 @@ async function noMigration({ primaries }: ClusterView): Promise<string | null> {
  * Orders the nodes shard by shard, replicas first, so that during an upgrade no replica runs an older version
  * than its primary.
  */
-function restartOrder(view: ClusterView, selection: string | undefined): Member[] {
-  const selected = selection?.split(',').map((text) => view.find(text).id);
+async function restartOrder(view: ClusterView, selection: string | undefined): Promise<Member[]> {
+  const selected = selection === undefined ? undefined : await view.findIds(selection.split(','));
   return view.primaries
     .flatMap((primary) => [...view.replicasOf(primary.id), primary])
     .filter(({ id }) => selected?.includes(id) ?? true);
@@ -125,7 +125,7 @@ async function describe(
   const member = view.member(id);
   const info = await readInfo(member.connection, 'server');
   // The operator may have reached this node through a tunnel or a load balancer.
-  const { host, port } = meetAddress(view, member);
+  const { host, port } = await peerAddress(member, view.members);
   return {
     facts: { host, port: `${port}`, id, pid: info.process_id ?? '' },
     runId: info.run_id,

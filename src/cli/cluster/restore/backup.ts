@@ -1,5 +1,5 @@
 /** Reads a directory that `kvasir cluster backup` or `valkey-cli --cluster backup` has written. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ToolError } from '../../../client/errors.js';
 import { validSlot } from '../../../cluster/bus/slot-set.js';
@@ -8,6 +8,7 @@ import { openAddon } from '../../../native/addon.js';
 import type { DataRecord } from '../../../native/import.js';
 import type { KeyName } from '../../import/deployment.js';
 import { readRecords } from '../../import/source.js';
+import { readText } from '../../read-text.js';
 
 /** An entry of nodes.json. */
 interface SavedNode {
@@ -134,7 +135,7 @@ function readNodes(file: string): SavedNode[] {
       `${file} is missing. Name the directory of a cluster backup; for one RDB file, use "kvasir import".`,
     );
   try {
-    const nodes = JSON.parse(readFileSync(file, 'utf8')) as SavedNode[];
+    const nodes = JSON.parse(readText(file)) as SavedNode[];
     const valid = nodes.every(
       ({ name, slots }) =>
         typeof name === 'string' && slots.every(([first, last]) => validSlot(first) && validSlot(last)),
