@@ -36,8 +36,12 @@ void Committer::require(std::vector<uint64_t> replicas, int64_t copies) {
   suspended_ = false;
   required_ = std::move(replicas);
   core_.in_sync_replicas = copies;
-  if (static_cast<int64_t>(required_.size()) < core_.settings.min_replicas_to_write)
+  if (requires_too_few())
     engine_.held.abandon_writers("fewer replicas than min-replicas-to-write are in sync");
+}
+
+bool Committer::requires_too_few() const {
+  return static_cast<int64_t>(required_.size()) < core_.settings.min_replicas_to_write;
 }
 
 void Committer::data_replaced() {
@@ -74,6 +78,7 @@ void Committer::run() {
 }
 
 void Committer::commit_acknowledged() {
+  if (requires_too_few()) return;
   const std::vector<Client*>& replicas = core_.replication.replicas();
   const int64_t last_write = core_.commits.last_write(core_.replication.offset());
   int64_t offset = logged_;

@@ -22,6 +22,7 @@ class Committer {
   void suspend();
   // Sets the replicas that must acknowledge a write before it is committed. `replicas` are client IDs; an
   // unknown ID blocks all commits. `copies` is the number of replicas that count for min-replicas-to-write.
+  // Nothing is committed while `replicas` has fewer entries than that setting.
   void require(std::vector<uint64_t> replicas, int64_t copies);
   // Called when a full sync starts to replace the data set, or has replaced it.
   void data_replaced();
@@ -43,6 +44,7 @@ class Committer {
   uint64_t max_hold_ms = 0;
 
  private:
+  [[nodiscard]] bool requires_too_few() const;
   void commit_acknowledged();
   void announce(Slice value);
   void announce_commit();

@@ -78,7 +78,7 @@ EvictResult Eviction::run() {
   const Keyspace& ks = core.keyspace;
   // Ignore the limit: the primary decides what to evict, or the data must not change now.
   if (core.loading || (core.replica && core.settings.replica_ignore_maxmemory) ||
-      core.pauses.scope() != PauseScope::kNone) {
+      core.pauses.scope() != PauseScope::kNone || core.cannot_commit()) {
     running_ = false;
     return EvictResult::kOk;
   }

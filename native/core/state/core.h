@@ -306,7 +306,7 @@ class Core {
     pauses.update(mono_ms);
     if (mono_ms > write_lease.writes_until_ms) [[unlikely]]
       pauses.pause(PauseReason::kWriteLease, WriteLease::kUnlimited, PauseScope::kWrites);
-    keyspace.expire_paused = pauses.scope() != PauseScope::kNone;
+    keyspace.expire_paused = pauses.scope() != PauseScope::kNone || cannot_commit();
   }
 
   DebugSwitches debug;
@@ -329,6 +329,8 @@ class Core {
     if (commits.enabled) return in_sync_replicas >= settings.min_replicas_to_write;
     return good_replicas >= settings.min_replicas_to_write || settings.min_replicas_max_lag_s == 0;
   }
+  // A write would stay uncommitted and hold all reads, so keys are neither evicted nor deleted on expiry.
+  [[nodiscard]] bool cannot_commit() const { return commits.enabled && !enough_good_replicas(); }
   CommitOffsets commits;
   int64_t in_sync_replicas = 0;  // with durable-replication
   [[nodiscard]] bool holds_replies() const {

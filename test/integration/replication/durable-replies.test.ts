@@ -151,7 +151,27 @@ describe('durable-replication outside a cluster', () => {
     expect(String(((await admin.send('SET', 'second', 'value')) as RespError).message)).toMatch(
       /^NOREPLICAS/,
     );
-    expect(await admin.send('EXISTS', 'second')).toBe(0);
+    await admin.send('CONFIG', 'SET', 'cluster-node-timeout', 600_000);
+    const read = (await server.connect()).send('MGET', 'first', 'second');
+    await shows(admin, 'durable_held_clients', 1);
+    await admin.send('CONFIG', 'SET', 'min-replicas-to-write', 0);
+    expect(await read).toEqual(['value', null]);
+  });
+
+  test('answers reads of committed data with too few copies, also if keys are due to expire or be evicted', async () => {
+    const { admin } = await shard(1, '--maxmemory-policy', 'allkeys-lru', '--enable-debug-command', 'yes');
+    await admin.send('DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+    await admin.send('SET', 'key', 'value');
+    await admin.send('SET', 'expiring', 'value', 'PX', 50);
+    await admin.send('HSETEX', 'hash', 'PX', 50, 'FIELDS', 1, 'field', 'value');
+    await admin.send('CONFIG', 'SET', 'min-replicas-to-write', 2);
+    await admin.send('DEBUG', 'SET-ACTIVE-EXPIRE', 1);
+    await expect.poll(() => admin.send('GET', 'expiring')).toBeNull();
+    await expect.poll(() => admin.send('HGET', 'hash', 'field')).toBeNull();
+    await admin.send('CONFIG', 'SET', 'maxmemory', 1);
+    expect(await admin.send('GET', 'key')).toBe('value');
+    await admin.send('CONFIG', 'SET', 'maxmemory', 0, 'min-replicas-to-write', 1);
+    await expect.poll(() => admin.send('DBSIZE')).toBe(1);
   });
 
   test('closes the connections of held replies when the primary is demoted', async () => {
