@@ -74,11 +74,14 @@ class Server {
     do {
       status = loader.run(100);
     } while (status == AofLoader::Status::kMore);
+    replication_offset = loader.replication_offset();
     if (valid != nullptr) *valid = loader.valid_up_to();
     if (error != nullptr) *error = loader.error();
     engine.core.loading = engine.core.keyspace.loading = false;
     return status;
   }
+
+  int64_t replication_offset = -1;  // of the last load()
 
   // All data as commands.
   std::string base() {
@@ -201,6 +204,34 @@ TEST(what_cannot_be_run_ends_the_load) {
   CHECK_EQ(error, "wrong number of arguments for 'set' command");
   CHECK(s.load(begin + "!!!", &valid) == AofLoader::Status::kBadFormat);
   CHECK_EQ(valid, begin.size());
+}
+
+TEST(a_file_cut_anywhere_keeps_the_offset_of_its_last_whole_batch) {
+  const std::string first = "#OFFSET:10\r\n";
+  const std::string second = first + "#TS:5\r\n" + words("SET a 1") + "#OFFSET:20\r\n";
+  const std::string third = second + words("MULTI") + words("SET b 1") + words("EXEC") + "#OFFSET:30\r\n";
+  for (size_t size = 0; size <= third.size(); size++) {
+    const int64_t expected = size == third.size()    ? 30
+                             : size >= second.size() ? 20
+                             : size >= first.size()  ? 10
+                                                     : -1;
+    Server s;
+    uint64_t valid = 0;
+    s.load(third.substr(0, size), &valid);
+    CHECK_EQ(s.replication_offset, expected);
+    CHECK(s.load(third.substr(0, valid)) == AofLoader::Status::kDone);
+    CHECK_EQ(s.replication_offset, expected);
+  }
+}
+
+TEST(malformed_offsets_and_those_in_a_transaction_are_ignored) {
+  for (const std::string& rest :
+       {std::string("#OFFSET:\r\n#OFFSET:-2\r\n#OFFSET:9x\r\n#OFFSET:99\n#OFFSET:99999999999999999999\r\n"),
+        words("MULTI") + "#OFFSET:9\r\n" + words("SET a 1") + "#OFFSET:10\r\n"}) {
+    Server s;
+    s.load("#OFFSET:7\r\n" + rest);
+    CHECK_EQ(s.replication_offset, 7);
+  }
 }
 
 TEST(nobody_waits_and_nothing_is_propagated) {

@@ -44,8 +44,10 @@ export interface AofBinding {
   /** See native/core/persist/aof_lock.h. */
   lock(directory: string, appendfilename: string): AofLockResult;
   unlock(): void;
-  /** Takes over the descriptor of the next increment, which is open for appending and holds `size` synced bytes. */
+  /** At start-up, takes over the last increment, which is open for appending and holds `size` synced bytes. */
   open(fd: Int, size: Uint64): void;
+  /** Takes over the next increment, which is open for appending and empty. */
+  startIncrement(fd: Int): void;
   /**
    * Call once a synced manifest lists the current increment, preceded by synced files that hold all earlier
    * writes.
@@ -71,4 +73,9 @@ export interface AofBinding {
   /** Takes over a descriptor that is positioned at `offset`. */
   beginLoad(fd: Int, offset: Uint64): void;
   continueLoad(budgetUs: Uint64): AofLoadStep;
+  /**
+   * The replication offset in the last annotation that the load at start-up applied, or -1. The data can also
+   * hold later writes, such as those of a torn batch, so a partial sync must not continue from this offset.
+   */
+  loadedOffset(): number;
 }

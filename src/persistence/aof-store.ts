@@ -259,7 +259,7 @@ export class AofStore {
       return false;
     }
     this.#closedSize = this.size;
-    aof.open(fd, 0);
+    aof.startIncrement(fd);
     this.#log.notice(`Creating AOF incr file ${name} on background rewrite`);
     return true;
   }
@@ -309,7 +309,7 @@ export class AofStore {
         this.#log.warning(`Error trying to rename ${files.inside(name)} back into ${rdb}: ${undoError}`);
       return false;
     }
-    this.#native.aof.open(fd, 0);
+    this.#native.aof.startIncrement(fd);
     this.#native.aof.markLoadable();
     this.#closedSize = this.baseSize = files.size(name) ?? 0;
     this.#log.notice(`Reused RDB file from primary sync as AOF base file: ${name}`);

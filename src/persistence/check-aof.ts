@@ -243,6 +243,7 @@ export class AofCheck {
       if (first < 0) break;
       if (first === 0x23) {
         if (!this.#readAnnotation(reader, path, fd, last)) return null;
+        if (this.#error !== '') break;
       } else if (first === 0x2a) {
         if (!this.#readCommand(reader, path, open)) break;
       } else {
@@ -306,6 +307,8 @@ export class AofCheck {
     const at = reader.offset;
     this.#errorOffset = at;
     const line = reader.line(ANNOTATION_MAX - 1)!;
+    // The server does not load a torn line. Other annotations get the verdict of valkey-check-aof.
+    if (line.startsWith('#O') && reader.atEnd) this.#fail('Reached EOF in an offset annotation');
     if (truncateTo === null || !line.startsWith('#TS:')) return true;
     const [, digits = '', rest = ''] = /^#TS:([ \t]*[+-]?\d*)(.?)/s.exec(line)!;
     if (rest !== '\r') this.#stop('Invalid timestamp annotation\n');

@@ -23,6 +23,11 @@ void AofBinding::unlock() { kept.aof_lock.release(); }
 
 void AofBinding::open(int fd, uint64_t size) { engine.aof.open(fd, size, now_ms()); }
 
+void AofBinding::start_increment(int fd) {
+  engine.aof.open(fd, 0, now_ms());
+  engine.aof.note_offset();
+}
+
 void AofBinding::mark_loadable() { engine.aof.mark_loadable(); }
 
 void AofBinding::start_sync() { engine.aof.flush_and_start_sync(now_ms()); }
@@ -71,8 +76,12 @@ AofLoadStep AofBinding::continue_load(uint64_t budget_us) {
                    .valid_up_to = loader.valid_up_to(),
                    .in_transaction = loader.in_transaction(),
                    .error = loader.error()};
+  if (loader.replication_offset() >= 0 && !engine.aof.active())
+    kept.aof_loaded_offset = loader.replication_offset();
   if (status != AofLoader::Status::kMore) kept.aof_loader.reset();
   return step;
 }
+
+Number AofBinding::loaded_offset() { return kept.aof_loaded_offset; }
 
 }  // namespace kvasir::js

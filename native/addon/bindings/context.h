@@ -48,7 +48,8 @@ struct Utf8 {
 struct BindingState {
   TlsContexts tls;
   std::unique_ptr<AofLoader> aof_loader;  // while a file is being loaded
-  std::unique_ptr<Rehearsal> dry_run;     // while a debugged script's changes are to be undone
+  int64_t aof_loaded_offset = -1;
+  std::unique_ptr<Rehearsal> dry_run;  // while a debugged script's changes are to be undone
   FileLock cluster_lock;
   AofLock aof_lock;
   EmergencyLog emergency_log;

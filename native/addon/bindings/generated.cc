@@ -1383,6 +1383,7 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"lock", invoke_method<&AofBinding::lock>},
   {"unlock", invoke_method<&AofBinding::unlock>},
   {"open", invoke_method<&AofBinding::open>},
+  {"startIncrement", invoke_method<&AofBinding::start_increment>},
   {"markLoadable", invoke_method<&AofBinding::mark_loadable>},
   {"flush", invoke_method<&AofBinding::flush>},
   {"startSync", invoke_method<&AofBinding::start_sync>},
@@ -1396,6 +1397,7 @@ constexpr Method<BindingContext> kAofBinding[] = {
   {"state", invoke_method<&AofBinding::state>},
   {"beginLoad", invoke_method<&AofBinding::begin_load>},
   {"continueLoad", invoke_method<&AofBinding::continue_load>},
+  {"loadedOffset", invoke_method<&AofBinding::loaded_offset>},
 };
 
 constexpr Method<BindingContext> kClusterBinding[] = {

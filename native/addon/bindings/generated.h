@@ -65,6 +65,7 @@ struct AofBinding : BindingContext {
   AofLockResult lock(const std::string& directory, const std::string& appendfilename);
   void unlock();
   void open(int fd, uint64_t size);
+  void start_increment(int fd);
   void mark_loadable();
   bool flush();
   void start_sync();
@@ -78,6 +79,7 @@ struct AofBinding : BindingContext {
   AofWriterState state();
   void begin_load(int fd, uint64_t offset);
   AofLoadStep continue_load(uint64_t budget_us);
+  Number loaded_offset();
 };
 
 struct ClusterMapState {

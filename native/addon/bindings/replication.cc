@@ -88,6 +88,7 @@ void ReplicationBinding::stop_recording() {
   // A replica drops its backlog only for a full sync.
   if (core.replica) {
     core.replication.replaced_at = engine.stream.offset();
+    core.replication.discarded = true;
     engine.committer.data_replaced();
   }
   core.replication.stop_recording();

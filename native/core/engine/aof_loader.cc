@@ -57,13 +57,14 @@ AofLoader::Status AofLoader::read_batch() {
     const size_t before = argv_.size();
     switch (reader_.next(&argv_)) {
       case AofReader::Next::kCommand:
-        batch_.push_back({before, argv_.size() - before, reader_.offset(), {}});
+        batch_.push_back({before, argv_.size() - before, reader_.offset(), reader_.last_annotation(), {}});
         break;
       case AofReader::Next::kBadFormat:
         return batch_.empty() ? Status::kBadFormat : Status::kMore;
       case AofReader::Next::kMore:
         // The batch points into the read buffer, which a refill would overwrite.
         if (!batch_.empty()) return Status::kMore;
+        apply(reader_.last_annotation());
         switch (reader_.refill()) {
           case AofReader::Refill::kMore:
             break;
@@ -92,6 +93,12 @@ bool AofLoader::check(const Item& item) {
   return false;
 }
 
+void AofLoader::apply(AofReader::OffsetAnnotation annotation) {
+  if (annotation.end <= valid_up_to_ || in_transaction()) return;
+  replication_offset_ = annotation.replication_offset;
+  valid_up_to_ = annotation.end;
+}
+
 AofLoader::Status AofLoader::run(uint64_t us) {
   engine_->core.update_clock();
   const uint64_t end = mono_us() + us;
@@ -106,6 +113,7 @@ AofLoader::Status AofLoader::run(uint64_t us) {
     for (const Item& item : batch_) engine_->prefetch.bucket(item.pending, client_.db);
     for (const Item& item : batch_) engine_->prefetch.entry(item.pending, client_.db);
     for (Item& item : batch_) {
+      apply(item.annotation);
       if (!check(item)) return Status::kBadCommand;
       const bool had_transaction = client_.transaction != nullptr;
       engine_->dispatcher.replay(client_, item.pending);

@@ -34,9 +34,11 @@ class AofLoader {
   Status run(uint64_t us);
 
   [[nodiscard]] uint64_t offset() const { return reader_.offset(); }
-  // The end of the last executed command, or the start of the unfinished transaction.
+  // The end of the last executed command or offset annotation, or the start of the unfinished transaction.
   [[nodiscard]] uint64_t valid_up_to() const { return client_.transaction ? before_multi_ : valid_up_to_; }
   [[nodiscard]] bool in_transaction() const { return client_.transaction != nullptr; }
+  // The last offset annotation before valid_up_to(), or -1.
+  [[nodiscard]] int64_t replication_offset() const { return replication_offset_; }
   [[nodiscard]] const std::string& error() const { return error_; }
 
   static constexpr uint64_t kClientId = UINT64_MAX;
@@ -44,12 +46,15 @@ class AofLoader {
  private:
   static constexpr size_t kBatch = 16;  // commands whose keys are prefetched together
   struct Item {
-    size_t argv, argc;  // in argv_
-    uint64_t end;       // file offset after the command
+    size_t argv, argc;                       // in argv_
+    uint64_t end;                            // file offset after the command
+    AofReader::OffsetAnnotation annotation;  // the last one before the command
     Pending pending;
   };
   Status read_batch();
   bool check(const Item& item);
+  // Precondition: every command before the annotation has been replayed, and none after it.
+  void apply(AofReader::OffsetAnnotation annotation);
 
   Engine* engine_;
   AofReader reader_;
@@ -58,6 +63,7 @@ class AofLoader {
   std::vector<Slice> argv_;
   std::vector<Item> batch_;
   uint64_t valid_up_to_, before_multi_;
+  int64_t replication_offset_ = -1;
   std::string error_;
 };
 

@@ -18,6 +18,7 @@ void Committer::set_enabled(bool enabled) {
   core_.replication.ack_due = core_.replica;
   core_.commits.restart(core_.replication.offset());
   suspend();
+  engine_.aof.note_offset();
   engine_.held.release();
 }
 

@@ -51,4 +51,11 @@ void Engine::aof_log(bool warning, const std::string& text) {
 
 void Engine::aof_latency(const char* event, uint64_t us) { latency_sample(event, static_cast<int64_t>(us)); }
 
+std::optional<int64_t> Engine::aof_replication_offset() const {
+  if (!core.commits.enabled || !core.keyspace.clustered()) return std::nullopt;
+  const Replication& replication = core.replication;
+  if (!core.replica) return replication.offset();
+  return replication.discarded ? 0 : replication.confirmable(replication.offset());
+}
+
 }  // namespace kvasir

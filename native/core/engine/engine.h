@@ -114,6 +114,7 @@ class Engine final : public Executor, private AofListener {
   // AofListener
   void aof_log(bool warning, const std::string& text) override;
   void aof_latency(const char* event, uint64_t us) override;
+  [[nodiscard]] std::optional<int64_t> aof_replication_offset() const override;
 };
 
 }  // namespace kvasir

@@ -51,6 +51,15 @@ void AofQueue::add_timestamp(int64_t second) {
   pending_second_ = second;
 }
 
+void AofQueue::add_offset(int64_t replication_offset) {
+  if (ends_with_offset_ && !empty()) return;
+  close_range();
+  const size_t begin = text_.size();
+  aof_write_offset(&text_, replication_offset);
+  add_text(begin);
+  ends_with_offset_ = true;
+}
+
 void AofQueue::open_range(uint64_t begin, int db) {
   close_range();
   const size_t text_begin = text_.size();
@@ -68,6 +77,7 @@ void AofQueue::close_range() {
 }
 
 void AofQueue::write_prefix(int db) {
+  ends_with_offset_ = false;
   if (pending_second_ != 0) aof_write_time(&text_, std::exchange(pending_second_, 0));
   if (db < 0 || db == db_) return;
   db_ = db;

@@ -29,6 +29,8 @@ class AofQueue {
   void add_command(int db, std::span<const Slice> argv);
   // Puts a timestamp annotation before the next command, if one follows.
   void add_timestamp(int64_t second);
+  // Adds an annotation with the replication offset, unless the queue already ends with one.
+  void add_offset(int64_t replication_offset);
 
   [[nodiscard]] bool empty() const { return pieces_.empty() && open_begin_ == open_end_; }
   [[nodiscard]] uint64_t size() const { return piece_bytes_ + (open_end_ - open_begin_); }
@@ -52,7 +54,7 @@ class AofQueue {
 
   void open_range(uint64_t begin, int db);
   void close_range();
-  // Appends the pending timestamp to text_, and a SELECT if the file is not in `db`.
+  // Precedes a command: appends the pending timestamp to text_, and a SELECT if the file is not in `db`.
   void write_prefix(int db);
   // Queues text_ from `begin` to its end.
   void add_text(size_t begin);
@@ -61,6 +63,7 @@ class AofQueue {
   uint64_t open_begin_ = kNoRange, open_end_ = kNoRange;
   int db_ = -1;  // selected after the last queued byte; -1: unknown
   int64_t pending_second_ = 0;
+  bool ends_with_offset_ = false;
   std::vector<Piece> pieces_;  // before the open range, in order
   uint64_t piece_bytes_ = 0;
   std::string text_;

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <string_view>
 
 #include "base/alloc.h"
 #include "base/file_size.h"
+#include "base/numbers.h"
 
 namespace kvasir {
 
@@ -15,6 +17,14 @@ namespace {
 constexpr size_t kBufferBytes = 256 * 1024;
 // More digits than any valid length has.
 constexpr size_t kMaxDigits = 18;
+
+// The number in a line `#OFFSET:n`. Negative for any other annotation.
+int64_t annotated_offset(std::string_view line) {
+  constexpr std::string_view kPrefix = "#OFFSET:";
+  if (!line.starts_with(kPrefix) || !line.ends_with("\r\n")) return -1;
+  int64_t offset = -1;
+  return parse_i64({line.data() + kPrefix.size(), line.size() - kPrefix.size() - 2}, &offset) ? offset : -1;
+}
 }  // namespace
 
 AofReader::AofReader(int fd, uint64_t offset)
@@ -53,7 +63,9 @@ AofReader::Next AofReader::next(std::vector<Slice>* argv) {
     const size_t most = std::min(size_ - pos_, kLineMax);
     const auto* end = static_cast<const char*>(memchr(buf_ + pos_, '\n', most));
     if (end == nullptr) return most == kLineMax ? Next::kBadFormat : Next::kMore;
+    const int64_t annotated = annotated_offset({buf_ + pos_, end + 1});
     pos_ = static_cast<size_t>(end + 1 - buf_);
+    if (annotated >= 0) last_annotation_ = {annotated, offset()};
   }
   if (pos_ == size_) return Next::kMore;
   const size_t before = argv->size();

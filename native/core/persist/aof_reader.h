@@ -41,6 +41,14 @@ class AofReader {
   // File offset of the first byte that next() has not consumed.
   [[nodiscard]] uint64_t offset() const { return offset_ + pos_; }
 
+  // A line `#OFFSET:n`.
+  struct OffsetAnnotation {
+    int64_t replication_offset = -1;  // -1: there is no such line
+    uint64_t end = 0;                 // file offset after the line
+  };
+  // The last one that next() has consumed.
+  [[nodiscard]] OffsetAnnotation last_annotation() const { return last_annotation_; }
+
   // Maximum length of an annotation line, including its terminator.
   static constexpr size_t kLineMax = 1024;
 
@@ -56,6 +64,7 @@ class AofReader {
   size_t pos_ = 0;       // bytes of buf_ already parsed
   size_t wanted_ = 0;    // minimum size of the incomplete command
   uint64_t offset_ = 0;  // of buf_[0] in the file
+  OffsetAnnotation last_annotation_;
 };
 
 }  // namespace kvasir

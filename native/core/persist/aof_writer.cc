@@ -44,6 +44,7 @@ void AofWriter::open(int fd, uint64_t size, uint64_t now_ms) {
   } else if (current_.queue.empty()) {
     retire(current_);
   } else {
+    note_offset();
     unfinished_.push_back(std::move(current_));
   }
   current_ = {.fd = fd, .number = number, .size = size, .dirty = false, .begin = end(), .queue = {}};
@@ -106,6 +107,12 @@ void AofWriter::note_time(int64_t second) {
   current_.queue.add_timestamp(second);
 }
 
+void AofWriter::note_offset() {
+  if (!active()) return;
+  if (const std::optional<int64_t> offset = listener_->aof_replication_offset())
+    current_.queue.add_offset(*offset);
+}
+
 uint64_t AofWriter::waiting() const {
   if (!active()) return 0;
   uint64_t bytes = reader_->pending() + current_.queue.text_bytes();
@@ -166,6 +173,7 @@ void AofWriter::write_all(uint64_t now_ms) {
     set_written(oldest().begin);
     retire(finished);
   }
+  if (!current_.queue.empty()) note_offset();
   if (!write(current_, now_ms)) return;
   set_written(end());
   clear_write_error();

@@ -36,6 +36,8 @@ class AofListener {
   virtual ~AofListener() = default;
   virtual void aof_log(bool warning, const std::string& text) = 0;
   virtual void aof_latency(const char* event, uint64_t us) = 0;
+  // The replication offset of the data after everything appended so far. Empty: the file records no offsets.
+  [[nodiscard]] virtual std::optional<int64_t> aof_replication_offset() const { return std::nullopt; }
 };
 
 class AofWriter {
@@ -91,6 +93,9 @@ class AofWriter {
   void insert(int db, std::span<const Slice> argv);
   // Records the Unix time of the next command, for aof-timestamp-enabled. Not allowed inside MULTI.
   void note_time(int64_t second);
+  // Records the replication offset now, if the file is active() and records offsets. Each written batch also
+  // ends with the offset. Not allowed inside MULTI.
+  void note_offset();
 
   // --- durability ---
 

@@ -13,6 +13,7 @@ ReplicaLink::~ReplicaLink() {
 }
 
 void Replication::record_from(int64_t offset) {
+  discarded = false;
   backlog_ = std::make_unique<ReplicationLog::Reader>(stream_);
   base_ = offset - static_cast<int64_t>(stream_->offset());
 }

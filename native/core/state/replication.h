@@ -96,6 +96,8 @@ class Replication {
   std::optional<int64_t> diverged_at;
   // Set while the primary has selected a database that this server lacks.
   std::optional<int> missing_db;
+  // A full sync has discarded the data that offset() describes, and has not completed.
+  bool discarded = false;
   void mark_diverged() {
     if (!diverged_at) diverged_at = offset();
   }

@@ -21,3 +21,20 @@ test.each([
   expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path('manifest'))).toBe(example.status);
   expect(readFileSync(path('first'), 'latin1')).toBe(example.left);
 });
+
+test('--fix cuts a torn offset annotation, and keeps a whole one', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'kvasir-check-aof-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'appendonly.aof');
+  const batch = `${WHOLE}#OFFSET:21\r\n`;
+  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  for (const [text, left] of [
+    [batch, batch],
+    [`${batch}*2\r`, batch],
+    [batch.slice(0, -3), WHOLE],
+  ] as const) {
+    writeFileSync(path, text);
+    expect(new AofCheck(io, { fix: true, truncateTo: null }).run(path)).toBe(0);
+    expect(readFileSync(path, 'latin1')).toBe(left);
+  }
+});

@@ -1,0 +1,117 @@
+/** The replication offsets that an AOF records with `durable-replication` in a cluster. */
+import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { PrivateDirectory } from '../../../src/config/directory.js';
+import { configureEmbedded, toDirectiveLines } from '../../../src/embedded/options.js';
+import { Server } from '../../../src/server/server.js';
+import { type Member, startCluster } from '../../support/cluster.js';
+import { type RunningKvasir, startKvasir } from '../../support/kvasir.js';
+import { infoField, linked } from '../../support/replication.js';
+import { WAIT_MS } from '../../support/timeouts.js';
+import { findValkeyServer, startValkey } from '../../support/valkey.js';
+
+const DURABLE = ['--durable-replication', 'yes'];
+const AOF = ['--appendonly', 'yes', '--repl-ping-replica-period', '3600'];
+const valkey = findValkeyServer();
+
+const poll = <T>(read: () => T | Promise<T>) => expect.poll(read, { timeout: WAIT_MS });
+const offsetOf = async ({ client }: Member) => Number(await infoField(client, 'master_repl_offset'));
+
+async function shard(replicas: number, ...options: string[]): Promise<Member[]> {
+  const members = await startCluster(1, replicas, [...AOF, '--cluster-node-timeout', '15000', ...options]);
+  onTestFinished(async () => {
+    for (const { server } of members) await server.kill();
+  });
+  return members;
+}
+
+function lastIncrement(directory: string): string {
+  const folder = join(directory, 'appendonlydir');
+  const names = readdirSync(folder).filter((name) => name.endsWith('.incr.aof'));
+  return join(folder, names.sort().at(-1)!);
+}
+
+const textOf = ({ directory }: RunningKvasir) => readFileSync(lastIncrement(directory), 'latin1');
+const finalOffset = ({ server }: Member) => Number(/#OFFSET:(\d+)\r\n$/.exec(textOf(server))?.[1]);
+
+function copyAof({ directory }: RunningKvasir): string {
+  const copy = mkdtempSync(join(tmpdir(), 'kvasir-aof-offsets-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  cpSync(join(directory, 'appendonlydir'), join(copy, 'appendonlydir'), { recursive: true });
+  return copy;
+}
+
+async function loadedOffset(dir: string): Promise<number> {
+  const setup = configureEmbedded(toDirectiveLines({ dir, appendonly: 'yes' }), new PrivateDirectory(dir));
+  const server = new Server(setup, { ownsThread: false });
+  await server.start({ ephemeralPort: true });
+  const offset = server.native.aof.loadedOffset();
+  await server.stop(new Set(['nosave']));
+  return offset;
+}
+
+test('a primary and its replica end each batch with its offset, and start each increment with one', async () => {
+  const [primary, replica] = (await shard(1, ...DURABLE, '--aof-timestamp-enabled', 'yes')) as [
+    Member,
+    Member,
+  ];
+  await linked(replica.client);
+  await poll(() => textOf(replica.server)).toMatch(/^#OFFSET:\d+\r\n/);
+  const before = await offsetOf(primary);
+  const value = 'x'.repeat(10_000);
+  await poll(() => primary.client.send('SET', 'first', '')).toBe('OK');
+  await primary.client.pipeline([['MULTI'], ['SET', '{a}1', value], ['SET', '{a}2', 'b'], ['EXEC']]);
+  for (const member of [primary, replica]) {
+    await poll(() => finalOffset(member)).toBeGreaterThan(before + value.length);
+    const written = finalOffset(member);
+    expect(written).toBeLessThanOrEqual(await offsetOf(member));
+    expect(textOf(member.server)).toMatch(/#TS:.*MULTI[^#]*EXEC\r\n#OFFSET:\d+\r\n$/s);
+    expect(await loadedOffset(copyAof(member.server))).toBe(written);
+
+    await member.client.send('BGREWRITEAOF');
+    await member.server.logged(/Background AOF rewrite finished successfully/);
+    expect(textOf(member.server)).toMatch(/^#OFFSET:\d+\r\n$/);
+    expect(finalOffset(member)).toBeGreaterThanOrEqual(written);
+    expect(await loadedOffset(copyAof(member.server))).toBe(finalOffset(member));
+  }
+});
+
+test('the offset survives the truncation of a torn tail, and a start without writes', async () => {
+  const [primary] = (await shard(0, ...DURABLE)) as [Member];
+  await poll(() => primary.client.send('SET', 'key', 'value')).toBe('OK');
+  const offset = await offsetOf(primary);
+  const copy = copyAof(primary.server);
+  appendFileSync(lastIncrement(copy), '*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET');
+  expect([await loadedOffset(copy), await loadedOffset(copy)]).toEqual([offset, offset]);
+  await primary.server.restart({ crash: true });
+  await (await primary.server.connect()).send('PING');
+  expect(await loadedOffset(copyAof(primary.server))).toBeGreaterThanOrEqual(offset);
+});
+
+test('no offset is recorded outside a cluster, or until the mode is switched on', async () => {
+  const standalone = await startKvasir([...AOF, ...DURABLE]);
+  onTestFinished(() => standalone.kill());
+  const [primary] = (await shard(0)) as [Member];
+  for (const server of [standalone, primary.server]) {
+    expect(await (await server.connect()).send('SET', 'key', 'value')).toBe('OK');
+    expect(textOf(server)).not.toContain('#');
+  }
+  expect(await loadedOffset(copyAof(primary.server))).toBe(-1);
+  await primary.client.send('CONFIG', 'SET', 'durable-replication', 'yes');
+  expect(finalOffset(primary)).toBe(await offsetOf(primary));
+});
+
+test.skipIf(valkey === undefined)('Valkey loads an AOF with offsets', async () => {
+  const [primary] = (await shard(0, ...DURABLE)) as [Member];
+  await poll(() => primary.client.send('INCR', 'n')).toBe(1);
+  await primary.client.send('INCR', 'n');
+  expect(finalOffset(primary)).toBeGreaterThan(0);
+  const peer = await startValkey(valkey!, ['--appendonly', 'yes', '--dir', copyAof(primary.server)]);
+  try {
+    expect(await (await peer.connect()).send('GET', 'n')).toBe('2');
+  } finally {
+    await peer.stop();
+  }
+});
