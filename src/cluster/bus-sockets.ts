@@ -15,22 +15,12 @@ import {
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import { Handshakes } from './handshakes.js';
 import { SendQueue } from './send-queue.js';
+import type { BusLinks } from './topology.js';
 import { connectionId, UnknownPeers } from './unknown-peers.js';
 import type { Link } from './view/node.js';
 import { Framer } from './wire/framer.js';
 
 const TASK = 'a cluster bus link';
-
-/** Socket events, reported to the bus. */
-export interface BusLinks {
-  accepted(peerIp: string, localIp: string, handle: Socket): Link;
-  linkUp(link: Link): void;
-  linkFailed(link: Link, error: string): void;
-  linkDown(link: Link): void;
-  received(link: Link, bytes: Buffer): void;
-  receivedPublishes(link: Link, bytes: Buffer): number;
-  invalidFrame(link: Link): void;
-}
 
 export class BusSockets {
   readonly #links: BusLinks;
@@ -197,7 +187,8 @@ export class BusSockets {
     );
     socket.on('error', (error) =>
       this.#guard(link, () => {
-        if (!link.inbound && socket.connecting) links.linkFailed(link, error.message);
+        if (!link.inbound && (error as NodeJS.ErrnoException).syscall === 'connect')
+          links.linkFailed(link, error.message);
       }),
     );
     socket.on('close', () =>

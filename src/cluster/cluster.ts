@@ -1,6 +1,6 @@
 /**
- * Connects the bus state machine (gossip/core.ts) to a server's sockets, nodes.conf, data and replication. The bus's decisions
- * reach the data plane as a slot map (native/core/state/cluster_map.h), against which it checks requests.
+ * Connects the control plane (control-plane.ts) to a server's sockets, files, data and replication. Its decisions reach the
+ * data plane as a slot map (native/core/state/cluster_map.h), against which it checks requests.
  */
 import { type LookupAddress, lookup } from 'node:dns';
 import { monotonicMs } from '../base/clock.js';
@@ -16,16 +16,19 @@ import type { Rdb } from '../persistence/rdb.js';
 import type { Replication } from '../replication/replication.js';
 import type { PeerTls } from './bus-sockets.js';
 import { BusSockets } from './bus-sockets.js';
+import { ControlPlane, type PlaneHost, type TopologyWorld } from './control-plane.js';
+import { ControllerFile } from './controller-file.js';
 import { DataFiles } from './data-files.js';
+import { dataPlane } from './data-plane.js';
 import { DURABILITY_PARAMETERS } from './durability.js';
-import { ClusterBus } from './gossip/core.js';
-import type { BusSettings, BusWorld, Level, PrimaryAddress } from './gossip/world.js';
+import type { Level, PrimaryAddress } from './gossip/world.js';
 import { ClusterMapWriter } from './map.js';
-import { receiveModuleMessage } from './migration/bus-world.js';
 import { Migrations } from './migration/migrations.js';
 import { migrationWorld } from './migration-world.js';
 import { NodesFile, NodesFileError } from './nodes-file.js';
+import { BUS_PORT_OFFSET, HIGHEST_PORT, isTopologyParameter, topologySettings } from './settings.js';
 import { Ticker } from './ticker.js';
+import type { Topology, TopologySettings } from './topology.js';
 import { TopologyReplies } from './topology-replies.js';
 import type { Link } from './view/node.js';
 import { parseNodesConf, type SavedCluster } from './view/nodes-conf.js';
@@ -37,9 +40,6 @@ const BUS_CLOCK_START = 2 ** 40;
 const SAVE_ERROR_PERIOD = 30_000;
 /** Log lines written per event loop iteration. Each takes 25 µs. */
 const LINES_PER_BATCH = 32;
-/** The default bus port is the client port plus this. */
-const BUS_PORT_OFFSET = 10_000;
-const HIGHEST_PORT = 65_535;
 /** Replicas of earlier versions do not know CLUSTER FAILOVER … REPLICAID. */
 const FIRST_VERSION_TO_HAND_OVER = 0x090000;
 
@@ -72,8 +72,8 @@ export class Cluster {
   readonly #file: NodesFile | null;
   readonly #sockets: BusSockets;
   readonly #map: ClusterMapWriter;
-  readonly bus: ClusterBus;
-  readonly topology: TopologyReplies;
+  readonly #plane: ControlPlane;
+  replies: TopologyReplies;
   readonly migrations: Migrations;
   readonly ticker: Ticker;
   readonly dataFiles: DataFiles;
@@ -85,6 +85,7 @@ export class Cluster {
   /** A change of the slot map waits for the next tick. */
   #mapUpdateDeferred = false;
   #settling = false;
+  #urgentTimer: NodeJS.Timeout | undefined;
   #closed = false;
   #wallOffset = 0;
   /** The bus keeps this port when the ports for clients change. 0: not listening yet. */
@@ -109,27 +110,22 @@ export class Cluster {
           });
     const saved = this.#load();
     this.dataFiles = new DataFiles(
-      { ...deps, bus: () => this.bus, isRestored: () => this.#restored },
+      {
+        ...deps,
+        topology: () => this.topology,
+        isControlled: () => this.isControlled,
+        isRestored: () => this.#restored,
+      },
       saved?.durability ?? null,
     );
     this.#map = new ClusterMapWriter(native);
-    this.#sockets = new BusSockets(
-      {
-        accepted: (peerIp, localIp, handle) => this.bus.accepted(peerIp, localIp, handle),
-        linkUp: (link) => this.bus.linkUp(link),
-        linkFailed: (link, error) => this.bus.linkFailed(link, error),
-        linkDown: (link) => this.bus.linkDown(link),
-        received: (link, bytes) => this.bus.received(link, bytes),
-        receivedPublishes: (link, bytes) => this.bus.receivedPublishes(link, bytes),
-        invalidFrame: (link) => this.bus.invalidFrame(link),
-      },
-      () => this.#settleSoon(),
-      deps.tls,
-      deps.boundary,
+    const world = this.#world();
+    this.#plane = this.#fatalOnFileError(
+      () => new ControlPlane(world, this.#host(world), this.#settings(), saved),
     );
-    this.bus = new ClusterBus(this.#world(), this.settings(), saved);
-    this.topology = new TopologyReplies(this.bus.views);
-    this.#wasPrimary = this.bus.myself.isPrimary;
+    this.#sockets = new BusSockets(this.#plane, () => this.#settleSoon(), deps.tls, deps.boundary);
+    this.replies = new TopologyReplies(this.topology.views);
+    this.#wasPrimary = this.topology.isPrimary;
     this.migrations = new Migrations(
       migrationWorld({
         boundary: deps.boundary,
@@ -138,9 +134,7 @@ export class Cluster {
         native,
         aof: deps.aof,
         rdb: deps.rdb,
-        bus: this.bus,
-        settle: () => this.settle(),
-        settleSoon: () => this.#settleSoon(),
+        topology: () => this.topology,
         restoring: () => this.restoring,
         swept: () => this.migrations.swept(),
         proceed: () => {
@@ -155,23 +149,37 @@ export class Cluster {
         this.dataFiles.update();
         this.#settleSoon();
       }
-      if (!names.some(isBusParameter)) return;
-      this.bus.configured(this.settings());
+      if (!names.some(isTopologyParameter)) return;
+      this.#plane.configured(this.#settings());
       // The bus itself changes parameters when it switches primaries, so this may run inside the bus. Defer
       // settle() to avoid re-entering it.
       this.#settleSoon();
+      // The core commits by the new minimum from the end of this turn on, so it needs the replicas to wait for now.
+      if (this.isControlled && names.includes('min-replicas-to-write')) this.#decide();
     });
   }
 
-  #load(): SavedCluster | null {
-    const { config, log } = this.#deps;
-    let text: string | null;
+  get topology(): Topology {
+    return this.#plane.topology;
+  }
+
+  /** The controller runs the cluster. */
+  get isControlled(): boolean {
+    return this.#plane.controller !== null;
+  }
+
+  #fatalOnFileError<T>(read: () => T): T {
     try {
-      text = this.#file?.open() ?? null;
+      return read();
     } catch (error) {
       if (!(error instanceof NodesFileError)) throw error;
       throw new ClusterFatal(error.message);
     }
+  }
+
+  #load(): SavedCluster | null {
+    const { config, log } = this.#deps;
+    const text = this.#fatalOnFileError(() => this.#file?.open() ?? null);
     if (text === null) return null;
     const parsed = parseNodesConf(text, config.bool('tls-cluster'));
     if (!parsed.ok) {
@@ -197,6 +205,8 @@ export class Cluster {
       return error.message;
     }
     this.dataFiles.nodesConfMoved();
+    this.#plane.controller?.node.store.invalidate();
+    if (this.#plane.controller?.node.store.save() === false) return "error saving the controller's file";
     const error = this.save();
     return error === null ? undefined : `error saving the cluster node config: ${error}`;
   }
@@ -230,22 +240,22 @@ export class Cluster {
     if (bound === 0) throw new ClusterFatal(`Failed listening on port ${port} (cluster), aborting.`);
     this.#boundPort = port;
     // Ephemeral ports are known only now.
-    this.bus.configured(this.settings());
+    this.#plane.configured(this.#settings());
     this.settle();
+    // A voter takes part while its data load.
+    this.ticker.start();
   }
 
-  /** Called once the data has been loaded at startup. Starts the bus timer. */
+  /** Called once the data has been loaded at startup. */
   loaded(): void {
     this.#restored = true;
     this.dataFiles.limitToLoadedOffset();
     for (const change of this.#deferred.splice(0)) change();
     this.configureReplica();
     this.migrations.restored();
-    const { outdatedAt } = this.dataFiles.assessLoad();
-    this.bus.loaded(outdatedAt);
+    this.#plane.loaded(this.dataFiles.assessLoad());
     this.dataFiles.update();
     this.settle();
-    this.ticker.start();
   }
 
   /** A full sync is about to replace the data. */
@@ -259,7 +269,7 @@ export class Cluster {
    */
   configureReplica(): void {
     const { config, replication } = this.#deps;
-    const { isReplica, primary } = this.bus.myself;
+    const { isReplica, primary } = this.topology.view.myself;
     if (!isReplica || primary === null || primary.ip === '' || replication.following) return;
     const port = config.bool('tls-replication') ? primary.tlsPort : primary.tcpPort;
     config.assign('replicaof', primary.ip, String(port));
@@ -268,12 +278,12 @@ export class Cluster {
   }
 
   #idleTicks(): number {
-    return this.migrations.isIdle && !this.#mapUpdateDeferred ? this.bus.idleTicks : 0;
+    return this.migrations.isIdle && !this.#mapUpdateDeferred ? this.#plane.idleTicks : 0;
   }
 
   #tick(skipped: number): void {
-    this.#deps.boundary.run('the cluster cron', 'continue', () => this.bus.tick(skipped));
-    this.dataFiles.update();
+    this.#deps.boundary.run('the cluster cron', 'continue', () => this.#plane.tick(skipped));
+    if (this.#restored) this.dataFiles.update();
     this.settle();
     if (this.#mapUpdateDeferred && !this.#closed) this.#writeMap();
     this.migrations.tick();
@@ -281,7 +291,7 @@ export class Cluster {
 
   /** The import and open-slot fields of a data file. `forReplicas`: the file is a snapshot for replicas. */
   slotFields(forReplicas: boolean): SlotFields {
-    const openSlots = forReplicas ? this.bus.views.openSlots() : '';
+    const openSlots = forReplicas ? this.topology.views.openSlots() : '';
     return { slotImports: this.migrations.imports(), openSlots };
   }
 
@@ -302,10 +312,30 @@ export class Cluster {
     if (this.#restored) this.migrations.restored();
   }
 
+  /** The hooks with which a shutdown lets a node of a durable cluster give up its duties first. */
+  readonly departure = {
+    begin: (): void => this.#setStopping(true),
+    isDone: (): boolean => this.#plane.controller?.node.hasLeft ?? true,
+    cancel: (): void => this.#setStopping(false),
+  };
+
+  #setStopping(isStopping: boolean): void {
+    const { controller } = this.#plane;
+    if (controller === null) return;
+    controller.node.isStopping = isStopping;
+    this.#settleSoon();
+  }
+
+  /** Why a load balancer should not send requests here, or null. */
+  get notReadyReason(): string | null {
+    if (this.#plane.controller?.node.isLeaving) return 'cannot write its files';
+    return this.topology.view.up ? null : 'cluster down';
+  }
+
   /** Prepares for shutdown. `handOver`: a replica that has caught up should take over at once. */
   leave(handOver: boolean): void {
     const { log } = this.#deps;
-    if (handOver && this.bus.myself.isPrimary) this.#handOver();
+    if (handOver && this.topology.isPrimary && !this.isControlled) this.#handOver();
     log.notice('Saving the cluster configuration file before exiting.');
     if (this.#restored) this.dataFiles.shutDown();
     this.save();
@@ -336,6 +366,7 @@ export class Cluster {
   close(): void {
     this.#closed = true;
     this.ticker.stop();
+    clearTimeout(this.#urgentTimer);
     this.#sockets.end();
   }
 
@@ -343,8 +374,8 @@ export class Cluster {
    * Runs a command and applies its effects at once, but notifies other nodes only after the reply is on its way. An operator
    * who sends commands to several nodes, as after a disaster, must not race with the effects of the first one.
    */
-  order<T>(run: (bus: ClusterBus) => T): T {
-    const result = run(this.bus);
+  order<T>(run: (topology: Topology) => T): T {
+    const result = run(this.topology);
     this.#decide();
     this.#settleSoon();
     return result;
@@ -352,13 +383,20 @@ export class Cluster {
 
   /** Returns null, or why nodes.conf was not saved. A failure of CLUSTER SAVECONFIG loses no change, so it is not fatal. */
   save(fsync = true): string | null {
-    return this.#file?.save(this.bus.nodesConfBytes(this.dataFiles.durability), fsync) ?? null;
+    return this.#file?.save(this.topology.nodesConfBytes(this.dataFiles.durability), fsync) ?? null;
   }
 
   settle(): void {
     this.#decide();
     if (!this.#closed) this.#sockets.flush();
     this.ticker.wakeIfBusy();
+    clearTimeout(this.#urgentTimer);
+    const { urgentIn } = this.topology;
+    if (urgentIn !== null && !this.#closed)
+      this.#urgentTimer = setTimeout(
+        this.#deps.boundary.wrap('the cluster bus', 'continue', () => this.settle()),
+        urgentIn,
+      ).unref();
   }
 
   /**
@@ -370,31 +408,36 @@ export class Cluster {
   }
 
   #applyChanges(): void {
-    this.bus.settle();
-    this.topology.invalidate();
+    this.#plane.settle();
+    this.replies.invalidate();
     if (this.#mapChanged) {
       this.#mapChanged = false;
-      if (this.#map.mayWait(this.bus.view)) this.#mapUpdateDeferred = true;
+      if (this.#map.mayWait(this.topology.view)) this.#mapUpdateDeferred = true;
       else this.#writeMap();
       this.#notifyMigrations();
     }
-    this.migrations.busSettled();
+    this.migrations.topologySettled();
   }
 
   #writeMap(): void {
     this.#mapUpdateDeferred = false;
-    this.#map.write(this.bus.view, this.#deps.config.choice('cluster-preferred-endpoint-type'));
+    this.#map.write(this.topology.view, this.#deps.config.choice('cluster-preferred-endpoint-type'));
   }
 
   #notifyMigrations(): void {
-    const { isPrimary } = this.bus.myself;
+    const { isPrimary } = this.topology;
     if (isPrimary && !this.#wasPrimary) this.migrations.promoted();
     this.#wasPrimary = isPrimary;
     this.migrations.ownershipChanged();
   }
 
+  /** A replica has presented its copy, or has disconnected. */
+  replicasChanged(): void {
+    if (this.isControlled) this.#settleSoon();
+  }
+
   #settleSoon(): void {
-    this.topology.invalidate();
+    this.replies.invalidate();
     if (this.#settling || this.#closed) return;
     this.#settling = true;
     setImmediate(
@@ -408,7 +451,7 @@ export class Cluster {
   // ------------------------------------------------------------------ events from the native core
 
   publishToBus(channel: string, message: string, sharded: boolean): void {
-    this.bus.publish(Buffer.from(channel, 'latin1'), Buffer.from(message, 'latin1'), sharded);
+    this.topology.publish(Buffer.from(channel, 'latin1'), Buffer.from(message, 'latin1'), sharded);
     this.#settleSoon();
   }
 
@@ -421,7 +464,7 @@ export class Cluster {
 
   /** Whether to refuse syncs, because one could replace a replica's data with older data. */
   get refusesSyncs(): boolean {
-    return !this.#restored || this.bus.recovering;
+    return !this.#restored || this.topology.refusesSyncs;
   }
 
   get linkCount(): number {
@@ -439,47 +482,38 @@ export class Cluster {
     return config.int('cluster-port') || clients + BUS_PORT_OFFSET;
   }
 
-  settings(): BusSettings {
+  #settings(): TopologySettings {
     const { config, port } = this.#deps;
-    const busPort = config.int('cluster-announce-bus-port') || this.#boundPort || this.#busPort();
+    return topologySettings(config, port(), this.#boundPort || this.#busPort(), this.#file === null);
+  }
+
+  // ------------------------------------------------------------------ the control plane's world
+
+  #host(world: TopologyWorld): PlaneHost {
+    const { log, replication } = this.#deps;
+    const file = new ControllerFile(
+      () => this.#file?.path ?? null,
+      (text) => log.warning(text),
+    );
+    const lazy = { migrations: () => this.migrations, topology: () => this.topology };
     return {
-      nodeTimeout: config.int('cluster-node-timeout'),
-      pingInterval: config.int('cluster-ping-interval'),
-      gossipPercent: config.int('cluster-message-gossip-perc'),
-      ephemeral: this.#file === null,
-      requireFullCoverage: config.bool('cluster-require-full-coverage'),
-      allowReplicaMigration: config.bool('cluster-allow-replica-migration'),
-      migrationBarrier: config.int('cluster-migration-barrier'),
-      replicaValidityFactor: config.int('cluster-replica-validity-factor'),
-      replicaNoFailover: config.choice('cluster-replica-no-failover') === 'yes',
-      noFailoverIfEmpty: config.choice('cluster-replica-no-failover') === 'if-empty',
-      replicaPriority: config.int('cluster-replica-priority'),
-      manualFailoverTimeout: config.int('cluster-manual-failover-timeout'),
-      blacklistTtl: config.int('cluster-blacklist-ttl') * 1000,
-      sendBufferLimit: config.int('cluster-link-sendbuf-limit'),
-      replicaPingPeriod: config.int('repl-ping-replica-period') * 1000,
-      tls: config.bool('tls-cluster'),
-      tlsReplication: config.bool('tls-replication'),
-      tcpPort: config.int('cluster-announce-port') || port(),
-      tlsPort: config.int('cluster-announce-tls-port') || config.int('tls-port'),
-      // start() reports a port that is too high.
-      busPort: busPort > HIGHEST_PORT ? 0 : busPort,
-      ip: config.str('cluster-announce-ip'),
-      announced: {
-        hostname: config.str('cluster-announce-hostname'),
-        nodename: config.str('cluster-announce-human-nodename'),
-        clientIpv4: config.str('cluster-announce-client-ipv4'),
-        clientIpv6: config.str('cluster-announce-client-ipv6'),
-        clientPort: config.int('cluster-announce-client-port'),
-        clientTlsPort: config.int('cluster-announce-client-tls-port'),
-        availabilityZone: config.str('availability-zone'),
+      data: dataPlane({ ...this.#deps, ...lazy, dataFiles: this.dataFiles, world }),
+      read: () => file.read(),
+      rewrite: (saved) => file.rewrite(saved),
+      append: (change, sync) => file.append(change, sync),
+      remove: () => file.remove(),
+      trySaveNodes: () => this.save() === null,
+      settle: () => this.settle(),
+      settleSoon: () => this.#settleSoon(),
+      hasMigrations: () => this.migrations.importing || this.migrations.exporting,
+      topologyChanged: () => {
+        this.replies = new TopologyReplies(this.topology.views);
+        replication.durable.configure();
       },
     };
   }
 
-  // ------------------------------------------------------------------ the BusWorld implementation
-
-  #world(): BusWorld {
+  #world(): TopologyWorld {
     const { config, log, native, replication, rdb } = this.#deps;
     const changed = () => {
       this.#mapChanged = true;
@@ -541,7 +575,6 @@ export class Cluster {
       resumeWrites: () => native.replication.unpause('failover'),
       setWriteLease: (until, repliesUntil) => this.#setWriteLease(until, repliesUntil),
       publish: native.cluster.publish,
-      moduleMessage: (...message) => receiveModuleMessage(this.migrations, ...message),
     };
   }
 
@@ -557,7 +590,7 @@ export class Cluster {
   #resolve(id: string, hostname: string): void {
     const done = (error: Error | null, found: LookupAddress[]): void => {
       if (this.#closed) return;
-      this.bus.resolved(id, error === null ? found.map(({ address }) => address) : []);
+      this.#plane.resolved(id, error === null ? found.map(({ address }) => address) : []);
       this.#settleSoon();
     };
     lookup(hostname, { all: true }, this.#deps.boundary.wrap('a host lookup', 'continue', done));
@@ -612,19 +645,6 @@ export class Cluster {
     log.warning("Fatal: can't update cluster config file.");
     fatal();
   }
-}
-
-const BUS_PARAMETERS = new Set([
-  'port',
-  'tls-port',
-  'tls-replication',
-  'availability-zone',
-  'durable-replication',
-  'repl-ping-replica-period',
-]);
-
-function isBusParameter(name: string): boolean {
-  return name.startsWith('cluster-') || name === 'tls-cluster' || BUS_PARAMETERS.has(name);
 }
 
 /** Whether a listen error is tolerable: the address family is unsupported, or an optional address does not exist. */

@@ -10,7 +10,7 @@ import type { Rdb } from '../persistence/rdb.js';
 import { newId } from '../replication/history.js';
 import type { Replication } from '../replication/replication.js';
 import { cleanShutdown, isComplete, OTHER_SHARD, runningDurability } from './durability.js';
-import type { ClusterBus } from './gossip/core.js';
+import type { LoadedData, Topology } from './topology.js';
 
 interface DataFilesDependencies {
   config: Config;
@@ -18,7 +18,9 @@ interface DataFilesDependencies {
   aof: AppendOnlyFile;
   rdb: Rdb;
   replication: Replication;
-  bus: () => ClusterBus;
+  topology: () => Topology;
+  /** The controller runs the cluster. */
+  isControlled: () => boolean;
   /** The load at start-up has ended. */
   isRestored: () => boolean;
 }
@@ -38,6 +40,8 @@ export class DataFiles {
   /** While the RDB file predates a diskless sync, the highest offset that it can have. */
   #offsetBeforeSync = 0;
   #loadedOffset = 0;
+  /** The offset of the loaded data under the controller, until this node has led or synchronized. */
+  #copyOffset: number | null = null;
   #trusted = false;
   /** The `dir` that holds the current nodes.conf. */
   #nodesConfDirectory: string;
@@ -76,23 +80,42 @@ export class DataFiles {
       this.#loadedOffset = this.#offsetLimit = Math.min(this.#offsetLimit, secondOffset - 1);
   }
 
-  /** The arguments of `ClusterBus.loaded`. */
-  assessLoad(): { outdatedAt: number | null; intact: boolean } {
-    const { aof, config, native, rdb } = this.#deps;
+  assessLoad(): LoadedData {
+    const { aof, config, native, rdb, replication, isControlled } = this.#deps;
     const loadedFile = aof.foundAtStart || rdb.loader.foundAtStart;
-    // A replica or primary with an empty file stays in the in-sync set: it may be the only copy that has the
-    // last deletions.
-    const keepsEmpty = config.bool('durable-replication') && loadedFile;
-    const found = keepsEmpty || native.cluster.hasKeys();
+    // An empty file may be the only copy that has the last deletions.
+    const found = (isControlled() && loadedFile) || native.cluster.hasKeys();
     const complete = isComplete(this.#durability, config, loadedFile, found);
-    return { outdatedAt: complete ? null : this.#loadedOffset, intact: complete && found };
+    const fromAof = config.bool('appendonly');
+    const intact = complete && found;
+    if (isControlled()) {
+      const recorded = fromAof ? native.aof.loadedOffset() : -1;
+      // The core starts at 0 after an AOF, and would record that lower offset in it.
+      if (recorded >= 0) native.replication.setOffset(recorded);
+      const inRdb = !replication.following
+        ? this.#loadedOffset
+        : intact
+          ? replication.history.offset
+          : replication.clusterOffset;
+      this.#copyOffset = this.#durability === OTHER_SHARD ? 0 : fromAof ? Math.max(0, recorded) : inRdb;
+    }
+    return { outdatedAt: complete ? null : this.#loadedOffset, intact, fromAof };
+  }
+
+  /** The offset by which the controller compares copies. */
+  get copyOffset(): number {
+    const { history, following, replicaSide } = this.#deps.replication;
+    if (replicaSide.discarded) return 0;
+    if (this.#copyOffset !== null && this.#unconfirmed) return this.#copyOffset;
+    this.#copyOffset = null;
+    return following ? replicaSide.offset : history.offset;
   }
 
   /** A replica has not synchronized yet, or a restarted primary has not compared offsets yet. */
   get #unconfirmed(): boolean {
-    const { bus, isRestored, replication } = this.#deps;
-    if (!isRestored() || bus().recovering) return true;
-    return bus().myself.isReplica && replication.replicaSide.dataAge === Infinity;
+    const { topology, isRestored, replication } = this.#deps;
+    if (!isRestored() || topology().recovering) return true;
+    return topology().view.myself.isReplica && replication.replicaSide.dataAge === Infinity;
   }
 
   /** The offset to report on the bus. */
@@ -121,6 +144,7 @@ export class DataFiles {
   shardChanged(): void {
     this.#durability = OTHER_SHARD;
     this.#offsetLimit = 0;
+    this.#copyOffset = null;
   }
 
   /** A full sync is about to replace the data. */
@@ -152,7 +176,7 @@ export class DataFiles {
   #record(durability: string | null): void {
     if (durability === this.#durability) return;
     this.#durability = durability;
-    this.#deps.bus().commands.saveConfig();
+    this.#deps.topology().commands.saveConfig();
   }
 
   /**
@@ -160,7 +184,7 @@ export class DataFiles {
    * after DEBUG RESTART in Valkey.
    */
   trustDuring(restart: () => boolean): boolean {
-    this.#trusted = !this.#deps.config.bool('durable-replication');
+    this.#trusted = !this.#deps.isControlled();
     const restarted = restart();
     this.#trusted = false;
     return restarted;

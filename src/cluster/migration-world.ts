@@ -3,11 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { Log } from '../base/log.js';
-import type { ClusterBus } from './gossip/core.js';
 import { HANDOVER_PAUSE } from './gossip/slots/doubtful.js';
 import { type PersistenceDependencies, persistImport } from './import-persistence.js';
-import { migrationBus } from './migration/bus-world.js';
 import type { MigrationWorld, Peer } from './migration/world.js';
+import type { Topology } from './topology.js';
 import type { ClusterNode } from './view/node.js';
 
 /** How often an import checks its replicas while the source's writers are paused, in ms. */
@@ -16,10 +15,8 @@ const PROCEED_SOON = 2;
 export interface MigrationDependencies extends PersistenceDependencies {
   log: Log;
   boundary: ErrorBoundary;
-  bus: ClusterBus;
-  /** Runs the bus's pending work. */
-  settle: () => void;
-  settleSoon: () => void;
+  /** It changes with the cluster's mode. */
+  topology: () => Topology;
   /** Whether data is being loaded. */
   restoring: () => boolean;
   swept: () => void;
@@ -27,30 +24,38 @@ export interface MigrationDependencies extends PersistenceDependencies {
 }
 
 export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
-  const { config, log, native, bus, settle, restoring, swept } = deps;
+  const { config, log, native, topology, restoring, swept } = deps;
   const peer = (node: ClusterNode): Peer => ({
     id: node.id,
     nodename: node.announced.nodename,
     host: node.ip,
     port: config.bool('tls-replication') ? node.tlsPort : node.tcpPort,
   });
-  const known = (id: string): ClusterNode | undefined => bus.commands.find(id);
+  const known = (id: string): ClusterNode | undefined => topology().commands.find(id);
   let isProceedDue = false;
   const proceed = (): void => {
     isProceedDue = false;
     deps.proceed();
   };
   return {
-    ...migrationBus(bus, deps.settleSoon),
+    ownerOf: (slot) => topology().migration.ownerOf(slot),
+    get handover() {
+      return topology().migration.handover;
+    },
+    refusal: () => topology().migration.refusal(),
+    sameShard: (a, b) => topology().migration.sameShard(a, b),
+    isCommitted: (offset) => topology().migration.isCommitted(offset),
+    myReplicas: () => topology().migration.myReplicas(),
+    sendAbort: (to, name, reason) => topology().migration.sendAbort(to, name, reason),
     now: monotonicMs,
     wallClock: () => Date.now(),
     randomId: () => randomBytes(20).toString('hex'),
     log: (level, text) => log.write(level, text),
     get myId() {
-      return bus.myself.id;
+      return topology().view.myself.id;
     },
     get primary() {
-      return bus.myself.isPrimary;
+      return topology().isPrimary;
     },
     get loading() {
       return restoring();
@@ -60,13 +65,10 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
       return node === undefined ? undefined : peer(node);
     },
     get importingByKey() {
-      return bus.table.importing.size > 0;
+      return topology().view.table.importing.size > 0;
     },
     get migratingByKey() {
-      return bus.table.migrating.size > 0;
-    },
-    get configEpoch() {
-      return bus.myself.configEpoch;
+      return topology().view.table.migrating.size > 0;
     },
     get nodeTimeout() {
       return config.int('cluster-node-timeout');
@@ -110,10 +112,6 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
     endExport: (client) => native.migration.endExport(client),
     remaining: (client) => native.migration.remainingBytes(client),
     closeClient: (client) => native.migration.close(client),
-    doubt: (slots) => {
-      bus.doubt(slots);
-      settle();
-    },
     bytesReceived: (client) => native.migration.receivedBytes(client),
     requestAcks: () => {
       const { replication } = native;
@@ -143,9 +141,5 @@ export function migrationWorld(deps: MigrationDependencies): MigrationWorld {
     finishSweeps: () => native.cluster.finishSweeps(),
     propagateCommand: () => native.cluster.propagateCommand(),
     propagate: (argv) => native.cluster.propagate(argv),
-    take: (slots) => {
-      bus.take(slots);
-      settle();
-    },
   };
 }

@@ -41,6 +41,10 @@ export class NodesFile {
     this.#path = joinPath(directory, name);
   }
 
+  get path(): string {
+    return this.#path;
+  }
+
   /**
    * Locks the file and returns its text, or null if it is missing or empty.
    * @throws NodesFileError

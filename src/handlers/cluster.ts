@@ -1,4 +1,4 @@
-/** The CLUSTER subcommands other than those about keys (native/core/commands/cluster/cluster.cc). src/cluster/bus does the work. */
+/** The CLUSTER subcommands other than those about keys (native/core/commands/cluster/cluster.cc). The topology (src/cluster/topology.ts) does the work. */
 
 import { asciiLower } from '../base/bytes.js';
 import {
@@ -12,10 +12,14 @@ import {
   Verbatim,
 } from '../base/reply.js';
 import type { Cluster } from '../cluster/cluster.js';
-import type { Refusal, SetSlot } from '../cluster/gossip/commands.js';
+import type { Refusal } from '../cluster/gossip/commands.js';
 import { RECOVERING } from '../cluster/gossip/failover/recovery.js';
 import { type Answer, SYNTAX } from '../cluster/migration/migrations.js';
 import { rangesText } from '../cluster/migration/ranges.js';
+import { Pending } from '../cluster/pending.js';
+import { BUS_PORT_OFFSET, HIGHEST_PORT } from '../cluster/settings.js';
+import type { Outcome, TopologyCommands } from '../cluster/topology.js';
+import type { SetSlot } from '../cluster/view/open-slots.js';
 import { SLOTS } from '../cluster/wire/wire.js';
 import { parseInteger } from '../config/numbers.js';
 import type { CommandCall, TsHandler } from './context.js';
@@ -23,8 +27,6 @@ import type { CommandCall, TsHandler } from './context.js';
 const DISABLED = new ErrorReply('ERR This instance has cluster support disabled');
 const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');
 const BAD_SLOT = new ErrorReply('ERR Invalid or out of range slot');
-const HIGHEST_PORT = 65_535;
-const BUS_PORT_OFFSET = 10_000;
 /** Replicas above this version accept CLUSTER SETSLOT from their primary. */
 const SETSLOT_BY_PRIMARY = 0x0702ff;
 const SETSLOT_TIMEOUT = 2000;
@@ -37,6 +39,23 @@ function handler(run: ClusterHandler): TsHandler {
 
 function answer(refusal: Refusal): Reply {
   return refusal === null ? OK : new ErrorReply(`ERR ${refusal}`);
+}
+
+/** Runs an administrative command. A client that cannot wait for the controller, as in a transaction, is told that it was sent. */
+function administer(
+  cluster: Cluster,
+  { client, server }: CommandCall,
+  run: (commands: TopologyCommands) => Outcome,
+  reply: (refusal: Refusal) => Reply = answer,
+): Reply | Promise<Reply> {
+  const outcome = cluster.order(({ commands }) => run(commands));
+  if (!(outcome instanceof Pending)) return reply(outcome);
+  if (outcome.refusal !== undefined) return reply(outcome.refusal);
+  if (client.mayBlock) return new Promise<Refusal>((resolve) => outcome.onResolved(resolve)).then(reply);
+  outcome.onResolved((refusal) => {
+    if (refusal !== null) server.log.warning(`A CLUSTER command that could not wait has failed: ${refusal}`);
+  });
+  return reply(null);
 }
 
 function describeRequester({ server, client }: CommandCall): string {
@@ -85,14 +104,14 @@ function unknownSubcommand(name: string): ErrorReply {
 
 /** ADDSLOTS and DELSLOTS */
 function slotList(order: 'addSlots' | 'delSlots'): TsHandler {
-  return handler((cluster, _call, args) => {
+  return handler((cluster, call, args) => {
     const slots: number[] = [];
     for (const text of args.slice(2)) {
       const slot = slotOf(text);
       if (slot === null) return BAD_SLOT;
       slots.push(slot);
     }
-    return answer(cluster.order((bus) => bus.commands[order](slots)));
+    return administer(cluster, call, (commands) => commands[order](slots));
   });
 }
 
@@ -110,13 +129,13 @@ function slotRanges(order: 'addSlots' | 'delSlots', name: string): TsHandler {
       }
       for (let slot = first; slot <= last; slot++) slots.push(slot);
     }
-    return answer(cluster.order((bus) => bus.commands[order](slots)));
+    return administer(cluster, call, (commands) => commands[order](slots));
   });
 }
 
 const setSlot = handler((cluster, call, args) => {
   const fromPrimary = isFromPrimary(call);
-  if (!fromPrimary && cluster.bus.myself.isReplica) {
+  if (!fromPrimary && cluster.topology.view.myself.isReplica) {
     return new ErrorReply('ERR Please use SETSLOT only with masters.');
   }
   if (cluster.migrations.importing) return new ErrorReply('ERR Slot import in progress.');
@@ -129,11 +148,14 @@ const setSlot = handler((cluster, call, args) => {
     return new ErrorReply('ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP');
   }
   const order: SetSlot = named ? { action, id: args[4]! } : { action: 'stable' };
-  const refusal = cluster.bus.commands.checkSetSlot(slot, order, fromPrimary);
+  const refusal = cluster.topology.commands.checkSetSlot(slot, order, fromPrimary);
   if (refusal !== null) return answer(refusal);
   // A recovering primary must not give a slot away: the slot may look empty here while a replica has its
   // keys.
-  const { recovering, myself } = cluster.bus;
+  const {
+    recovering,
+    view: { myself },
+  } = cluster.topology;
   const releasesSlot = named && myself.slots.has(slot) && args[4] !== myself.id;
   if (recovering && releasesSlot) return answer(RECOVERING);
   let timeout = SETSLOT_TIMEOUT;
@@ -145,10 +167,11 @@ const setSlot = handler((cluster, call, args) => {
     if (wanted < 0n) return new ErrorReply('ERR timeout is negative');
     timeout = Number(wanted);
   }
-  const run = () => answer(cluster.order((bus) => bus.commands.setSlot(slot, order, fromPrimary)));
+  const run = () => administer(cluster, call, (commands) => commands.setSlot(slot, order, fromPrimary));
   const { primarySide } = call.server.replication;
   const capable = primarySide.copies.filter(({ version }) => version > SETSLOT_BY_PRIMARY);
-  if (cluster.bus.myself.isReplica || (capable.length === 0 && primarySide.copies.length > 0)) return run();
+  if (cluster.topology.view.myself.isReplica || (capable.length === 0 && primarySide.copies.length > 0))
+    return run();
   // Replicate the command even to replicas that are syncing or disconnected. A replica that missed IMPORTING
   // would delete the slot's keys when promoted.
   call.server.native.cluster.replicateCommand();
@@ -161,7 +184,7 @@ const setSlot = handler((cluster, call, args) => {
     // A full sync that began during the wait has the change neither in its snapshot nor in the replication
     // log after the snapshot. So append the command to the log again.
     const hasNewReplica = primarySide.copies.some(({ id }) => !replicas.some((online) => online.id === id));
-    if (hasNewReplica && cluster.bus.commands.checkSetSlot(slot, order, fromPrimary) === null)
+    if (hasNewReplica && cluster.topology.commands.checkSetSlot(slot, order, fromPrimary) === null)
       native.replication.append(args);
     return run();
   });
@@ -180,8 +203,8 @@ const meet = handler((cluster, call, args) => {
   if (bus <= 0n || bus > BigInt(HIGHEST_PORT)) {
     return new ErrorReply('ERR Cluster bus port number is out of range');
   }
-  return answer(
-    cluster.order(({ commands }) => commands.meet(ip, Number(port), Number(bus), describeRequester(call))),
+  return administer(cluster, call, (commands) =>
+    commands.meet(ip, Number(port), Number(bus), describeRequester(call)),
   );
 });
 
@@ -189,9 +212,9 @@ const replicate = handler((cluster, call, args) => {
   if (args.length > 4) return unknownSubcommand(args[1]!);
   if (args.length === 4) {
     if (asciiLower(args[2]!) !== 'no' || asciiLower(args[3]!) !== 'one') return unknownSubcommand(args[1]!);
-    return answer(cluster.order((bus) => bus.commands.replicateNoOne(describeRequester(call))));
+    return administer(cluster, call, (commands) => commands.replicateNoOne(describeRequester(call)));
   }
-  return answer(cluster.order((bus) => bus.commands.replicate(args[2]!)));
+  return administer(cluster, call, (commands) => commands.replicate(args[2]!));
 });
 
 const failover = handler((cluster, call, args) => {
@@ -211,26 +234,33 @@ const failover = handler((cluster, call, args) => {
     }
   }
   // The primary addressed the command to another of its replicas.
-  if (replica !== null && replica !== cluster.bus.myself.id) return OK;
-  return answer(cluster.order((bus) => bus.commands.failover(how, describeRequester(call), fromPrimary)));
+  if (replica !== null && replica !== cluster.topology.view.myself.id) return OK;
+  return administer(cluster, call, (commands) =>
+    commands.failover(how, describeRequester(call), fromPrimary),
+  );
 });
 
 const reset = handler((cluster, call, args) => {
   if (args.length > 3) return unknownSubcommand(args[1]!);
   const word = asciiLower(args[2] ?? 'soft');
   if (word !== 'soft' && word !== 'hard') return SYNTAX_ERROR;
-  return answer(cluster.order((bus) => bus.commands.reset(word === 'hard', describeRequester(call))));
+  return administer(cluster, call, (commands) => commands.reset(word === 'hard', describeRequester(call)));
 });
 
-const setConfigEpoch = handler((cluster, _call, args) => {
+const setConfigEpoch = handler((cluster, call, args) => {
   const epoch = parseInteger(args[2]!);
   if (epoch === null) return NOT_AN_INTEGER;
-  return answer(cluster.order((bus) => bus.commands.setConfigEpoch(Number(epoch))));
+  return administer(cluster, call, (commands) => commands.setConfigEpoch(Number(epoch)));
 });
 
-const bumpEpoch = handler((cluster) => {
-  const { bumped, epoch } = cluster.order((bus) => bus.commands.bumpEpoch());
-  return new Status(`${bumped ? 'BUMPED' : 'STILL'} ${epoch}`);
+const bumpEpoch = handler((cluster, call) => {
+  const epochOf = () => cluster.topology.view.myself.epoch;
+  const before = epochOf();
+  const reply = (refusal: Refusal) =>
+    refusal === null
+      ? new Status(`${epochOf() === before ? 'STILL' : 'BUMPED'} ${epochOf()}`)
+      : answer(refusal);
+  return administer(cluster, call, (commands) => commands.bumpEpoch(), reply);
 });
 
 const saveConfig = handler((cluster) => {
@@ -239,27 +269,27 @@ const saveConfig = handler((cluster) => {
 });
 
 const countFailureReports = handler((cluster, _call, args) => {
-  const counted = cluster.bus.commands.countFailureReports(args[2]!);
+  const counted = cluster.topology.commands.countFailureReports(args[2]!);
   return 'error' in counted ? new ErrorReply(`ERR ${counted.error}`) : counted.count;
 });
 
 // ---------------------------------------------------------------------- views
 
 const replicas = handler((cluster, call, args) => {
-  const node = cluster.bus.table.find(args[2]!);
+  const node = cluster.topology.view.table.find(args[2]!);
   if (node === undefined) return new ErrorReply(`ERR Unknown node ${args[2]}`);
   if (node.isReplica) return new ErrorReply('ERR The specified node is not a master');
-  return cluster.bus.views.replicas(node, call.client);
+  return cluster.topology.views.replicas(node, call.client);
 });
 
 const slots = handler((cluster, call) =>
-  cluster.topology.slots(call.client, endpointType(call), call.client.resp),
+  cluster.replies.slots(call.client, endpointType(call), call.client.resp),
 );
 
-const shards = handler((cluster, call) => cluster.topology.shards(call.client, endpointType(call)));
+const shards = handler((cluster, call) => cluster.replies.shards(call.client, endpointType(call)));
 
 const links = handler((cluster) =>
-  cluster.bus.views.links().map(
+  cluster.topology.views.links().map(
     (link) =>
       new MapReply([
         ['direction', link.direction],
@@ -279,7 +309,7 @@ function migrationAnswer(refusal: Answer): Reply {
 }
 
 const syncSlots = handler((cluster, call, args) => {
-  const { bus, migrations } = cluster;
+  const { topology, migrations } = cluster;
   const word = asciiLower(args[2]!);
   const fromPrimary = isFromPrimary(call);
   const { id } = call.client;
@@ -288,7 +318,7 @@ const syncSlots = handler((cluster, call, args) => {
   if (word === 'establish') return migrationAnswer(migrations.establish(args, tracking ? 0 : id));
   if (word === 'finish') return migrationAnswer(migrations.finish(args));
   if (fromPrimary && word === 'capa') migrations.primaryCapability(args.slice(3));
-  if (fromPrimary || bus.myself.isReplica) return OK;
+  if (fromPrimary || topology.view.myself.isReplica) return OK;
   const refusal = migrations.message(word, id, args.slice(3));
   return refusal === undefined ? NO_REPLY : migrationAnswer(refusal);
 });
@@ -329,18 +359,20 @@ export const clusterHandlers = {
   'cluster|delslots': slotList('delSlots'),
   'cluster|delslotsrange': slotRanges('delSlots', 'delslotsrange'),
   'cluster|failover': failover,
-  'cluster|flushslots': handler((cluster) => answer(cluster.order((bus) => bus.commands.flushSlots()))),
+  'cluster|flushslots': handler((cluster, call) =>
+    administer(cluster, call, (commands) => commands.flushSlots()),
+  ),
   'cluster|forget': handler((cluster, call, args) =>
-    answer(cluster.order((bus) => bus.commands.forget(args[2]!, describeRequester(call)))),
+    administer(cluster, call, (commands) => commands.forget(args[2]!, describeRequester(call))),
   ),
   'cluster|getslotmigrations': getSlotMigrations,
   'cluster|migrateslots': migrateSlots,
-  'cluster|info': handler((cluster) => new Verbatim('txt', cluster.bus.views.info())),
+  'cluster|info': handler((cluster) => new Verbatim('txt', cluster.topology.views.info())),
   'cluster|links': links,
   'cluster|meet': meet,
-  'cluster|myid': handler((cluster) => cluster.bus.views.myId),
-  'cluster|myshardid': handler((cluster) => cluster.bus.views.myShardId),
-  'cluster|nodes': handler((cluster, call) => new Verbatim('txt', cluster.bus.views.nodes(call.client))),
+  'cluster|myid': handler((cluster) => cluster.topology.views.myId),
+  'cluster|myshardid': handler((cluster) => cluster.topology.views.myShardId),
+  'cluster|nodes': handler((cluster, call) => new Verbatim('txt', cluster.topology.views.nodes(call.client))),
   'cluster|replicas': replicas,
   'cluster|replicate': replicate,
   'cluster|reset': reset,

@@ -33,7 +33,7 @@ export function configRewriteCommand({ server }: CommandCall): Reply {
 export function configResetStatCommand({ server }: CommandCall): Reply {
   server.native.stats.reset();
   server.programs.scripts.evicted = 0;
-  server.cluster?.bus.resetStats();
+  server.cluster?.topology.stats.reset();
   server.rdb.resetStats();
   server.aof.resetStats();
   server.replication.primarySide.stats = { full: 0, partialOk: 0, partialFailed: 0 };

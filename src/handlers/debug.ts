@@ -289,7 +289,7 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     run: ({ server }, args) => {
       const type = integer(args[2]!);
       if (type === undefined) return NOT_AN_INTEGER;
-      if (server.cluster !== null) server.cluster.bus.debug.dropType = type;
+      if (server.cluster !== null) server.cluster.topology.debug.dropType = type;
       return OK;
     },
     help: `DROP-CLUSTER-PACKET-FILTER <packet-type>
@@ -335,12 +335,13 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
       if (cluster === null) {
         return new ErrorReply('ERR Debug option only available for cluster mode enabled setup!');
       }
-      const node = cluster.bus.table.find(args[4]!);
+      const node = cluster.topology.view.table.find(args[4]!);
       if (node === undefined) return new ErrorReply(`ERR Unknown node ${args[4]}`);
-      if (node === cluster.bus.myself) return new ErrorReply('ERR Cannot free cluster link(s) to myself');
+      if (node === cluster.topology.view.myself)
+        return new ErrorReply('ERR Cannot free cluster link(s) to myself');
       const direction = (['from', 'to', 'all'] as const).find((name) => same(args[3], name));
       if (direction === undefined) return new ErrorReply(`ERR Unknown direction ${args[3]}`);
-      cluster.order((bus) => bus.killLinks(node, direction));
+      cluster.order((topology) => topology.killLinks(node, direction));
       return OK;
     },
     help: `CLUSTERLINK KILL <to|from|all> <node-id>
@@ -432,7 +433,7 @@ function clusterSwitch(name: 'closeOnDrop' | 'noRandomPing' | 'noReconnection', 
   return {
     argc: [3, 3],
     run: ({ server: { cluster } }, args) => {
-      if (cluster !== null) cluster.bus.debug[name] = flag(args[2]!);
+      if (cluster !== null) cluster.topology.debug[name] = flag(args[2]!);
       return OK;
     },
     help,

@@ -22,8 +22,8 @@ export interface DurableBinding {
   suspend(): void;
   /** An unknown client blocks all commits. `copies` of the replicas count for min-replicas-to-write. */
   require(replicas: readonly ClientId[], copies: number): void;
-  /** Counts the whole log as written, so that it must be committed. Returns its offset. */
-  markWritten(): number;
+  /** Closes the clients whose replies wait for a commit. */
+  abandonReplies(): void;
   /** The ID of this replica's data in its acknowledgements; 0: none. */
   setCopyId(id: Uint64): void;
   setPrimaryAnnounces(announces: boolean): void;

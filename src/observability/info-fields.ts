@@ -273,7 +273,7 @@ function clusterFields({ cluster }: ObservedServer): string {
 
 /** CLUSTER INFO */
 function clusterInfoFields({ cluster }: ObservedServer): string {
-  return cluster?.bus.views.info() ?? '';
+  return cluster?.topology.views.info() ?? '';
 }
 
 /** An engine's memory is the size of its compiled code, and its overhead is the size of the sources. */

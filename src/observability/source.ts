@@ -16,7 +16,7 @@ export interface ObservedServer {
   readonly runId: string;
   readonly replication: Pick<Replication, 'infoFields' | 'primarySide' | 'replicaSide'>;
   readonly programs: Pick<Programs, 'scripts' | 'functions' | 'retained'>;
-  readonly cluster: Pick<Cluster, 'bus' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
+  readonly cluster: Pick<Cluster, 'topology' | 'linkCount' | 'linkMemory' | 'migrations'> | null;
   readonly uptimeMs: number;
   /** The bound TCP port; 0: none. */
   readonly port: number;

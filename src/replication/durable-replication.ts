@@ -1,4 +1,4 @@
-/** Switches `durable-replication`, reports it in INFO, and keeps the in-sync set of a server outside a cluster. */
+/** Switches `durable-replication`, reports it in INFO, and keeps the in-sync set of a server that no controller runs. */
 import { monotonicMs } from '../base/clock.js';
 import type { ErrorBoundary } from '../base/error-boundary.js';
 import type { InfoField } from '../base/info-field.js';
@@ -11,6 +11,8 @@ import { replicaName } from './primary-side.js';
 
 /** How long replies may be held in addition to two node timeouts, in ms. */
 const EXTRA_HOLD_TIME = 2000;
+/** How long a cluster node that runs gossip waits for a disconnected replica, in ms. */
+const GOSSIP_RECONNECT_TIMEOUT = 2000;
 
 export interface DurableStatus {
   readonly mode: 'pending' | 'in-force' | 'not-in-force' | 'standalone';
@@ -21,7 +23,26 @@ export interface DurableStatus {
   /** Whether this server is in its primary's in-sync set. Applies only to a replica in a cluster. */
   readonly inSync: boolean | null;
   isInSync(replica: ReplicaInfo): boolean;
+  /** Null unless a controller runs the cluster. `leader` is null while no majority of the voters is reachable. */
+  readonly controller: {
+    readonly voters: readonly string[];
+    readonly leader: string | null;
+    readonly generation: number;
+  } | null;
 }
+
+export interface ClusterStatus extends Pick<DurableStatus, 'mode' | 'reason' | 'inSync' | 'controller'> {
+  /** Node IDs. Null unless a controller keeps the in-sync set. */
+  readonly inSyncReplicas: readonly string[] | null;
+}
+
+const STANDALONE: ClusterStatus = {
+  mode: 'standalone',
+  reason: null,
+  inSync: null,
+  inSyncReplicas: null,
+  controller: null,
+};
 
 interface DurableDependencies {
   boundary: ErrorBoundary;
@@ -29,7 +50,9 @@ interface DurableDependencies {
   log: Log;
   native: NativeServer;
   /** Null outside a cluster. */
-  clusterStatus: () => DurableStatus | null;
+  clusterStatus: () => ClusterStatus | null;
+  /** A controller runs the cluster. Replies then wait, whatever this server's own setting is. */
+  isControlled: () => boolean;
 }
 
 /**
@@ -51,12 +74,12 @@ function assignKeys(replicas: readonly ReplicaInfo[], old: ReadonlyMap<number, s
 export class DurableReplication {
   readonly #deps: DurableDependencies;
   readonly #following: () => boolean;
-  /** Set only on a primary outside a cluster. */
+  /** Set only on a primary without a controller. */
   #inSync: InSyncSet | null = null;
   /** The key in `#inSync` of each replica's connection, by client ID. */
   #keys = new Map<number, string>();
   /**
-   * Set on a replica outside a cluster while the commit offset lags. `since`: when that offset last moved.
+   * Set on a replica without a controller while the commit offset lags. `since`: when that offset last moved.
    * `overdueAt`: the end offset of the replication log when the wait timed out.
    */
   #stuck: { readonly committed: number; readonly since: number; overdueAt: number | null } | null = null;
@@ -70,7 +93,7 @@ export class DurableReplication {
   }
 
   get enabled(): boolean {
-    return this.#deps.config.bool('durable-replication');
+    return this.#deps.config.bool('durable-replication') || this.#deps.isControlled();
   }
 
   get #maxHoldMs(): number {
@@ -85,8 +108,8 @@ export class DurableReplication {
   }
 
   roleChanged(): void {
-    const { config, native } = this.#deps;
-    if (config.bool('cluster-enabled')) return;
+    const { isControlled, native } = this.#deps;
+    if (isControlled()) return;
     this.#inSync = this.#stuck = null;
     native.durable.setPrimaryAnnounces(false);
     this.update();
@@ -99,10 +122,10 @@ export class DurableReplication {
 
   /** Returns true if it has to be called again soon. */
   update(): boolean {
-    const { config, log, native } = this.#deps;
-    if (!this.enabled || this.#following() || config.bool('cluster-enabled')) {
+    const { config, isControlled, log, native } = this.#deps;
+    if (!this.enabled || this.#following() || isControlled()) {
       this.#inSync = null;
-      if (this.enabled && !config.bool('cluster-enabled')) this.#checkAnnouncements();
+      if (this.enabled && !isControlled()) this.#checkAnnouncements();
       return false;
     }
     const now = monotonicMs();
@@ -118,7 +141,10 @@ export class DurableReplication {
     const links = replicas.map(({ id, ackOffset }) => ({ key: this.#keys.get(id)!, client: id, ackOffset }));
     // A disconnected replica may have been promoted, and would then lack any write acknowledged without it.
     // So writes wait for that replica for the full cluster-node-timeout before it leaves the in-sync set.
-    const policy = { timeout, reconnectTimeout: timeout, isGone: () => false, mayJoin: () => true };
+    const reconnectTimeout = config.bool('cluster-enabled')
+      ? Math.min(timeout, GOSSIP_RECONNECT_TIMEOUT)
+      : timeout;
+    const policy = { timeout, reconnectTimeout, isGone: () => false, mayJoin: () => true };
     inSync.update(now, native.durable.stats(), links, policy);
     for (const key of inSync.confirm([])) log.warning(`Replica ${key} is no longer in sync.`);
     for (const key of inSync.members) if (!before.includes(key)) log.notice(`Replica ${key} is in sync.`);
@@ -150,17 +176,16 @@ export class DurableReplication {
 
   /** Null: the mode is off. */
   get status(): DurableStatus | null {
-    if (!this.enabled) return null;
-    const members = this.#inSync?.members ?? [];
-    return (
-      this.#deps.clusterStatus() ?? {
-        mode: 'standalone',
-        reason: null,
-        inSyncReplicas: members.length,
-        inSync: null,
-        isInSync: ({ id }) => members.includes(this.#keys.get(id) ?? ''),
-      }
-    );
+    if (!this.#deps.config.bool('durable-replication')) return null;
+    const cluster = this.#deps.clusterStatus() ?? STANDALONE;
+    const members = cluster.inSyncReplicas ?? this.#inSync?.members ?? [];
+    const keyOf = ({ id, nodeId }: ReplicaInfo) =>
+      cluster.inSyncReplicas === null ? this.#keys.get(id) : nodeId;
+    return {
+      ...cluster,
+      inSyncReplicas: members.length,
+      isInSync: (replica) => members.includes(keyOf(replica) ?? ''),
+    };
   }
 
   infoFields(status: DurableStatus | null): InfoField[] {
@@ -170,6 +195,15 @@ export class DurableReplication {
     if (status.reason !== null) fields.push(['durable_reason', status.reason]);
     if (!this.#following()) fields.push(['durable_in_sync_replicas', status.inSyncReplicas]);
     if (status.inSync !== null) fields.push(['durable_in_sync', status.inSync ? 1 : 0]);
+    if (status.controller !== null) {
+      const { voters, leader, generation } = status.controller;
+      fields.push(
+        ['durable_voters', voters.join(',')],
+        ['durable_leader', leader ?? ''],
+        ['durable_majority', leader === null ? 0 : 1],
+        ['durable_generation', generation],
+      );
+    }
     fields.push(
       ['durable_commit_offset', Math.max(0, stats.committed)],
       ['durable_held_clients', stats.heldClients],

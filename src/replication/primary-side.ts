@@ -43,6 +43,8 @@ export interface PrimaryDependencies {
   rewriting: () => boolean;
   /** This server is itself a replica. */
   following: () => boolean;
+  /** Replies wait for the replicas that are in sync. */
+  isDurable: () => boolean;
   /** The database that is selected at the end of the replication log. */
   streamDb: () => number;
 }
@@ -289,7 +291,7 @@ export class PrimarySide {
     if (replicas > 0 || ttl === 0 || !native.replication.state().recording) return;
     // Keep the backlog while durable-replication is on. Without a backlog, writes do not advance the offset,
     // so they would not wait for an in-sync replica.
-    if (now - this.#idleSince <= ttl * 1000 || config.bool('durable-replication')) return;
+    if (now - this.#idleSince <= ttl * 1000 || this.#deps.isDurable()) return;
     // Later writes no longer advance the offset, so the old ID must not be accepted again.
     history.renew();
     // A manual failover compares only offsets. Advance ours with a PING, so that a disconnected replica does

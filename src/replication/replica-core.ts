@@ -71,6 +71,12 @@ class Step extends FullSyncStep {
       case 'unfollow':
         this.#unfollow();
         break;
+      case 'detach':
+        if (this.state.primary !== null) this.#leavePrimary();
+        break;
+      case 'reconnect':
+        if (this.state.phase === 'connect' && this.state.backoff === 0) this.connect();
+        break;
       case 'configured':
         this.state.primary = event.primary;
         this.state.phase = 'connect';
@@ -443,6 +449,7 @@ class Step extends FullSyncStep {
         this.emit({ type: 'acknowledge' });
       }
     } else if (phase === 'connect' && this.now - this.state.retriedAt >= this.state.backoff) {
+      if (this.env.primaryNode?.isDetached) return;
       this.state.retriedAt = this.now;
       const { host, port } = this.state.primary!;
       this.log(`Connecting to PRIMARY ${host}:${port}`);

@@ -46,8 +46,8 @@ export class FullSyncStep extends LinkStep {
       this.abortSync();
       return;
     }
-    if (this.env.primaryNode?.keepsData) {
-      this.warn('Refusing a full sync: this replica is in sync, and its primary does not lead the shard.');
+    if (this.env.primaryNode?.permitFullSync?.() === false) {
+      this.log('Postponing the full sync until this replica has left the in-sync set.');
       this.retryLater();
       return;
     }

@@ -147,6 +147,14 @@ export class ReplicaSide implements ReplicaEnvironment {
     this.#event({ type: 'unfollow' });
   }
 
+  detach(): void {
+    this.#event({ type: 'detach' });
+  }
+
+  reconnect(): void {
+    this.#event({ type: 'reconnect' });
+  }
+
   /** Called from the cron. */
   tick(): void {
     if (!tickIsDue(this.#state, monotonicMs())) return;

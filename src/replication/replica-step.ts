@@ -111,7 +111,7 @@ export class LinkStep {
    */
   protected reconnect(logSuffix = ''): void {
     this.state.phase = 'connect';
-    if (this.now - this.state.retriedAt < RETRY_INTERVAL_MS) return;
+    if (this.now - this.state.retriedAt < RETRY_INTERVAL_MS || this.env.primaryNode?.isDetached) return;
     this.state.retriedAt = this.now;
     const { host, port } = this.state.primary!;
     this.log(`Reconnecting to PRIMARY ${host}:${port}${logSuffix}`);

@@ -66,11 +66,10 @@ export interface PrimaryNode {
   readonly id: string;
   /** The node has answered on the current cluster bus connection, which confirms its address. */
   readonly confirmedByBus: boolean;
-  /**
-   * With durable-replication: refuse a full sync, because our data may be the last copy. See mayDiscardData()
-   * in src/cluster/bus/durable/rules.ts for the condition.
-   */
-  readonly keepsData?: boolean;
+  /** The shard has no primary that we may follow, so no link is opened. */
+  readonly isDetached?: boolean;
+  /** Asked before a full sync begins, because our data may be the last copy. */
+  readonly permitFullSync?: () => boolean;
 }
 
 /** The settings and facts that the state machine reads. */
@@ -116,6 +115,8 @@ export type ReplicaEvent =
       readonly unrelated: boolean;
     }
   | { readonly type: 'unfollow' }
+  /** Closes the link, but stays a replica. `reconnect` opens one without waiting for the tick. */
+  | { readonly type: 'detach' | 'reconnect' }
   /** At start-up: `replicaof` is configured. */
   | { readonly type: 'configured'; readonly primary: Address }
   /** At start-up: the loaded file had a replication position. */

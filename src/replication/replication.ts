@@ -14,7 +14,7 @@ import type { AppendOnlyFile } from '../persistence/aof.js';
 import { replyOf } from '../persistence/effects.js';
 import type { Rdb } from '../persistence/rdb.js';
 import { DebugPause } from './debug-pause.js';
-import { DurableReplication, type DurableStatus } from './durable-replication.js';
+import { type ClusterStatus, DurableReplication } from './durable-replication.js';
 import {
   FAILOVER_PHASES,
   type FailoverEvent,
@@ -47,7 +47,9 @@ export interface ReplicationDependencies {
   dataReplaced: () => void;
   /** Called before `dataReplaced`, and before the full sync changes any file. */
   discardsData: () => void;
-  clusterStatus: () => DurableStatus | null;
+  clusterStatus: () => ClusterStatus | null;
+  /** A controller runs the cluster. */
+  isControlled: () => boolean;
   rewriting: () => boolean;
 }
 
@@ -93,6 +95,7 @@ export class Replication {
       rdb: deps.rdb,
       rewriting,
       following: () => this.following,
+      isDurable: () => this.durable.enabled,
       streamDb: () => this.#streamDb,
     });
     this.replicaSide = new ReplicaSide({

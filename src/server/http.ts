@@ -72,7 +72,7 @@ function createBackend(server: HttpDependencies): Backend {
     // The port in CLUSTER NODES is the one for plain-text clients. Choose the port by `tls-cluster` instead,
     // as a slot migration does.
     peerAddress({ id }): Address | null {
-      const node = cluster?.bus.table.find(id);
+      const node = cluster?.topology.view.table.find(id);
       return node?.ip ? { host: node.ip, port: tls.peer === null ? node.tcpPort : node.tlsPort } : null;
     },
     peerTls: () => tls.peer?.client ?? null,
@@ -154,6 +154,5 @@ function notReadyReason({
   const fields = new Map(replication.infoFields());
   if (fields.get('master_link_status') === 'down') return 'syncing';
   if (Number(fields.get('replica_failed_commands')) > 0) return 'replicated commands failed';
-  if (cluster !== null && !cluster.bus.up) return 'cluster down';
-  return null;
+  return cluster?.notReadyReason ?? null;
 }

@@ -288,9 +288,15 @@ export class Server implements ServerContext {
     },
     'replica-sync-ack': ({ client }) => this.replication.primarySide.onSyncAck(client),
     'replica-ack': () => this.replication.primarySide.acks.onAck(),
-    'replica-copy': () => this.replication.durable.updateSoon(),
+    'replica-copy': () => {
+      this.cluster?.replicasChanged();
+      this.replication.durable.updateSoon();
+    },
     'replica-file-sent': ({ client }) => this.replication.primarySide.onFileSent(client),
-    'replica-gone': ({ client }) => this.replication.primarySide.onReplicaGone(client),
+    'replica-gone': ({ client }) => {
+      this.replication.primarySide.onReplicaGone(client);
+      this.cluster?.replicasChanged();
+    },
     'dataset-read': ({ replicas }) => {
       if (replicas > 0)
         this.log.notice(`Diskless rdb transfer, done reading from pipe, ${replicas} replicas still up.`);
@@ -423,25 +429,17 @@ export class Server implements ServerContext {
       aof,
       rdb,
       port: () => (config.bool('tls-replication') && config.int('tls-port')) || this.port,
-      nodeId: () => this.cluster?.bus.myself.id ?? null,
-      primaryNode: () => {
-        const bus = this.cluster?.bus;
-        const node = bus?.myself.primary;
-        if (!node) return null;
-        return {
-          id: node.id,
-          confirmedByBus: (node.link?.pongs ?? 0) > 0,
-          keepsData: false,
-        };
-      },
-      clusterReplica: () => this.cluster?.bus.myself.isReplica ?? false,
+      nodeId: () => this.cluster?.topology.view.myself.id ?? null,
+      primaryNode: () => this.cluster?.topology.primaryNode ?? null,
+      clusterReplica: () => this.cluster?.topology.view.myself.isReplica ?? false,
       roleChanged: (replica) => {
         log.role = replica ? 'replica' : 'primary';
         this.#host.onRoleChange?.();
       },
       dataReplaced: () => this.cluster?.migrations.resynchronised(),
       discardsData: () => this.cluster?.discardsData(),
-      clusterStatus: () => null,
+      clusterStatus: () => this.cluster?.topology.durableStatus ?? null,
+      isControlled: () => this.cluster?.isControlled ?? false,
       rewriting: () => aof.rewriting,
     });
   }
@@ -470,10 +468,11 @@ export class Server implements ServerContext {
       requestTick: () => this.#loop.scheduleCron(),
       isLoading: () => this.loading,
       timeoutMs: () => this.config.int('shutdown-timeout') * 1000,
+      departure: () => this.cluster?.departure ?? null,
       drain: this.replication.drain,
       steps: [
         (flags) =>
-          flags.has('safe') && this.cluster?.bus.myself.votes
+          flags.has('safe') && this.cluster?.topology.view.myself.votes
             ? 'This is a voting primary. Shutting down may cause the cluster to go down.'
             : null,
         (flags) => this.aof.finalSync(flags),

@@ -1,8 +1,8 @@
 /**
  * The orderly end of a server, for SHUTDOWN, a signal and close().
  *
- *   serving --request--> draining --replicas in sync, or timeout--> steps --> commit
- *      ^------------------ abort, or a step refuses ------------------'
+ *   serving --request--> [departing -->] draining --replicas in sync, or timeout--> steps --> commit
+ *      ^-------------------------- abort, or a step refuses --------------------------'
  *
  * It commits only after every step has agreed or FORCE has overruled it. After a refusal or an abort the server keeps serving.
  */
@@ -15,6 +15,14 @@ import type { ReplicaDrain } from '../replication/replication.js';
 /** Runs synchronously. Returns null, or the reason why ending now is unsafe. `report` publishes progress. */
 export type ShutdownStep = (flags: ShutdownFlags, report: (status: string) => void) => string | null;
 
+/** Lets a node of a durable cluster hand its duties to other nodes. */
+export interface Departure {
+  begin(): void;
+  isDone(): boolean;
+  /** Undoes `begin`: the shutdown does not happen. */
+  cancel(): void;
+}
+
 export interface ShutdownHooks {
   log: Log;
   /** Milliseconds, monotonic. */
@@ -24,6 +32,7 @@ export interface ShutdownHooks {
   isLoading: () => boolean;
   /** `shutdown-timeout` in milliseconds; 0 does not wait. */
   timeoutMs: () => number;
+  departure?: () => Departure | null;
   drain: ReplicaDrain;
   steps: readonly ShutdownStep[];
   onRequested: () => void;
@@ -32,6 +41,7 @@ export interface ShutdownHooks {
   commit: (flags: ShutdownFlags) => void;
 }
 
+const LONGEST_DEPARTURE_MS = 1000;
 const NO_FLAGS: ShutdownFlags = new Set();
 
 export class Shutdown implements ShutdownControl {
@@ -39,6 +49,8 @@ export class Shutdown implements ShutdownControl {
   #scheduled: ShutdownFlags | null = null;
   /** The end of the wait for replicas, in ms; null when not draining. */
   #deadline: number | null = null;
+  /** The wait is for the departure, and that for replicas is yet to come. */
+  #isDeparting = false;
   #flags: ShutdownFlags = NO_FLAGS;
   /** Clients blocked in SHUTDOWN, to be told if it fails. */
   #waiting: (() => void)[] = [];
@@ -70,7 +82,9 @@ export class Shutdown implements ShutdownControl {
   /** Part of every cron round, also while data are loaded. */
   tick(): void {
     const { now, drain } = this.#hooks;
-    if (this.#deadline !== null) {
+    if (this.#isDeparting) {
+      if (now() >= this.#deadline! || this.#hooks.departure?.()?.isDone()) this.#drain();
+    } else if (this.#deadline !== null) {
       if (now() >= this.#deadline || drain.inSync()) this.#finish();
     } else if (this.#scheduled !== null) {
       this.request(this.#scheduled, null);
@@ -82,7 +96,7 @@ export class Shutdown implements ShutdownControl {
    * case does NOW also end a wait for replicas that is in progress.
    */
   request(flags: ShutdownFlags, client: string | null): ShutdownOutcome {
-    const { log, onRequested, now, timeoutMs, drain } = this.#hooks;
+    const { log, onRequested, now } = this.#hooks;
     if (this.draining && !(client === null && flags.has('now'))) return 'draining';
     this.#flags = flags;
     log.notice(
@@ -91,7 +105,18 @@ export class Shutdown implements ShutdownControl {
         : `User requested shutdown... (user request from '${client}')`,
     );
     onRequested();
-    if (!flags.has('now') && timeoutMs() !== 0 && !drain.inSync()) {
+    const departure = flags.has('now') ? null : this.#hooks.departure?.();
+    departure?.begin();
+    if (departure?.isDone() !== false) return this.#drain();
+    this.#isDeparting = true;
+    this.#deadline = now() + LONGEST_DEPARTURE_MS;
+    return 'draining';
+  }
+
+  #drain(): ShutdownOutcome {
+    const { log, now, timeoutMs, drain } = this.#hooks;
+    this.#isDeparting = false;
+    if (!this.#flags.has('now') && timeoutMs() !== 0 && !drain.inSync()) {
       this.#deadline = now() + timeoutMs();
       drain.begin();
       log.notice('Waiting for replicas before shutting down.');
@@ -141,6 +166,8 @@ export class Shutdown implements ShutdownControl {
 
   #cancel(): void {
     const wasDraining = this.#deadline !== null;
+    this.#isDeparting = false;
+    this.#hooks.departure?.()?.cancel();
     this.#scheduled = null;
     this.#flags = NO_FLAGS;
     this.#deadline = null;

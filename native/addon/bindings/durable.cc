@@ -27,10 +27,9 @@ void DurableBinding::require(const std::vector<uint64_t>& replicas, int64_t copi
   reactor.poller().wake();
 }
 
-Number DurableBinding::mark_written() {
-  core.commits.mark_written(core.replication.offset());
+void DurableBinding::abandon_replies() {
+  engine.held.abandon_all("this server has left its shard");
   reactor.poller().wake();
-  return core.replication.offset();
 }
 
 void DurableBinding::set_copy_id(uint64_t id) {

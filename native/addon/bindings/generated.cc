@@ -1465,7 +1465,7 @@ constexpr Method<BindingContext> kDurableBinding[] = {
   {"setEnabled", invoke_method<&DurableBinding::set_enabled>},
   {"suspend", invoke_method<&DurableBinding::suspend>},
   {"require", invoke_method<&DurableBinding::require>},
-  {"markWritten", invoke_method<&DurableBinding::mark_written>},
+  {"abandonReplies", invoke_method<&DurableBinding::abandon_replies>},
   {"setCopyId", invoke_method<&DurableBinding::set_copy_id>},
   {"setPrimaryAnnounces", invoke_method<&DurableBinding::set_primary_announces>},
   {"setMaxHoldMs", invoke_method<&DurableBinding::set_max_hold_ms>},

@@ -198,7 +198,7 @@ struct DurableBinding : BindingContext {
   void set_enabled(bool enabled);
   void suspend();
   void require(const std::vector<uint64_t>& replicas, int64_t copies);
-  Number mark_written();
+  void abandon_replies();
   void set_copy_id(uint64_t id);
   void set_primary_announces(bool announces);
   void set_max_hold_ms(int64_t value) { assign(engine.committer.max_hold_ms, value); }

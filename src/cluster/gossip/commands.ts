@@ -4,6 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { ClusterNode } from '../view/node.js';
+import { checkOpenSlot, type SetSlot } from '../view/open-slots.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
 import type { Failover } from './failover/failover.js';
@@ -21,10 +22,6 @@ export const FROZEN = 'The cluster is changing to durable-replication. Try again
 
 /** An error message, or null on success. */
 export type Refusal = string | null;
-
-export type SetSlot =
-  | { readonly action: 'migrating' | 'importing' | 'node'; readonly id: string }
-  | { readonly action: 'stable' };
 
 export interface CommandParts {
   readonly sender: Sender;
@@ -139,25 +136,10 @@ export class Commands {
 
   /** Validates CLUSTER SETSLOT. Called before the command is propagated to replicas, and again afterwards. */
   checkSetSlot(slot: number, order: SetSlot, fromPrimary: boolean): Refusal {
-    const { table, myself, world } = this.context;
+    const { myself, world } = this.context;
     if (!fromPrimary && myself.isReplica) return 'Please use SETSLOT only with masters.';
     if (!fromPrimary && this.context.frozen) return FROZEN;
-    if (order.action === 'stable') return null;
-    const node = table.find(order.id);
-    const owner = table.owner(slot);
-    if (order.action === 'migrating' && myself.isPrimary && owner !== myself) {
-      return `I'm not the owner of hash slot ${slot}`;
-    }
-    if (order.action === 'importing' && owner === myself) return `I'm already the owner of hash slot ${slot}`;
-    if (node === undefined) {
-      return order.action === 'node' ? `Unknown node ${order.id}` : `I don't know about node ${order.id}`;
-    }
-    if (order.action !== 'node' && node === myself) return 'Target node is myself';
-    if (node.isReplica) return 'Target node is not a master';
-    if (order.action === 'node' && owner === myself && node !== myself && world.keysInSlot(slot) > 0) {
-      return `Can't assign hashslot ${slot} to a different node while I still hold keys for this hash slot.`;
-    }
-    return null;
+    return checkOpenSlot(this.context, slot, order, world.keysInSlot(slot) > 0);
   }
 
   setSlot(slot: number, order: SetSlot, fromPrimary: boolean): Refusal {
@@ -242,10 +224,11 @@ export class Commands {
 
   // ------------------------------------------------------------------ epochs
 
-  /** `bumped` is false if our epoch was already the greatest, or if the bus is frozen. */
-  bumpEpoch(): { bumped: boolean; epoch: number } {
-    const bumped = !this.context.frozen && this.context.bumpEpoch();
-    return { bumped, epoch: this.context.myself.configEpoch };
+  /** Does nothing if our epoch is already the greatest. */
+  bumpEpoch(): Refusal {
+    if (this.context.frozen) return FROZEN;
+    this.context.bumpEpoch();
+    return null;
   }
 
   setConfigEpoch(epoch: number): Refusal {
@@ -397,7 +380,7 @@ export class Commands {
 }
 
 /** Formats the address as inet_ntop does. */
-function normalised(ip: string): string {
+export function normalised(ip: string): string {
   if (isIP(ip) !== 6) return ip;
   const host = new URL(`http://[${ip}]`).hostname;
   return host.slice(1, -1);

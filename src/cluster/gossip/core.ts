@@ -144,7 +144,7 @@ export class ClusterBus {
     return this.#context.currentEpoch;
   }
 
-  get stats(): Readonly<BusStats> {
+  get stats(): BusStats {
     return this.#sender.stats;
   }
 
@@ -406,6 +406,14 @@ export class ClusterBus {
   loaded(outdatedAt: number | null = null): void {
     if (outdatedAt !== null) this.#recovery.begin(outdatedAt);
     this.#roles.verifySlots();
+  }
+
+  /** The view comes from the controller, which has just ended. It is current, so there is no need to wait as after a start. */
+  continues(wasUp: boolean): void {
+    const { myself } = this.#context;
+    this.#context.up = wasUp;
+    if (myself.primary === null) this.#context.world.becomePrimary();
+    else this.#roles.replicate(myself.primary, 'resume');
   }
 
   /** Our replication offset has advanced. A manual failover may be waiting for that. */

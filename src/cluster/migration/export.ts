@@ -7,9 +7,11 @@
  * Writes to the slots stop in failover-paused. From failover-granted on the target may take the slots at any moment, so the
  * job can end in three ways only: the target claims the slots; it confirms that it has aborted; or the grant expires without
  * an answer, which leaves the slots in doubt (gossip/slots/doubtful.ts). A cancellation or failure waits for one of these.
+ *
+ * Under the controller, failover-granted means that we have asked to complete the move, and only its closing ends that state.
  */
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
-import { type EndState, EPOCH, Job, type JobOrigin, LEASE, syncSlots } from './job.js';
+import { type EndState, EPOCH, Job, type JobOrigin, LEASE, MOVE_CLOSED, syncSlots } from './job.js';
 import type { MigrationWorld, Peer } from './world.js';
 
 const MAX_REPLY_BYTES = 1024;
@@ -146,7 +148,7 @@ export class ExportJob extends Job {
       return;
     }
     this.acknowledged();
-    world.shareEpoch(this.target);
+    if (world.handover.kind === 'grant') world.handover.shareEpoch(this.target);
     this.setState('waiting-to-snapshot');
     this.sendControl('ACK');
     world.log('notice', `Beginning snapshot of slot migration ${this.description}.`);
@@ -227,11 +229,21 @@ export class ExportJob extends Job {
 
   #grant(): void {
     const { world } = this;
-    if (world.offer(this.slots, this.target) !== null) return;
+    const { handover } = world;
+    if (
+      handover.kind === 'entry'
+        ? !handover.isOpen(this.name)
+        : handover.offer(this.slots, this.target) !== null
+    )
+      return;
     this.#pauseEnd = Math.max(this.#pauseEnd, world.now() + SHORTEST_GRANT);
-    world.grant(this.slots, this.target);
     this.setState('failover-granted');
-    this.sendControl('CAPA', EPOCH, `${world.configEpoch}`);
+    if (handover.kind === 'entry') {
+      handover.complete(this.name);
+      return;
+    }
+    handover.grant(this.slots, this.target);
+    this.sendControl('CAPA', EPOCH, `${handover.configEpoch()}`);
     this.sendControl('CAPA', LEASE, `${this.pauseLeft}`);
     this.sendControl('FAILOVER-GRANTED');
   }
@@ -242,7 +254,7 @@ export class ExportJob extends Job {
    */
   #preparePause(): void {
     const { world } = this;
-    const obstacle = world.offer(this.slots, this.target);
+    const obstacle = this.#offer();
     if (obstacle !== null) {
       this.#blockedSince ??= world.now();
       // Long enough for a dead replica to be marked as failed.
@@ -256,8 +268,19 @@ export class ExportJob extends Job {
     world.awaitDrain(this.client, world.maxFailoverBytes);
   }
 
+  #offer(): string | null {
+    const { handover } = this.world;
+    if (handover.kind === 'grant') return handover.offer(this.slots, this.target);
+    return handover.isOpen(this.name) ? null : 'the controller has not opened the move';
+  }
+
+  get wantsHandover(): boolean {
+    return this.inProgress && this.#pendingEnd === null;
+  }
+
   proceed(): void {
     const { world } = this;
+    const { handover } = world;
     const late = this.#pauseEnd !== 0 && world.now() >= this.#pauseEnd;
     if (this.state === 'waiting-to-pause') {
       if (!this.preventPause()) this.#preparePause();
@@ -266,9 +289,23 @@ export class ExportJob extends Job {
       this.fail('Timed out before streaming completed');
     } else if (this.state === 'failover-paused' && this.#requested) {
       this.#grant();
+    } else if (
+      this.state === 'failover-granted' &&
+      handover.kind === 'entry' &&
+      !handover.isOpen(this.name)
+    ) {
+      this.#moveClosed();
     } else if (this.state === 'failover-granted' && late) {
       this.#grantExpired();
+    } else if (this.state === 'failover-granted' && handover.kind === 'entry' && this.wantsHandover) {
+      handover.complete(this.name);
     }
+  }
+
+  #moveClosed(): void {
+    this.ownershipChanged();
+    const { state, message } = this.#pendingEnd ?? { state: 'failed', message: MOVE_CLOSED };
+    if (this.inProgress) this.#end(state, message);
   }
 
   #grantExpired(): void {
@@ -277,7 +314,8 @@ export class ExportJob extends Job {
       this.fail('Unpaused before migration completed: the target did not claim the slots in time');
     } else if (world.now() >= this.#pauseEnd + ABORT_GRACE) {
       const { state, message } = this.#pendingEnd;
-      world.doubt(this.slots);
+      if (world.handover.kind === 'grant') world.handover.doubt(this.slots);
+      else world.handover.hold(this.name);
       if (this.inProgress) this.#end(state, message);
     }
   }
@@ -318,7 +356,7 @@ export class ExportJob extends Job {
   }
 
   override peerAborted(reason: string): void {
-    if (this.state !== 'failover-granted') {
+    if (this.state !== 'failover-granted' || this.world.handover.kind === 'entry') {
       super.peerAborted(reason);
       return;
     }
@@ -344,7 +382,7 @@ export class ExportJob extends Job {
     const { world, client } = this;
     this.message = message;
     this.#pauseEnd = 0;
-    if (state !== 'success') world.revoke(this.slots);
+    if (state !== 'success' && world.handover.kind === 'grant') world.handover.revoke(this.slots);
     this.setState(state);
     if (this.link !== 0) world.closeLink(this.link);
     this.link = 0;

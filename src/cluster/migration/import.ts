@@ -6,11 +6,14 @@
  *
  * Until the slots are ours, their keys are hidden from commands that do not name them. The source's commands are executed and
  * propagated to our replicas, which track the job (`occurring-on-primary`) from its ESTABLISH to its FINISH.
+ *
+ * Under the controller there is no grant. From failover-requested on the source may complete the move at any moment, so the keys
+ * are deleted only once it has closed.
  */
 import { SHORTEST_GRANT } from '../gossip/slots/doubtful.js';
 import { ImportSafety } from './import-safety.js';
-import { type EndState, Job, type JobOrigin, PROBE, TAKEN } from './job.js';
-import type { ImportPhase, MigrationWorld } from './world.js';
+import { type EndState, Job, type JobOrigin, MOVE_CLOSED, PROBE, TAKEN } from './job.js';
+import type { GrantHandover, ImportPhase, MigrationWorld } from './world.js';
 
 /** The time allowed for our claim to reach the source, in ms. */
 const CLAIM_PROPAGATION_MS = 500;
@@ -28,15 +31,19 @@ export class ImportJob extends Job {
   /** See LEASE; null: the source has not sent one. */
   #lease: number | null = null;
   #bytesReceived = 0;
+  /** Since when the received data have been safe. */
+  #awaitedSince = 0;
   /** Set while our replicas or our disk lack part of the received data. */
   #awaited: { readonly phase: ImportPhase; readonly safety: ImportSafety } | null = null;
   readonly #rivalEpochAtStart: number;
+  /** How the job ends unless the open move is completed. */
+  #pendingEnd: { state: EndState; message: string } | null = null;
 
   /** `client` is 0 for a job that only tracks an import from our primary or from a file. */
   constructor(world: MigrationWorld, origin: JobOrigin, client: number) {
     super(world, origin, client === 0 ? 'occurring-on-primary' : 'waiting-for-ack');
     this.client = client;
-    this.#rivalEpochAtStart = world.rivalEpoch(this.source);
+    this.#rivalEpochAtStart = world.handover.kind === 'grant' ? world.handover.rivalEpoch(this.source) : -1;
     world.hide(this.slots, true);
     world.log('notice', `New slot import job created: ${this.description}.`);
     if (client !== 0) world.markImport(client);
@@ -77,6 +84,7 @@ export class ImportJob extends Job {
   }
 
   #await(phase: ImportPhase): void {
+    this.#awaitedSince = this.world.now();
     this.#awaited = { phase, safety: new ImportSafety(this.world, this.slots, phase) };
     this.proceed();
   }
@@ -89,7 +97,10 @@ export class ImportJob extends Job {
     const { world } = this;
     if (this.#awaited === null) return;
     const { phase, safety } = this.#awaited;
-    const obstacle = safety.obstacle();
+    const unsafe = safety.obstacle();
+    if (unsafe !== null) this.#awaitedSince = world.now();
+    const obstacle = unsafe ?? this.#openMove(phase);
+    if (!this.inProgress) return;
     if (obstacle !== null) {
       if (safety.diskFailed) this.fail('Failed to write the imported keys to disk');
       else if (safety.stalled) this.fail(`Timed out before the handover: ${obstacle}`);
@@ -107,13 +118,37 @@ export class ImportJob extends Job {
     }
   }
 
+  /** Returns why the source cannot hand over yet, or null. */
+  #openMove(phase: ImportPhase): string | null {
+    const { handover } = this.world;
+    if (handover.kind === 'grant') return null;
+    if (phase === 'paused' && this.preventFailover()) return 'DEBUG SLOTMIGRATION PREVENT-FAILOVER is set';
+    if (handover.isOpen(this.name)) return null;
+    if (this.world.now() - this.#awaitedSince > this.world.replicationTimeout)
+      this.fail('Timed out before the handover: the controller has not opened the move');
+    else handover.open(this.name, this.source, this.ranges);
+    return 'the controller has not opened the move';
+  }
+
+  get wantsHandover(): boolean {
+    return this.inProgress && !this.trackingOnly && this.#pendingEnd === null;
+  }
+
+  /** The source may complete the move, or may have. */
+  get #mayGetSlots(): boolean {
+    const { handover, primary } = this.world;
+    const hasRequested = this.state === 'failover-requested' || this.trackingOnly;
+    return primary && hasRequested && handover.kind === 'entry' && handover.isOpen(this.name);
+  }
+
   /** Echoes a PROBE marker: everything before it has been applied. */
   probeReceived(place: string): void {
     this.sendControl('CAPA', PROBE, place);
   }
 
   epochReceived(epoch: string): void {
-    if (/^\d{1,15}$/.test(epoch)) this.world.observeEpoch(Number(epoch));
+    const { handover } = this.world;
+    if (handover.kind === 'grant' && /^\d{1,15}$/.test(epoch)) handover.observeEpoch(Number(epoch));
   }
 
   leaseReceived(ms: string): void {
@@ -129,7 +164,7 @@ export class ImportJob extends Job {
   }
 
   granted(): void {
-    if (this.state !== 'failover-requested') {
+    if (this.state !== 'failover-requested' || this.world.handover.kind === 'entry') {
       this.unexpected('CLUSTER SYNCSLOTS FAILOVER-GRANTED');
       return;
     }
@@ -138,17 +173,48 @@ export class ImportJob extends Job {
   }
 
   proceed(): void {
-    const { world } = this;
+    const { handover } = this.world;
     if (this.state === 'waiting-for-paused') this.#requestOnceSafe();
-    if (this.state !== 'failover-granted' || this.preventFailover()) return;
+    if (handover.kind === 'grant') {
+      if (this.state === 'failover-granted' && !this.preventFailover()) this.#take(handover);
+    } else if (this.awaitsMove && !handover.isOpen(this.name)) {
+      this.#moveClosed();
+    }
+  }
+
+  /** Only the closing of the controller's move can end the job. */
+  get awaitsMove(): boolean {
+    const { handover, primary } = this.world;
+    const waits = this.state === 'failover-requested' || (this.inProgress && this.#pendingEnd !== null);
+    return waits && primary && handover.kind === 'entry';
+  }
+
+  #moveClosed(): void {
+    const { world } = this;
+    const { state, message } = this.#pendingEnd ?? { state: 'failed', message: MOVE_CLOSED };
+    this.#pendingEnd = null;
+    if (this.slots.every((slot) => world.ownerOf(slot) === world.myId)) this.#succeed();
+    else this.finish(state, message);
+  }
+
+  #succeed(): void {
+    this.world.log(
+      'notice',
+      `Slot migration ${this.description} completed successfully. This node is now the owner of the slots`,
+    );
+    this.finish('success', '');
+  }
+
+  #take(handover: GrantHandover): void {
+    const { world } = this;
     // Detect a failover of the source by its shard's epoch. The slots' owner looks unchanged, because a
     // promoted replica does not claim offered slots.
-    if (world.rivalEpoch(this.source) > this.#rivalEpochAtStart) {
+    if (handover.rivalEpoch(this.source) > this.#rivalEpochAtStart) {
       this.fail('Slots are no longer owned by source node');
       return;
     }
     // Our replica may have won its election already. A new epoch would take the shard back and discard its writes.
-    if (world.failingOver()) {
+    if (handover.failingOver()) {
       this.fail(FAILOVER);
       return;
     }
@@ -161,15 +227,11 @@ export class ImportJob extends Job {
       return;
     }
     this.#taking = true;
-    world.take(this.slots);
+    handover.take(this.slots);
     // This marker precedes every client write to the slots in the replication log. So a replica that
     // acknowledges such a write knows that the slots are ours.
-    world.propagate(['CLUSTER', 'SYNCSLOTS', 'CAPA', TAKEN, this.name, `${world.configEpoch}`]);
-    world.log(
-      'notice',
-      `Slot migration ${this.description} completed successfully. This node is now the owner of the slots`,
-    );
-    this.finish('success', '');
+    world.propagate(['CLUSTER', 'SYNCSLOTS', 'CAPA', TAKEN, this.name, `${handover.configEpoch()}`]);
+    this.#succeed();
   }
 
   /**
@@ -195,8 +257,13 @@ export class ImportJob extends Job {
       // primary's.
       this.sendAbort('failed', FAILOVER);
       this.#releaseSlots();
+      this.#pendingEnd = null;
       this.trackingOnly = true;
       this.setState('occurring-on-primary');
+      return;
+    }
+    if (this.awaitsMove) {
+      this.proceed();
       return;
     }
     for (const slot of this.slots) {
@@ -226,6 +293,12 @@ export class ImportJob extends Job {
 
   finish(state: EndState, message: string): void {
     const { world } = this;
+    if (state !== 'success' && this.#mayGetSlots) {
+      if (this.#pendingEnd === null && !this.trackingOnly) this.sendAbort(state, message);
+      this.#pendingEnd ??= { state, message };
+      this.#releaseSlots();
+      return;
+    }
     this.message = message;
     if (state !== 'success' && world.primary && !world.loading && this.state !== 'cleaning-up') {
       this.#endAfterCleaning = state;

@@ -69,6 +69,8 @@ export const TAKEN = 'kvasir-taken';
  */
 const ACK_PERIOD = 1000;
 
+export const MOVE_CLOSED = 'The controller cancelled the handover: one side has failed over, or has aborted';
+
 const ENDS: ReadonlySet<JobState> = new Set<JobState>(['success', 'failed', 'cancelled']);
 
 /** Encodes a CLUSTER SYNCSLOTS command. */
@@ -141,6 +143,9 @@ export abstract class Job {
   get inProgress(): boolean {
     return !this.ended && this.state !== 'cleaning-up';
   }
+
+  /** False once the job has failed, even if it must still wait for the outcome of the handover. */
+  abstract get wantsHandover(): boolean;
 
   has(slot: number): boolean {
     return this.ranges.some(([first, last]) => slot >= first && slot <= last);

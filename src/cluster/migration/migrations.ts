@@ -3,7 +3,6 @@
 import { asciiLower, cString } from '../../base/bytes.js';
 import type { LinkStatus } from '../../native/events.js';
 import type { SlotImportRecord } from '../../native/rdb.js';
-import { RECOVERING } from '../gossip/failover/recovery.js';
 import type { SlotRange } from '../view/slot-set.js';
 import { type Credentials, ExportJob } from './export.js';
 import { FAILOVER, ImportJob } from './import.js';
@@ -66,6 +65,10 @@ export class Migrations {
     return this.#jobs.some((job) => job instanceof ImportJob && !job.ended && job.has(slot));
   }
 
+  wantsHandover(name: string): boolean {
+    return this.#jobs.some((job) => job.name === name && job.wantsHandover);
+  }
+
   #of(client: number): Job | undefined {
     return client === 0 ? undefined : this.#jobs.find((job) => job.client === client && job.inProgress);
   }
@@ -76,7 +79,8 @@ export class Migrations {
   #refusal(): Answer {
     const world = this.#world;
     if (!world.primary) return 'Slot migration can only be used on primary nodes.';
-    if (world.recovering()) return RECOVERING;
+    const refusal = world.refusal();
+    if (refusal !== null) return refusal;
     if (world.importingByKey) return 'Slots are being manually imported';
     if (world.migratingByKey) return 'Slots are being manually migrated';
     return null;
@@ -266,7 +270,8 @@ export class Migrations {
   primaryCapability([capability, name, epoch]: readonly string[]): void {
     if (capability !== TAKEN || !/^\d{1,15}$/.test(epoch ?? '')) return;
     const job = this.#jobs.find((one) => one.name === name && one.state === 'occurring-on-primary');
-    if (job !== undefined) this.#world.applyPrimaryClaim(job.slots, Number(epoch));
+    const { handover } = this.#world;
+    if (job !== undefined && handover.kind === 'grant') handover.applyPrimaryClaim(job.slots, Number(epoch));
   }
 
   /** Handles a message between source and target. `more`: the arguments after the subcommand. undefined: handled, no reply. */
@@ -348,14 +353,16 @@ export class Migrations {
     }
   }
 
-  /**
-   * Called after the bus has handled a batch of events. It may have received the pong that an export waits
-   * for (gossip/slots/handover.ts).
-   */
-  busSettled(): void {
-    for (const job of this.#jobs) {
-      const waits = job.state === 'waiting-to-pause' || job.state === 'failover-paused';
-      if (waits && job instanceof ExportJob) job.proceed();
+  /** Called after the topology has handled a batch of events, which may include the answer or the entry that a job waits for. */
+  topologySettled(): void {
+    const byEntry = this.#world.handover.kind === 'entry';
+    for (const job of [...this.#jobs]) {
+      if (job instanceof ImportJob) {
+        if (byEntry && (job.awaitsMove || job.state === 'waiting-for-paused')) job.proceed();
+      } else if (job instanceof ExportJob) {
+        const isPausing = job.state === 'waiting-to-pause' || job.state === 'failover-paused';
+        if (isPausing || (byEntry && job.state === 'failover-granted')) job.proceed();
+      }
     }
   }
 

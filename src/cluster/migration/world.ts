@@ -3,6 +3,7 @@
  * they say so: they report their results later, through `Migrations`.
  */
 import type { Level } from '../gossip/world.js';
+import type { SlotRange } from '../view/slot-set.js';
 import type { OwnerOf } from './ranges.js';
 
 export interface Peer {
@@ -27,14 +28,18 @@ export interface ReplicaLink {
   readonly ackOffset: number;
 }
 
-/** See gossip/slots/handover.ts for the steps of a handover. */
-export interface MigrationBus {
-  readonly ownerOf: OwnerOf;
-  /** Our data may be outdated (gossip/failover/recovery.ts). */
-  recovering(): boolean;
+/** Ends a batch of the topology's events: at once, or after the current one. */
+export interface Turns {
+  settle(): void;
+  settleSoon(): void;
+}
+
+/** The handover under gossip. See gossip/slots/handover.ts for its steps. */
+export interface GrantHandover {
+  readonly kind: 'grant';
+  configEpoch(): number;
   /** A manual failover of our shard is under way. */
   failingOver(): boolean;
-  sameShard(a: string, b: string): boolean;
   /**
    * The greatest config epoch among the other primaries of the node's shard. It grows when a replica of the
    * node is promoted.
@@ -49,11 +54,36 @@ export interface MigrationBus {
   grant(slots: readonly number[], target: string): void;
   /** Ends an offer or a grant. */
   revoke(slots: readonly number[]): void;
+  /** Stops serving the slots, before it returns, until their owner is known (gossip/slots/doubtful.ts). */
+  doubt(slots: readonly number[]): void;
+  /** Takes ownership of the slots and broadcasts the change. */
+  take(slots: readonly number[]): void;
+  /** The replication log says that our primary has taken these slots with this epoch. */
+  applyPrimaryClaim(slots: readonly number[], epoch: number): void;
+}
+
+/**
+ * The handover under the controller. The target opens a move with the job's name, and the source asks to complete it. The move
+ * closes when it is completed, when either job stops wanting it, or at a failover. Requests must be repeated until they take effect.
+ */
+export interface EntryHandover {
+  readonly kind: 'entry';
+  open(name: string, source: string, slots: readonly SlotRange[]): void;
+  isOpen(name: string): boolean;
+  complete(name: string): void;
+  /** Stops serving the move's slots, before it returns, until the move has closed. */
+  hold(name: string): void;
+}
+
+export interface MigrationBus {
+  readonly ownerOf: OwnerOf;
+  readonly handover: GrantHandover | EntryHandover;
+  /** Why no migration can begin now, or null. */
+  refusal(): string | null;
+  sameShard(a: string, b: string): boolean;
   /** Whether the log up to this offset survives a failover, as far as durable-replication promises it. */
   isCommitted(offset: number): boolean;
   myReplicas(): readonly { readonly id: string; readonly failed: boolean }[];
-  /** The replication log says that our primary has taken these slots with this epoch. */
-  applyPrimaryClaim(slots: readonly number[], epoch: number): void;
   /** Best effort: calls `Migrations.peerAborted` on the other node of a job. */
   sendAbort(peer: string, name: string, reason: string): void;
 }
@@ -111,9 +141,6 @@ export interface MigrationWorld extends MigrationBus {
   endExport(client: number): void;
   remaining(client: number): number;
   closeClient(client: number): void;
-  readonly configEpoch: number;
-  /** Stops serving the slots, before it returns, until their owner is known (gossip/slots/doubtful.ts). */
-  doubt(slots: readonly number[]): void;
 
   // ---- as the target
   bytesReceived(client: number): number;
@@ -137,6 +164,4 @@ export interface MigrationWorld extends MigrationBus {
   /** Propagates the running command, or `argv`, to the replicas and the AOF. */
   propagateCommand(): void;
   propagate(argv: readonly string[]): void;
-  /** Takes ownership of the slots and broadcasts the change. */
-  take(slots: readonly number[]): void;
 }

@@ -35,6 +35,11 @@ export function unixTime(time: number, wallOffset: number): number {
   return time === 0 ? 0 : time + wallOffset;
 }
 
+export function newLink(fields: Pick<Link, 'node' | 'inbound' | 'createdAt' | 'peerIp'>): Link {
+  const unused = { extensions: false, pings: 0, pongs: 0, localIp: '', closed: false, handle: null };
+  return { ...fields, up: fields.inbound, ...unused };
+}
+
 const NO_REPLICAS: ClusterNode[] = [];
 
 /**

@@ -166,4 +166,9 @@ export const KvasirEvent = {
   /** From a primary with outdated data to its replica, without payload: start a manual failover. */
   takeOver: 3,
   // 4 to 7 are reserved: release 0.2 sends them with durable-replication.
+  /** A message of the controller, and the first one on a link for published messages (controller/frames.ts). */
+  controller: 8,
+  publisher: 9,
+  /** The change from gossip to the controller (mode-change.ts). */
+  modeChange: 10,
 } as const;

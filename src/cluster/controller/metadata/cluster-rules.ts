@@ -59,7 +59,9 @@ export type Rank = Pick<Header, 'cluster' | 'createdAt' | 'used'>;
 /** Whether `ours` ends when it meets `theirs`. The order has no cycles, because a cluster that has ended cannot become used. */
 export function yieldsTo(ours: Rank, theirs: Rank): boolean {
   if (ours.used || theirs.used) return !ours.used;
-  return ours.createdAt === theirs.createdAt ? ours.cluster > theirs.cluster : ours.createdAt > theirs.createdAt;
+  return ours.createdAt === theirs.createdAt
+    ? ours.cluster > theirs.cluster
+    : ours.createdAt > theirs.createdAt;
 }
 
 /** Only a cluster of one node can tell that it has no keys any more. */

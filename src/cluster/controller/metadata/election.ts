@@ -78,7 +78,10 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
   if (best !== undefined) {
     // Files that were rolled back look complete. A copy that is further along in the same history has all their writes.
     choices = copies.filter(({ term, offset }) => term >= best.term && offset >= best.offset);
-    choices = choices.filter((copy) => copy.offset > best.offset || complete.includes(copy));
+    // A complete copy whose files record no offset reports 0.
+    choices = choices.filter(
+      (copy) => (best.offset > 0 && copy.offset > best.offset) || complete.includes(copy),
+    );
     if (waited === 'timeout') choices.push(...complete);
     else choices = choices.filter(({ offset }) => offset === choices[0]!.offset);
   } else {

@@ -56,7 +56,8 @@ export function beginTerm(
 
 export function setInSync(draft: Draft, sender: NodeRecord, change: ChangeOf<'set-in-sync'>): Refusal {
   const shard = draft.shardOf(sender);
-  if (!isLedBy(shard, sender.id) || shard.id !== change.shard || shard.version !== change.version) return STALE;
+  if (!isLedBy(shard, sender.id) || shard.id !== change.shard || shard.version !== change.version)
+    return STALE;
   for (const { id, incarnation } of change.replicas) {
     const node = draft.nodes.get(id);
     if (node?.shard !== shard.id || node.incarnation !== incarnation || id === sender.id) return STALE;

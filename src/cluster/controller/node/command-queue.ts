@@ -47,7 +47,8 @@ export class CommandQueue {
     for (let first = this.#queue[0]; first !== undefined; first = this.#queue[0]) {
       const outcome = this.#outcomeOf(first);
       if (outcome === undefined) {
-        if (world.now() - this.#progressAt > commandTimeout(world.settings.nodeTimeout)) this.failAll(NO_MAJORITY);
+        if (world.now() - this.#progressAt > commandTimeout(world.settings.nodeTimeout))
+          this.failAll(NO_MAJORITY);
         else if (store.isRegistered) this.#send(first);
         return;
       }
@@ -59,7 +60,8 @@ export class CommandQueue {
 
   #outcomeOf({ sent }: Queued): Refusal | undefined {
     const { id, isRegistered, myself } = this.store;
-    if (myself === undefined) return sent?.command.type === 'forget' && sent.command.node === id ? null : NOT_A_MEMBER;
+    if (myself === undefined)
+      return sent?.command.type === 'forget' && sent.command.node === id ? null : NOT_A_MEMBER;
     return isRegistered && myself.command === sent?.number ? myself.refusal : undefined;
   }
 

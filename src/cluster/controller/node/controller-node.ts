@@ -3,7 +3,7 @@
  * host reports connections and messages, and calls settle() after each batch of them and when `wakeIn` says.
  */
 import { check } from '../../../base/check.js';
-import type { Command, Refusal } from '../metadata/changes.js';
+import { type Command, type Refusal, STALE } from '../metadata/changes.js';
 import type { Report } from '../metadata/election.js';
 import type { Slots } from '../metadata/slot-ranges.js';
 import { compareGenerations, type Image, nodeOfVoter } from '../metadata/state.js';
@@ -14,14 +14,14 @@ import { Meeting } from './meeting.js';
 import type { Envelope, MessageOf } from './messages.js';
 import { Moves } from './moves.js';
 import { LOOPBACK, Peers } from './peers.js';
-import { Registration } from './registration.js';
+import { type LoadedFiles, Registration } from './registration.js';
 import { orphanedPrimary, ownerOfLastSlots } from './replica-migration.js';
 import { Role } from './role.js';
 import type { Saved } from './saved.js';
 import { Session } from './session.js';
 import { Store } from './store.js';
 import { Takeover } from './takeover.js';
-import { electionTimeout, TICK } from './timing.js';
+import { answerTimeout, electionTimeout, TICK } from './timing.js';
 import type { Connection, ControllerWorld, Ending } from './world.js';
 
 /** The interval of settle() while writers wait for a change of role, and for how long after that change. In ms. */
@@ -49,6 +49,11 @@ export class ControllerNode {
   readonly #registration: Registration;
   #leader: Leader | null = null;
   #takeover: Takeover | null = null;
+  #reset: {
+    readonly hard: boolean;
+    readonly done: (refusal: Refusal) => void;
+    readonly until: number;
+  } | null = null;
   /** The connections on which other voters have last asked, by voter. */
   readonly #askers = new Map<string, Connection>();
   readonly #startedAt: number;
@@ -104,7 +109,9 @@ export class ControllerNode {
   get hasLeft(): boolean {
     const { id, myself, myShard, raft, state, isRegistered } = this.store;
     const { stance } = this.role;
-    if (!isRegistered || state.nodes.size === 1 || !this.session.isConnected) return !raft.isLeader || state.nodes.size === 1 || !isRegistered;
+    if (!isRegistered || state.nodes.size === 1) return true;
+    // The leadership may be on its way to another voter.
+    if (!this.session.isConnected) return this.world.now() - this.session.heardAt > 5 * TICK;
     if (!myself!.description.leaving) return false;
     if (stance.kind === 'primary' && stance.primary.successor !== undefined) return false;
     if (stance.kind === 'replica' && myShard!.inSync.includes(id)) return false;
@@ -121,7 +128,10 @@ export class ControllerNode {
     const { stance } = this.role;
     if (this.meeting.isMerging || !this.store.isRegistered) return false;
     if (stance.kind === 'primary') return stance.primary.hasLease;
-    return stance.kind === 'replica' || (stance.kind === 'waiting' && this.store.myShard!.primary !== this.store.id);
+    return (
+      stance.kind === 'replica' ||
+      (stance.kind === 'waiting' && this.store.myShard!.primary !== this.store.id)
+    );
   }
 
   /** The time until settle() next has work, in ms. */
@@ -130,10 +140,12 @@ export class ControllerNode {
     const { stance } = role;
     const now = world.now();
     const isChanging =
-      (stance.kind === 'primary' && stance.primary.isBusy) || (stance.kind === 'replica' && stance.replica.isBusy);
+      (stance.kind === 'primary' && stance.primary.isBusy) ||
+      (stance.kind === 'replica' && stance.replica.isBusy);
     const isPaused = stance.kind === 'primary' && stance.primary.pausesWrites;
     if (isPaused || (isChanging && now - role.since < URGENT_WINDOW)) return URGENT;
-    const isBusy = isChanging || this.meeting.isBusy || !this.commands.isEmpty || this.#takeover !== null;
+    const isBusy =
+      isChanging || this.meeting.isBusy || !this.commands.isEmpty || (this.#takeover ?? this.#reset) !== null;
     const watches = isBusy || (this.#leader !== null && store.state.nodes.size > 1);
     const dueAt = Math.min(store.raft.dueAt, this.session.dueAt);
     return Math.max(URGENT, Math.min(dueAt - now, watches ? TICK : LONGEST_SLEEP));
@@ -141,16 +153,20 @@ export class ControllerNode {
 
   // ------------------------------------------------------------------ events
 
-  /** `intact`: the files had every write that the last process acknowledged. */
-  loaded(intact: boolean): void {
+  loaded(files: LoadedFiles): void {
     this.#isLoaded = true;
-    this.#registration.loaded(intact);
+    this.#registration.loaded(files);
   }
 
-  /** `refused`: nothing listens at the address. `wasOpen`: the connection had been established. */
+  /** `refused`: nothing listens at the address. `ended`: the far end has closed an established connection. */
   closed(connection: Connection, how: 'refused' | 'failed' | 'ended'): void {
     const destination = this.peers.destinationOf(connection);
-    if (how === 'ended' && destination?.address && destination.node === '' && !this.peers.hasAnswered(connection))
+    if (
+      how === 'ended' &&
+      destination?.address &&
+      destination.node === '' &&
+      !this.peers.hasAnswered(connection)
+    )
       this.meeting.metGossip(destination.address);
     this.peers.forget(connection);
     this.meeting.closed(connection);
@@ -192,16 +208,37 @@ export class ControllerNode {
       done('A takeover is in progress');
       return;
     }
-    this.#takeover = new Takeover(world, store, session, this.peers, () =>
-      this.promote(() => ({ type: 'take-over', incarnation: store.myself!.incarnation }), done),
-    );
+    this.#takeover = new Takeover(world, store, session, this.peers, done);
     session.hurry();
+  }
+
+  /** CLUSTER RESET. The node first has itself removed, so that the others keep their majority. It is reset even if that fails. */
+  reset(hard: boolean, done: (refusal: Refusal) => void): void {
+    const { commands, store, world } = this;
+    if (this.#reset !== null) {
+      done('A reset is in progress');
+      return;
+    }
+    this.#reset = { hard, done, until: world.now() + answerTimeout(world.settings.nodeTimeout) };
+    if (store.state.nodes.size > 1 && store.myself !== undefined)
+      commands.add(
+        () => ({ type: 'forget', node: store.id }),
+        () => {},
+      );
+  }
+
+  /** The host replaces this node. */
+  end(): void {
+    this.role.end();
+    this.commands.failAll(STALE);
+    this.#takeover?.done(STALE);
+    this.#reset?.done(this.ending?.kind === 'reset' ? null : STALE);
   }
 
   /** Asks to become the primary. No full sync may discard the data meanwhile. */
   promote(build: () => Command, done: (refusal: Refusal) => void): void {
     this.commands.add(() => {
-      if (this.role.stance.kind === 'replica') this.role.stance.replica.keepData();
+      this.role.keepData();
       return build();
     }, done);
   }
@@ -280,7 +317,8 @@ export class ControllerNode {
         break;
       case 'heartbeat':
         if (leader !== null) leader.heartbeat(connection, envelope, message);
-        else peers.reply(connection, { type: 'redirect', leader: session.isConnected ? session.leader : null });
+        else
+          peers.reply(connection, { type: 'redirect', leader: session.isConnected ? session.leader : null });
         if (leader === null && message.index < store.state.index && !session.isConnected)
           peers.reply(connection, { type: 'state', image: store.state.image });
         break;
@@ -379,7 +417,8 @@ export class ControllerNode {
     if (isSaved && raft.commitIndex > store.state.index) store.apply(raft.committedAfter(store.state.index)!);
     if (!raft.isLeader || this.#leader?.term !== raft.term) this.#resign();
     if (raft.isLeader && this.#leader === null) {
-      if (store.state.nodes.size > 1) this.world.log('notice', `Leading the controller in term ${raft.term}.`);
+      if (store.state.nodes.size > 1)
+        this.world.log('notice', `Leading the controller in term ${raft.term}.`);
       const silentSince = Math.max(raft.leaderHeardAt, this.session.heardAt, this.#startedAt);
       this.#leader = new Leader(this.world, store, peers, raft.term, silentSince);
     }
@@ -402,6 +441,7 @@ export class ControllerNode {
       this.#followLastSlots();
       this.#proceedTakeover();
       this.commands.update();
+      this.#proceedReset();
     }
     this.#leader?.update();
     if (this.#isLoaded && store.state.header.successor === 'gossip') this.ending = { kind: 'gossip' };
@@ -416,7 +456,15 @@ export class ControllerNode {
       this.#resign();
       this.store.raft.tick();
     }
-    takeover.proceed();
+    this.promote(() => ({ type: 'take-over', incarnation: this.store.myself!.incarnation }), takeover.done);
+  }
+
+  #proceedReset(): void {
+    const { myself, raft, state } = this.store;
+    if (this.#reset === null) return;
+    const isOut = myself === undefined ? !state.voters.includes(raft.key) : state.nodes.size === 1;
+    if (isOut || this.world.now() >= this.#reset.until)
+      this.ending = { kind: 'reset', hard: this.#reset.hard };
   }
 
   #followLastSlots(): void {
@@ -425,13 +473,21 @@ export class ControllerNode {
     this.#slots = myShard?.slots ?? [];
     if (lost.length === 0 || this.role.stance.kind !== 'primary' || !this.world.data.mayLeaveShard()) return;
     const owner = this.world.settings.allowReplicaMigration ? ownerOfLastSlots(state, myShard!, lost) : null;
-    if (owner !== null) this.#migrate(owner, 'Lost my last slot during slot migration. Reconfiguring myself as a replica of');
+    if (owner !== null)
+      this.#migrate(owner, 'Lost my last slot during slot migration. Reconfiguring myself as a replica of');
   }
 
   #helpOrphans(now: number): void {
     const { settings } = this.world;
-    const mayMove = settings.allowReplicaMigration && this.role.stance.kind === 'replica' && this.store.isRegistered;
-    const orphan = mayMove ? orphanedPrimary(this.store.state, this.store.id, settings.migrationBarrier) : null;
+    const mayMove =
+      settings.allowReplicaMigration && this.role.stance.kind === 'replica' && this.store.isRegistered;
+    const orphan = mayMove
+      ? orphanedPrimary(
+          this.store.state,
+          this.store.id,
+          Math.max(settings.migrationBarrier, settings.minReplicas),
+        )
+      : null;
     this.#orphanedSince = orphan === null ? null : (this.#orphanedSince ?? now);
     if (orphan === null || now - this.#orphanedSince! < ORPHANED_FOR || !this.commands.isEmpty) return;
     this.#migrate(orphan, 'Migrating to orphaned primary');

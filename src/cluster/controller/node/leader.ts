@@ -126,7 +126,8 @@ export class Leader {
       if (shard.led) this.#leaderless.delete(shard.id);
       if (shard.unconfirmed.length > 0) continue;
       if (needsFailover(draft, shard, reportOf)) endTerm(draft, shard.id);
-      else if (!shard.led && elect(draft, shard, reportOf, this.#waited(shard)) === 'newest') this.#warnOfLoss(shard);
+      else if (!shard.led && elect(draft, shard, reportOf, this.#waited(shard)) === 'newest')
+        this.#warnOfLoss(shard);
     }
     return draft;
   }
@@ -149,7 +150,9 @@ export class Leader {
 
   #send(connection: Connection, subscriber: Subscriber, offsets: MessageOf<'update'>['offsets']): void {
     const { raft, state } = this.store;
-    const entries = raft.committedAfter(subscriber.index);
+    // A sole voter's entry counts as committed before it is saved, and is applied only afterwards.
+    const entries =
+      raft.committedAfter(subscriber.index)?.filter(({ index }) => index <= state.index) ?? null;
     const image = entries === null ? state.image : null;
     subscriber.index = image?.index ?? entries?.at(-1)?.index ?? subscriber.index;
     this.peers.reply(connection, { type: 'update', entries: entries ?? [], image, offsets });
@@ -157,7 +160,11 @@ export class Leader {
 
   #offsetsFor(id: string): [string, number][] {
     const { state } = this.store;
-    const ids = state.nodes.size <= MAX_NODES_WITH_ALL_OFFSETS ? state.nodes.keys() : state.shardOf(id)?.nodes;
-    return [...(ids ?? [])].map((other) => [other, this.liveness.reportOf(state.nodes.get(other)!)?.offset ?? 0]);
+    const ids =
+      state.nodes.size <= MAX_NODES_WITH_ALL_OFFSETS ? state.nodes.keys() : state.shardOf(id)?.nodes;
+    return [...(ids ?? [])].map((other) => [
+      other,
+      this.liveness.reportOf(state.nodes.get(other)!)?.offset ?? 0,
+    ]);
   }
 }

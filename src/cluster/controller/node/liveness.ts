@@ -91,7 +91,8 @@ export class Liveness {
       recorded.add(processId);
       const process = this.#of(processId);
       if (processId === store.process || now < process.probeAt || !this.#isLate(process)) continue;
-      process.probeAt = now + Math.min(TICK * ++process.probes, heartbeatInterval(world.settings.nodeTimeout));
+      process.probeAt =
+        now + Math.min(TICK * ++process.probes, heartbeatInterval(world.settings.nodeTimeout));
       if (description.ip !== '') this.peers.sendTo(description, id, { type: 'probe' });
     }
     for (const [id, { connection }] of this.#processes)

@@ -46,9 +46,9 @@ export class Meeting {
     return successor !== null && successor !== 'gossip';
   }
 
-  /** A node alone and without keys can join gossip. */
-  get isFree(): boolean {
-    return this.store.state.nodes.size === 1 && !this.isMerging && !this.world.data.hasKeys();
+  /** The nodes that we have yet to meet. */
+  get invited(): readonly { readonly address: BusAddress; readonly port: number }[] {
+    return [...this.#invitations.values()];
   }
 
   get #rank(): Rank {
@@ -71,11 +71,20 @@ export class Meeting {
     const { store, world } = this;
     const address = this.peers.destinationOf(connection)?.address;
     const invitation = address ? this.#invitations.get(nameOf(address)) : undefined;
-    const contact = { id: envelope.from, ip: envelope.ip || connection.peerIp, busPort: envelope.busPort, ...address };
+    const contact = {
+      id: envelope.from,
+      ip: envelope.ip || connection.peerIp,
+      busPort: envelope.busPort,
+      ...address,
+    };
     const done = () => invitation !== undefined && this.#invitations.delete(nameOf(invitation.address));
     if (store.myself === undefined) {
-      if (!world.data.hasKeys()) this.end({ kind: 'reset' });
-      else world.log('warning', `Cannot meet ${nameOf(contact)}: this node was removed and has keys. Use CLUSTER RESET.`);
+      if (!world.data.hasKeys()) this.end({ kind: 'reset', hard: false });
+      else
+        world.log(
+          'warning',
+          `Cannot meet ${nameOf(contact)}: this node was removed and has keys. Use CLUSTER RESET.`,
+        );
       return;
     }
     // A node alone knows whether it has keys, but its state may not say so yet.
@@ -101,14 +110,18 @@ export class Meeting {
     const invitation = this.#invitations.get(nameOf(address));
     if (invitation === undefined) return;
     this.#invitations.delete(nameOf(address));
-    if (this.isFree) this.end({ kind: 'meet-gossip', address, port: invitation.port });
-    else this.refuseGossip(nameOf(address));
+    this.invitedByGossip(address, invitation.port);
   }
 
-  refuseGossip(name: string): void {
+  /** A node alone and without keys can join gossip. */
+  invitedByGossip(address: BusAddress, port: number): void {
+    if (this.store.state.nodes.size === 1 && !this.isMerging && !this.world.data.hasKeys()) {
+      this.end({ kind: 'meet-gossip', address, port });
+      return;
+    }
     this.world.log(
       'warning',
-      `Refusing to meet ${name}: it does not follow the controller. Give it Kvasir 0.3 or newer with ` +
+      `Refusing to meet ${nameOf(address)}: it does not follow the controller. Give it Kvasir 0.3 or newer with ` +
         'durable-replication yes, or set durable-replication no on every node of this cluster.',
     );
   }

@@ -1,5 +1,6 @@
 /** A primary's part in the handover of an atomic slot migration. A move has its migration's name. */
-import { overlaps, type Slots, union } from '../metadata/slot-ranges.js';
+import { check } from '../../../base/check.js';
+import { type Slots, union } from '../metadata/slot-ranges.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
 import type { ControllerWorld } from './world.js';
@@ -26,20 +27,20 @@ export class Moves {
     return this.store.state.moves.has(id);
   }
 
-  /** As the target. `source`: the source's primary. */
-  open(id: string, source: string, slots: Slots): void {
+  /** As the target. `source`: the source's primary. Like complete(), returns whether it has sent a request. */
+  open(id: string, source: string, slots: Slots): boolean {
     const version = this.store.myShard?.version ?? 0;
-    this.session.ask({ type: 'open-move', id, source, slots: union(slots, []), version });
+    return this.session.ask({ type: 'open-move', id, source, slots: union(slots, []), version });
   }
 
   /** As the source. */
-  complete(id: string): void {
-    this.session.ask({ type: 'complete-move', id });
+  complete(id: string): boolean {
+    check(this.isOpen(id), 'a source asks to complete only a move whose closing it will see');
+    return this.session.ask({ type: 'complete-move', id });
   }
 
-  hold(slots: Slots): void {
-    for (const move of this.store.state.moves.values())
-      if (move.source === this.store.myself?.shard && overlaps(move.slots, slots)) this.#undecided.add(move.id);
+  hold(id: string): void {
+    this.#undecided.add(id);
   }
 
   /** As a primary: closes the moves whose migrations have failed here. */

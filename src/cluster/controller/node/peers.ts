@@ -59,8 +59,8 @@ export class Peers {
   }
 
   reply(connection: Connection, message: Message): void {
-    if (connection === LOOPBACK) this.#loopback.push(this.#envelope('', message));
-    else this.world.send(connection, this.#envelope('', message));
+    if (connection === LOOPBACK) this.#loopback.push(this.envelope('', message));
+    else this.world.send(connection, this.envelope('', message));
   }
 
   takeLoopback(): Envelope[] {
@@ -93,7 +93,12 @@ export class Peers {
     this.#learned.set(from, { ip: ip || connection.peerIp, busPort });
     // Our connection may lead to a dead process, or to a copy of the node.
     const route = this.#routes.get(from);
-    if (route?.connection && route.process !== null && route.process !== process && record.process === process)
+    if (
+      route?.connection &&
+      route.process !== null &&
+      route.process !== process &&
+      record.process === process
+    )
       this.close(route.connection);
   }
 
@@ -125,8 +130,10 @@ export class Peers {
       if (connection === null && isIdle) this.#routes.delete(key);
       else if (connection !== null && (isIdle || now - (askedAt ?? now) > timeout)) expired.push(connection);
     }
-    for (const [connection, heardAt] of this.#inbound) if (now - heardAt > INBOUND_IDLE) expired.push(connection);
-    for (const node of this.#learned.keys()) if (!this.store.state.nodes.has(node)) this.#learned.delete(node);
+    for (const [connection, heardAt] of this.#inbound)
+      if (now - heardAt > INBOUND_IDLE) expired.push(connection);
+    for (const node of this.#learned.keys())
+      if (!this.store.state.nodes.has(node)) this.#learned.delete(node);
     return expired;
   }
 
@@ -138,7 +145,15 @@ export class Peers {
   #route(key: string, destination: Destination): Route {
     let route = this.#routes.get(key);
     if (route === undefined) {
-      route = { ...destination, connection: null, process: null, failures: 0, notBefore: 0, usedAt: 0, askedAt: null };
+      route = {
+        ...destination,
+        connection: null,
+        process: null,
+        failures: 0,
+        notBefore: 0,
+        usedAt: 0,
+        askedAt: null,
+      };
       this.#routes.set(key, route);
     }
     return route;
@@ -155,7 +170,7 @@ export class Peers {
       this.#outbound.set(route.connection, route);
     }
     if (!UNANSWERED.includes(message.type)) route.askedAt ??= now;
-    this.world.send(route.connection, this.#envelope(route.node, message));
+    this.world.send(route.connection, this.envelope(route.node, message));
   }
 
   #addressesOf(node: string): BusAddress[] {
@@ -170,7 +185,7 @@ export class Peers {
     return addresses;
   }
 
-  #envelope(to: string, message: Message): Envelope {
+  envelope(to: string, message: Message): Envelope {
     const { id: from, process, state } = this.store;
     const { cluster, generation } = state.header;
     const { ip, busPort } = this.world.settings.description;

@@ -2,7 +2,7 @@
 import { check } from '../../../base/check.js';
 import { type InSyncPolicy, InSyncSet, NO_CLIENT } from '../../../replication/in-sync-set.js';
 import type { Member } from '../metadata/changes.js';
-import type { Slots } from '../metadata/slot-ranges.js';
+import { contains, type Slots } from '../metadata/slot-ranges.js';
 import type { NodeRecord, ShardRecord } from '../metadata/state.js';
 import type { Session } from './session.js';
 import type { Store } from './store.js';
@@ -34,9 +34,11 @@ export class Primary {
   /** The shard's version in our last request, while that can still be accepted. */
   #askedAt: number | null = null;
   #recorded: readonly string[];
+  #candidates: readonly string[] = [];
   /** The connections of replicas that have acknowledged in this term, by node. */
   #links = new Map<string, ReplicaConnection>();
-  #deleted: Slots | null = null;
+  #ceded = '';
+  #slots: Slots;
   #switch: { readonly to: string; readonly until: number; pausedAt: number | null } | null = null;
   #switchNotBefore = 0;
 
@@ -46,6 +48,7 @@ export class Primary {
     private readonly session: Session,
   ) {
     this.#recorded = this.#others(store.myShard!);
+    this.#slots = store.myShard!.slots;
     this.#inSync = new InSyncSet(this.#keys(this.#recorded), world.now());
   }
 
@@ -71,7 +74,16 @@ export class Primary {
   get hasLease(): boolean {
     const lease = Math.max(this.world.settings.nodeTimeout, SHORTEST_LEASE);
     if (this.world.now() - this.session.heardAt <= lease) return true;
-    return this.#recorded.every((id) => (this.#links.get(id)?.silentMs ?? Number.POSITIVE_INFINITY) <= lease);
+    const electable = [
+      ...this.#recorded,
+      ...this.#candidates,
+      ...this.#inSync.members.map((key) => memberOf(key).id),
+    ];
+    return electable.every((id) => (this.#links.get(id)?.silentMs ?? Number.POSITIVE_INFINITY) <= lease);
+  }
+
+  isCommitted(offset: number): boolean {
+    return this.world.data.progress().committed >= offset;
   }
 
   switchTo(to: string): void {
@@ -81,8 +93,7 @@ export class Primary {
 
   update(shard: ShardRecord, isLeaving: boolean): void {
     this.#updateSet(shard);
-    if (shard.ceded !== this.#deleted && shard.ceded.length > 0) this.world.data.deleteKeys(shard.ceded);
-    this.#deleted = shard.ceded;
+    this.#deleteCededKeys(shard);
     if (isLeaving && this.#switch === null && this.world.now() >= this.#switchNotBefore) {
       const successor = this.successor;
       if (successor !== undefined) this.switchTo(successor.id);
@@ -96,6 +107,16 @@ export class Primary {
       .flatMap((id) => this.store.state.nodes.get(id) ?? [])
       .filter(({ health, description }) => health === 'up' && !description.leaving && !description.noFailover)
       .sort((a, b) => a.description.priority - b.description.priority)[0];
+  }
+
+  #deleteCededKeys({ slots, ceded }: ShardRecord): void {
+    const { data } = this.world;
+    // A slot that returns by CLUSTER SETSLOT must not lose its new keys to the deletion of its old ones.
+    if (this.#ceded !== '' && !contains(this.#slots, slots) && ceded.join() !== this.#ceded)
+      data.finishDeleting();
+    if (ceded.length > 0 && ceded.join() !== this.#ceded) data.deleteKeys(ceded);
+    this.#ceded = ceded.join();
+    this.#slots = slots;
   }
 
   #others({ inSync }: ShardRecord): string[] {
@@ -113,7 +134,11 @@ export class Primary {
     this.#links = new Map();
     for (const connection of connections) {
       const node = store.state.nodes.get(connection.nodeId);
-      if (node?.shard === shard.id && connection.online && connection.copyId === copyIdOf(node.incarnation, shard.term))
+      if (
+        node?.shard === shard.id &&
+        connection.online &&
+        connection.copyId === copyIdOf(node.incarnation, shard.term)
+      )
         this.#links.set(node.id, connection);
     }
     const links = [...this.#links].map(([id, link]) => ({ ...link, key: keyOf(store.state.nodes.get(id)!) }));
@@ -122,6 +147,7 @@ export class Primary {
     const others = this.#others(shard);
     this.#logChanges(others);
     this.#recorded = others;
+    this.#candidates = shard.candidates;
     const recorded = this.#keys(others);
     if (this.#askedAt !== shard.version) {
       // No request of ours can be accepted any more, so only the recorded members can be elected.
@@ -134,7 +160,13 @@ export class Primary {
     if (this.#askedAt !== null || wanted.join() !== recorded.join() || (hasCandidates && !belowMinimum)) {
       const { id, version } = shard;
       this.#askedAt = version;
-      this.session.ask({ type: 'set-in-sync', shard: id, version, replicas: wanted.map(memberOf), belowMinimum });
+      this.session.ask({
+        type: 'set-in-sync',
+        shard: id,
+        version,
+        replicas: wanted.map(memberOf),
+        belowMinimum,
+      });
     }
 
     const { required } = this.#inSync;
@@ -142,7 +174,7 @@ export class Primary {
     // Below the minimum the core commits nothing anyway, and it closes the writers that wait.
     const isBlocked = hasCandidates || others.length < settings.minReplicas;
     if (isBlocked && required.length >= settings.minReplicas) required.push(NO_CLIENT);
-    data.require(required, this.#inSync.copies);
+    data.require(required, Math.min(this.#inSync.copies, others.length));
   }
 
   #policy(shard: ShardRecord, connections: readonly ReplicaConnection[]): InSyncPolicy {
@@ -153,7 +185,8 @@ export class Primary {
       isGone: (key) => {
         const { id, incarnation } = memberOf(key);
         const node = this.store.state.nodes.get(id);
-        if (node?.shard !== shard.id || node.incarnation !== incarnation || node.description.leaving) return true;
+        if (node?.shard !== shard.id || node.incarnation !== incarnation || node.description.leaving)
+          return true;
         const link = this.#links.get(id);
         if (link !== undefined) return node.health === 'failed' && link.silentMs >= SHORTEST_LEASE;
         return node.health !== 'up' || connections.some(({ nodeId, online }) => nodeId === id && !online);
@@ -163,7 +196,8 @@ export class Primary {
   }
 
   #logChanges(members: readonly string[]): void {
-    for (const id of members) if (!this.#recorded.includes(id)) this.world.log('notice', `Replica ${id} is in sync.`);
+    for (const id of members)
+      if (!this.#recorded.includes(id)) this.world.log('notice', `Replica ${id} is in sync.`);
     for (const id of this.#recorded)
       if (!members.includes(id)) this.world.log('warning', `Replica ${id} is no longer in sync.`);
   }

@@ -7,6 +7,12 @@ import type { Connection, ControllerWorld } from './world.js';
 
 const MAX_PROCESSES = 64;
 
+/** See LoadedData in ../../topology.ts. */
+export interface LoadedFiles {
+  readonly intact: boolean;
+  readonly fromAof: boolean;
+}
+
 function isLoopback(ip: string): boolean {
   return ip.startsWith('127.') || ip === '::1';
 }
@@ -23,13 +29,16 @@ export class Registration {
     private readonly session: Session,
   ) {}
 
-  /** `intact`: the files had every write that the last process acknowledged. */
-  loaded(intact: boolean): void {
+  loaded({ intact, fromAof }: LoadedFiles): void {
     const { store } = this;
     const { copy, processes } = store.local;
     if (store.isRegistered) return;
     const complete = copy.complete && intact;
-    store.update({ processes: [...processes, store.process].slice(-MAX_PROCESSES), copy: { ...copy, complete } });
+    const term = intact || fromAof ? copy.term : 0;
+    store.update({
+      processes: [...processes, store.process].slice(-MAX_PROCESSES),
+      copy: { ...copy, term, complete },
+    });
     store.save();
   }
 
@@ -53,7 +62,8 @@ export class Registration {
     if (myself === undefined || myShard === undefined) return;
     const description = this.describe(leaving);
     if (myShard.unconfirmed.length > 0) {
-      if (myShard.unconfirmed.includes(store.id)) session.ask({ type: 'confirm', shard: local.inherited ?? myShard });
+      if (myShard.unconfirmed.includes(store.id))
+        session.ask({ type: 'confirm', shard: local.inherited ?? myShard });
     } else if (store.isRegistered) {
       this.#askedAt = null;
       if (local.processes.length !== 1) store.update({ processes: [store.process] });

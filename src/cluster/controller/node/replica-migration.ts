@@ -15,13 +15,16 @@ export function orphanedPrimary(state: Metadata, id: string, barrier: number): s
   const isUp = (node: string) => state.nodes.get(node)!.health === 'up';
   const spare = (shard: ShardRecord) => shard.inSync.filter((node) => node !== shard.primary && isUp(node));
   const ours = state.shardOf(id)!;
-  if (!ours.led || !isUp(ours.primary) || !spare(ours).includes(id) || spare(ours).length <= barrier) return null;
+  if (!ours.led || !isUp(ours.primary) || !spare(ours).includes(id) || spare(ours).length <= barrier)
+    return null;
   const shards = [...state.shards.values()];
   const orphan = shards.find(
     (shard) =>
       shard.slots.length > 0 &&
       shard.nodes.length > 1 &&
-      shard.nodes.every((node) => (isLedBy(shard, node) ? isUp(node) : state.nodes.get(node)!.health === 'failed')) &&
+      shard.nodes.every((node) =>
+        isLedBy(shard, node) ? isUp(node) : state.nodes.get(node)!.health === 'failed',
+      ) &&
       shard.led,
   );
   if (orphan === undefined) return null;

@@ -13,8 +13,6 @@ const LAST_RETRY = 1000;
 export class Replica {
   #address = '';
   #hasPresented = false;
-  /** An entry that makes us a member may be on its way: we have acknowledged in this term, or asked to be promoted. */
-  #mayBeAdded = false;
   #needsFullSync = false;
   #retryDelay = FIRST_RETRY;
   #retryAt = 0;
@@ -23,20 +21,18 @@ export class Replica {
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly session: Session,
+    readonly primary: string,
   ) {}
 
   get isBusy(): boolean {
     return !this.#hasPresented || this.#needsFullSync || this.world.data.link() !== 'synced';
   }
 
-  keepData(): void {
-    this.#mayBeAdded = true;
-  }
-
-  /** Whether a full sync may discard the data now. If not, asks for a new incarnation, in which it may. */
-  permitFullSync(): boolean {
+  /** `isCandidate`: an entry that promotes us may be on its way. So may one that adds us, once we have acknowledged. */
+  permitFullSync(isCandidate: boolean): boolean {
     const { id, myShard } = this.store;
-    this.#needsFullSync = this.#mayBeAdded || myShard === undefined || holdersOf(myShard).includes(id);
+    this.#needsFullSync =
+      isCandidate || this.#hasPresented || myShard === undefined || holdersOf(myShard).includes(id);
     return !this.#needsFullSync;
   }
 
@@ -44,21 +40,26 @@ export class Replica {
     const { store, world } = this;
     const { data } = world;
     const now = world.now();
-    const primary = store.state.nodes.get(shard.primary)!;
-    const { ip, tcpPort, tlsPort } = primary.description;
-    const address = `${ip} ${tcpPort} ${tlsPort}`;
+    const { ip, tcpPort, tlsPort } = store.state.nodes.get(shard.primary)!.description;
+    const port = world.settings.tlsReplication ? tlsPort : tcpPort;
+    const address = `${ip} ${port}`;
     if (ip === '') return;
     if (address !== this.#address) {
       this.#address = address;
       this.#retryAt = now + FIRST_RETRY;
-      data.follow(primary, store.local.copy.shard !== shard.id);
+      data.follow({ host: ip, port }, store.local.copy.shard !== shard.id);
     }
     if (this.#needsFullSync) this.session.ask({ type: 'renew', incarnation, term: shard.term });
     const link = data.link();
     if (link === 'synced') {
       this.#retryDelay = FIRST_RETRY;
       if (!this.#hasPresented) this.#present(incarnation, shard);
-    } else if (link === 'down' && !this.#needsFullSync && now >= this.#retryAt && this.#retryDelay < LAST_RETRY) {
+    } else if (
+      link === 'down' &&
+      !this.#needsFullSync &&
+      now >= this.#retryAt &&
+      this.#retryDelay < LAST_RETRY
+    ) {
       this.#retryDelay *= 2;
       this.#retryAt = now + this.#retryDelay;
       data.reconnect();
@@ -71,7 +72,7 @@ export class Replica {
     const { copy } = store.local;
     if (copy.shard !== id || copy.term !== term) store.update({ copy: { ...copy, shard: id, term } });
     if (!store.save()) return;
-    this.#hasPresented = this.#mayBeAdded = true;
+    this.#hasPresented = true;
     this.world.data.present(copyIdOf(incarnation, term));
   }
 }

@@ -24,9 +24,13 @@ export class Role {
   stance: Stance = { kind: 'waiting', term: 0 };
   /** When the stance began. */
   since = 0;
+  /** This process has been a primary or a replica. */
+  hasBegun = false;
   /** What the stance was chosen for. */
   #key = '';
   #isPaused = false;
+  /** The incarnation in which we have asked to be promoted. */
+  #candidacy = 0;
 
   constructor(
     private readonly world: ControllerWorld,
@@ -62,17 +66,36 @@ export class Role {
     } else {
       const key = `${cluster} ${generation.id} ${shard.id} ${shard.term} ${myself.incarnation}`;
       if (key !== this.#key) this.#begin(key, shard);
-      this.#noteMembership(shard);
       if (this.stance.kind === 'primary') this.stance.primary.update(shard, isLeaving);
       else if (this.stance.kind === 'replica') this.stance.replica.update(myself, shard);
     }
+    if (store.isRegistered) this.#noteMembership(shard!);
     const { stance } = this;
     this.#pause(stance.kind === 'waiting' || (stance.kind === 'primary' && stance.primary.pausesWrites));
+  }
+
+  keepData(): void {
+    this.#candidacy = this.store.myself?.incarnation ?? 0;
+  }
+
+  /** Whether a full sync may discard the data now. If not, the node asks for a new incarnation, in which it may. */
+  permitFullSync(): boolean {
+    const { stance, store } = this;
+    return (
+      stance.kind === 'replica' &&
+      stance.replica.permitFullSync(this.#candidacy === store.myself?.incarnation)
+    );
+  }
+
+  /** The operator has decided that our data may be discarded. */
+  resolveConflict(): void {
+    if (this.store.local.inherited !== null) this.store.update({ inherited: null });
   }
 
   /** The host replaces this node. */
   end(): void {
     this.#pause(false);
+    this.world.data.present(0);
   }
 
   #pause(paused: boolean): void {
@@ -119,16 +142,17 @@ export class Role {
   #begin(key: string, shard: ShardRecord): void {
     const { session, store, world } = this;
     this.#change(key);
+    this.hasBegun = true;
     if (shard.primary !== store.id) {
       world.log('notice', `Following ${shard.primary} in term ${shard.term} of shard ${shard.id}.`);
       world.data.detach();
-      this.stance = { kind: 'replica', replica: new Replica(world, store, session) };
+      this.stance = { kind: 'replica', replica: new Replica(world, store, session, shard.primary) };
       return;
     }
     world.log('notice', `Leading shard ${shard.id} in term ${shard.term}.`);
     const isForeign = store.local.copy.shard !== shard.id;
     if (isForeign) world.data.abandonReplies();
-    world.data.lead(isForeign);
+    world.data.lead({ flush: isForeign, hasReplicas: shard.nodes.length > 1 });
     store.update({ copy: { shard: shard.id, term: shard.term, complete: true } });
     store.save();
     this.stance = { kind: 'primary', primary: new Primary(world, store, session) };
@@ -136,6 +160,7 @@ export class Role {
 
   #noteMembership({ inSync }: ShardRecord): void {
     const { id, local } = this.store;
-    if (!local.copy.complete && inSync.includes(id)) this.store.update({ copy: { ...local.copy, complete: true } });
+    if (!local.copy.complete && inSync.includes(id))
+      this.store.update({ copy: { ...local.copy, complete: true } });
   }
 }

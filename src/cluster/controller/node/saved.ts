@@ -39,7 +39,11 @@ export interface SavedChange {
 /** A node with an empty file. Its log begins with `image` if it is the voter there. */
 export function savedFrom(local: Local, image: Image, isFounder: boolean): Saved {
   const base = { index: image.index, term: 1, voters: image.voters };
-  return { local, image, log: isFounder ? { vote: { term: 1, votedFor: null }, base, entries: [] } : EMPTY_LOG };
+  return {
+    local,
+    image,
+    log: isFounder ? { vote: { term: 1, votedFor: null }, base, entries: [] } : EMPTY_LOG,
+  };
 }
 
 export function replay(saved: Saved, changes: readonly SavedChange[]): Saved {

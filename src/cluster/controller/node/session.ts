@@ -42,15 +42,16 @@ export class Session {
     return this.#requests.size > 0 ? this.world.now() + TICK : this.#heartbeatAt;
   }
 
-  /** Callers repeat this until they see the result. It sends only what is new, or has had time to get lost. */
-  ask(change: Change): void {
+  /** Callers repeat this until they see the result. It sends only what is new, or has had time to get lost, and returns true then. */
+  ask(change: Change): boolean {
     const key = 'id' in change ? `${change.type} ${change.id}` : change.type;
     const text = JSON.stringify(change);
     const now = this.world.now();
     const last = this.#requests.get(key);
-    if (this.leader === null || (last?.text === text && now - last.at < RETRY)) return;
+    if (this.leader === null || (last?.text === text && now - last.at < RETRY)) return false;
     this.#requests.set(key, { text, at: now });
     this.peers.send(this.leader, { type: 'request', change });
+    return true;
   }
 
   follow(leader: string | null): void {

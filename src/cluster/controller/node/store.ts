@@ -114,7 +114,11 @@ export class Store {
     if (this.#failedAt !== null && world.now() - this.#failedAt < RETRY_SAVE) return false;
     const applied = this.#applied;
     this.#applied = [];
-    if (unsaved?.kind === 'all' || this.#needsRewrite || !world.append({ local, applied, log: unsaved }, mustSync)) {
+    if (
+      unsaved?.kind === 'all' ||
+      this.#needsRewrite ||
+      !world.append({ local, applied, log: unsaved }, mustSync)
+    ) {
       raft.compact(this.state.index - KEPT_ENTRIES);
       this.#needsRewrite = !world.rewrite({ local: this.#local, image: this.state.image, log: raft.image });
       this.#failedAt = this.#needsRewrite ? world.now() : null;

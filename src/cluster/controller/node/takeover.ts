@@ -1,4 +1,5 @@
 /** CLUSTER FAILOVER TAKEOVER without a leader: collects the newest reachable state, and starts a new generation from it. */
+import type { Refusal } from '../metadata/changes.js';
 import { newGeneration } from '../metadata/cluster-rules.js';
 import { type Description, nodeOfVoter } from '../metadata/state.js';
 import type { Peers } from './peers.js';
@@ -14,13 +15,12 @@ export class Takeover {
   readonly #began: number;
   readonly #answered = new Set<string>();
 
-  /** `proceed` makes the ordinary request, once there is a leader. */
   constructor(
     private readonly world: ControllerWorld,
     private readonly store: Store,
     private readonly session: Session,
     peers: Peers,
-    readonly proceed: () => void,
+    readonly done: (refusal: Refusal) => void,
   ) {
     this.#began = world.now();
     this.#answered.add(store.id);
@@ -36,9 +36,11 @@ export class Takeover {
     const { store, world } = this;
     if (store.myself === undefined || this.session.heardAt > this.#began) return true;
     const { voters } = store.state;
-    const hasMajority = voters.filter((key) => this.#answered.has(nodeOfVoter(key))).length * 2 > voters.length;
+    const hasMajority =
+      voters.filter((key) => this.#answered.has(nodeOfVoter(key))).length * 2 > voters.length;
     // A majority that answers will elect a leader.
-    if (world.now() - this.#began < (hasMajority ? commandTimeout(world.settings.nodeTimeout) : SURVEY)) return false;
+    if (world.now() - this.#began < (hasMajority ? commandTimeout(world.settings.nodeTimeout) : SURVEY))
+      return false;
     world.log('warning', 'No majority of voters answers. Starting a new generation of the controller.');
     store.update({ inherited: null, processes: [store.process] });
     const founder = { id: store.id, process: store.process, description };

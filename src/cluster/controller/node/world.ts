@@ -1,7 +1,7 @@
 /** What a node of a durable cluster needs from its host. No method re-enters the node: results come later, through `ControllerNode`. */
 import type { CommitProgress } from '../../../replication/in-sync-set.js';
 import type { Slots } from '../metadata/slot-ranges.js';
-import type { BusAddress, Description, NodeRecord, Patch } from '../metadata/state.js';
+import type { BusAddress, Description, Patch } from '../metadata/state.js';
 import type { Envelope } from './messages.js';
 import type { Saved, SavedChange } from './saved.js';
 
@@ -12,6 +12,7 @@ export interface ControllerSettings {
   readonly nodeTimeout: number;
   readonly manualFailoverTimeout: number;
   readonly minReplicas: number;
+  readonly tlsReplication: boolean;
   readonly allowReplicaMigration: boolean;
   readonly migrationBarrier: number;
 }
@@ -44,9 +45,9 @@ export interface DataPlane {
   canWriteFiles(): boolean;
 
   /** Becomes a primary whose commits are suspended. `flush`: the data belong to another shard. */
-  lead(flush: boolean): void;
+  lead(how: { readonly flush: boolean; readonly hasReplicas: boolean }): void;
   /** Opens a new link. `unrelated`: the data belong to another shard. */
-  follow(primary: NodeRecord, unrelated: boolean): void;
+  follow(primary: { readonly host: string; readonly port: number }, unrelated: boolean): void;
   /** Closes the link to the primary, or suspends commits. */
   detach(): void;
   /** `synced`: the link is up, and a restart would load the data that came over it. */
@@ -67,6 +68,8 @@ export interface DataPlane {
 
   /** Deletes the keys of those slots that are not being imported. */
   deleteKeys(slots: Slots): void;
+  /** Completes those deletions at once. */
+  finishDeleting(): void;
   /** False while a slot is being imported, because its keys may exist only in this shard. */
   mayLeaveShard(): boolean;
   /** Whether a slot migration with this name is running and wants its handover. */
@@ -80,8 +83,8 @@ export type Ending =
   | { readonly kind: 'gossip' }
   /** This cluster of one node without keys has met a node that runs gossip, and joins it. */
   | { readonly kind: 'meet-gossip'; readonly address: BusAddress; readonly port: number }
-  /** This node was removed and has no keys. It becomes a new cluster, which can be met. */
-  | { readonly kind: 'reset' };
+  /** This node becomes a new cluster, without slots. `hard`: with a new node ID. */
+  | { readonly kind: 'reset'; readonly hard: boolean };
 
 export interface ControllerWorld {
   /** Monotonic ms. */

@@ -1,0 +1,53 @@
+/** The controller's file: a complete record on the first line, then one change on each (docs/internals/formats.md). */
+import { createHash } from 'node:crypto';
+import { parseAs } from './guards.js';
+import { replay, type Saved, type SavedChange } from './node/saved.js';
+import { isSaved, isSavedChange } from './shapes.js';
+
+const FORMAT = 'controller-1';
+const SYNCED = 'synced';
+const WRITTEN = 'written';
+
+function checksum(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
+
+function line(tag: string, value: Saved | SavedChange): Buffer {
+  const text = `${tag} ${JSON.stringify(value)}`;
+  return Buffer.from(`${checksum(text)} ${text}\n`);
+}
+
+export function encodeSaved(saved: Saved): Buffer {
+  return line(FORMAT, saved);
+}
+
+export function encodeChange({ local, applied, log }: SavedChange, sync: boolean): Buffer {
+  return line(sync ? SYNCED : WRITTEN, {
+    local,
+    applied,
+    log: log && { vote: log.vote, entries: log.entries },
+  });
+}
+
+function split(text: string): { tag: string; json: string } | null {
+  const [, sum, rest, tag, json] = /^([0-9a-f]{16}) ((\S+) (.*))$/s.exec(text) ?? [];
+  return rest !== undefined && checksum(rest) === sum ? { tag: tag!, json: json! } : null;
+}
+
+/**
+ * Null if the first line is unusable. A power loss may damage the lines after the last synced one, which are ignored.
+ * `isDamaged`: an earlier line is damaged, so the log may lack what it has acknowledged.
+ */
+export function decodeSaved(bytes: Buffer): { saved: Saved; isDamaged: boolean } | null {
+  const [first, ...rest] = bytes.toString().split('\n').map(split);
+  const saved = first?.tag === FORMAT ? parseAs(isSaved, first.json) : null;
+  if (saved === null) return null;
+  const changes: SavedChange[] = [];
+  for (const one of rest) {
+    const change = one && parseAs(isSavedChange, one.json);
+    if (change === null) break;
+    changes.push(change);
+  }
+  const isDamaged = rest.slice(changes.length).some((one) => one?.tag === SYNCED);
+  return { saved: replay(saved, changes), isDamaged };
+}

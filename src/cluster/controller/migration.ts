@@ -1,0 +1,35 @@
+/** Atomic slot migration in a durable cluster: the handover is one entry of the log. */
+import type { MigrationBus, Turns } from '../migration/world.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { ControllerNode } from './node/controller-node.js';
+
+export function controllerMigration(node: ControllerNode, view: ClusterView, turns: Turns): MigrationBus {
+  const { moves, peers, role, store } = node;
+  const { table, myself } = view;
+  return {
+    ownerOf: (slot) => table.owner(slot)?.id ?? null,
+    refusal: () => (node.isLeaving ? 'This node is stopping, or cannot write its files.' : null),
+    sameShard: (a, b) => table.find(a) !== undefined && table.find(a)?.shardId === table.find(b)?.shardId,
+    isCommitted: (offset) => role.stance.kind === 'primary' && role.stance.primary.isCommitted(offset),
+    myReplicas: () =>
+      myself.replicas.map(({ id }) => ({ id, failed: store.state.nodes.get(id)?.health !== 'up' })),
+    sendAbort: (peer, name, reason) => {
+      peers.send(peer, { type: 'abort-migration', name, reason });
+      turns.settleSoon();
+    },
+    handover: {
+      kind: 'entry',
+      open: (name, source, slots) => {
+        if (moves.open(name, source, slots)) turns.settleSoon();
+      },
+      isOpen: (name) => moves.isOpen(name),
+      complete: (name) => {
+        if (moves.complete(name)) turns.settleSoon();
+      },
+      hold: (name) => {
+        moves.hold(name);
+        turns.settle();
+      },
+    },
+  };
+}

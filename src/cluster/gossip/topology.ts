@@ -1,0 +1,118 @@
+/** The topology of a cluster that runs Valkey's protocol. */
+import type { ClusterStatus } from '../../replication/durable-replication.js';
+import type { PrimaryNode } from '../../replication/replica-types.js';
+import type { MigrationBus, Turns } from '../migration/world.js';
+import type { LoadedData, Topology, TopologyCommands, TopologySettings } from '../topology.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { ClusterNode } from '../view/node.js';
+import type { Views } from '../view/views.js';
+import type { BusStats } from '../wire/stats.js';
+import { Flag } from '../wire/wire.js';
+import type { BusDebug } from './context.js';
+import type { ClusterBus } from './core.js';
+import { gossipMigration } from './migration.js';
+
+export class GossipTopology implements Topology {
+  readonly migration: MigrationBus;
+  readonly urgentIn = null;
+  #isLoaded = false;
+
+  /** `vars`: more variables for nodes.conf. */
+  constructor(
+    readonly links: ClusterBus,
+    private readonly vars: ReadonlyMap<string, string>,
+    turns: Turns,
+  ) {
+    this.migration = gossipMigration(links, turns);
+  }
+
+  get bus(): ClusterBus {
+    return this.links;
+  }
+
+  get view(): ClusterView {
+    return this.bus.view;
+  }
+
+  get views(): Views {
+    return this.bus.views;
+  }
+
+  get commands(): TopologyCommands {
+    return this.bus.commands;
+  }
+
+  get stats(): BusStats {
+    return this.bus.stats;
+  }
+
+  get debug(): BusDebug {
+    return this.bus.debug;
+  }
+
+  get isPrimary(): boolean {
+    return this.bus.myself.isPrimary;
+  }
+
+  get recovering(): boolean {
+    return this.bus.recovering;
+  }
+
+  get refusesSyncs(): boolean {
+    return this.bus.recovering;
+  }
+
+  get primaryNode(): PrimaryNode | null {
+    const { primary } = this.bus.myself;
+    return primary === null ? null : { id: primary.id, confirmedByBus: (primary.link?.pongs ?? 0) > 0 };
+  }
+
+  get durableStatus(): ClusterStatus {
+    const { nodes } = this.bus.table;
+    const common = { inSync: this.isPrimary ? null : false, inSyncReplicas: null, controller: null };
+    const off = nodes.find(({ wantsController }) => wantsController === false);
+    if (off !== undefined) {
+      const reason = `node ${off.id} does not have durable-replication on, or runs a release without the controller`;
+      return { ...common, mode: 'not-in-force', reason };
+    }
+    const silent = nodes.find((node) => node.wantsController === null || node.is(Flag.fail | Flag.pfail));
+    const reason =
+      silent === undefined
+        ? 'waiting until all nodes have the same view'
+        : `node ${silent.id} does not answer`;
+    return { ...common, mode: silent?.failed ? 'not-in-force' : 'pending', reason };
+  }
+
+  get idleTicks(): number {
+    return this.#isLoaded ? this.bus.idleTicks : 0;
+  }
+
+  configured(settings: TopologySettings): void {
+    this.bus.configured(settings);
+  }
+
+  loaded({ outdatedAt }: LoadedData): void {
+    this.#isLoaded = true;
+    this.bus.loaded(outdatedAt);
+  }
+
+  tick(skipped: number): void {
+    if (this.#isLoaded) this.bus.tick(skipped);
+  }
+
+  settle(): void {
+    this.bus.settle();
+  }
+
+  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void {
+    this.bus.publish(channel, message, sharded);
+  }
+
+  killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void {
+    this.bus.killLinks(node, direction);
+  }
+
+  nodesConfBytes(durability: string | null): Buffer {
+    return this.bus.nodesConfBytes(durability, this.vars);
+  }
+}

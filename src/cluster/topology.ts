@@ -1,0 +1,107 @@
+/**
+ * What the server, slot migration and the CLUSTER commands use of a cluster's control plane. Gossip (gossip/topology.ts) and
+ * the controller (controller/topology.ts) implement it, and control-plane.ts changes between them.
+ */
+import type { ClusterStatus } from '../replication/durable-replication.js';
+import type { PrimaryNode } from '../replication/replica-types.js';
+import type { Refusal } from './gossip/commands.js';
+import type { BusDebug } from './gossip/context.js';
+import type { BusSettings } from './gossip/world.js';
+import type { MigrationBus } from './migration/world.js';
+import type { Pending } from './pending.js';
+import type { ClusterView } from './view/cluster-view.js';
+import type { ClusterNode, Link } from './view/node.js';
+import type { SetSlot } from './view/open-slots.js';
+import type { Views } from './view/views.js';
+import type { BusStats } from './wire/stats.js';
+
+export interface TopologySettings extends BusSettings {
+  /** min-replicas-to-write */
+  readonly minReplicas: number;
+  /** The only address that the server listens on; '' if there are several. */
+  readonly boundIp: string;
+}
+
+/** Socket events. An address is '' if the socket does not report it. */
+export interface BusLinks {
+  accepted(peerIp: string, localIp: string, handle: unknown): Link;
+  linkUp(link: Link): void;
+  linkFailed(link: Link, error: string): void;
+  linkDown(link: Link): void;
+  /** One complete message (wire/framer.ts). */
+  received(link: Link, bytes: Buffer): void;
+  /** The fast path for pub/sub traffic, which needs no settle(). Returns the number of leading bytes that it handled. */
+  receivedPublishes(link: Link, bytes: Buffer): number;
+  invalidFrame(link: Link): void;
+}
+
+export type Outcome = Refusal | Pending;
+
+/** The administrative CLUSTER commands, with parsed arguments. `by` describes the requesting client, for the log. */
+export interface TopologyCommands {
+  meet(ip: string, port: number, busPort: number, by: string): Outcome;
+  forget(id: string, by: string): Outcome;
+  countFailureReports(id: string): { count: number } | { error: string };
+  addSlots(slots: readonly number[]): Outcome;
+  delSlots(slots: readonly number[]): Outcome;
+  flushSlots(): Outcome;
+  /** Called before CLUSTER SETSLOT is propagated to replicas, and again afterwards. */
+  checkSetSlot(slot: number, order: SetSlot, fromPrimary: boolean): Refusal;
+  setSlot(slot: number, order: SetSlot, fromPrimary: boolean): Outcome;
+  /** Replaces our open slots with those recorded in our primary's snapshot. */
+  adoptOpenSlots(text: string): void;
+  bumpEpoch(): Outcome;
+  setConfigEpoch(epoch: number): Outcome;
+  replicate(id: string): Outcome;
+  replicateNoOne(by: string): Outcome;
+  failover(how: 'default' | 'force' | 'takeover', by: string, fromPrimary: boolean): Outcome;
+  reset(hard: boolean, by: string): Outcome;
+  /** Saves nodes.conf at the next settle(). */
+  saveConfig(): void;
+  /** Ignores nodes in a handshake. */
+  find(id: string): ClusterNode | undefined;
+}
+
+/** What the load at start-up has found. */
+export interface LoadedData {
+  /** The replication offset of the data if they may lack writes, otherwise null. */
+  readonly outdatedAt: number | null;
+  /** The files are there, and have every write that the last process acknowledged. */
+  readonly intact: boolean;
+  /** The data come from an AOF. An RDB file may be older than the last full sync. */
+  readonly fromAof: boolean;
+}
+
+export interface Topology {
+  readonly links: BusLinks;
+  readonly view: ClusterView;
+  readonly views: Views;
+  readonly commands: TopologyCommands;
+  readonly migration: MigrationBus;
+  readonly stats: BusStats;
+  readonly debug: BusDebug;
+  /** This node acts as its shard's primary. */
+  readonly isPrimary: boolean;
+  /** Since the start, another node may have newer data than we have loaded. */
+  readonly recovering: boolean;
+  /** A sync from this node could replace a replica's data with older data. */
+  readonly refusesSyncs: boolean;
+  readonly primaryNode: PrimaryNode | null;
+  /** Only meaningful with durable-replication on. */
+  readonly durableStatus: ClusterStatus;
+  /** The number of upcoming ticks that would do nothing. Any other call may lower it. */
+  readonly idleTicks: number;
+  /** If settle() has work before the next tick: in how many ms. */
+  readonly urgentIn: number | null;
+
+  configured(settings: TopologySettings): void;
+  loaded(data: LoadedData): void;
+  /** Called every 100 ms, or after up to `idleTicks` skipped calls. */
+  tick(skipped: number): void;
+  /** Ends a batch of events and runs the pending work. Messages may leave only afterwards. */
+  settle(): void;
+  publish(channel: Uint8Array, message: Uint8Array, sharded: boolean): void;
+  killLinks(node: ClusterNode, direction: 'from' | 'to' | 'all'): void;
+  /** The bytes are valid until the next call. */
+  nodesConfBytes(durability: string | null): Buffer;
+}
