@@ -1,0 +1,25 @@
+/** Runs the random scenario for a range of seeds: `npm run test:durable -- FIRST [LAST]`. A single seed prints its log. */
+import { Scenario } from './scenario.js';
+
+const first = Number(process.argv[2] ?? 1);
+const last = Number(process.argv[3] ?? first);
+const totals: Record<string, number> = {};
+let acknowledged = 0;
+let failed = 0;
+for (let seed = first; seed <= last; seed++) {
+  const scenario = new Scenario(seed);
+  let failure: Error | null = null;
+  try {
+    const result = scenario.run();
+    acknowledged += result.acknowledged;
+    for (const [fault, count] of Object.entries(result.faults)) totals[fault] = (totals[fault] ?? 0) + count;
+  } catch (error) {
+    failure = error as Error;
+    failed++;
+  }
+  if (first === last) console.log(scenario.simulation.lines.join('\n'));
+  if (failure !== null) console.log(`FAIL seed ${seed}: ${first === last ? failure.stack : failure.message}`);
+}
+console.log(`${acknowledged} acknowledged writes; ${JSON.stringify(totals)}`);
+console.log(`${last - first + 1 - failed} passed, ${failed} failed`);
+process.exitCode = failed === 0 ? 0 : 1;

@@ -1,0 +1,277 @@
+/**
+ * A random run of a durable cluster under writes. It excuses no loss. Instead it stays within the guarantee: it never destroys the
+ * last complete copy of a shard or a majority of the voters' files, and it copies and rolls back directories only while the other
+ * nodes are reachable.
+ */
+import { decodeSaved } from '../../../src/cluster/controller/file-format.js';
+import { holdersOf } from '../../../src/cluster/controller/metadata/state.js';
+import { copyOf, type Directory, type Persistence } from './data.js';
+import type { Host } from './host.js';
+import { SLOTS_IN_USE } from './ledger.js';
+import { Simulation } from './simulation.js';
+
+const REQUEST_INTERVAL = 25;
+
+export interface Result {
+  readonly acknowledged: number;
+  readonly faults: Readonly<Record<string, number>>;
+}
+
+export class Scenario {
+  readonly simulation: Simulation;
+  readonly #faults: Record<string, number> = {};
+  readonly #backups = new Map<Host, Directory>();
+  #isWriting = true;
+
+  constructor(seed: number) {
+    this.simulation = new Simulation(seed, { minReplicas: seed % 4 === 0 ? 1 : 0, durable: seed % 5 !== 0 });
+  }
+
+  run(rounds = 3): Result {
+    const { simulation } = this;
+    const { random, settings } = simulation;
+    const replicas = Math.max(settings.minReplicas, random.pick([0, 1, 1, 1, 2, 2]));
+    simulation.network.maxDelay = random.pick([1, 5, 30]);
+    simulation.form(random.pick([1, 2, 3, 3, 4]), replicas, () => this.#persistence(replicas));
+    if (!settings.durable) this.#switchMode(true);
+    this.#write();
+    for (let round = 0; round < rounds; round++) {
+      for (const host of simulation.hosts) if (random.chance(0.5)) this.#backups.set(host, copyOf(host.directory));
+      for (let left = 4 + random.below(8); left > 0; left--) {
+        this.#inject();
+        simulation.run(random.pick([5, 30, 200, 700, 2500]) * random.between(0.5, 1.5));
+      }
+      this.#repair();
+      this.#maintain();
+    }
+    this.#isWriting = false;
+    simulation.verify();
+    return { acknowledged: simulation.ledger.acknowledged, faults: this.#faults };
+  }
+
+  #persistence(replicas: number): Persistence {
+    return replicas === 0 ? 'always' : this.simulation.random.pick(['always', 'everysec', 'everysec', 'none']);
+  }
+
+  #write(): void {
+    if (!this.#isWriting) return;
+    this.simulation.ledger.step();
+    this.simulation.clock.after(REQUEST_INTERVAL, () => this.#write());
+  }
+
+  #note(fault: string, ...hosts: Host[]): void {
+    this.#faults[fault] = (this.#faults[fault] ?? 0) + 1;
+    this.simulation.log(null, `${fault} ${hosts.map(({ name }) => name).join(' ')}`);
+  }
+
+  #repair(): void {
+    const { simulation } = this;
+    this.#note('repair');
+    simulation.network.heal();
+    for (const host of simulation.hosts) {
+      host.isDiskFull = false;
+      host.process?.thaw();
+    }
+    // A planned stop may still be under way.
+    simulation.run(1100);
+    for (const host of simulation.hosts) host.start();
+    simulation.untilSettled();
+    simulation.ledger.verify();
+  }
+
+  // ------------------------------------------------------------------ faults
+
+  /** Whether the shard's committed writes survive the loss of this host's data, by the newest state in any file or process. */
+  #isDispensable(host: Host): boolean {
+    const { hosts } = this.simulation;
+    const saved = (one: Host) => one.directory.controller && decodeSaved(Buffer.concat(one.directory.controller))?.saved;
+    const images = hosts.flatMap((one) => one.process?.plane.controller?.node.store.state.image ?? saved(one)?.image ?? []);
+    const shard = images.sort((a, b) => b.index - a.index)[0]?.shards.find(({ nodes }) => nodes.includes(host.id));
+    return hosts.some((other) => {
+      if (other === host || shard === undefined || !holdersOf(shard).includes(other.id)) return false;
+      return saved(other)?.local.copy.complete && (other.process?.isLoaded || other.directory.isIntact);
+    });
+  }
+
+  #crash(host: Host): void {
+    if (host.persistence !== 'none' || this.#isDispensable(host)) host.crash();
+    else if (host.process?.plane.controller) host.node.isStopping = false;
+  }
+
+  #inject(): void {
+    const { simulation } = this;
+    const { hosts, network, random } = simulation;
+    const { leader } = simulation;
+    const host = leader !== undefined && random.chance(0.25) ? leader : random.pick(hosts);
+    const other = random.pick(hosts);
+    const server = host.process;
+    const restart = () => simulation.clock.after(random.pick([1, 50, 1000, 4000]), () => hosts.includes(host) && host.start());
+    const faults: Record<string, () => unknown> = {
+      crash: () => {
+        this.#crash(host);
+        restart();
+      },
+      'power loss': () => {
+        if (host.persistence === 'always' || this.#isDispensable(host)) host.losePower();
+        restart();
+      },
+      'all crash': () => {
+        for (const one of hosts) this.#crash(one);
+        for (const one of hosts) simulation.clock.after(random.below(3000), () => one.start());
+      },
+      stop: () =>
+        server &&
+        host.stop(() => {
+          this.#crash(host);
+          restart();
+        }),
+      freeze: () => {
+        server?.freeze();
+        simulation.clock.after(random.pick([100, 1500, 5000]), () => server?.thaw());
+      },
+      partition: () => simulation.separate(random.sample(hosts, 1 + random.below(Math.ceil(hosts.length / 2)))),
+      'broken link': () => host !== other && simulation.separate([host], [other]),
+      'one-way link': () => host !== other && network.cut(host.ip, other.ip),
+      heal: () => network.heal(),
+      'reset connections': () => {
+        for (const socket of server?.sockets ?? []) if (random.chance(0.5)) socket.reset();
+      },
+      'full disk': () => {
+        host.isDiskFull = true;
+        simulation.clock.after(random.pick([300, 4000]), () => (host.isDiskFull = false));
+      },
+      failover: () => server && host.order((commands) => commands.failover('default', 'simulation', false)),
+      'forced failover': () => server && host.order((commands) => commands.failover('force', 'simulation', false)),
+      migration: () => this.#migrate(),
+      'migration with a fault': () => {
+        this.#migrate();
+        simulation.run(random.between(0, 250));
+        this.#inject();
+      },
+      'cancelled migration': () => {
+        const source = this.#migrate();
+        simulation.clock.after(random.between(0, 300), () => source?.deliver(() => source.migrations.cancel('simulation')));
+      },
+    };
+    const name = random.pick([...Object.keys(faults), 'migration with a fault', 'crash']);
+    this.#note(name, host, other);
+    faults[name]!();
+  }
+
+  #migrate(slot = this.simulation.random.pick(SLOTS_IN_USE), to?: Host) {
+    const { hosts, random } = this.simulation;
+    const source = hosts.find(({ process }) => process?.serves(slot))?.server;
+    const targets = hosts.filter((host) => host.stance === 'primary' && host.process !== source);
+    if (source === undefined || targets.length === 0) return undefined;
+    const argv = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${slot}`, `${slot}`, 'NODE', (to ?? random.pick(targets)).id];
+    source.deliver(() => source.migrations.migrate(argv, 'simulation'));
+    return source;
+  }
+
+  // ------------------------------------------------------------------ maintenance, from rest to rest
+
+  #maintain(): void {
+    const { simulation } = this;
+    const { hosts, random, settings } = simulation;
+    const host = random.pick(hosts);
+    const peers = simulation.shardOf(host)!.nodes.length - 1;
+    const backup = this.#backups.get(host);
+    // A sole voter's file is the log.
+    const isReplaceable = hosts.length >= 3 && peers > 0;
+    const tasks: Record<string, () => unknown> = {
+      'new replica': () => this.#join(simulation.shardOf(host)!.primary),
+      'new shard': () => {
+        const primary = this.#join(null);
+        for (let i = 0; i < Math.max(settings.minReplicas, random.below(2)); i++) this.#join(primary.id);
+        simulation.untilSettled();
+        this.#migrate(undefined, primary);
+      },
+      removal: () => peers > settings.minReplicas && this.#remove(host),
+      'rolled-back directory': () => {
+        if (!isReplaceable || backup === undefined) return;
+        host.crash();
+        host.directory = backup;
+        this.#backups.delete(host);
+        host.start();
+      },
+      'copied directory': () => {
+        if (hosts.length < 3) return;
+        const twin = simulation.addHost(host.persistence);
+        twin.directory = copyOf(backup ?? host.directory);
+        twin.start();
+        simulation.run(3 * settings.nodeTimeout);
+        if (twin.stance !== 'waiting') throw new Error(`the copy of ${host.name} has taken its place`);
+        twin.crash();
+        simulation.hosts = simulation.hosts.filter((one) => one !== twin);
+      },
+      'lost controller file': () => {
+        if (!isReplaceable) return;
+        host.crash();
+        host.directory.controller = null;
+        host.start();
+      },
+      'new address': () => {
+        if (!isReplaceable) return;
+        host.losePower();
+        host.moveTo(simulation.newIp());
+        host.start();
+      },
+      'mode off and on': () => {
+        if (settings.minReplicas > 0) return;
+        this.#switchMode(false);
+        this.#switchMode(true);
+        this.#backups.clear();
+      },
+    };
+    const name = random.pick(Object.keys(tasks));
+    this.#note(name, host);
+    tasks[name]!();
+    simulation.run(300);
+    simulation.untilSettled();
+  }
+
+  #switchMode(durable: boolean): void {
+    const { simulation } = this;
+    for (const host of simulation.random.sample(simulation.hosts, simulation.hosts.length)) {
+      host.configure({ wantsController: durable });
+      simulation.run(simulation.random.below(300));
+    }
+    simulation.until('the change of mode', () => simulation.hosts.every(({ server }) => (server.plane.controller !== null) === durable));
+    if (durable) simulation.untilSettled();
+    else simulation.run(3 * simulation.settings.nodeTimeout);
+  }
+
+  #join(primary: string | null): Host {
+    const { simulation } = this;
+    const other = simulation.random.pick(simulation.hosts);
+    const host = simulation.addHost(primary === null ? 'always' : this.#persistence(1));
+    host.settings = { ...host.settings, wantsController: true };
+    host.start();
+    simulation.until('the start', () => host.server.isLoaded);
+    if (simulation.random.chance(0.5)) simulation.meet(host, other);
+    else simulation.meet(other, host);
+    simulation.until('the new node to join', () => host.node.store.state.nodes.has(other.id) && host.node.session.isConnected);
+    if (primary !== null) this.#expectOk(host.order((commands) => commands.replicate(primary)));
+    return host;
+  }
+
+  #remove(host: Host): void {
+    const { simulation } = this;
+    const other = simulation.hosts.find((one) => one !== host && simulation.shardOf(one)!.id === simulation.shardOf(host)!.id)!;
+    if (host.stance === 'primary') {
+      this.#expectOk(other.order((commands) => commands.failover('force', 'simulation', false)));
+      simulation.untilSettled();
+    }
+    if (simulation.random.chance(0.5)) this.#expectOk(other.order((commands) => commands.forget(host.id, 'simulation')));
+    this.#expectOk(host.order((commands) => commands.reset(false, 'simulation')));
+    host.crash();
+    simulation.hosts = simulation.hosts.filter((one) => one !== host);
+    // An old copy of a voter would count the removed node among the voters.
+    this.#backups.clear();
+  }
+
+  #expectOk(outcome: Parameters<Simulation['outcomeOf']>[0]): void {
+    const refusal = this.simulation.outcomeOf(outcome);
+    if (refusal !== null) throw new Error(`a command was refused: ${refusal}`);
+  }
+}
