@@ -5,7 +5,8 @@ import type { Simulation } from './simulation.js';
 /** The slots that hold data. */
 export const SLOTS_IN_USE = [100, 2900, 5000, 5800, 8000, 10_500, 11_500, 13_000, 16_000];
 
-const isPrefix = (some: readonly number[], all: readonly number[]) => some.every((value, i) => all[i] === value);
+const isPrefix = (some: readonly number[], all: readonly number[]) =>
+  some.every((value, i) => all[i] === value);
 
 export class Ledger {
   acknowledged = 0;
@@ -25,8 +26,12 @@ export class Ledger {
       result.answered = true;
       const known = this.shown.get(slot) ?? [];
       // A read may be stale. A write follows everything that was shown before it was sent.
-      const isValid = (isPrefix(list, known) || isPrefix(known, list)) && (value === null || isPrefix(before, list));
-      if (!isValid) throw new Error(`slot ${slot} on ${host.name} shows ...${list.slice(-6)} after ...${known.slice(-6)}`);
+      const isValid =
+        (isPrefix(list, known) || isPrefix(known, list)) && (value === null || isPrefix(before, list));
+      if (!isValid)
+        throw new Error(
+          `slot ${slot} on ${host.name} shows ...${list.slice(-6)} after ...${known.slice(-6)}`,
+        );
       if (list.length > known.length) this.shown.set(slot, list);
       if (value !== null) this.acknowledged++;
     };
@@ -38,7 +43,8 @@ export class Ledger {
   step(): void {
     const { hosts, random } = this.simulation;
     const slot = random.pick(SLOTS_IN_USE);
-    for (const host of hosts) if (host.process?.serves(slot)) this.send(host, slot, random.chance(0.7) ? 'append' : 'read');
+    for (const host of hosts)
+      if (host.process?.serves(slot)) this.send(host, slot, random.chance(0.7) ? 'append' : 'read');
   }
 
   /** For a cluster at rest. */
@@ -46,7 +52,8 @@ export class Ledger {
     for (const [slot, shown] of this.shown) {
       const owner = this.simulation.hosts.find((host) => host.process?.serves(slot));
       const list = owner?.server.lists.get(slot) ?? [];
-      if (!isPrefix(shown, list)) throw new Error(`slot ${slot} has ...${list.slice(-6)}, but showed ...${shown.slice(-6)}`);
+      if (!isPrefix(shown, list))
+        throw new Error(`slot ${slot} has ...${list.slice(-6)}, but showed ...${shown.slice(-6)}`);
     }
   }
 }

@@ -66,7 +66,10 @@ export class SimMigration {
     if (argv === undefined) return;
     this.#running = argv;
     const word = argv[2]!.toLowerCase();
-    const refusal = word === 'establish' ? migrations.establish(argv, client) : migrations.message(word, client, argv.slice(3));
+    const refusal =
+      word === 'establish'
+        ? migrations.establish(argv, client)
+        : migrations.message(word, client, argv.slice(3));
     if (refusal !== undefined) this.#send(client, refusal === null ? '+OK' : `-ERR ${refusal}`);
   }
 
@@ -117,7 +120,12 @@ export class SimMigration {
         return node && { id, nodename: '', host: node.ip, port: MIGRATION_PORT };
       },
       ...{ importingByKey: false, migratingByKey: false, user: null, password: null },
-      ...{ nodeTimeout: settings.nodeTimeout, replicationTimeout: 8000, logMaxLength: 20, maxFailoverBytes: 0 },
+      ...{
+        nodeTimeout: settings.nodeTimeout,
+        replicationTimeout: 8000,
+        logMaxLength: 20,
+        maxFailoverBytes: 0,
+      },
       pauseTimeout: HANDOVER_PAUSE * settings.manualFailoverTimeout,
 
       connect: ({ host, port }) => {
@@ -131,7 +139,8 @@ export class SimMigration {
       becomeClient: (link) => (this.#clients.add(link) && this.#sockets.has(link) ? link : 0),
       exportSlots: (client, slots, mark) => {
         this.#exports.set(client, { slots, isGated: false });
-        for (const [slot, values] of server.lists) if (slots.includes(slot)) this.#send(client, { kind: 'set', slot, values });
+        for (const [slot, values] of server.lists)
+          if (slots.includes(slot)) this.#send(client, { kind: 'set', slot, values });
         server.after(random.between(1, 200), () => {
           this.#send(client, mark);
           server.migrations.snapshotDone(client);

@@ -3,9 +3,18 @@
  * in for the native core: the log, acknowledgements and the commit offset (native/core/engine/committer.cc).
  */
 import type { ReplicaConnection } from '../../../src/cluster/controller/node/world.js';
-import { NO_REPLICAS, type PrimaryEffect, type PrimaryEvent, primaryStep } from '../../../src/replication/primary-core.js';
+import {
+  NO_REPLICAS,
+  type PrimaryEffect,
+  type PrimaryEvent,
+  primaryStep,
+} from '../../../src/replication/primary-core.js';
 import { NOT_A_REPLICA, replicaStep } from '../../../src/replication/replica-core.js';
-import type { ReplicaEffect, ReplicaEnvironment, ReplicaEvent } from '../../../src/replication/replica-types.js';
+import type {
+  ReplicaEffect,
+  ReplicaEnvironment,
+  ReplicaEvent,
+} from '../../../src/replication/replica-types.js';
 import type { Change, Snapshot } from './data.js';
 import { PORT, type SimServer } from './server.js';
 import type { Socket } from './sockets.js';
@@ -80,7 +89,11 @@ export class SimReplication {
     const { now } = this.server;
     return [...this.#feeds.values()]
       .filter(({ stage }) => stage !== 'none')
-      .map((feed) => ({ ...feed, online: feed.stage === 'online', silentMs: Math.floor((now - feed.ackedAt) / 1000) * 1000 }));
+      .map((feed) => ({
+        ...feed,
+        online: feed.stage === 'online',
+        silentMs: Math.floor((now - feed.ackedAt) / 1000) * 1000,
+      }));
   }
 
   record(change: Change): void {
@@ -117,7 +130,8 @@ export class SimReplication {
     if (++this.#ticks % 10 !== 0) return;
     const { now } = this.server;
     this.#stepPrimary({ type: 'tick', now, busy: false });
-    if (this.#ticks % 30 === 0 && !this.following && !isPaused && this.#feeds.size > 0) this.record({ kind: 'ping' });
+    if (this.#ticks % 30 === 0 && !this.following && !isPaused && this.#feeds.size > 0)
+      this.record({ kind: 'ping' });
     for (const feed of this.#feeds.values()) if (now - feed.ackedAt > TIMEOUT) this.closed(feed.client);
   }
 
@@ -125,7 +139,14 @@ export class SimReplication {
 
   accepted(socket: Socket): number {
     const client = ++this.#clients;
-    const feed = { nodeId: '', stage: 'none', held: null, ackOffset: -1, copyId: 0, ackedAt: this.server.now };
+    const feed = {
+      nodeId: '',
+      stage: 'none',
+      held: null,
+      ackOffset: -1,
+      copyId: 0,
+      ackedAt: this.server.now,
+    };
     this.#feeds.set(client, { client, socket, ...feed });
     return client;
   }
@@ -167,17 +188,30 @@ export class SimReplication {
     if (isKnown && missing >= 0 && missing <= this.#backlog.length) {
       feed.stage = 'online';
       server.send(feed.socket, `+CONTINUE ${this.id}`);
-      for (const change of this.#backlog.slice(this.#backlog.length - missing)) server.send(feed.socket, { change });
+      for (const change of this.#backlog.slice(this.#backlog.length - missing))
+        server.send(feed.socket, { change });
       return;
     }
     feed.stage = 'wait-save';
-    const plain = { oldProtocol: false, withoutData: false, withoutFunctions: false, rdbChannel: false, rdbOnly: false };
+    const plain = {
+      oldProtocol: false,
+      withoutData: false,
+      withoutFunctions: false,
+      rdbChannel: false,
+      rdbOnly: false,
+    };
     const requirements = { name: feed.nodeId, eof: true, rdbVersion: 80, ...plain };
     this.#stepPrimary({ type: 'sync', client: feed.client, now: server.now, requirements, busy: false });
   }
 
   #stepPrimary(event: PrimaryEvent): void {
-    const settings = { diskless: true, disklessDelay: 0, disklessMaxReplicas: 0, rdbVersion: 80, hasSavePoints: false };
+    const settings = {
+      diskless: true,
+      disklessDelay: 0,
+      disklessMaxReplicas: 0,
+      rdbVersion: 80,
+      hasSavePoints: false,
+    };
     const { state, effects } = primaryStep(this.#primary, event, settings);
     this.#primary = state;
     for (const effect of effects) this.#applyPrimary(effect);

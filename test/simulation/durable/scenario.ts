@@ -36,7 +36,8 @@ export class Scenario {
     if (!settings.durable) this.#switchMode(true);
     this.#write();
     for (let round = 0; round < rounds; round++) {
-      for (const host of simulation.hosts) if (random.chance(0.5)) this.#backups.set(host, copyOf(host.directory));
+      for (const host of simulation.hosts)
+        if (random.chance(0.5)) this.#backups.set(host, copyOf(host.directory));
       for (let left = 4 + random.below(8); left > 0; left--) {
         this.#inject();
         simulation.run(random.pick([5, 30, 200, 700, 2500]) * random.between(0.5, 1.5));
@@ -50,7 +51,9 @@ export class Scenario {
   }
 
   #persistence(replicas: number): Persistence {
-    return replicas === 0 ? 'always' : this.simulation.random.pick(['always', 'everysec', 'everysec', 'none']);
+    return replicas === 0
+      ? 'always'
+      : this.simulation.random.pick(['always', 'everysec', 'everysec', 'none']);
   }
 
   #write(): void {
@@ -84,9 +87,14 @@ export class Scenario {
   /** Whether the shard's committed writes survive the loss of this host's data, by the newest state in any file or process. */
   #isDispensable(host: Host): boolean {
     const { hosts } = this.simulation;
-    const saved = (one: Host) => one.directory.controller && decodeSaved(Buffer.concat(one.directory.controller))?.saved;
-    const images = hosts.flatMap((one) => one.process?.plane.controller?.node.store.state.image ?? saved(one)?.image ?? []);
-    const shard = images.sort((a, b) => b.index - a.index)[0]?.shards.find(({ nodes }) => nodes.includes(host.id));
+    const saved = (one: Host) =>
+      one.directory.controller && decodeSaved(Buffer.concat(one.directory.controller))?.saved;
+    const images = hosts.flatMap(
+      (one) => one.process?.plane.controller?.node.store.state.image ?? saved(one)?.image ?? [],
+    );
+    const shard = images
+      .sort((a, b) => b.index - a.index)[0]
+      ?.shards.find(({ nodes }) => nodes.includes(host.id));
     return hosts.some((other) => {
       if (other === host || shard === undefined || !holdersOf(shard).includes(other.id)) return false;
       return saved(other)?.local.copy.complete && (other.process?.isLoaded || other.directory.isIntact);
@@ -105,7 +113,8 @@ export class Scenario {
     const host = leader !== undefined && random.chance(0.25) ? leader : random.pick(hosts);
     const other = random.pick(hosts);
     const server = host.process;
-    const restart = () => simulation.clock.after(random.pick([1, 50, 1000, 4000]), () => hosts.includes(host) && host.start());
+    const restart = () =>
+      simulation.clock.after(random.pick([1, 50, 1000, 4000]), () => hosts.includes(host) && host.start());
     const faults: Record<string, () => unknown> = {
       crash: () => {
         this.#crash(host);
@@ -129,7 +138,8 @@ export class Scenario {
         server?.freeze();
         simulation.clock.after(random.pick([100, 1500, 5000]), () => server?.thaw());
       },
-      partition: () => simulation.separate(random.sample(hosts, 1 + random.below(Math.ceil(hosts.length / 2)))),
+      partition: () =>
+        simulation.separate(random.sample(hosts, 1 + random.below(Math.ceil(hosts.length / 2)))),
       'broken link': () => host !== other && simulation.separate([host], [other]),
       'one-way link': () => host !== other && network.cut(host.ip, other.ip),
       heal: () => network.heal(),
@@ -141,7 +151,8 @@ export class Scenario {
         simulation.clock.after(random.pick([300, 4000]), () => (host.isDiskFull = false));
       },
       failover: () => server && host.order((commands) => commands.failover('default', 'simulation', false)),
-      'forced failover': () => server && host.order((commands) => commands.failover('force', 'simulation', false)),
+      'forced failover': () =>
+        server && host.order((commands) => commands.failover('force', 'simulation', false)),
       migration: () => this.#migrate(),
       'migration with a fault': () => {
         this.#migrate();
@@ -150,7 +161,9 @@ export class Scenario {
       },
       'cancelled migration': () => {
         const source = this.#migrate();
-        simulation.clock.after(random.between(0, 300), () => source?.deliver(() => source.migrations.cancel('simulation')));
+        simulation.clock.after(random.between(0, 300), () =>
+          source?.deliver(() => source.migrations.cancel('simulation')),
+        );
       },
     };
     const name = random.pick([...Object.keys(faults), 'migration with a fault', 'crash']);
@@ -163,7 +176,15 @@ export class Scenario {
     const source = hosts.find(({ process }) => process?.serves(slot))?.server;
     const targets = hosts.filter((host) => host.stance === 'primary' && host.process !== source);
     if (source === undefined || targets.length === 0) return undefined;
-    const argv = ['CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', `${slot}`, `${slot}`, 'NODE', (to ?? random.pick(targets)).id];
+    const argv = [
+      'CLUSTER',
+      'MIGRATESLOTS',
+      'SLOTSRANGE',
+      `${slot}`,
+      `${slot}`,
+      'NODE',
+      (to ?? random.pick(targets)).id,
+    ];
     source.deliver(() => source.migrations.migrate(argv, 'simulation'));
     return source;
   }
@@ -236,7 +257,9 @@ export class Scenario {
       host.configure({ wantsController: durable });
       simulation.run(simulation.random.below(300));
     }
-    simulation.until('the change of mode', () => simulation.hosts.every(({ server }) => (server.plane.controller !== null) === durable));
+    simulation.until('the change of mode', () =>
+      simulation.hosts.every(({ server }) => (server.plane.controller !== null) === durable),
+    );
     if (durable) simulation.untilSettled();
     else simulation.run(3 * simulation.settings.nodeTimeout);
   }
@@ -250,19 +273,25 @@ export class Scenario {
     simulation.until('the start', () => host.server.isLoaded);
     if (simulation.random.chance(0.5)) simulation.meet(host, other);
     else simulation.meet(other, host);
-    simulation.until('the new node to join', () => host.node.store.state.nodes.has(other.id) && host.node.session.isConnected);
+    simulation.until(
+      'the new node to join',
+      () => host.node.store.state.nodes.has(other.id) && host.node.session.isConnected,
+    );
     if (primary !== null) this.#expectOk(host.order((commands) => commands.replicate(primary)));
     return host;
   }
 
   #remove(host: Host): void {
     const { simulation } = this;
-    const other = simulation.hosts.find((one) => one !== host && simulation.shardOf(one)!.id === simulation.shardOf(host)!.id)!;
+    const other = simulation.hosts.find(
+      (one) => one !== host && simulation.shardOf(one)!.id === simulation.shardOf(host)!.id,
+    )!;
     if (host.stance === 'primary') {
       this.#expectOk(other.order((commands) => commands.failover('force', 'simulation', false)));
       simulation.untilSettled();
     }
-    if (simulation.random.chance(0.5)) this.#expectOk(other.order((commands) => commands.forget(host.id, 'simulation')));
+    if (simulation.random.chance(0.5))
+      this.#expectOk(other.order((commands) => commands.forget(host.id, 'simulation')));
     this.#expectOk(host.order((commands) => commands.reset(false, 'simulation')));
     host.crash();
     simulation.hosts = simulation.hosts.filter((one) => one !== host);

@@ -139,7 +139,8 @@ export class SimServer implements Endpoint {
     const { replication, simulation } = this;
     this.settle();
     for (const request of this.#postponed.splice(0)) this.request(request);
-    if (!this.host.isDiskFull && this.isAofCurrent) this.host.directory.aof?.changes.push(...this.#unwritten.splice(0));
+    if (!this.host.isDiskFull && this.isAofCurrent)
+      this.host.directory.aof?.changes.push(...this.#unwritten.splice(0));
     if (this.#unwritten.length === 0) this.#logged = replication.offset;
     replication.persisted(this.#logged, simulation.settings.minReplicas);
     this.#held = this.#held.filter(({ request, list, offset }) => {
@@ -195,7 +196,8 @@ export class SimServer implements Endpoint {
         link.localIp = this.ip;
         plane.linkUp(link);
       },
-      received: (bytes) => this.simulation.intercept(this, link, bytes as Buffer) || plane.received(link, bytes as Buffer),
+      received: (bytes) =>
+        this.simulation.intercept(this, link, bytes as Buffer) || plane.received(link, bytes as Buffer),
       closed: (refused) => (refused ? plane.linkFailed(link, 'connect ECONNREFUSED') : plane.linkDown(link)),
     };
   }
@@ -254,11 +256,16 @@ export class SimServer implements Endpoint {
 
   finishSweeps(slots: readonly number[] = [...this.#sweeping]): void {
     for (const slot of slots)
-      if (this.#sweeping.delete(slot) && !this.replication.following) this.write({ kind: 'set', slot, values: [] });
+      if (this.#sweeping.delete(slot) && !this.replication.following)
+        this.write({ kind: 'set', slot, values: [] });
   }
 
   snapshot(): Snapshot {
-    return { lists: new Map(this.lists), imports: this.migrations.imports(), offset: this.replication.offset };
+    return {
+      lists: new Map(this.lists),
+      imports: this.migrations.imports(),
+      offset: this.replication.offset,
+    };
   }
 
   load({ lists, imports }: Snapshot): void {

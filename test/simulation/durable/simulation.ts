@@ -1,6 +1,10 @@
 /** A simulated durable cluster. A seed determines the whole run. After each turn of a node, its invariants are verified. */
 import { decodeFrame, frameKind } from '../../../src/cluster/controller/frames.js';
-import { compareGenerations, type Metadata, type ShardRecord } from '../../../src/cluster/controller/metadata/state.js';
+import {
+  compareGenerations,
+  type Metadata,
+  type ShardRecord,
+} from '../../../src/cluster/controller/metadata/state.js';
 import { findInconsistency } from '../../../src/cluster/controller/metadata/verify.js';
 import type { Envelope } from '../../../src/cluster/controller/node/messages.js';
 import { Pending } from '../../../src/cluster/pending.js';
@@ -58,7 +62,10 @@ export class Simulation {
   }
 
   log(host: Host | null, text: string): void {
-    const named = text.replace(/[0-9a-f]{40}/g, (id) => this.hosts.find((one) => one.id === id)?.name ?? id.slice(0, 6));
+    const named = text.replace(
+      /[0-9a-f]{40}/g,
+      (id) => this.hosts.find((one) => one.id === id)?.name ?? id.slice(0, 6),
+    );
     this.lines.push(`${Math.floor(this.clock.now - 2 ** 40)} ${host?.name ?? '**'} ${named}`);
   }
 
@@ -111,7 +118,9 @@ export class Simulation {
 
   /** Returns the shards, each with its primary first. The nodes meet in a random order. */
   form(shards: number, replicas: number, persistence: () => Persistence = () => 'always'): Host[][] {
-    const groups = Array.from({ length: shards }, () => Array.from({ length: replicas + 1 }, () => this.addHost(persistence())));
+    const groups = Array.from({ length: shards }, () =>
+      Array.from({ length: replicas + 1 }, () => this.addHost(persistence())),
+    );
     const hosts = this.random.sample(groups.flat(), groups.flat().length);
     for (const host of hosts) host.start();
     this.until('the start', () => hosts.every(({ server }) => server.isLoaded));
@@ -124,8 +133,11 @@ export class Simulation {
       const other = hosts[this.random.below(i)]!;
       if (i > 0) this.random.chance(0.5) ? this.meet(host, other) : this.meet(other, host);
     }
-    this.until('the nodes to meet', () => hosts.every((host) => hosts.every(({ id }) => host.server.plane.topology.commands.find(id))));
-    for (const [primary, ...others] of groups) for (const host of others) host.order((commands) => commands.replicate(primary!.id));
+    this.until('the nodes to meet', () =>
+      hosts.every((host) => hosts.every(({ id }) => host.server.plane.topology.commands.find(id))),
+    );
+    for (const [primary, ...others] of groups)
+      for (const host of others) host.order((commands) => commands.replicate(primary!.id));
     if (this.settings.durable) this.untilSettled();
     return groups;
   }
@@ -160,15 +172,24 @@ export class Simulation {
       if (!node?.session.isConnected || !node.store.isRegistered) return `${host.name} is not registered`;
       if (node.store.state.index !== state.index) return `${host.name} lags`;
       const shard = node.store.myShard!;
-      if (!shard.led || !shard.inSync.includes(host.id) || host.stance === 'apart') return `${host.name} is not in sync`;
-      if (!node.store.local.copy.complete || node.store.myself!.health !== 'up') return `${host.name} is not complete`;
-      if (!host.server.migrations.isIdle && host.server.migrations.jobs.some(({ ended }) => !ended)) return `${host.name} migrates`;
+      if (!shard.led || !shard.inSync.includes(host.id) || host.stance === 'apart')
+        return `${host.name} is not in sync`;
+      if (!node.store.local.copy.complete || node.store.myself!.health !== 'up')
+        return `${host.name} is not complete`;
+      if (!host.server.migrations.isIdle && host.server.migrations.jobs.some(({ ended }) => !ended))
+        return `${host.name} migrates`;
     }
     const wanted = hosts.length >= 5 ? 5 : hosts.length >= 3 ? 3 : 1;
     const voters = hosts.filter(({ node }) => state.voters.includes(node.store.raft.key));
     if (voters.length !== wanted || state.voters.length !== wanted) return 'the voters are incomplete';
-    const unserved = SLOTS_IN_USE.find((slot) => hosts.filter(({ server }) => server.serves(slot)).length !== 1);
-    return unserved !== undefined ? `slot ${unserved} is not served once` : state.moves.size > 0 ? 'a move is open' : null;
+    const unserved = SLOTS_IN_USE.find(
+      (slot) => hosts.filter(({ server }) => server.serves(slot)).length !== 1,
+    );
+    return unserved !== undefined
+      ? `slot ${unserved} is not served once`
+      : state.moves.size > 0
+        ? 'a move is open'
+        : null;
   }
 
   untilSettled(): void {
@@ -191,7 +212,8 @@ export class Simulation {
       const text = ({ lists }: SimServer) => JSON.stringify([...lists].sort(([a], [b]) => a - b));
       if (text(host.server) !== text(primary)) throw new Error(`${host.name} differs from its primary`);
       for (const slot of primary.lists.keys())
-        if (!primary.serves(slot)) throw new Error(`${host.name} has keys in slot ${slot}, which it does not own`);
+        if (!primary.serves(slot))
+          throw new Error(`${host.name} has keys in slot ${slot}, which it does not own`);
     }
   }
 
@@ -218,9 +240,14 @@ export class Simulation {
     this.#verified.set(state, state.index);
     const { image } = state;
     const byId = (a: { id: string }, b: { id: string }) => (a.id < b.id ? -1 : 1);
-    const text = JSON.stringify([image.header, image.voters, ...[image.nodes, image.shards, image.moves].map((all) => [...all].sort(byId))]);
+    const text = JSON.stringify([
+      image.header,
+      image.voters,
+      ...[image.nodes, image.shards, image.moves].map((all) => [...all].sort(byId)),
+    ]);
     const known = this.#states.get(`${log} ${state.index}`);
-    if (known !== undefined && known !== text) throw new Error(`two different states at index ${state.index}`);
+    if (known !== undefined && known !== text)
+      throw new Error(`two different states at index ${state.index}`);
     if (known !== undefined) return;
     this.#states.set(`${log} ${state.index}`, text);
     const broken = findInconsistency(image);

@@ -70,7 +70,8 @@ export function topologyWorld(server: SimServer): TopologyWorld {
     pauseWrites: () => pause(server, true),
     resumeWrites: () => pause(server, false),
     setWriteLease: () => {},
-    publish: (bytes, channelAt, messageAt, end) => server.host.published.push(bytes.toString('latin1', Math.max(channelAt, messageAt), end)),
+    publish: (bytes, channelAt, messageAt, end) =>
+      server.host.published.push(bytes.toString('latin1', Math.max(channelAt, messageAt), end)),
   };
 }
 
@@ -123,7 +124,8 @@ export function planeHost(server: SimServer): PlaneHost {
     data: dataPlane(server),
     read: () => host.directory.controller && Buffer.concat(host.directory.controller),
     rewrite: (saved) => {
-      if (!host.isDiskFull) Object.assign(host.directory, { controller: [encodeSaved(saved)], controllerSynced: 1 });
+      if (!host.isDiskFull)
+        Object.assign(host.directory, { controller: [encodeSaved(saved)], controllerSynced: 1 });
       return !host.isDiskFull;
     },
     append: (change, sync) => {

@@ -20,9 +20,6 @@ export type ReportOf = (node: NodeRecord) => Report | undefined;
 /** How long the shard has been without a primary: `brief` is long enough for a node that is up to report. */
 export type Waited = 'no' | 'brief' | 'timeout';
 
-/** `member` and `complete` lose no write. `newest`: no complete copy has survived. */
-export type Basis = 'member' | 'complete' | 'newest';
-
 interface Copy extends Report {
   readonly node: NodeRecord;
 }
@@ -40,8 +37,8 @@ export function needsFailover(draft: Draft, shard: ShardRecord, reportOf: Report
   });
 }
 
-/** Begins a term if the reports allow it, and returns on what basis. */
-export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, waited: Waited): Basis | null {
+/** Begins a term if the reports allow it. That loses no write unless no complete copy has survived. */
+export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, waited: Waited): void {
   const nodes = shard.nodes.map((id) => draft.nodes.get(id)!);
   const copies = nodes
     .flatMap((node): Copy[] => {
@@ -55,7 +52,7 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
         a.node.description.priority - b.node.description.priority,
     );
   const silent = nodes.filter((node) => !copies.some((copy) => copy.node === node));
-  if (waited === 'no' && silent.some(({ health }) => health === 'up')) return null;
+  if (waited === 'no' && silent.some(({ health }) => health === 'up')) return;
 
   // A leaving node serves reads at least.
   const mayLead = ({ node }: Copy) =>
@@ -65,11 +62,11 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
   if (member !== undefined) {
     const inSync = members.filter(({ offset }) => offset <= member.offset).map(({ node }) => node.id);
     beginTerm(draft, shard, member.node.id, inSync);
-    return 'member';
+    return;
   }
 
   const holders = holdersOf(shard);
-  if (waited !== 'timeout' && silent.some(({ id }) => holders.includes(id))) return null;
+  if (waited !== 'timeout' && silent.some(({ id }) => holders.includes(id))) return;
   const complete = copies
     .filter((copy) => copy.complete && holders.includes(copy.node.id))
     .sort((a, b) => b.term - a.term);
@@ -88,7 +85,5 @@ export function elect(draft: Draft, shard: ShardRecord, reportOf: ReportOf, wait
     choices = silent.length > 0 ? [] : copies.filter(({ offset }) => offset === copies[0]!.offset);
   }
   const winner = choices.find(mayLead);
-  if (winner === undefined) return null;
-  beginTerm(draft, shard, winner.node.id, []);
-  return best === undefined ? 'newest' : 'complete';
+  if (winner !== undefined) beginTerm(draft, shard, winner.node.id, []);
 }

@@ -126,8 +126,7 @@ export class Leader {
       if (shard.led) this.#leaderless.delete(shard.id);
       if (shard.unconfirmed.length > 0) continue;
       if (needsFailover(draft, shard, reportOf)) endTerm(draft, shard.id);
-      else if (!shard.led && elect(draft, shard, reportOf, this.#waited(shard)) === 'newest')
-        this.#warnOfLoss(shard);
+      else if (!shard.led) elect(draft, shard, reportOf, this.#waited(shard));
     }
     return draft;
   }
@@ -138,14 +137,6 @@ export class Leader {
     const waited = now - this.#leaderless.get(id)!.since;
     if (waited > failureTimeout(this.world.settings.nodeTimeout)) return 'timeout';
     return waited > REPORT_TIMEOUT ? 'brief' : 'no';
-  }
-
-  #warnOfLoss({ id, slots }: ShardRecord): void {
-    if (slots.length === 0 || !this.store.state.header.used) return;
-    this.world.log(
-      'warning',
-      `No copy with all acknowledged writes has survived in shard ${id}. It continues from the newest data.`,
-    );
   }
 
   #send(connection: Connection, subscriber: Subscriber, offsets: MessageOf<'update'>['offsets']): void {

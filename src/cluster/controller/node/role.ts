@@ -1,6 +1,6 @@
 /** Makes the server what the state says: its shard's primary, a replica, or neither. */
 import type { Report } from '../metadata/election.js';
-import { isLedBy, type ShardRecord } from '../metadata/state.js';
+import { holdersOf, isLedBy, type ShardRecord } from '../metadata/state.js';
 import { Primary } from './primary.js';
 import { Replica } from './replica.js';
 import type { Session } from './session.js';
@@ -29,6 +29,9 @@ export class Role {
   /** What the stance was chosen for. */
   #key = '';
   #isPaused = false;
+  /** In the last term without a primary, our data may have lacked committed writes. */
+  #mayLackWrites = false;
+  #isStranded = false;
   /** The incarnation in which we have asked to be promoted. */
   #candidacy = 0;
 
@@ -63,11 +66,13 @@ export class Role {
       this.#stayApart(CONFLICT);
     } else if (!shard.led) {
       this.#wait(shard.term);
+      this.#mayLackWrites = !store.local.copy.complete || !holdersOf(shard).includes(store.id);
     } else {
       const key = `${cluster} ${generation.id} ${shard.id} ${shard.term} ${myself.incarnation}`;
       if (key !== this.#key) this.#begin(key, shard);
       if (this.stance.kind === 'primary') this.stance.primary.update(shard, isLeaving);
       else if (this.stance.kind === 'replica') this.stance.replica.update(myself, shard);
+      this.#warnIfStranded(shard);
     }
     if (store.isRegistered) this.#noteMembership(shard!);
     const { stance } = this;
@@ -150,12 +155,28 @@ export class Role {
       return;
     }
     world.log('notice', `Leading shard ${shard.id} in term ${shard.term}.`);
+    if (this.stance.kind === 'waiting' && this.#mayLackWrites && shard.slots.length > 0)
+      world.log(
+        'warning',
+        'No copy with all acknowledged writes has survived. The shard continues from the data of this node.',
+      );
     const isForeign = store.local.copy.shard !== shard.id;
     if (isForeign) world.data.abandonReplies();
     world.data.lead({ flush: isForeign, hasReplicas: shard.nodes.length > 1 });
     store.update({ copy: { shard: shard.id, term: shard.term, complete: true } });
     store.save();
     this.stance = { kind: 'primary', primary: new Primary(world, store, session) };
+  }
+
+  #warnIfStranded(shard: ShardRecord): void {
+    const { id, state } = this.store;
+    const isStranded = state.nodes.get(shard.primary)!.health === 'failed' && !holdersOf(shard).includes(id);
+    if (isStranded && !this.#isStranded)
+      this.world.log(
+        'warning',
+        'Currently unable to failover: I am not in the in-sync set, and may lack acknowledged writes.',
+      );
+    this.#isStranded = isStranded;
   }
 
   #noteMembership({ inSync }: ShardRecord): void {
