@@ -231,7 +231,6 @@ describe.skipIf(binary === undefined)('the cluster bus among Valkeys', () => {
     node.offset = Number(
       /: (\d+)$/.exec(node.log.find((line) => line.startsWith('Received replication offset'))!)![1],
     );
-    node.order((bus) => bus.offsetMoved());
     await until('we lead', async () => node.bus.myself.isPrimary, Boolean);
     await until(
       'it follows',

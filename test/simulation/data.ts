@@ -128,6 +128,5 @@ export class CountedData implements NodeData {
     // A replica lags slightly behind its primary, except while writes are paused.
     if (source.now >= data.#paused) this.#offset = Math.max(0, data.#offset - simulation.random.below(30));
     else this.#offset = data.#offset;
-    if (this.#offset > 0) bus.offsetMoved();
   }
 }

@@ -11,6 +11,7 @@ import { CountedData, type NodeData } from './data.js';
 import { KeyedData } from './keyed-data.js';
 import type { End } from './network.js';
 import type { Simulation } from './simulation.js';
+import { Violation } from './violation.js';
 
 export const BUS_PORT = 16379;
 const TICK = 100;
@@ -228,13 +229,22 @@ export class SimNode {
     this.#openTurns++;
     run(this.bus);
     this.settle();
+    if (this.simulation.verifiesTurns) this.#verify();
     this.#openTurns--;
     this.#flush();
   }
 
+  #verify(): void {
+    try {
+      this.bus?.verify();
+    } catch (error) {
+      throw new Violation(`node ${this.number}: ${(error as Error).message}`);
+    }
+  }
+
   /** Runs the turn's pending work, and notifies the data model. */
   settle(): void {
-    if (this.bus?.unsettled) this.bus.settle();
+    this.bus?.settle();
     if (this.#slotsChanged) {
       this.#slotsChanged = false;
       this.data.slotsChanged();

@@ -163,7 +163,6 @@ export class ReplicaStream {
         break;
       case 'change':
         this.events.change(message.change);
-        node.bus!.offsetMoved();
         break;
     }
     node.simulation.network.pass(end, { type: 'ack', offset: keyspace.offset } satisfies Message);

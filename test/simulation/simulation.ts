@@ -10,10 +10,13 @@ import { Network } from './network.js';
 import { BUS_PORT, SimNode } from './node.js';
 import { Random } from './random.js';
 import { Ring } from './ring.js';
+import { Violation } from './violation.js';
 
 /** The initial simulation time. It must not be 0, which means "never". */
 const START = 1_000_000;
 const SLOTS = 16384;
+/** In a larger cluster, verifying a node's table would take far longer than the turn itself. */
+const MAX_VERIFIED_NODES = 200;
 
 export interface SimulationSettings {
   readonly seed: number;
@@ -52,8 +55,7 @@ export interface KeySettings {
   readonly maxFailoverBytes: number;
 }
 
-/** An invariant was violated, which ends the run. */
-export class Violation extends Error {}
+export { Violation };
 
 /** Returns the result of `Simulation.until`, or throws a Violation if that timed out. */
 export function expected(took: number | null, otherwise: string): number {
@@ -103,6 +105,11 @@ export class Simulation {
       this.clock.after(settings.checkEvery, check);
     };
     this.clock.after(settings.checkEvery, check);
+  }
+
+  /** Whether a node's invariants are checked after each of its turns. */
+  get verifiesTurns(): boolean {
+    return this.nodes.length <= MAX_VERIFIED_NODES;
   }
 
   /** ms of simulated time so far. */

@@ -1,6 +1,6 @@
 /** Tests with one fault each: a frozen process, a restart with old files, or a new address. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Failover } from '../../src/cluster/gossip/failover/failover.js';
+import { ManualSteps } from '../../src/cluster/gossip/failover/manual.js';
 import { Recovery } from '../../src/cluster/gossip/failover/recovery.js';
 import { WriteLease } from '../../src/cluster/gossip/failover/write-lease.js';
 import { Claims } from '../../src/cluster/gossip/slots/claims.js';
@@ -158,7 +158,7 @@ describe('a primary that restarts with old files', () => {
   });
 
   test.each([1, 3])('hands over to a replica that does not know the request, with %i shards', (shards) => {
-    vi.spyOn(Failover.prototype, 'takeOverRequested').mockReturnValue();
+    vi.spyOn(ManualSteps.prototype, 'takeOverRequested').mockReturnValue();
     const scene = start(shards);
     restart(scene);
     scene.settle();

@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { ClusterNode } from '../view/node.js';
 import { Flag } from '../wire/wire.js';
 import type { BusContext } from './context.js';
-import type { Failover } from './failover/failover.js';
+import type { ManualSteps } from './failover/manual.js';
 import { RECOVERING } from './failover/recovery.js';
 import type { Roles } from './failover/roles.js';
 import type { Failures } from './membership/failures.js';
@@ -31,7 +31,7 @@ export interface CommandParts {
   readonly links: Links;
   readonly roles: Roles;
   readonly failures: Failures;
-  readonly failover: Failover;
+  readonly manual: ManualSteps;
 }
 
 export class Commands {
@@ -62,7 +62,7 @@ export class Commands {
     context.notice(`Cluster forget ${id} (user request from '${by}').`);
     table.forget(id, now + context.settings.blacklistTtl, now);
     this.parts.links.delete(node);
-    context.saveAndUpdateState();
+    context.changed('topology');
     return null;
   }
 
@@ -102,8 +102,9 @@ export class Commands {
     for (const slot of slots) {
       table.importing.delete(slot);
       context.setOwner(slot, owner);
+      context.unsyncedSlots.add(slot);
     }
-    context.saveAndUpdateState();
+    context.changed('topology');
     return null;
   }
 
@@ -113,8 +114,6 @@ export class Commands {
     if (context.world.hasKeys()) return 'DB must be empty to perform CLUSTER FLUSHSLOTS.';
     if (this.#awaitsReplica) return RECOVERING;
     this.#dropOwnSlots();
-    context.pendingWork.slots = true;
-    context.saveAndUpdateState();
     return null;
   }
 
@@ -181,10 +180,8 @@ export class Commands {
         this.#assign(slot, node);
       }
     }
-    context.pendingWork.slots = true;
-    // Needs an fsync. If a power loss undid the open slot, a target would delete the imported keys, and a
-    // source would treat the migrated keys as missing.
-    context.saveAndUpdateState(order.action === 'importing' || order.action === 'migrating');
+    context.unsyncedSlots.add(slot);
+    context.changed('topology');
     return null;
   }
 
@@ -206,8 +203,6 @@ export class Commands {
             `${context.name(node)} in shard ${node.shardId}`,
         );
         parts.roles.follow(node, 'other-shard');
-        context.save(true);
-        context.pendingWork.broadcast = true;
       } else if (myself.isPrimary) {
         context.notice(
           `My last slot was migrated to node ${context.name(node)} in shard ${node.shardId}. I am now an empty primary.`,
@@ -216,9 +211,9 @@ export class Commands {
     }
     if ((node !== myself && node !== myself.primary) || !table.importing.delete(slot)) return;
     if (node !== myself) return;
+    context.slots.serve([slot]);
     // No other node has agreed to this epoch. If another one picks the same, collision resolution separates them.
     if (context.bumpEpoch()) context.notice(`ConfigEpoch updated after importing slot ${slot}`);
-    context.pendingWork.broadcast = true;
   }
 
   /** Replaces our open slots with those recorded in our primary's snapshot (native/core/persist/load_types.h). */
@@ -236,8 +231,6 @@ export class Commands {
       }
       (direction === '<' ? table.importing : table.migrating).set(Number(slot), node);
     }
-    context.pendingWork.slots = true;
-    context.saveAndUpdateState(true);
   }
 
   // ------------------------------------------------------------------ epochs
@@ -259,7 +252,6 @@ export class Commands {
     myself.configEpoch = epoch;
     context.notice(`configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
-    context.saveAndUpdateState();
     return null;
   }
 
@@ -278,8 +270,6 @@ export class Commands {
     }
     if (myself.primary === node) return null;
     parts.roles.follow(node, 'other-shard');
-    context.saveAndUpdateState();
-    context.pendingWork.broadcast = true;
     return null;
   }
 
@@ -294,9 +284,6 @@ export class Commands {
     table.closeSlots();
     manual.reset();
     this.#newShard();
-    context.saveAndUpdateState();
-    context.pendingWork.broadcast = true;
-    context.pendingWork.slots = true;
     return null;
   }
 
@@ -316,7 +303,7 @@ export class Commands {
   failover(how: 'default' | 'force' | 'takeover', by: string, fromPrimary = false): Refusal {
     const { context, parts } = this;
     const { myself, manual, now, settings } = context;
-    const { failover, roles, sender } = parts;
+    const { roles, sender } = parts;
     if (context.frozen && how !== 'takeover' && !fromPrimary) return FROZEN;
     if (myself.isPrimary) return 'You should send CLUSTER FAILOVER to a replica';
     const { primary } = myself;
@@ -341,8 +328,8 @@ export class Commands {
       case 'force': {
         const origin = fromPrimary ? 'primary' : 'user';
         context.notice(`Forced failover ${origin} request accepted (${origin} request from '${by}').`);
-        if (fromPrimary) failover.requestedByShutdown();
-        else failover.manualCanStart();
+        if (fromPrimary) parts.manual.requestedByShutdown();
+        else parts.manual.allowElection();
         break;
       }
       case 'default':
@@ -372,6 +359,7 @@ export class Commands {
     if (hard) {
       context.currentEpoch = 0;
       context.lastVoteEpoch = 0;
+      context.election.epoch = 0;
       myself.configEpoch = 0;
       context.notice('configEpoch set to 0 via CLUSTER RESET HARD');
       table.rename(myself, context.randomId());
@@ -379,14 +367,12 @@ export class Commands {
     }
     this.#newShard();
     if (wasReplica) this.#becomeEmptyPrimary();
-    context.pendingWork.slots = true;
-    context.saveAndUpdateState(true);
     return null;
   }
 
   /** Saves nodes.conf at the end of the turn. */
   saveConfig(): void {
-    this.context.save(true);
+    this.context.pendingWork.save = this.context.pendingWork.fsync = true;
   }
 
   /** Finds a node, possibly this one. Ignores nodes in a handshake. */

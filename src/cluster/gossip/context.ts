@@ -35,6 +35,24 @@ export interface PendingWork {
   slots: boolean;
 }
 
+/**
+ * The work that each kind of change causes. A delayed save is for frequent changes that other nodes repeat if we
+ * forget them: during resharding every node learns of every moved slot.
+ */
+const WORK = {
+  /** A node's line in nodes.conf, in a way that does not affect clients. */
+  node: ['save'],
+  /** The set of nodes, or a node's address, names or primary. */
+  topology: ['save', 'state', 'slots'],
+  /** A node's role, or its PFAIL or FAIL flag. */
+  status: ['saveLater', 'state'],
+  owner: ['saveLater', 'state', 'slots'],
+  /** A node's epoch, or which of its slots it claims. */
+  claim: ['saveLater'],
+} as const satisfies Record<string, readonly (keyof PendingWork)[]>;
+
+export type Change = keyof typeof WORK;
+
 const LEVELS: Record<Level, number> = { debug: 0, verbose: 1, notice: 2, warning: 3 };
 
 export class BusContext implements ClusterView {
@@ -66,6 +84,11 @@ export class BusContext implements ClusterView {
   readonly debug: BusDebug = { dropType: -1, closeOnDrop: false, noRandomPing: false, noReconnection: false };
   readonly election = new Election();
   readonly manual: ManualFailover;
+  /**
+   * Slots whose change of owner or closing in this turn needs no fsync. Tools add and migrate slots one at a
+   * time, and an fsync for each would slow them down.
+   */
+  readonly unsyncedSlots = new Set<number>();
   readonly slots: OwnSlots = new OwnSlots(this);
 
   constructor(
@@ -189,28 +212,9 @@ export class BusContext implements ClusterView {
 
   // ------------------------------------------------------------------ pending work
 
-  /** Schedules a save of nodes.conf, including all earlier changes. */
-  save(fsync = false): void {
-    this.pendingWork.save = true;
-    if (fsync) this.pendingWork.fsync = true;
-  }
-
-  /**
-   * Schedules a delayed save, for changes that other nodes persist themselves and repeat if we forget them. During resharding
-   * every node learns of every moved slot, and most nodes are not involved.
-   */
-  saveLater(): void {
-    this.pendingWork.saveLater = true;
-  }
-
-  saveLaterAndUpdateState(): void {
-    this.saveLater();
-    this.pendingWork.state = true;
-  }
-
-  saveAndUpdateState(fsync = false): void {
-    this.save(fsync);
-    this.pendingWork.state = true;
+  /** Reports a change of the table. Changes within our shard need no report (shard-changes.ts). */
+  changed(change: Change): void {
+    for (const work of WORK[change]) this.pendingWork[work] = true;
   }
 
   setOwner(slot: number, node: ClusterNode | null): void {
@@ -221,7 +225,7 @@ export class BusContext implements ClusterView {
   setOwners(first: number, last: number, node: ClusterNode | null): void {
     this.table.setOwners(first, last, node);
     this.slots.ownerChanged(first, last);
-    this.pendingWork.slots = true;
+    this.changed('owner');
   }
 
   /** Lists slots as a node's although it has not claimed them. */
@@ -237,8 +241,6 @@ export class BusContext implements ClusterView {
     if (myself.configEpoch !== 0 && myself.configEpoch === newestEpoch) return false;
     this.currentEpoch = newestEpoch + 1;
     myself.configEpoch = this.currentEpoch;
-    this.save(true);
-    this.pendingWork.broadcast = true;
     this.notice(`New configEpoch set to ${myself.configEpoch}`);
     return true;
   }

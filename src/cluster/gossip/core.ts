@@ -4,7 +4,7 @@
  *
  * The host calls `tick` every 100 ms, reports links and messages, and calls `settle` after each batch of such events (a turn).
  * `settle` runs the accumulated work once: it evaluates the cluster state, advances elections, saves nodes.conf, and broadcasts
- * changes.
+ * changes. What to sync and to broadcast is derived from what has changed (shard-changes.ts).
  */
 import { acceptable } from '../view/announced-text.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -18,21 +18,26 @@ import { Flag } from '../wire/wire.js';
 import { Commands } from './commands.js';
 import { BusContext, type BusDebug } from './context.js';
 import { Failover } from './failover/failover.js';
+import { ManualSteps } from './failover/manual.js';
 import { Recovery } from './failover/recovery.js';
+import { ReplicaMigration } from './failover/replica-migration.js';
 import { Roles } from './failover/roles.js';
+import { Votes } from './failover/votes.js';
 import { WriteLease } from './failover/write-lease.js';
+import { verify } from './invariants.js';
 import { Failures } from './membership/failures.js';
 import { GossipReader } from './membership/gossip.js';
 import { Links } from './membership/links.js';
 import { Rediscovery } from './membership/rediscovery.js';
 import { Receiver } from './receiver.js';
-import { type ExtraVars, varsLine } from './saved-state.js';
 import { Sender } from './sender.js';
+import { ShardChanges } from './shard-changes.js';
 import { CededImports } from './slots/ceded-imports.js';
 import { Claims } from './slots/claims.js';
 import { DoubtfulSlots } from './slots/doubtful.js';
 import { Handover } from './slots/handover.js';
 import { ClusterState } from './state.js';
+import { type ExtraVars, varsLine } from './vars-line.js';
 import type { BusSettings, BusWorld } from './world.js';
 
 const TICKS_PER_SECOND = 10;
@@ -55,6 +60,8 @@ export class ClusterBus {
   readonly #roles: Roles;
   readonly #failures: Failures;
   readonly #failover: Failover;
+  readonly #manual: ManualSteps;
+  readonly #replicaMigration: ReplicaMigration;
   readonly #doubtful: DoubtfulSlots;
   readonly #ceded: CededImports;
   readonly #recovery: Recovery;
@@ -62,6 +69,7 @@ export class ClusterBus {
   readonly #receiver: Receiver;
   readonly #state: ClusterState;
   readonly #lease: WriteLease;
+  readonly #shardChanges: ShardChanges;
   readonly #nodesConf: NodesConfWriter;
   #ticks = 0;
   #savedAtTick = 0;
@@ -80,16 +88,20 @@ export class ClusterBus {
       context.lastVoteEpoch = saved.lastVoteEpoch;
     }
     this.#nodesConf = new NodesConfWriter(context);
+    context.myself.wantsController = settings.wantsController ?? false;
+    this.#shardChanges = new ShardChanges(context);
     this.#sender = new Sender(context);
     this.#roles = new Roles(context);
     this.#links = new Links(context, this.#sender, this.#roles);
     this.#rediscovery = new Rediscovery(context, this.#links);
     this.#failures = new Failures(context, this.#sender, this.#links, this.#rediscovery);
     this.#failover = new Failover(context, this.#sender, this.#roles);
+    this.#manual = new ManualSteps(context, this.#sender);
+    this.#replicaMigration = new ReplicaMigration(context, this.#roles);
     this.#doubtful = new DoubtfulSlots(context, this.#sender);
     this.#ceded = new CededImports(context, this.#sender);
     this.#recovery = new Recovery(context, this.#sender);
-    this.handover = new Handover(context, this.#sender);
+    this.handover = new Handover(context, this.#sender, this.#shardChanges);
     this.#claims = new Claims(context, this.#roles);
     this.#receiver = new Receiver(context, {
       sender: this.#sender,
@@ -100,6 +112,8 @@ export class ClusterBus {
       claims: this.#claims,
       rediscovery: this.#rediscovery,
       failover: this.#failover,
+      manual: this.#manual,
+      votes: new Votes(context, this.#sender),
     });
     this.#state = new ClusterState(context);
     this.#lease = new WriteLease(context, this.#sender, saved !== null);
@@ -108,12 +122,12 @@ export class ClusterBus {
       links: this.#links,
       roles: this.#roles,
       failures: this.#failures,
-      failover: this.#failover,
+      manual: this.#manual,
     });
     this.views = new Views(context, this.#sender.stats);
     this.configured(settings);
-    context.saveAndUpdateState(true);
-    context.pendingWork.slots = true;
+    context.changed('topology');
+    context.pendingWork.fsync = true;
   }
 
   // ------------------------------------------------------------------ state
@@ -218,7 +232,7 @@ export class ClusterBus {
     const { myself, world } = context;
     const everySecond = ++this.#ticks % TICKS_PER_SECOND === 0;
     if (context.pendingWork.saveLater && this.#ticks - this.#savedAtTick >= this.#ticksBetweenSaves)
-      context.save();
+      context.pendingWork.save = true;
     if (everySecond) this.#failures.pingOneAtRandom();
     this.#failures.checkNodes();
     this.#rediscovery.tick();
@@ -227,12 +241,12 @@ export class ClusterBus {
       this.#roles.replicate(primary, 'resume');
     }
     this.#failover.tick();
-    this.#failover.checkManualTimeout();
+    this.#manual.checkTimeout();
     if (myself.isReplica) {
-      this.#failover.checkPrimaryExit();
-      this.#failover.proceedManual();
+      this.#manual.checkPrimaryExit();
+      this.#manual.proceed();
       this.#failover.proceed();
-      if (everySecond) this.#failover.migrate();
+      if (everySecond) this.#replicaMigration.migrate();
     }
     this.#doubtful.tick();
     this.#recovery.tick();
@@ -250,10 +264,14 @@ export class ClusterBus {
     const { pendingWork, world, myself } = this.#context;
     const wasUp = this.up;
     this.#ceded.proceed();
+    this.#shardChanges.collect();
     let stateIsStale = pendingWork.state;
     if (pendingWork.state) this.#state.update();
-    if (pendingWork.manualFailover && myself.isReplica) this.#failover.proceedManual();
-    if (pendingWork.failover && myself.isReplica) this.#failover.proceed();
+    if (pendingWork.manualFailover && myself.isReplica) this.#manual.proceed();
+    if (pendingWork.failover && myself.isReplica) {
+      this.#failover.proceed();
+      this.#shardChanges.collect();
+    }
     pendingWork.manualFailover = false;
     pendingWork.failover = false;
     // Evaluate the state again after an election, so that a new primary serves at once.
@@ -296,8 +314,14 @@ export class ClusterBus {
       pendingWork.manualFailover ||
       pendingWork.slots ||
       pendingWork.save ||
-      pendingWork.broadcast
+      pendingWork.broadcast ||
+      this.#shardChanges.isPending
     );
+  }
+
+  /** Checks the invariants that hold after settle(). It visits every node, so it is meant for tests. */
+  verify(): void {
+    verify(this.#context);
   }
 
   /**
@@ -333,13 +357,13 @@ export class ClusterBus {
       const where = `Node ${node.id} at ${node.ip}:${node.busPort}`;
       this.#context.log('verbose', `Connection with ${where} failed: ${error}`);
     }
-    this.#failover.linkLost(link);
+    this.#manual.linkLost(link);
     this.#links.lost(link);
   }
 
   /** A connection has ended. */
   linkDown(link: Link): void {
-    this.#failover.linkLost(link);
+    this.#manual.linkLost(link);
     this.#links.lost(link);
   }
 
@@ -386,13 +410,11 @@ export class ClusterBus {
     table.wakeAll();
     table.setAddress(myself, ip, settings.tcpPort, settings.tlsPort, settings.busPort);
     myself.announced = acceptable(settings.announced);
-    const wantsController = settings.wantsController ?? false;
-    if (myself.wantsController === !wantsController) context.pendingWork.broadcast = true;
-    myself.wantsController = wantsController;
+    myself.wantsController = settings.wantsController ?? false;
     myself.flags &= ~Flag.nofailover;
     myself.flags |= SUPPORTED_FLAGS | (settings.replicaNoFailover ? Flag.nofailover : 0);
     // Save only on a change, because a failed save stops the server.
-    if (savedLine(context, myself) !== line) context.save();
+    if (savedLine(context, myself) !== line) context.changed('node');
     if (otherReplicationPort && myself.primary !== null && !myself.primary.is(Flag.noaddr))
       this.#roles.replicate(myself.primary, 'new-address');
     context.pendingWork.state = true;
@@ -406,11 +428,6 @@ export class ClusterBus {
   loaded(outdatedAt: number | null = null): void {
     if (outdatedAt !== null) this.#recovery.begin(outdatedAt);
     this.#roles.verifySlots();
-  }
-
-  /** Our replication offset has advanced. A manual failover may be waiting for that. */
-  offsetMoved(): void {
-    if (this.#context.manual.active) this.#failover.proceedManual();
   }
 
   // ------------------------------------------------------------------ atomic slot migration
@@ -434,7 +451,6 @@ export class ClusterBus {
     const context = this.#context;
     context.bumpEpoch();
     context.slots.serve(slots);
-    context.saveAndUpdateState(true);
   }
 
   /** The replication log says that our primary has taken these slots with this epoch. */

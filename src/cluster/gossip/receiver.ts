@@ -16,7 +16,9 @@ import {
 } from '../wire/wire.js';
 import { type BusContext, sameShard } from './context.js';
 import type { Failover } from './failover/failover.js';
+import type { ManualSteps } from './failover/manual.js';
 import type { Roles } from './failover/roles.js';
+import type { Votes } from './failover/votes.js';
 import type { Failures } from './membership/failures.js';
 import type { GossipReader } from './membership/gossip.js';
 import type { Links } from './membership/links.js';
@@ -39,6 +41,8 @@ export interface ReceiverParts {
   readonly gossip: GossipReader;
   readonly claims: Claims;
   readonly failover: Failover;
+  readonly manual: ManualSteps;
+  readonly votes: Votes;
   readonly rediscovery: Rediscovery;
 }
 
@@ -151,13 +155,13 @@ export class Receiver {
         if (sender !== null) this.#deliver(message, sender);
         return;
       case 'auth-req':
-        if (sender !== null) parts.failover.handleVoteRequest(sender, header);
+        if (sender !== null) parts.votes.handleVoteRequest(sender, header);
         return;
       case 'auth-ack':
         if (sender !== null) parts.failover.voted(sender, header.currentEpoch);
         return;
       case 'mfstart':
-        if (sender !== null) parts.failover.requested(sender, link);
+        if (sender !== null) parts.manual.requested(sender, link);
         return;
       case 'update':
         if (sender !== null) this.#update(sender, body.about, body.configEpoch, body.slots);
@@ -204,11 +208,11 @@ export class Receiver {
       sender.configEpoch = header.configEpoch;
       // Our UPDATE messages must not pair the new epoch with slots that the sender has handed over.
       for (const [first, last] of sender.slots.surplus(header.slots)) context.table.unclaim(first, last);
-      context.saveLater();
+      context.changed('claim');
       parts.failover.overtaken(sender);
     }
     sender.offset = header.offset;
-    parts.failover.recordPausedOffset(sender, header);
+    parts.manual.recordPausedOffset(sender, header);
   }
 
   // ------------------------------------------------------------------ PING, PONG, MEET
@@ -231,7 +235,7 @@ export class Receiver {
       const nofailover = header.flags & Flag.nofailover;
       if ((sender.flags & Flag.nofailover) !== nofailover) {
         sender.flags ^= Flag.nofailover;
-        context.save();
+        context.changed('node');
       }
       if (message.type === MessageType.ping && !sender.is(Flag.handshake)) {
         parts.links.updateAddress(sender, link, header);
@@ -239,7 +243,7 @@ export class Receiver {
     }
     if (!link.inbound && message.type === MessageType.pong) this.#ponged(link.node!);
     if (sender === null) return;
-    if (message.type === MessageType.ping) parts.failover.checkStillPaused(sender, header);
+    if (message.type === MessageType.ping) parts.manual.checkStillPaused(sender, header);
     sender.withholds = (header.messageFlags & MessageFlag.withholds) !== 0;
     const wasReplica = sender.isReplica;
     if (header.replicaOf === null) {
@@ -274,8 +278,7 @@ export class Receiver {
     if (link.localIp === myself.ip) return;
     table.setAddress(myself, link.localIp, myself.tcpPort, myself.tlsPort, myself.busPort);
     context.notice(`IP address for this node updated to ${myself.ip}`);
-    context.save();
-    context.pendingWork.slots = true;
+    context.changed('topology');
   }
 
   /** Handles a MEET. Returns false if it closed the link. */
@@ -312,7 +315,7 @@ export class Receiver {
       context.table.setAddress(node, ip, tcpPort, tlsPort, header.busPort);
       links.bind(link, node);
       context.table.add(node);
-      context.save();
+      context.changed('node');
     }
     // The gossip of a MEET is accepted although its sender is not known yet.
     if (message.body.kind === 'meet') parts.gossip.gossip(message.body.gossip, link.node);
@@ -340,7 +343,7 @@ export class Receiver {
       if (context.logs('debug')) context.log('debug', `Handshake with node ${context.name(node)} completed.`);
       node.flags &= ~Flag.handshake;
       node.flags |= header.flags & (Flag.primary | Flag.replica);
-      context.save();
+      context.changed('node');
       return true;
     }
     return true;
@@ -358,8 +361,7 @@ export class Receiver {
     node.formerBusPort = node.busPort;
     context.table.setAddress(node, '', 0, 0, 0);
     parts.failures.addressLost(node);
-    context.pendingWork.slots = true;
-    context.saveAndUpdateState();
+    context.changed('topology');
   }
 
   #ponged(node: ClusterNode): void {
@@ -369,7 +371,7 @@ export class Receiver {
     node.pingFactor = this.parts.failures.drawPingFactor();
     if (node.is(Flag.pfail)) {
       this.context.table.clearPfail(node);
-      this.context.saveLaterAndUpdateState();
+      this.context.changed('status');
     } else if (node.failed) {
       this.parts.failures.clearFailureIfNeeded(node);
     }
@@ -410,7 +412,6 @@ export class Receiver {
         }
       } else {
         const slots = context.table.removeSlots(sender);
-        context.pendingWork.slots = true;
         context.notice(
           `Node ${context.name(sender)} is no longer primary of shard ${sender.shardId}; removed all ${slots} slot(s) ` +
             'it used to own',
@@ -420,7 +421,7 @@ export class Receiver {
         }
       }
       sender.flags = (sender.flags & ~(Flag.primary | Flag.migrateTo)) | Flag.replica;
-      context.saveAndUpdateState(true);
+      context.changed('topology');
     } else if (!sender.isReplica) {
       // The node was known only from gossip that did not include its role.
       sender.flags |= Flag.replica;
@@ -434,10 +435,7 @@ export class Receiver {
     sender.primary = primary;
     this.#leaveChain();
     roles.updateShard(sender, primary.shardId);
-    // Sync the file if the sender is our own replica: after a power loss we must know which replicas may have
-    // newer data (recovery.ts).
-    context.save(primary === context.myself);
-    context.pendingWork.slots = true;
+    context.changed('topology');
     return true;
   }
 
@@ -490,8 +488,6 @@ export class Receiver {
     if (!primary || !head || head === myself) return;
     context.notice(`I'm a sub-replica! Reconfiguring myself as a replica of ${head.id} from ${primary.id}`);
     parts.roles.follow(head, sameShard(head, myself) ? 'same-shard' : 'other-shard');
-    context.saveAndUpdateState(true);
-    context.pendingWork.broadcast = true;
   }
 
   /** Applies a primary's slot claims, and sends it an UPDATE if they are outdated. */
@@ -509,7 +505,7 @@ export class Receiver {
     // The sender's slots may have moved to an owner with a newer epoch, which the sender may be unable to reach.
     const { table, myself } = context;
     const newer = table.newerOwner(sender.slots.missing(header.slots), header.configEpoch);
-    if (newer !== null) parts.failover.sendUpdate(sender, newer.owner);
+    if (newer !== null) parts.sender.update(sender, newer.owner);
     // A replaced primary must also give up the slots that we hold in doubt. Our pings do not claim those, so
     // send it an UPDATE.
     const replaced = header.configEpoch < Math.min(myself.configEpoch, table.rivalEpoch(sender));
@@ -545,7 +541,7 @@ export class Receiver {
     );
     if (node !== context.myself) parts.roles.setAsPrimary(node);
     node.configEpoch = epoch;
-    context.save(true);
+    context.changed('node');
     // Other nodes do not know which slots our primary has offered (handover.ts).
     if (node !== context.myPrimary) parts.claims.reclaimSlots(node, slots);
     parts.claims.claim(node, epoch, slots);
@@ -587,10 +583,10 @@ export class Receiver {
 
   /** Returns false for the events of other parts of the server. */
   #busEvent(sender: ClusterNode, event: number, payload: Buffer): boolean {
-    const { claims, failover } = this.parts;
+    const { claims, manual } = this.parts;
     switch (event) {
       case KvasirEvent.takeOver:
-        failover.takeOverRequested(sender);
+        manual.takeOverRequested(sender);
         return true;
       case KvasirEvent.withheld:
         if (payload.length === BITMAP_BYTES) claims.withheld(sender, payload);

@@ -17,7 +17,7 @@ import {
   MessageType,
   messageName,
 } from '../wire/wire.js';
-import type { BusContext } from './context.js';
+import { type BusContext, sameShard } from './context.js';
 import type { Audience } from './slots/own-slots.js';
 
 /** The minimum number of gossip entries in a ping, if there are that many other nodes. */
@@ -179,6 +179,13 @@ export class Sender {
   /** Sends an UPDATE with the slots of `about` to a receiver whose view is outdated. */
   update(receiver: ClusterNode, about: ClusterNode): void {
     const { context } = this;
+    // We may know our primary's epoch from the replication log, but not which slots it has handed over since
+    // its last bus message. So only our own shard gets an UPDATE about our primary.
+    if (about === context.myself.primary && !sameShard(receiver, about)) return;
+    context.log(
+      'verbose',
+      `Node ${context.name(receiver)} has old slots configuration, sending an UPDATE message about ${context.name(about)}`,
+    );
     const slots = Buffer.alloc(BITMAP_BYTES);
     if (about === context.myself) context.slots.writeClaims(slots, 0, this.#audience(receiver));
     else about.slots.writeTo(slots, 0);

@@ -354,8 +354,7 @@ describe('a manual failover', () => {
     harness.pass(100);
     expect(harness.bus.currentEpoch).toBe(3);
     harness.offset = 95;
-    harness.bus.offsetMoved();
-    harness.bus.settle();
+    harness.pass(100);
     expect(harness.logged(/^All primary replication stream processed, manual failover can start\.$/)).toBe(
       true,
     );

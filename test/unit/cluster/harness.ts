@@ -213,6 +213,7 @@ export class Harness {
         if (out.node!.pingSent !== 0 || out.pongs < out.pings) this.receive(name, MessageType.pong);
       }
       this.bus.settle();
+      this.bus.verify();
     }
   }
 

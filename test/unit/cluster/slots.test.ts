@@ -113,6 +113,7 @@ describe('a claim', () => {
     const harness = Harness.up('a', CLUSTER);
     harness.bus.take([]);
     expect(harness.myself.configEpoch).toBe(4);
+    harness.bus.handover.offer([1, 2, 3, 7], harness.node('b'));
     harness.bus.handover.grant([1, 2, 3, 7], harness.node('b'));
     harness.bus.handover.revoke([3]);
     harness.receive('c', MessageType.pong, { slots: slotRange(10002, 16383), configEpoch: 8 });
@@ -142,6 +143,7 @@ describe('a claim', () => {
       return slotsOf(harness.lastTo('b', 'pong').header!.slots).next().value;
     };
     harness.bus.take([]);
+    harness.bus.handover.offer([0], harness.node('b'));
     harness.bus.handover.offer([0], harness.node('b'));
     harness.bus.handover.grant([0], harness.node('b'));
     harness.bus.commands.bumpEpoch();

@@ -1,14 +1,7 @@
-/**
- * Failover. A replica replaces its primary by election, after a failure or at an operator's request (manual failover). Also
- * implements voting, and the primary's side of a manual failover.
- */
-
-import type { ClusterNode, Link } from '../../view/node.js';
-import { rangesOf } from '../../view/slot-set.js';
-import type { Header } from '../../wire/codec.js';
-import { Flag, MessageFlag, MessageType } from '../../wire/wire.js';
-import { type BusContext, sameShard } from '../context.js';
-import { PingBarrier } from '../ping-barrier.js';
+/** The election in which a replica replaces its primary, after a failure or in a manual failover. */
+import type { ClusterNode } from '../../view/node.js';
+import { Flag } from '../../wire/wire.js';
+import type { BusContext } from '../context.js';
 import type { Sender } from '../sender.js';
 import type { Roles } from './roles.js';
 
@@ -18,20 +11,11 @@ const MAX_SPLIT = 4;
 const LONGEST_DELAY = 500;
 /** The extra election delay of a replica without data, in ms. */
 const NO_DATA_DELAY = 500;
-/** How long a primary must be orphaned before a replica migrates to it, in ms. */
-const ORPHANED_FOR = 5000;
-/** A primary's write pause during a manual failover, in manual failover timeouts. */
-const PAUSE_TIMEOUTS = 2;
 /**
  * How long elections wait after another node's TAKEOVER, in ms: the operator may be about to promote more
  * replicas.
  */
 const TAKEOVER_GRACE = 1000;
-/**
- * After a shutdown request, a primary that stays silent for this many ticks counts as exited. Ticks are used
- * instead of time because they do not advance while we are stalled.
- */
-const EXIT_CHECK_TICKS = 10;
 /** The maximum interval between ticks of an idle bus, in ms. */
 const LONGEST_TICK = 1000;
 /** The minimum interval between identical log lines, in ms. */
@@ -75,8 +59,6 @@ export class Failover {
     private readonly sender: Sender,
     private readonly roles: Roles,
   ) {}
-
-  // ------------------------------------------------------------------ the election of a replica
 
   /** Called on every tick, on primaries and replicas. */
   tick(): void {
@@ -287,7 +269,6 @@ export class Failover {
     // yet that our primary failed.
     this.sender.requestVotes({ force: manual.active || this.#isBest(primary) });
     election.asked = true;
-    context.saveAndUpdateState(true);
   }
 
   #win(): void {
@@ -296,8 +277,6 @@ export class Failover {
     context.notice("Failover election won: I'm the new primary.");
     if (myself.configEpoch < election.epoch) {
       myself.configEpoch = election.epoch;
-      context.save(true);
-      context.pendingWork.broadcast = true;
       context.notice(`configEpoch set to ${myself.configEpoch} after successful failover`);
     }
     this.roles.takeOver();
@@ -350,245 +329,5 @@ export class Failover {
    */
   promoted(replica: ClusterNode, epoch: number): void {
     if (epoch > replica.candidacy) this.#takeoverGraceEnd = this.context.now + TAKEOVER_GRACE;
-  }
-
-  // ------------------------------------------------------------------ votes
-
-  /** Handles a vote request. Votes at most once per epoch, and only if the replica may take its primary's slots. */
-  handleVoteRequest(replica: ClusterNode, request: Header): void {
-    const { context } = this;
-    const { table } = context;
-    replica.candidacy = request.currentEpoch;
-    if (!context.myself.votes) return;
-    const deny = (cause: string) => context.warn(`Failover auth denied to ${context.name(replica)}${cause}`);
-    if (!context.safeToVote) {
-      deny(': it is not safe to vote in this moment)');
-      return;
-    }
-    if (request.currentEpoch < context.currentEpoch) {
-      deny(`: reqEpoch (${request.currentEpoch}) < curEpoch(${context.currentEpoch})`);
-      return;
-    }
-    if (context.lastVoteEpoch === context.currentEpoch) {
-      deny(`: already voted for epoch ${context.currentEpoch}`);
-      return;
-    }
-    const { primary } = replica;
-    const forced = (request.messageFlags & MessageFlag.forceAck) !== 0;
-    const isSteppingDown = primary === context.myself && context.recovering;
-    if (replica.isPrimary || primary === null || (!primary.failed && !forced && !isSteppingDown)) {
-      const up = primary === null ? "I don't know its primary" : 'its primary is up';
-      deny(` for epoch ${request.currentEpoch}: ${replica.isPrimary ? 'it is a primary node' : up}`);
-      return;
-    }
-    const newer = table.newerOwner(rangesOf(request.slots), request.configEpoch);
-    if (newer !== null) {
-      const { slot, owner } = newer;
-      deny(`: slot ${slot} epoch (${owner.configEpoch}) > reqConfigEpoch (${request.configEpoch})`);
-      // The replica cannot be elected until it has the newer slot configuration.
-      this.sendUpdate(replica, owner);
-      return;
-    }
-    // The replica does not know yet that its primary has any slots. If promoted, it would delete their keys.
-    if (
-      primary.configEpoch > request.configEpoch &&
-      primary.slots.count > 0 &&
-      rangesOf(request.slots).length === 0
-    ) {
-      deny(`: its primary's epoch (${primary.configEpoch}) > reqConfigEpoch (${request.configEpoch})`);
-      this.sendUpdate(replica, primary);
-      return;
-    }
-    context.lastVoteEpoch = context.currentEpoch;
-    context.save(true);
-    this.sender.vote(replica);
-    context.notice(`Failover auth granted to ${context.name(replica)} for epoch ${context.currentEpoch}`);
-  }
-
-  sendUpdate(receiver: ClusterNode, owner: ClusterNode): void {
-    const { context } = this;
-    // We may know our primary's epoch from the replication log, but not which slots it has handed over since
-    // its last bus message. So only our own shard gets an UPDATE about our primary.
-    if (owner === context.myself.primary && !sameShard(receiver, owner)) return;
-    context.log(
-      'verbose',
-      `Node ${context.name(receiver)} has old slots configuration, sending an UPDATE message about ${context.name(owner)}`,
-    );
-    this.sender.update(receiver, owner);
-  }
-
-  // ------------------------------------------------------------------ manual failover
-
-  /** One of our replicas requests a manual failover. Pauses writes so that it can catch up. */
-  requested(replica: ClusterNode, link: Link): void {
-    const { context } = this;
-    const { manual, settings, now } = context;
-    if (replica.primary !== context.myself) return;
-    manual.reset();
-    manual.end = now + settings.manualFailoverTimeout;
-    manual.replica = replica;
-    context.world.pauseWrites(now + settings.manualFailoverTimeout * PAUSE_TIMEOUTS);
-    context.notice(`Manual failover requested by replica ${context.name(replica)}.`);
-    this.sender.ping(link, MessageType.ping);
-  }
-
-  /** Our primary has restarted with older data than ours (recovery.ts). */
-  takeOverRequested(primary: ClusterNode): void {
-    const { context } = this;
-    const { manual, myself, settings, now } = context;
-    if (myself.primary !== primary || settings.replicaNoFailover || context.frozen) return;
-    context.notice(
-      `Primary ${context.name(primary)} has restarted with older data. Starting a manual failover.`,
-    );
-    manual.reset();
-    manual.end = now + settings.manualFailoverTimeout;
-    this.sender.startManualFailover(primary);
-  }
-
-  /**
-   * Our primary has named us as its successor at shutdown. The request may be stale: we were stalled, or read it from a
-   * backlog. A forced failover would then lose the writes of a running primary, so it starts only once the primary has exited.
-   */
-  requestedByShutdown(): void {
-    const { context } = this;
-    const barrier = new PingBarrier(context, this.sender);
-    context.manual.exitCheck = { began: context.now, barrier, ticksLeft: EXIT_CHECK_TICKS };
-  }
-
-  /** Called every 100 ms. */
-  checkPrimaryExit(): void {
-    const { context } = this;
-    const { manual, myself } = context;
-    const check = manual.exitCheck;
-    if (check === null || !manual.active || manual.canStart) return;
-    if (check.barrier.answered(myself.primary?.link ?? null)) {
-      context.notice('Ignoring the failover that was ordered at a shutdown: my primary is running.');
-      manual.reset();
-    } else if (--check.ticksLeft === 0) {
-      this.manualCanStart();
-    }
-  }
-
-  linkLost(link: Link): void {
-    const { manual, myself } = this.context;
-    const check = manual.exitCheck;
-    if (check === null || !manual.active || manual.canStart) return;
-    if (link === myself.primary?.link && link.createdAt >= check.began && link.pongs === 0)
-      this.manualCanStart();
-  }
-
-  /** Records the offset at which our primary paused. */
-  recordPausedOffset(primary: ClusterNode, header: Header): void {
-    const { context } = this;
-    const { manual, myself } = context;
-    if (!manual.active || manual.canStart || manual.primaryOffset !== null) return;
-    if (myself.primary !== primary || (header.messageFlags & MessageFlag.paused) === 0) return;
-    manual.primaryOffset = primary.offset;
-    context.pendingWork.manualFailover = true;
-    context.notice(`Received replication offset for paused primary manual failover: ${primary.offset}`);
-  }
-
-  /**
-   * Makes the manual failover wait for a new pause if our primary no longer reports its writes as paused.
-   * That can happen before our deadline if the primary has restarted or has a shorter timeout.
-   */
-  checkStillPaused(sender: ClusterNode, header: Header): void {
-    const { manual, myself } = this.context;
-    if (manual.primaryOffset === null || myself.primary !== sender) return;
-    if ((header.messageFlags & MessageFlag.paused) !== 0) return;
-    manual.primaryOffset = null;
-    manual.canStart = false;
-  }
-
-  /** Starts the manual failover once our offset has reached the one at which the primary paused. */
-  proceedManual(): void {
-    const { context } = this;
-    const { manual, world } = context;
-    context.pendingWork.manualFailover = false;
-    if (!manual.active || manual.canStart || manual.primaryOffset === null) return;
-    if (manual.primaryOffset !== world.offset()) return;
-    // A primary can have data at offset 0, which is also the offset of a replica before its first sync.
-    if (manual.primaryOffset === 0 && world.dataAge() === Infinity) return;
-    this.manualCanStart();
-    context.notice('All primary replication stream processed, manual failover can start.');
-  }
-
-  manualCanStart(): void {
-    const { context } = this;
-    const { election, manual } = context;
-    if (election.at !== 0) {
-      // An earlier election, in progress or expired, would delay this one.
-      election.at = 0;
-      context.warn(
-        `Failover election in progress for epoch ${election.epoch}, but received a new manual failover. Resetting the ` +
-          'election.',
-      );
-    }
-    manual.canStart = true;
-    context.pendingWork.failover = true;
-  }
-
-  /**
-   * The replica may have won just before its deadline, with its claim still on the way. So the primary resumes writes only
-   * when the replica has answered after the deadline, or after a second timeout.
-   */
-  checkManualTimeout(): void {
-    const { context } = this;
-    const { manual, now, settings } = context;
-    if (!manual.pending || manual.active) return;
-    if (manual.outcome === null) {
-      context.warn('Manual failover timed out.');
-      // Late votes must not decide the election after a later failure, in which another replica may rank first.
-      if (manual.canStart && !context.myself.primary?.failed) context.election.abandoned = true;
-      const until = manual.end + settings.manualFailoverTimeout * (PAUSE_TIMEOUTS - 1);
-      manual.outcome = { until, barrier: new PingBarrier(context, this.sender) };
-    }
-    const { replica, outcome } = manual;
-    if (replica === null || now >= outcome.until || outcome.barrier.answered(replica.link)) manual.reset();
-  }
-
-  // ------------------------------------------------------------------ replica migration
-
-  /** Migrates to an orphaned primary if our primary has the most replicas and we have the smallest ID among the candidates. */
-  migrate(): void {
-    const { context } = this;
-    const { now, myself, settings, table } = context;
-    const primary = myself.isReplica ? myself.primary : null;
-    if (!settings.allowReplicaMigration || context.frozen) return;
-    if (!context.up || primary === null || primary.failed) return;
-    const replicaCount = primary.workingReplicas;
-    const reachable = primary.replicas.filter((replica) => !replica.is(Flag.fail | Flag.pfail)).length;
-    if (replicaCount < 2 || reachable <= settings.migrationBarrier || !this.#hasOrphanedPrimary(replicaCount))
-      return;
-    let target: ClusterNode | null = null;
-    let candidate = myself;
-    for (const node of table.nodes) {
-      const replicas = node.isPrimary ? node.workingReplicas : 0;
-      if (!node.isReplica && !node.failed && node.is(Flag.migrateTo) && replicas === 0) {
-        if (target === null && node.slots.count > 0) target = node;
-        if (node.orphanedSince === 0) node.orphanedSince = now;
-      } else {
-        node.orphanedSince = 0;
-      }
-      if (replicas !== replicaCount) continue;
-      for (const replica of node.replicas) if (replica.id < candidate.id) candidate = replica;
-    }
-    if (target === null || candidate !== myself || now - target.orphanedSince < ORPHANED_FOR) return;
-    context.notice(`Migrating to orphaned primary ${context.name(target)} in shard ${target.shardId}`);
-    this.roles.follow(target, 'other-shard');
-    context.save(true);
-    context.pendingWork.broadcast = true;
-  }
-
-  /** Whether our primary has the most replicas, and a primary eligible for replica migration has none. */
-  #hasOrphanedPrimary(replicaCount: number): boolean {
-    let orphaned = false;
-    for (const node of this.context.table.nodes) {
-      if (!node.isPrimary || node.is(Flag.fail | Flag.noaddr)) continue;
-      const working = node.workingReplicas;
-      if (working > replicaCount) return false;
-      if (working === 0 && node.slots.count > 0 && node.is(Flag.migrateTo)) orphaned = true;
-    }
-    return orphaned;
   }
 }

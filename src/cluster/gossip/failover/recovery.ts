@@ -47,7 +47,6 @@ export class Recovery {
     context.loadedOffset = offset;
     this.#phaseBegan = context.now;
     context.recovering = true;
-    context.pendingWork.state = true;
   }
 
   /** Called every 100 ms. */
@@ -128,7 +127,6 @@ export class Recovery {
   #end(): void {
     this.#working = [];
     this.context.recovering = false;
-    this.context.saveAndUpdateState(true);
   }
 }
 

@@ -34,10 +34,8 @@ export class Roles {
     if (node === context.myself) {
       node.flags &= ~Flag.myPrimaryFail;
       context.world.becomePrimary();
-      context.pendingWork.slots = true;
     }
-    if (node.shardId === context.myself.shardId) context.saveAndUpdateState();
-    else context.saveLaterAndUpdateState();
+    context.changed('status');
   }
 
   /**
@@ -63,7 +61,6 @@ export class Roles {
     this.replicate(primary, shard === 'other-shard' ? 'full-sync' : 'resume');
     context.manual.reset();
     context.election.at = 0;
-    context.pendingWork.slots = true;
   }
 
   /**
@@ -78,8 +75,6 @@ export class Roles {
     // We may have deleted the keys of the lost slots, so our offset does not describe our data. Force a full
     // sync.
     this.follow(node, 'other-shard');
-    context.saveAndUpdateState(true);
-    context.pendingWork.broadcast = true;
   }
 
   replicate(primary: ClusterNode, how: 'resume' | 'full-sync' | 'new-address'): void {
@@ -104,12 +99,10 @@ export class Roles {
     }
     if (node.shardId !== shardId) {
       table.joinShard(node, shardId);
-      context.save();
+      context.changed('node');
     }
-    if (node !== myself && myself.primary === node && myself.shardId !== shardId) {
+    if (node !== myself && myself.primary === node && myself.shardId !== shardId)
       table.joinShard(myself, shardId);
-      context.save(true);
-    }
   }
 
   /** After a failover within a shard, moves the old primary's slots to the new one, and redirects open slots to it. */
@@ -153,8 +146,6 @@ export class Roles {
     if (!context.safeToVote || context.mayBeReplaced) return;
     context.currentEpoch++;
     myself.configEpoch = context.currentEpoch;
-    context.save(true);
-    context.pendingWork.broadcast = true;
     context.notice(
       `configEpoch collision with node ${context.name(other)}. configEpoch set to ${myself.configEpoch}`,
     );
@@ -169,11 +160,9 @@ export class Roles {
     const { table, myself, world } = context;
     if (myself.isReplica) return;
     const foreignSlots: number[] = [];
-    let changed = false;
     for (const slot of world.slotsWithKeys(myself.slots.missing(EVERY_SLOT))) {
       if (table.importing.has(slot)) continue;
       const owner = table.owner(slot);
-      changed = true;
       if (owner === null) {
         context.notice(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
         context.setOwner(slot, myself);
@@ -185,7 +174,6 @@ export class Roles {
       const cause = 'but the slot is assigned to another node. Deleting keys in the slot.';
       world.deleteKeys(foreignSlots, (slot) => `I have keys for slot ${slot}, ${cause}`);
     }
-    if (changed) context.saveAndUpdateState(true);
   }
 
   /** Promotes this node and takes its primary's slots. The caller has already set the new epoch. */
@@ -201,8 +189,6 @@ export class Roles {
     const unclaimed = [...context.table.unclaimedOf(old), ...this.#slotsOfPredecessors()];
     for (const [first, last] of old.slots.ranges()) context.setOwners(first, last, myself);
     context.slots.holdInDoubt(unclaimed);
-    context.saveAndUpdateState(true);
-    context.pendingWork.broadcast = true;
     context.manual.reset();
     this.verifySlots();
     context.election.at = 0;

@@ -215,7 +215,7 @@ export class Failures {
       myself.flags |= Flag.myPrimaryFail;
       context.pendingWork.failover = true;
     }
-    context.saveLaterAndUpdateState();
+    context.changed('status');
   }
 
   /** A node that has failed answers again. */
@@ -235,7 +235,7 @@ export class Failures {
     }
     node.flags &= ~Flag.fail;
     if (myself.primary === node) myself.flags &= ~Flag.myPrimaryFail;
-    context.saveLaterAndUpdateState();
+    context.changed('status');
   }
 
   /** The number of other primaries that report the node as unreachable. */

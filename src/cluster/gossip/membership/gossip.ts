@@ -145,7 +145,7 @@ export class GossipReader {
       if (node === undefined || node === myself || node === myself.primary || node === sender) continue;
       table.forget(id, context.now + ttl * 1000, context.now);
       this.links.delete(node);
-      context.saveAndUpdateState();
+      context.changed('topology');
     }
     if (!withheld) {
       this.#announced(sender, acceptable(extensions.announced));
@@ -162,8 +162,7 @@ export class GossipReader {
     for (const key of Object.keys(announced) as (keyof Announced)[]) {
       if (known[key] === announced[key]) continue;
       node.announced = announced;
-      this.context.save();
-      this.context.pendingWork.slots = true;
+      this.context.changed('topology');
       return;
     }
   }

@@ -165,8 +165,7 @@ export class Links {
     context.notice(`Address updated for node ${context.name(node)}, now ${ip}:${context.table.port(node)}`);
     if (context.myself.isReplica && context.myself.primary === node)
       this.roles.replicate(node, 'new-address');
-    context.pendingWork.slots = true;
-    context.saveAndUpdateState();
+    context.changed('topology');
     return true;
   }
 

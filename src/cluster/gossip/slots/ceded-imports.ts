@@ -46,7 +46,6 @@ export class CededImports {
     }
     context.slots.serve(ceded.map(([slot]) => slot));
     context.bumpEpoch();
-    context.saveAndUpdateState(true);
   }
 
   #isCeded(slot: number, source: ClusterNode): boolean {

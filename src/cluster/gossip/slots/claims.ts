@@ -34,7 +34,6 @@ export class Claims {
       for (let slot = first; slot <= last; slot++) {
         if (!table.isUnclaimed(slot) && table.owner(slot)!.configEpoch >= primary.configEpoch) continue;
         context.setOwnersUnclaimed(slot, slot, primary);
-        context.saveAndUpdateState(true);
       }
     }
   }
@@ -49,10 +48,8 @@ export class Claims {
     for (const slot of slots) {
       const owner = table.owner(slot);
       if (owner === primary) continue;
-      if (owner === null || owner.configEpoch < epoch || (isNewer && table.isUnclaimed(slot))) {
+      if (owner === null || owner.configEpoch < epoch || (isNewer && table.isUnclaimed(slot)))
         context.setOwner(slot, primary);
-        context.saveAndUpdateState(true);
-      }
     }
     primary.configEpoch = Math.max(primary.configEpoch, epoch);
     context.currentEpoch = Math.max(context.currentEpoch, epoch);
@@ -63,7 +60,7 @@ export class Claims {
     const { context } = this;
     const { count } = context.table.unclaimed;
     context.table.reclaimSlots(owner, slots);
-    if (context.table.unclaimed.count !== count) context.saveLater();
+    if (context.table.unclaimed.count !== count) context.changed('claim');
   }
 }
 
@@ -106,8 +103,6 @@ class Claim {
     // Slots that the claimer no longer claims stay assigned to it until another node claims them, so that
     // clients can be redirected.
     for (const [first, last] of ceded) table.unclaim(first, last);
-    // A replica has to remember across a restart which slots its primary has offered.
-    if (ceded.length > 0 && claimer === this.#ours) this.context.save();
     this.#inheritDoubtfulSlots();
     this.#logRun();
     this.#updateOpenSlots();
@@ -124,7 +119,6 @@ class Claim {
     const left = [...context.table.unclaimedOf(old), ...context.slots.handovers];
     for (const slot of left) {
       context.setOwnersUnclaimed(slot, slot, claimer);
-      context.saveAndUpdateState(true);
       this.#lost++;
       if (old === context.myself) this.#given.push([slot, slot]);
     }
@@ -162,18 +156,11 @@ class Claim {
     if (!table.isUnclaimed(first) && !sameShard(owner!, claimer)) this.#extendRun(first, last, owner!);
     if (owner === context.myself) this.#given.push([first, last]);
     if (owner !== null && owner === this.#ours) this.#lost += last - first + 1;
-    // A slot that is migrated key by key needs no fsync: if we lose the change, the claimer repeats its
-    // claim. A granted slot (handover.ts) needs an fsync. Otherwise the slot would be in doubt after a power
-    // loss. If its new owner had meanwhile offered it to a third shard, no node would claim it, and we would
-    // take it back without its keys.
-    const given = table.migrating.get(first) === claimer;
+    // If a power loss undoes the end of a key-by-key migration, the claimer repeats its claim. Any other slot
+    // needs an fsync: it might be in doubt afterwards, and we might take it back without its keys.
+    if (owner === this.#ours && table.migrating.get(first) === claimer) context.unsyncedSlots.add(first);
     this.#endMoves(first);
     context.setOwners(first, last, claimer);
-    context.pendingWork.state = true;
-    if (owner !== null && owner === this.#ours) context.save(!given);
-    // A replica that forgot its primary's new slots would delete their keys when promoted.
-    else if (claimer === this.#ours) context.save(true);
-    else context.saveLater();
   }
 
   /** The standing of a run of slots (see #endOfRun). */
@@ -243,8 +230,6 @@ class Claim {
           `shard ${claimer.shardId}.`,
       );
       migrating.set(slot, claimer);
-      context.pendingWork.slots = true;
-      context.saveAndUpdateState(true);
     }
     if (!context.myself.isPrimary) return;
     for (const [slot, source] of importing) {
@@ -253,7 +238,6 @@ class Claim {
       // ours yet, see ceded-imports.ts.
       if (context.table.owner(slot) !== context.myself) continue;
       importing.delete(slot);
-      context.pendingWork.slots = true;
     }
   }
 
@@ -282,8 +266,6 @@ class Claim {
             `${context.name(leader)} in shard ${leader.shardId}`,
         );
         this.roles.follow(leader, this.#sameShard ? 'same-shard' : 'other-shard');
-        context.saveAndUpdateState(true);
-        context.pendingWork.broadcast = true;
       } else if (myself.isPrimary && this.#claimed >= this.#lost) {
         context.notice(
           `My last slot was migrated to node ${context.name(claimer)} in shard ${claimer.shardId}. I am now an empty ` +

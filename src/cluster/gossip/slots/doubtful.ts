@@ -89,6 +89,5 @@ export class DoubtfulSlots {
       context.bumpEpoch();
     }
     context.slots.serve(slots);
-    context.saveAndUpdateState(true);
   }
 }

@@ -6,7 +6,7 @@
  * before they are granted: nodes.conf lists them as doubtful, and pings to our replicas stop claiming them. The next primary
  * of the shard then starts with these slots in doubt (doubtful.ts).
  *
- * A *grant* is the source's permission for the target to take the slots (../migration/export.ts).
+ * A *grant* is the source's permission for the target to take the slots (cluster/migration/export.ts).
  */
 
 import type { ClusterNode } from '../../view/node.js';
@@ -14,6 +14,7 @@ import { MessageType } from '../../wire/wire.js';
 import type { BusContext } from '../context.js';
 import { PingBarrier } from '../ping-barrier.js';
 import type { Sender } from '../sender.js';
+import type { ShardChanges } from '../shard-changes.js';
 
 export class Handover {
   /** Replaced with every new offer. */
@@ -22,6 +23,7 @@ export class Handover {
   constructor(
     private readonly context: BusContext,
     private readonly sender: Sender,
+    private readonly shardChanges: ShardChanges,
   ) {
     this.#barrier = new PingBarrier(context, sender);
   }
@@ -40,13 +42,12 @@ export class Handover {
     if (states.has('served')) {
       context.slots.offer(slots);
       this.#barrier = new PingBarrier(context, this.sender);
-      context.save(true);
     }
     const working = context.successors.filter(({ failed }) => !(failed && context.isInTouch));
     const [silent] = working.filter((node) => !this.#barrier.answered(node.link));
     if (!this.shareEpoch(target)) return 'the target does not answer on the cluster bus';
     if (silent !== undefined) return `replica ${silent.id} does not answer on the cluster bus`;
-    return context.pendingWork.fsync ? 'the cluster configuration file is not saved yet' : null;
+    return this.shardChanges.isPending ? 'the cluster configuration file is not saved yet' : null;
   }
 
   /**
@@ -68,7 +69,6 @@ export class Handover {
   revoke(slots: readonly number[]): void {
     const { context } = this;
     if (!context.slots.revoke(slots)) return;
-    context.save();
     this.sender.broadcastPong((node) => node.primary === context.myself);
   }
 }

@@ -42,7 +42,7 @@ const IN_DOUBT: OwnSlot = { kind: 'in-doubt' };
 interface Host {
   readonly table: NodeTable;
   readonly myself: ClusterNode;
-  readonly pendingWork: { broadcast: boolean; slots: boolean };
+  readonly pendingWork: { broadcast: boolean };
   setOwners(first: number, last: number, node: ClusterNode): void;
 }
 
@@ -110,7 +110,6 @@ export class OwnSlots {
       this.#handovers.delete(slot);
       host.table.unclaim(slot);
     }
-    host.pendingWork.slots = true;
   }
 
   /** Takes slots that were imported or in doubt, and announces the claim to all nodes. */

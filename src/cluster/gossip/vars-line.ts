@@ -1,4 +1,4 @@
-/** What gossip keeps in nodes.conf, apart from the nodes' lines. */
+/** The `vars` line of nodes.conf. */
 
 import { rangeText } from '../view/nodes-conf.js';
 import { ranges } from '../view/slot-set.js';
