@@ -325,7 +325,7 @@ export class ClusterBus {
   }
 
   /**
-   * The current text of nodes.conf. `durability` is written as the variable of that name (../durability.ts),
+   * The current text of nodes.conf. `durability` is written as the variable of that name (cluster/durability.ts),
    * except while recovering.
    */
   nodesConf(durability: string | null = null): string {

@@ -16,8 +16,7 @@ export const HANDOVER_PAUSE = 2;
 
 /**
  * Whether we must wait for this primary's answer to our ping. We wait for a failed primary until a replica
- * has replaced it. We do not wait for one that has neither slots nor a working
- * replica.
+ * has replaced it. We do not wait for one that has neither slots nor a working replica.
  */
 export function isReplyRequired({ table }: BusContext, node: ClusterNode): boolean {
   if (!node.failed) return true;
