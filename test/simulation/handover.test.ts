@@ -4,11 +4,12 @@
  */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Claims } from '../../src/cluster/gossip/slots/claims.js';
-import { Handover } from '../../src/cluster/gossip/slots/handover.js';
+import { OwnSlots } from '../../src/cluster/gossip/slots/own-slots.js';
 import type { KeyedData } from './keyed-data.js';
 import { Ledger } from './ledger.js';
 import { migrationSettings } from './migration-scenario.js';
 import { migrate } from './migration-world.js';
+import type { SimNode } from './node.js';
 import { Simulation, Violation } from './simulation.js';
 import { Writers } from './writers.js';
 
@@ -89,7 +90,10 @@ describe('a migration that is interrupted after the grant', () => {
   });
 
   test('loses writes if the replicas are not told of the offer', () => {
-    vi.spyOn(Handover.prototype, 'offer').mockReturnValue(null);
+    const { writeClaims } = OwnSlots.prototype;
+    vi.spyOn(OwnSlots.prototype, 'writeClaims').mockImplementation(function (this: OwnSlots, target, at) {
+      writeClaims.call(this, target, at, 'other-node');
+    });
     expect(() => interrupt('force')).toThrow(Violation);
   });
 
@@ -107,6 +111,31 @@ describe('a migration that is interrupted after the grant', () => {
     scene.finish();
     expect(ledger.excuses.stale).toBeGreaterThan(0);
   });
+});
+
+test("the ledger counts the promotion of a target's replica that still follows a former primary", () => {
+  const { simulation, ledger, target, begin, finish } = start();
+  const replicas = simulation.nodes.filter((node) => node.bus!.myself.primary?.id === target.id);
+  const [former, unaware] = replicas as [SimNode, SimNode];
+  const cutOff = (node: SimNode) => {
+    simulation.network.cut(node, unaware);
+    simulation.network.cut(unaware, node);
+  };
+  const promote = (node: SimNode) => {
+    node.turn((bus) => bus.commands.failover('takeover', 'test'));
+    simulation.run(8000);
+  };
+  cutOff(target);
+  promote(former);
+  simulation.nodes.forEach(cutOff);
+  promote(target);
+  begin();
+  simulation.until(() => ledger.handovers === 1, 20_000);
+  simulation.run(1000);
+  expect([unaware.bus!.myself.primary?.id, ledger.excuses.handover]).toEqual([former.id, 0]);
+  promote(unaware);
+  finish();
+  expect(ledger.excuses.handover).toBeGreaterThan(0);
 });
 
 describe('a replica that was down when its primary gained a slot, and is promoted while the slot is offered', () => {

@@ -35,11 +35,6 @@ describe('slots that migrate under random faults', { timeout: 180_000 }, () => {
     expect(runMigrations(seed, 60_000).violation).toBeNull();
   });
 
-  test('count the election of a replica that was cut off before its primary was promoted', () => {
-    const { violation, excuses } = runMigrations(10449, 60_000);
-    expect([violation, excuses.handover > 0]).toEqual([null, true]);
-  });
-
   test('give the same outcome for the same seed', () => {
     expect(runMigrations(5, 10_000)).toEqual(runMigrations(5, 10_000));
   });
