@@ -1,5 +1,6 @@
 /** The state of `durable-replication` on the nodes of a cluster, as INFO reports it. */
 import { parseInfo } from '../base/info-text.js';
+import { type ControllerState, parseController, votersFor } from './controller.js';
 import type { Member } from './view.js';
 
 export interface DurableState {
@@ -13,6 +14,7 @@ export interface DurableState {
   readonly inSync: boolean | null;
   /** The mean time for which recent replies were held. */
   readonly addedLatencyUs: number;
+  readonly controller: ControllerState | null;
 }
 
 export interface DurableNode extends Pick<Member, 'id' | 'name' | 'primaryId'>, DurableState {}
@@ -28,6 +30,7 @@ export function parseDurableState(info: string): DurableState {
     inSyncReplicas: replicas === null ? null : Number(replicas),
     inSync: inSync === null ? null : inSync === '1',
     addedLatencyUs: Number(field('recent_wait_usec')),
+    controller: parseController(fields),
   };
 }
 
@@ -80,10 +83,27 @@ export function syncProblems(nodes: readonly DurableNode[]): string[] {
   });
 }
 
+/** The reason why the controller does not yet have its leader and all the voters that `nodes` can give it, or null. */
+export function awaitedVoters(nodes: readonly DurableNode[]): string | null {
+  const wanted = votersFor(nodes.length);
+  for (const { name, controller } of nodes) {
+    if (controller === null) continue;
+    if (controller.leader === null) return `${name} does not reach a majority of the voters`;
+    const voters = nodes.filter(({ id }) => controller.voters.includes(id));
+    // A change of voters passes through an even number.
+    if (voters.length < wanted || controller.voters.length % 2 === 0)
+      return `${name} knows ${voters.length} reachable voters, and the controller should have ${wanted}`;
+    if (controller.voters.length === 1 && voters[0]!.primaryId !== null)
+      return `the only voter is still the replica ${voters[0]!.name}`;
+  }
+  return null;
+}
+
 /**
- * The reason why durable-replication is not yet in force with all replicas in sync, or null. Also null if a
- * node has it off, since waiting would not help.
+ * The reason why durable-replication is not yet in force with all voters and all replicas in sync, or null.
+ * Also null if a node has it off, since waiting would not help.
  */
 export function awaitedDurability(nodes: readonly DurableNode[]): string | null {
-  return nodes.every(hasModeOn) ? (modeProblems(nodes)[0] ?? syncProblems(nodes)[0] ?? null) : null;
+  if (!nodes.every(hasModeOn)) return null;
+  return modeProblems(nodes)[0] ?? syncProblems(nodes)[0] ?? awaitedVoters(nodes);
 }

@@ -5,6 +5,7 @@ import { parseInfo } from '../base/info-text.js';
 import { type CommandReply, ReplyError } from '../base/reply-reader.js';
 import { ServerError } from '../base/server-error.js';
 import { sleep } from '../base/timers.js';
+import { votersFor } from '../client/controller.js';
 import { parseDurableState } from '../client/durable.js';
 import { SLOTS } from '../cluster/wire/wire.js';
 import { closedError } from './instance.js';
@@ -92,7 +93,7 @@ export class EmbeddedCluster {
 
 /**
  * Resolves when every slot is served, every replica is in sync and all nodes agree on the topology. With
- * `'durable-replication': true`, that mode is then in force.
+ * `'durable-replication': true`, that mode is then in force, and the controller has all its voters.
  */
 export async function createCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
   const { shards = 3, replicas = 0, ...shared } = checkOptions(options);
@@ -207,10 +208,10 @@ async function form(servers: readonly EmbeddedServer[], shards: number): Promise
     (text) => parseInfo(`${text}`).cluster_state === 'ok',
   );
   await waitForAll('durable-replication to be in force', ['INFO', 'replication'], (text) => {
-    const { mode, inSync, inSyncReplicas } = parseDurableState(`${text}`);
-    return (
-      mode === 'off' || (mode === 'in-force' && (inSync ?? inSyncReplicas === servers.length / shards - 1))
-    );
+    const { mode, inSync, inSyncReplicas, controller } = parseDurableState(`${text}`);
+    if (mode !== 'in-force') return mode === 'off';
+    const hasVoters = controller?.leader !== null && controller?.voters.length === votersFor(servers.length);
+    return hasVoters && (inSync ?? inSyncReplicas === servers.length / shards - 1);
   });
 }
 

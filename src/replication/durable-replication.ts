@@ -28,6 +28,8 @@ export interface DurableStatus {
     readonly voters: readonly string[];
     readonly leader: string | null;
     readonly generation: number;
+    /** What an election knows of this node's data. */
+    readonly copy: { readonly term: number; readonly offset: number };
   } | null;
 }
 
@@ -196,12 +198,14 @@ export class DurableReplication {
     if (!this.#following()) fields.push(['durable_in_sync_replicas', status.inSyncReplicas]);
     if (status.inSync !== null) fields.push(['durable_in_sync', status.inSync ? 1 : 0]);
     if (status.controller !== null) {
-      const { voters, leader, generation } = status.controller;
+      const { voters, leader, generation, copy } = status.controller;
       fields.push(
         ['durable_voters', voters.join(',')],
         ['durable_leader', leader ?? ''],
         ['durable_majority', leader === null ? 0 : 1],
         ['durable_generation', generation],
+        ['durable_copy_term', copy.term],
+        ['durable_copy_offset', copy.offset],
       );
     }
     fields.push(

@@ -1,5 +1,7 @@
 /** `kvasir cluster create`: forms a cluster from empty nodes. */
 import { type Address, formatAddress } from '../../client/address.js';
+import { MIN_VOTERS_FOR_FAILOVER } from '../../client/controller.js';
+import { hasModeOn, mixedModeProblem, readDurableNodes } from '../../client/durable.js';
 import { ToolError } from '../../client/errors.js';
 import { totalKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
@@ -8,9 +10,9 @@ import { ClusterView, type Member, openMember } from '../../client/view.js';
 import { requireEqualSettings, showFindings } from './command-check.js';
 import type { Context } from './context.js';
 import { type CreatePlan, createPlan, primaryCount } from './plan-create.js';
-import { waitForJoin, waitForReplicas, waitForService } from './waiting.js';
+import { waitForJoin, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
-/** Fewer primaries cannot elect a replica to replace a failed one. */
+/** With gossip, fewer primaries cannot elect a replica to replace a failed one. */
 export const MIN_PRIMARIES_FOR_FAILOVER = 3;
 
 /** Returns false if the operator declines, or the new cluster has errors. */
@@ -52,7 +54,7 @@ export async function planCluster(nodes: readonly Member[], replicas: number): P
 async function create(context: Context, nodes: readonly Member[], replicas: number): Promise<boolean> {
   const { report } = context;
   const plan = await planCluster(nodes, replicas);
-  showPlan(context, plan);
+  await showPlan(context, nodes, plan);
   if (context.dryRun) return true;
   if (!context.yes && !(await report.confirm('Create this cluster?'))) return false;
   await applyPlan(context, nodes, plan);
@@ -77,11 +79,12 @@ export async function applyPlan(
     ),
   );
   report.step('Joining the nodes');
-  const [first, ...others] = nodes;
-  const address = await peerAddress(first!);
-  for (const node of others) await meet(node, address, first!.busPort);
+  // Nodes with durable-replication that meet each other first would turn the others away.
+  const first = nodes[(await readDurableNodes(nodes)).findIndex((node) => !hasModeOn(node))] ?? nodes[0]!;
+  const address = await peerAddress(first);
+  for (const node of nodes) if (node !== first) await meet(node, address, first.busPort);
   const view = ClusterView.of(nodes);
-  await requireJoined(context, view, { ...address, port: first!.busPort });
+  await requireJoined(context, view, { ...address, port: first.busPort });
   if (plan.replicas.length > 0) report.step('Configuring the replicas');
   for (const { node, primary } of plan.replicas) {
     await node.connection.ask(['CLUSTER', 'REPLICATE', primary.id]);
@@ -95,9 +98,14 @@ export async function applyPlan(
   }
   if (!(await waitForService(context, view)))
     throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
+  await waitForVoters(context, view);
 }
 
-export function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
+export async function showPlan(
+  { report }: Context,
+  nodes: readonly Member[],
+  plan: CreatePlan<Member>,
+): Promise<void> {
   const { primaries, replicas, withPrimary, withSibling } = plan;
   report.step(`${counted(primaries.length, 'primary')}, ${counted(replicas.length, 'replica')}`);
   for (const { node, first, last } of primaries) {
@@ -106,7 +114,13 @@ export function showPlan({ report }: Context, plan: CreatePlan<Member>): void {
       report.line(`  replica: ${replica.node.name}`);
     }
   }
-  if (primaries.length < MIN_PRIMARIES_FOR_FAILOVER) {
+  const modes = await readDurableNodes(nodes);
+  const mixed = mixedModeProblem(modes);
+  if (mixed !== null) report.warning(`${mixed}. A failover can lose acknowledged writes.`);
+  if (modes.every(hasModeOn)) {
+    if (nodes.length < MIN_VOTERS_FOR_FAILOVER)
+      report.warning(`Automatic failover needs at least ${MIN_VOTERS_FOR_FAILOVER} nodes.`);
+  } else if (primaries.length < MIN_PRIMARIES_FOR_FAILOVER) {
     report.warning(`Automatic failover needs at least ${MIN_PRIMARIES_FOR_FAILOVER} primaries.`);
   }
   if (withPrimary > 0)

@@ -1,6 +1,7 @@
 /** `kvasir cluster fix`: gives one owner to each slot that is open, unassigned or claimed by several nodes. */
 import type { Address } from '../../client/address.js';
 import type { Findings } from '../../client/check.js';
+import { readController } from '../../client/controller.js';
 import { ToolError } from '../../client/errors.js';
 import { countKeys } from '../../client/keys.js';
 import { counted } from '../../client/node-state.js';
@@ -9,10 +10,12 @@ import { ClusterView, type Member, openMember, withAddresses } from '../../clien
 import { showFindings, showStraySlots } from './command-check.js';
 import type { Context, MoveOptions } from './context.js';
 import { type AddressOutcome, fixAddresses } from './fix-addresses.js';
+import { type RecoveryOutcome, recoverController } from './fix-controller.js';
 import { promoteReplicas, promotionAdvice, requireLostByPeers } from './fix-promotions.js';
 import { describeStep, runStep } from './fix-steps.js';
 import { KeyMover } from './key-mover.js';
 import { type FixStep, slotPlan, spreadPlan } from './plan-fix.js';
+import { settledController } from './require-durable.js';
 import { waitForAgreement, waitForNoDoubt, waitForService } from './waiting.js';
 
 export interface FixOptions extends MoveOptions {
@@ -53,13 +56,19 @@ export async function runFix(
 async function fix(context: Context, view: ClusterView, options: FixOptions): Promise<boolean> {
   const { report } = context;
   const found = showFindings(context, view);
-  if (options.withUnreachable) requireLostByPeers(view);
-  const stranded = await strandedReplicas(view);
-  if (stranded.length > 0) {
-    if (!options.withUnreachable) throw new ToolError(promotionAdvice(stranded));
-    if (!(await promoteReplicas(context, view, stranded))) return false;
-    // A dry run stops here, because the remaining steps depend on the promotions.
-    return context.dryRun || fix(context, await view.refresh(), options);
+  const controller = await settledController(context, view);
+  const outcome =
+    controller === null
+      ? await recoverShards(context, view, options)
+      : await recoverController(context, view, controller, options.withUnreachable);
+  if (outcome === 'recovered') return fix(context, await view.refresh(), options);
+  // A dry run stops here, because the remaining steps depend on the promotions.
+  if (outcome !== 'unchanged') return outcome === 'planned';
+  // Under a controller, a second claim is only an outdated view. Dropping it would unassign the slot everywhere.
+  if (controller !== null && !found.agreed) {
+    if (context.dryRun) return true;
+    await agree(context, view);
+    return fix(context, await view.refresh(), options);
   }
   if (found.inDoubt > 0) {
     // A slot is in doubt after an interrupted migration (src/cluster/gossip/slots/doubtful.ts). Resolving it may need
@@ -77,6 +86,20 @@ async function fix(context: Context, view: ClusterView, options: FixOptions): Pr
   return true;
 }
 
+/** Promotes the replicas that gossip has not elected. */
+async function recoverShards(
+  context: Context,
+  view: ClusterView,
+  { withUnreachable }: FixOptions,
+): Promise<RecoveryOutcome> {
+  if (withUnreachable) requireLostByPeers(view);
+  const stranded = await strandedReplicas(view);
+  if (stranded.length === 0) return 'unchanged';
+  if (!withUnreachable) throw new ToolError(promotionAdvice(stranded));
+  if (!(await promoteReplicas(context, view, stranded))) return 'declined';
+  return context.dryRun ? 'planned' : 'recovered';
+}
+
 /**
  * Waits for the nodes to decide who owns each slot in doubt. If this tool assigned such a slot, it could
  * discard writes that the migration's target has accepted.
@@ -91,8 +114,10 @@ async function waitForSlotsInDoubt(context: Context, view: ClusterView): Promise
     }
   }
   report.error(
-    'Slots stay in doubt until the grant has expired and every primary has answered. ' +
-      'Start the unreachable primaries or their replicas. Run CLUSTER FORGET only for a shard that is gone for good.',
+    (await readController(view.members)) !== null
+      ? 'The slots wait until the controller has completed or cancelled their handover. Run this command again.'
+      : 'Slots stay in doubt until the grant has expired and every primary has answered. ' +
+          'Start the unreachable primaries or their replicas. Run CLUSTER FORGET only for a shard that is gone for good.',
   );
   return false;
 }
@@ -171,12 +196,13 @@ async function runSteps(
   steps: readonly FixStep[],
   options: MoveOptions,
 ): Promise<void> {
+  const isControlled = (await readController(view.members)) !== null;
   const progress = report.progress(steps.length, 'steps');
   const mover = new KeyMover(view, options);
   try {
     for (const step of steps) {
       progress.note(describeStep(step));
-      await runStep(view, mover, step);
+      await runStep(view, mover, step, isControlled);
       progress.advance(1);
     }
   } finally {

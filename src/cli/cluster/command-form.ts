@@ -6,9 +6,11 @@ import { monotonicMs } from '../../base/clock.js';
 import { sleep } from '../../base/timers.js';
 import type { Address } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
+import { noMajorityAdvice, readController } from '../../client/controller.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { readInfo } from '../../client/info.js';
 import { totalKeys } from '../../client/keys.js';
+import { isLeaderless, leaderlessAdvice, readShards } from '../../client/leaderless.js';
 import { counted } from '../../client/node-state.js';
 import { strandedReplicas } from '../../client/stranded.js';
 import { ClusterView, type Member, openMember, withAddresses } from '../../client/view.js';
@@ -18,6 +20,7 @@ import { follow, runAddNode, runDelNode } from './command-nodes.js';
 import type { Context } from './context.js';
 import { promotionAdvice } from './fix-promotions.js';
 import { isAlone, remainingCreation, replacedNodes, replicaAssignments } from './plan-form.js';
+import { requireSameMode } from './require-durable.js';
 import { ClusterWatcher } from './restart/watcher.js';
 
 const RETRY_MS = 250;
@@ -41,7 +44,7 @@ export async function runForm(
     if (remaining === null) {
       await completeCluster(context, nodes, replicas);
     } else {
-      showPlan(context, plan);
+      await showPlan(context, nodes, plan);
       if (!context.dryRun) await applyPlan(context, nodes, remaining);
     }
     if (!context.dryRun) context.report.ok(`The cluster has all ${counted(nodes.length, 'node')}.`);
@@ -83,6 +86,8 @@ async function completeCluster(given: Context, listed: readonly Member[], replic
   if (stranger !== undefined)
     throw new ToolError(`${stranger.name} and ${seed.name} are in different clusters. Nothing was changed.`);
   const added = nodes.filter(isAlone);
+  const members = ClusterView.of(nodes.filter((node) => !isAlone(node)));
+  for (const node of added) await requireSameMode(members, node);
   if (added.length > 0) await forgetReplaced(context, seed.address, nodes);
   for (const { address, name } of added) {
     if (context.dryRun) {
@@ -103,8 +108,14 @@ async function forgetReplaced(context: Context, seed: Address, nodes: readonly M
   const watcher = new ClusterWatcher(context, await ClusterView.load(seed, context.access));
   try {
     const problem = await watcher.until(async (view) => {
-      const owner = replacedNodes(view, nodes).find(({ slots }) => slots.count > 0);
-      return owner ? `no replica has taken over the slots of ${owner.name}, which has lost its files` : null;
+      const replaced = replacedNodes(view, nodes);
+      const owner = replaced.find(({ slots }) => slots.count > 0);
+      if (owner) return `no replica has taken over the slots of ${owner.name}, which has lost its files`;
+      if (replaced.length === 0 || (await readController(view.members)) === null) return null;
+      const shard = (await readShards(view))
+        .filter(isLeaderless)
+        .find(({ absent }) => absent.some((node) => replaced.includes(node)));
+      return shard ? `the shard of ${shard.primary.name} waits for a node that has lost its files` : null;
     }, context.waitMs);
     if (problem !== null)
       throw new ToolError(`Timed out: ${problem}. ${await recoveryAdvice(context, seed)}`);
@@ -117,6 +128,13 @@ async function forgetReplaced(context: Context, seed: Address, nodes: readonly M
 /** Names the safest way to get the slots of a lost primary served again. */
 function recoveryAdvice({ access }: Context, seed: Address): Promise<string> {
   return ClusterView.use(seed, access, async (view) => {
+    const controller = await readController(view.members);
+    if (controller?.leader === null) return noMajorityAdvice(view, controller);
+    if (controller !== null)
+      return [
+        ...(await readShards(view)).filter(isLeaderless).map(leaderlessAdvice),
+        'Then run this command again.',
+      ].join(' ');
     const stranded = await strandedReplicas(view);
     if (stranded.length > 0) return `${promotionAdvice(stranded)} Then run this command again.`;
     const stopped = view.absent.find(({ primaryId }) =>

@@ -4,9 +4,12 @@ import { ReplyError } from '../../base/reply-reader.js';
 import { type Address, formatAddress } from '../../client/address.js';
 import { runningMigrations } from '../../client/atomic.js';
 import type { Value } from '../../client/connection.js';
+import { readController } from '../../client/controller.js';
+import { mixedModeProblem, readDurableNodes } from '../../client/durable.js';
 import { NodeError, ToolError } from '../../client/errors.js';
 import { totalKeys } from '../../client/keys.js';
-import { counted } from '../../client/node-state.js';
+import { isLeaderless, leaderlessAdvice, readShards } from '../../client/leaderless.js';
+import { counted, type NodeState } from '../../client/node-state.js';
 import { peerAddress } from '../../client/peer-address.js';
 import { strandedReplicas } from '../../client/stranded.js';
 import { type AbsentNode, ClusterView, type Member, openMember } from '../../client/view.js';
@@ -14,7 +17,8 @@ import { requireEqualSettings, requireHealthy } from './command-check.js';
 import { meet, openEmpty, requireJoined } from './command-create.js';
 import type { Context } from './context.js';
 import { promotionAdvice } from './fix-promotions.js';
-import { waitForReplicas, waitForService } from './waiting.js';
+import { requireMajority, requireSameMode } from './require-durable.js';
+import { until, waitForReplicas, waitForService, waitForVoters } from './waiting.js';
 
 export interface AddOptions {
   /** The primary to replicate, in a form that ClusterView.find() accepts. */
@@ -31,18 +35,22 @@ export function runAddNode(
 ): Promise<boolean> {
   const { report } = context;
   return ClusterView.use(seed, context.access, async (view) => {
+    const isControlled = await requireMajority(context, view);
     requireHealthy(context, view);
     const primary =
       replicaOf !== null ? await view.findPrimary(replicaOf) : replica ? fewestReplicas(view) : null;
     let member = await openEmpty(context, address);
     try {
       await requireEqualSettings(context, [...view.members, member]);
+      await requireSameMode(view, member);
+      const mixed = mixedModeProblem(await readDurableNodes([...view.members, member]));
+      if (mixed !== null) report.warning(`${mixed}.`);
       const role = primary === null ? 'a primary without slots' : `a replica of ${primary.name}`;
       report.step(`${member.name} becomes ${role} in the cluster of ${formatAddress(seed)}`);
       if (context.dryRun) return true;
       // A replica gets the function libraries from its primary.
       if (primary === null) await copyFunctions(context, view.members[0]!, member);
-      if (await wasRemoved(view, member)) member = await renew(context, member);
+      if (!isControlled && (await wasRemoved(view, member))) member = await renew(context, member);
       const first = view.members[0]!;
       const peer = await peerAddress(first, view.members);
       await meet(member, peer, first.busPort);
@@ -51,6 +59,7 @@ export function runAddNode(
       if (primary !== null) await follow(context, extendedView, member, primary);
       if (!(await waitForService(context, extendedView)))
         throw new ToolError('Timed out waiting for every node to report cluster_state:ok.');
+      await waitForVoters(context, extendedView);
       report.ok(`${member.name} joined the cluster with id ${member.id}`);
       return true;
     } finally {
@@ -126,6 +135,8 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
   const { report } = context;
   return ClusterView.use(seed, context.access, async (view) => {
     const node = await view.find(text);
+    const isControlled = await requireMajority(context, view);
+    await (isControlled ? requireLedShard(view, node) : requireNoStrandedCopy(view, node));
     await requireDispensable(view, node);
     const others = ClusterView.of(view.members.filter(({ id }) => id !== node.id));
     if (others.members.length === 0) throw new ToolError(`${node.name} is the only node of its cluster`);
@@ -133,12 +144,16 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
     report.step(`${node.name} (${node.id}) leaves the cluster`);
     if (orphans.length > 0) await adopt(context, view, others, node.id);
     if (context.dryRun) return true;
-    for (const { name, reason } of view.absent.filter(({ id }) => id !== node.id)) {
-      report.warning(
-        `${name} does not answer (${reason}). Run CLUSTER FORGET ${node.id} on it when it is back.`,
-      );
+    if (isControlled) {
+      await removeFromController(context, others, node);
+    } else {
+      for (const { name, reason } of view.absent.filter(({ id }) => id !== node.id)) {
+        report.warning(
+          `${name} does not answer (${reason}). Run CLUSTER FORGET ${node.id} on it when it is back.`,
+        );
+      }
+      for (const member of others.members) await forget(member, node.id);
     }
-    for (const member of others.members) await forget(member, node.id);
     if ('connection' in node) await node.connection.ask(['CLUSTER', 'RESET', 'SOFT'], 0);
     else report.warning(`${node.name} does not answer (${node.reason}): it was not reset`);
     report.ok(`${node.name} has left the cluster.`);
@@ -146,13 +161,44 @@ export function runDelNode(context: Context, seed: Address, text: string): Promi
   });
 }
 
-/** Refuses to remove a node that has slots, or keys that no other reachable node has. @throws ToolError */
-async function requireDispensable(view: ClusterView, node: Member | AbsentNode): Promise<void> {
-  const { id, name, slots } = node;
+/** One FORGET reaches every node. The node may be reset only once it has given up its vote, which the majority may need. */
+async function removeFromController(context: Context, others: ClusterView, node: NodeState): Promise<void> {
+  await forget(others.primaries[0] ?? others.members[0]!, node.id);
+  const isRemoved = await until(context, others, async ({ members }) => {
+    const controller = await readController(members);
+    const isKnown = members.some(({ lines }) => lines.some(({ id }) => id === node.id));
+    return !isKnown && controller?.leader !== null && !controller?.voters.includes(node.id);
+  });
+  if (!isRemoved)
+    throw new ToolError(
+      `The removal of ${node.name} has not reached every node, so it was not reset. ` +
+        'Keep it running until "kvasir cluster check" no longer lists it as a voter, then send it CLUSTER RESET.',
+    );
+}
+
+/** Without one of its nodes, a shard that has no primary would go on from an older copy. @throws ToolError */
+async function requireLedShard(view: ClusterView, { id, name }: NodeState): Promise<void> {
+  const shard = (await readShards(view)).find(({ copies, absent }) =>
+    [...copies.map(({ node }) => node), ...absent].some((node) => node.id === id),
+  );
+  if (shard === undefined || shard.copies.some(({ isLed }) => isLed)) return;
+  const advice = isLeaderless(shard)
+    ? leaderlessAdvice(shard)
+    : 'Its shard is electing a primary. Try again.';
+  throw new ToolError(`${name} was not removed. ${advice}`);
+}
+
+/** @throws ToolError */
+async function requireNoStrandedCopy(view: ClusterView, { id, name }: NodeState): Promise<void> {
   const stranded = (await strandedReplicas(view)).filter(({ replica }) =>
     [replica.id, replica.primaryId].includes(id),
   );
   if (stranded.length > 0) throw new ToolError(`${name} was not removed. ${promotionAdvice(stranded)}`);
+}
+
+/** Refuses to remove a node that has slots, or keys that no other reachable node has. @throws ToolError */
+async function requireDispensable(view: ClusterView, node: Member | AbsentNode): Promise<void> {
+  const { id, name, slots } = node;
   if (slots.count > 0) {
     const remedy =
       'connection' in node

@@ -13,7 +13,8 @@ export function promotionAdvice(stranded: readonly StrandedReplica[]): string {
     .map(
       ({ replica, keys }) =>
         `The replica ${replica.name} has ${counted(keys, 'key')} of a primary that is gone. ` +
-        'To keep them, promote it with "kvasir cluster fix --with-unreachable-primaries".',
+        'To keep them, promote it with "kvasir cluster fix --with-unreachable-primaries". ' +
+        'That loses the writes that it has not received, so start its primary instead if that still has its files.',
     )
     .join(' ');
 }
@@ -42,6 +43,11 @@ export async function promoteReplicas(
   report.step(`Plan for replacing ${counted(stranded.length, 'unreachable primary')}:`);
   for (const { replica, keys } of stranded)
     report.line(`  ${replica.name} takes over its primary's slots, with ${counted(keys, 'key')}`);
+  for (const { replica } of stranded) {
+    const absent = view.absent.filter(({ id, primaryId }) => [id, primaryId].includes(replica.primaryId));
+    const holders = absent.map(({ name }) => name).join(' or ') || 'its primary';
+    report.warning(`Writes that ${holders} has and ${replica.name} lacks will be lost.`);
+  }
   if (context.dryRun) return true;
   if (!context.yes && !(await report.confirm('Promote these replicas?'))) return false;
   for (const { replica } of stranded) {

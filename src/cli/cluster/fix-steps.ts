@@ -29,10 +29,15 @@ export function describeStep(step: FixStep): string {
 }
 
 /** @throws NodeError */
-export async function runStep(view: ClusterView, mover: KeyMover, step: FixStep): Promise<void> {
+export async function runStep(
+  view: ClusterView,
+  mover: KeyMover,
+  step: FixStep,
+  isControlled: boolean,
+): Promise<void> {
   switch (step.do) {
     case 'claim':
-      return claim(view.member(step.node.id), step.slots);
+      return claim(view.member(step.node.id), step.slots, isControlled);
     case 'drop':
       return drop(view.member(step.node.id), step.slot);
     case 'assign':
@@ -54,8 +59,15 @@ async function setSlot(view: ClusterView, id: string, slot: number, ...how: stri
   await view.member(id).connection.ask(['CLUSTER', 'SETSLOT', slot, ...how]);
 }
 
-/** Uses one transaction, so that another node's claim cannot arrive in between. */
-async function claim({ connection, id, lines }: Member, slots: readonly number[]): Promise<void> {
+/**
+ * With gossip this is one transaction, so that another node's claim cannot arrive in between. Under a controller it is not,
+ * because a command in a transaction cannot wait for its commit.
+ */
+async function claim(
+  { connection, id, lines }: Member,
+  slots: readonly number[],
+  isControlled: boolean,
+): Promise<void> {
   const own = lines.find((line) => line.id === id)!.slots;
   const missing = slots.filter((slot) => !own.has(slot));
   // The slots that the node believes other nodes own.
@@ -63,6 +75,10 @@ async function claim({ connection, id, lines }: Member, slots: readonly number[]
   const orders: Argument[][] = [['CLUSTER', 'BUMPEPOCH']];
   if (missing.length > 0) orders.unshift(['CLUSTER', 'ADDSLOTSRANGE', ...ranges(missing).flat()]);
   if (taken.count > 0) orders.unshift(['CLUSTER', 'DELSLOTSRANGE', ...taken.ranges().flat()]);
+  if (isControlled) {
+    for (const order of orders) await connection.ask(order);
+    return;
+  }
   const replies = await connection.askAll([['MULTI'], ...orders, ['EXEC']]);
   const results = replies.at(-1);
   const failed = Array.isArray(results) ? results.find((one) => one instanceof ReplyError) : undefined;

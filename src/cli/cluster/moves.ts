@@ -5,6 +5,7 @@ import { counted, formatSlots, type Move } from '../../client/node-state.js';
 import type { ClusterView, Member } from '../../client/view.js';
 import type { Context, MoveOptions } from './context.js';
 import { KeyMover } from './key-mover.js';
+import { requireMajority } from './require-durable.js';
 import type { Progress } from './screen.js';
 import { waitForAgreement } from './waiting.js';
 
@@ -24,7 +25,12 @@ export async function runMoves(
   options: MoveOptions,
 ): Promise<void> {
   const { report } = context;
+  const isControlled = await requireMajority(context, view);
   const legacy = await keyByKey(context, view, moves, options);
+  if (isControlled && legacy.size > 0)
+    report.warning(
+      'durable-replication does not cover keys that are moved one by one. A failover meanwhile can lose them.',
+    );
   const progress = report.progress(totalSlots(moves), 'slots');
   try {
     for (const move of moves) {

@@ -5,7 +5,8 @@ import { sleep } from '../../base/timers.js';
 import { runningMigrations } from '../../client/atomic.js';
 import { agreed, joined } from '../../client/check.js';
 import type { Requester } from '../../client/connection.js';
-import { awaitedDurability, readDurableNodes } from '../../client/durable.js';
+import { readController } from '../../client/controller.js';
+import { awaitedDurability, awaitedVoters, readDurableNodes } from '../../client/durable.js';
 import { readInfo, servesClients } from '../../client/info.js';
 import type { ClusterView } from '../../client/view.js';
 import type { Context } from './context.js';
@@ -13,7 +14,7 @@ import type { Context } from './context.js';
 const PERIOD_MS = 100;
 
 /** Returns false on timeout. */
-async function until(
+export async function until(
   { waitMs }: Context,
   view: ClusterView,
   good: (view: ClusterView) => boolean | Promise<boolean>,
@@ -80,6 +81,22 @@ export function waitForDurability(context: Context, view: ClusterView): Promise<
     view,
     async ({ members }) => awaitedDurability(await readDurableNodes(members)) === null,
   );
+}
+
+/** Waits until the controller, if there is one, has a leader. */
+export function waitForLeader(context: Context, view: ClusterView): Promise<boolean> {
+  return until(context, view, async ({ members }) => (await readController(members))?.leader !== null);
+}
+
+/** Waits until the controller, if there is one, has all its voters. Until then the loss of one node may stop it. */
+export async function waitForVoters(context: Context, view: ClusterView): Promise<void> {
+  let problem: string | null = null;
+  const hasVoters = async ({ members }: ClusterView): Promise<boolean> => {
+    problem = awaitedVoters(await readDurableNodes(members));
+    return problem === null;
+  };
+  if ((await readController(view.members)) !== null && !(await until(context, view, hasVoters)))
+    context.report.warning(`Timed out waiting for the voters: ${problem}.`);
 }
 
 async function untilAll(

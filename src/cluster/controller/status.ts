@@ -31,6 +31,7 @@ export function durableStatus(node: ControllerNode): ClusterStatus {
       voters: voters.map(nodeOfVoter),
       leader: session.isConnected ? session.leader : null,
       generation: header.generation.number,
+      copy: role.report,
     },
   };
 }

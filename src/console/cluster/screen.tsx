@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { ClusterStatus, SlotRange } from '../../http/api/contract.js';
+import type { ClusterStatus, ControllerStatus, SlotRange } from '../../http/api/contract.js';
 import { call } from '../api.js';
 import { Button } from '../components/controls.js';
 import { Loaded, Notice } from '../components/feedback.js';
@@ -47,6 +47,18 @@ function DurableNotice({ nodes }: { nodes: readonly ShardNode[] }): VNode | null
   );
 }
 
+function ControllerNotice({ voters, leader }: ControllerStatus): VNode | null {
+  if (leader === null)
+    return (
+      <Notice tone="bad">
+        The controller has no majority, so roles and slots cannot change. Start the voters that are down.
+      </Notice>
+    );
+  return voters.length < 3 ? (
+    <Notice tone="warn">The controller has {plural(voters.length, 'voter')}, so failover is manual.</Notice>
+  ) : null;
+}
+
 export function ClusterScreen(): VNode {
   const status = useQuery<ClusterStatus>(
     (previous) => call('cluster', { migrations: previous?.migrations !== null }),
@@ -84,9 +96,10 @@ export function ClusterScreen(): VNode {
         </Button>
       </Heading>
       <Loaded query={status}>
-        {({ ok, migrations }) => (
+        {({ ok, migrations, controller }) => (
           <>
             {!ok && <DownNotice nodes={nodes} />}
+            {controller && <ControllerNotice {...controller} />}
             <DurableNotice nodes={nodes} />
             <SlotMap
               nodes={nodes}
@@ -96,7 +109,7 @@ export function ClusterScreen(): VNode {
               onSelect={setSelection}
             />
             {migrationList('Migrations in progress', true)}
-            <Shards nodes={nodes} />
+            <Shards nodes={nodes} controller={controller} />
             {migrationList('Recent migrations', false)}
             {migrations === null && <p class="muted">Listing migrations needs CLUSTER GETSLOTMIGRATIONS.</p>}
           </>

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { NodeId } from '../../http/api/contract.js';
+import type { ControllerStatus, NodeId } from '../../http/api/contract.js';
 import { AXIS_COLOR } from '../colors.js';
 import { DurableMode, InSync } from '../components/durable.js';
 import { Badge } from '../components/feedback.js';
@@ -49,7 +49,20 @@ function durableColumns(nodes: readonly ShardNode[]): Column<ShardNode>[] {
   ];
 }
 
-export function Shards({ nodes }: { nodes: readonly ShardNode[] }): VNode {
+function controllerColumn({ voters, leader }: ControllerStatus): Column<ShardNode> {
+  return {
+    title: 'Controller',
+    cell: ({ id }) => (id === leader ? <Badge tone="info">leader</Badge> : voters.includes(id) && 'voter'),
+  };
+}
+
+export function Shards({
+  nodes,
+  controller,
+}: {
+  nodes: readonly ShardNode[];
+  controller: ControllerStatus | null;
+}): VNode {
   const columns: Column<ShardNode>[] = [
     {
       title: 'Node',
@@ -74,6 +87,7 @@ export function Shards({ nodes }: { nodes: readonly ShardNode[] }): VNode {
     { title: 'Memory', kind: 'number', cell: ({ usage }) => formatBytes(usage?.memory) },
     { title: 'Commands/s', kind: 'number', cell: ({ usage }) => formatCount(usage?.requests) },
     ...(nodes.some(hasDurableMode) ? durableColumns(nodes) : []),
+    ...(controller === null ? [] : [controllerColumn(controller)]),
   ];
   return (
     <Card title="Shards">

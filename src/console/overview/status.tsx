@@ -44,6 +44,17 @@ function durableFacts(info: Fields): Record<string, VNode | string | false> {
     Reason: info.durable_reason?.replace(/(\b[0-9a-f]{8})[0-9a-f]{32}/, '$1') ?? false,
     'Replicas in sync': info.durable_in_sync_replicas ?? false,
     'This replica': inSync !== undefined && <InSync inSync={inSync === '1'} />,
+    Voters:
+      info.durable_voters
+        ?.split(',')
+        .map((id) => id.slice(0, 8))
+        .join(', ') ?? false,
+    Leader:
+      info.durable_majority === '0' ? (
+        <Badge tone="bad">no majority</Badge>
+      ) : (
+        (info.durable_leader?.slice(0, 8) ?? false)
+      ),
     'Added latency': waitUs !== undefined && formatMicros(Number(waitUs)),
   };
 }

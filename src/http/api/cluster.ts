@@ -2,6 +2,7 @@
 
 import { type Fields, keyCount, parseInfo } from '../../base/info-text.js';
 import type { Migration } from '../../client/atomic.js';
+import { newestReport } from '../../client/controller.js';
 import { parseDurableState } from '../../client/durable.js';
 import { stateOf } from '../../client/node-state.js';
 import type { NodeLine } from '../../client/nodes-text.js';
@@ -113,6 +114,7 @@ export const clusterStatus: Endpoint<'cluster'> = async (session, input) => {
   const refused = reports.some(({ jobs }) => jobs === null) && !reports.some(({ jobs }) => jobs);
   return {
     ok: info.cluster_state === 'ok',
+    controller: newestReport(reports.map(({ durable }) => durable?.controller ?? null)),
     nodes: reports.map(({ problem, usage, durable }, i) => ({
       ...describeNode(lines[i]!),
       problem,

@@ -244,7 +244,15 @@ export interface NodeStatus extends ClusterNode {
     readonly inSyncReplicas: number | null;
     readonly inSync: boolean | null;
     readonly addedLatencyUs: number;
+    readonly controller: ControllerStatus | null;
   } | null;
+}
+
+export interface ControllerStatus {
+  readonly voters: readonly NodeId[];
+  /** Null while no majority of the voters is reachable. */
+  readonly leader: NodeId | null;
+  readonly generation: number;
 }
 
 export interface SlotMove {
@@ -264,6 +272,8 @@ export interface MigrationStatus extends SlotMove {
 }
 
 export interface ClusterStatus {
+  /** As the best informed node reports it. Null unless a controller runs the cluster. */
+  readonly controller: ControllerStatus | null;
   readonly ok: boolean;
   readonly nodes: NodeStatus[];
   /** Null if not asked for or refused. */

@@ -1,5 +1,6 @@
 /** The metrics of `durable-replication`. While it is off, only the metric for its mode is reported. */
 import { type Fields, infoRows } from '../../base/info-text.js';
+import { parseController } from '../../client/controller.js';
 import type { Exposition } from './exposition.js';
 
 const MODES = ['off', 'pending', 'in-force', 'not-in-force', 'standalone'];
@@ -22,4 +23,12 @@ export function addDurable(metrics: Exposition, info: Fields): void {
   counter('waits', 'Batches of replies that waited for a commit.')(info.durable_waits);
   counter('wait_seconds', 'Time that they waited.')(Number(info.durable_wait_usec) / 1e6);
   counter('closed_clients', 'Connections closed with uncommitted replies.')(info.durable_closed_clients);
+  const controller = parseController(info);
+  if (controller === null) return;
+  const { voters, leader, generation } = controller;
+  gauge('majority', 'This node reaches a majority of the voters.')(Number(leader !== null));
+  gauge('voters', 'Voters of the controller.')(voters.length);
+  const isLeader = gauge('voter_is_leader', "For each voter, whether it is the controller's leader.");
+  for (const id of new Set(voters)) isLeader(Number(id === leader), { node_id: id });
+  gauge('generation', 'Takeovers that have restarted the controller without a majority.')(generation);
 }

@@ -161,9 +161,10 @@ async function announce(
     const http = httpPort > 0 ? `, HTTP port ${httpPort + i}` : '';
     report.line(`${name}: ${role}${http}, pid ${nodes[i]!.pid}`);
   }
-  if (replicas > 0 && shards < MIN_PRIMARIES_FOR_FAILOVER)
+  const modes = await readDurableNodes(members);
+  if (!modes.every(hasModeOn) && replicas > 0 && shards < MIN_PRIMARIES_FOR_FAILOVER)
     report.warning(`Automatic failover needs at least ${MIN_PRIMARIES_FOR_FAILOVER} shards.`);
-  if ((await readDurableNodes(members)).some(hasModeOn)) {
+  if (modes.some(hasModeOn)) {
     for (const text of await showDurable(context, current)) report.warning(text);
   }
   const tls = manifest.tls ? ` ${clientFlags(directory, manifest.parameters)}` : '';

@@ -12,8 +12,8 @@ import { attemptFailover, FAILOVER_ATTEMPTS } from './failover.js';
 import { ClusterWatcher } from './watcher.js';
 
 /**
- * How long to wait if no replica is connected. It is short, because no replica will connect while the whole
- * cluster is stopping.
+ * How long to wait if no replica is connected, or the controller has no majority. It is short, because neither
+ * will change while the whole cluster is stopping.
  */
 const CONNECT_MS = 10_000;
 
@@ -117,8 +117,12 @@ async function waitForSuccessor(
     if (!ownsSlots(view, id)) return null;
     const primary = view.member(id);
     if (!primary.lines.some(({ primaryId }) => primaryId === id)) fail('it has no replica');
-    const { connected_slaves, master_replid } = await readInfo(primary.connection, 'replication');
-    connected = Number(connected_slaves) > 0;
+    const { connected_slaves, master_replid, durable_majority } = await readInfo(
+      primary.connection,
+      'replication',
+    );
+    connected = Number(connected_slaves) > 0 && durable_majority !== '0';
+    if (durable_majority === '0') return 'it does not reach a majority of the voters';
     successor = await bestReplica(view.replicasOf(id), master_replid);
     if (successor !== null) return null;
     return connected ? 'no replica is in sync' : 'no replica is connected';

@@ -1,0 +1,45 @@
+/** What a durable cluster needs before a command may change it. */
+import {
+  type ControllerState,
+  mayElectLeader,
+  noMajorityAdvice,
+  readController,
+} from '../../client/controller.js';
+import { hasModeOn, readDurableNodes } from '../../client/durable.js';
+import { ToolError } from '../../client/errors.js';
+import type { ClusterView, Member } from '../../client/view.js';
+import type { Context } from './context.js';
+import { waitForLeader } from './waiting.js';
+
+/** The controller after an election that is under way. Null for a cluster that runs gossip. */
+export async function settledController(
+  context: Context,
+  view: ClusterView,
+): Promise<ControllerState | null> {
+  const controller = await readController(view.members);
+  if (controller?.leader !== null || !mayElectLeader(view, controller)) return controller;
+  await waitForLeader(context, view);
+  return readController(view.members);
+}
+
+/** Returns whether a controller runs the cluster. @throws ToolError if it has no majority */
+export async function requireMajority(context: Context, view: ClusterView): Promise<boolean> {
+  const controller = await settledController(context, view);
+  if (controller?.leader === null) throw new ToolError(noMajorityAdvice(view, controller));
+  return controller !== null;
+}
+
+/** Refuses a new node that would end the guarantee, or that the controller would turn away. @throws ToolError */
+export async function requireSameMode(view: ClusterView, added: Member): Promise<void> {
+  const [node, ...members] = await readDurableNodes([added, ...view.members]);
+  const isControlled = members.some(({ controller }) => controller !== null);
+  if (!hasModeOn(node!) && (isControlled || members.every(hasModeOn)))
+    throw new ToolError(
+      `${added.name} was not added: the cluster has durable-replication on, and this node does not. ` +
+        'Start it with "durable-replication yes", and try again.',
+    );
+  if (isControlled && node!.controller === null)
+    throw new ToolError(
+      `${added.name} was not added: its version cannot follow the controller of durable-replication. Upgrade it.`,
+    );
+}
