@@ -37,6 +37,8 @@ test('createCluster() resolves with the mode in force, and the tools show its st
       new RegExp(`${seed}: in-force, 1 of 1 replicas in sync, [\\d.]+ ms added latency`),
     );
     expect(output).toContain('durable-replication is in force.');
+    expect(output).toMatch(/voters: [\d.:]+, [\d.:]+, [\d.:]+\n {2}leader: [\d.:]+, generation 0\n/);
+    expect(output).not.toContain('failover is manual');
   }
   const { get, api } = httpClient(port);
   const metrics = (await get('/metrics')).body;
@@ -44,7 +46,13 @@ test('createCluster() resolves with the mode in force, and the tools show its st
   expect(metrics).toContain('kvasir_durable_in_sync_replicas 1\n');
   expect(metrics).toMatch(/^kvasir_durable_replica_in_sync\{.*\} 1$/m);
   expect(Number(/^kvasir_durable_wait_seconds_total (.*)$/m.exec(metrics)![1])).toBeGreaterThan(0);
-  const { nodes } = await api('cluster', { migrations: false });
+  expect(metrics).toContain('kvasir_durable_majority 1\n');
+  expect(metrics).toContain('kvasir_durable_voters 3\n');
+  expect(metrics).toContain('kvasir_durable_generation 0\n');
+  const { nodes, controller } = await api('cluster', { migrations: false });
+  expect(controller.voters).toHaveLength(3);
+  expect(controller.voters).toContain(controller.leader);
+  expect(metrics.match(/^kvasir_durable_voter_is_leader.* 1$/gm)).toHaveLength(1);
   expect(nodes.find(({ myself }: { myself: boolean }) => myself).durable).toMatchObject(PRIMARY);
 
   await cluster.servers[3]!.call('CONFIG', 'SET', 'durable-replication', 'no');
@@ -67,7 +75,9 @@ test('cluster start is ready when the mode is in force, also on a later run', as
   for (const args of [[...shape, '--', '--cluster-port', ports[2]!, '--durable-replication', 'yes'], []]) {
     const supervisor = new ToolProcess([...start, ...args]);
     await supervisor.printed('Cluster ready');
-    expect(supervisor.stdout).toMatch(/1 of 1 replicas in sync.*\n.*durable-replication is in force/);
+    expect(supervisor.stdout).toMatch(
+      /1 of 1 replicas in sync.*failover is manual.*durable-replication is in force/s,
+    );
     await supervisor.kill('SIGINT');
   }
 });
@@ -108,5 +118,12 @@ test('readiness needs the mode in force on every node, and both ends to agree th
   );
   expect(awaited({}, { inSync: false })).toBe('R is not in the in-sync set of P');
   expect(awaited({ inSyncReplicas: 0 }, {})).toBe('P has 0 of 1 replicas in sync');
+  const voters = (leader: string | null, ...ids: string[]) => ({
+    controller: { voters: ids, leader, generation: 0 },
+  });
+  expect(awaited(voters('p', 'p'), voters('p', 'p'))).toBeNull();
+  expect(awaited(voters('p', 'p'), voters(null, 'p'))).toBe('R does not reach a majority of the voters');
+  expect(awaited(voters('r', 'r'), {})).toBe('the only voter is still the replica R');
+  expect(awaited(voters('p', 'p', 'r'), {})).toContain('the controller should have 1');
   expect(awaited({ mode: 'not-in-force' }, { mode: 'off' })).toBeNull();
 });

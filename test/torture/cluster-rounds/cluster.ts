@@ -1,10 +1,11 @@
 /** The nodes of a cluster round (round.ts), across their restarts, and a log of their events. */
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultyDisk } from '../../support/faulty-disk.js';
+import { type RespArgument, RespError } from '../../support/resp-client.js';
 import { eventually, Finding, ServerProcess } from '../walk/process.js';
 import { type Event, eventsInLog } from './excuses.js';
-import { createNetwork, nodeAddress, onHost, PORT } from './network.js';
+import { addHost, createRouter, nodeAddress, onHost, PORT } from './network.js';
 import type { Plan, RoundSettings } from './plan.js';
 
 /** Each shard's initial slots, and a key whose slot never leaves that shard. */
@@ -14,6 +15,11 @@ export const SHARDS = [
   { first: 10_923, last: 16_383, key: '{a}barrier' },
 ] as const;
 
+/** By shard, the key that stays in it. The last ones move to the shards that a round adds (resize.ts). */
+export const BARRIER_KEYS = [...SHARDS.map(({ key }) => key), '{d}barrier', '{e}barrier'];
+
+const COPY_PATIENCE_MS = 10_000;
+
 export class Node {
   id = '';
   /** Every run of the server, oldest first. */
@@ -21,33 +27,66 @@ export class Node {
   /** Whether a fault has stalled or stopped this node. */
   busy = false;
   exitExpected = false;
+  /** From then on it may refuse writes with MISCONF. */
+  hasHadFullDisk = false;
   /**
    * The number of active partitions that put this node on the smaller side, or separate it from a node of its
    * shard.
    */
   partitions = 0;
   readonly name: string;
-  readonly shard: number;
   readonly address: string;
 
   constructor(
     readonly host: number,
+    readonly shard: number,
     readonly directory: string,
-    /** Set only if the round simulates power losses. */
+    /** Set only if the round simulates power losses or full disks. */
     readonly disk: FaultyDisk | undefined,
   ) {
     this.name = `n${host}`;
-    this.shard = host % SHARDS.length;
     this.address = nodeAddress(host);
   }
 
   get process(): ServerProcess {
     return this.processes.at(-1)!;
   }
+
+  /** Copies the files as a snapshot of the volume would. */
+  async copyFiles(target: string): Promise<void> {
+    this.process.signal('SIGSTOP');
+    // A thread may still be finishing a rename or a deletion.
+    await eventually(
+      () => `the files of ${this.name} keep changing`,
+      COPY_PATIENCE_MS,
+      () => {
+        try {
+          cpSync(this.directory, target, { recursive: true });
+          return true;
+        } catch (error) {
+          if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+          return false;
+        }
+      },
+    );
+    this.process.signal('SIGCONT');
+  }
+
+  /** The node must not be running. */
+  replaceFiles(source: string): void {
+    for (const name of readdirSync(this.directory)) rmSync(join(this.directory, name), { recursive: true });
+    cpSync(source, this.directory, { recursive: true });
+    this.disk?.syncAll();
+  }
 }
 
 export class Cluster {
-  readonly nodes: Node[];
+  /** The nodes that faults choose from, and that a checkpoint reads. */
+  nodes: Node[];
+  /** Nodes that are joining or leaving, and copies of nodes. Clients use them too. */
+  guests: Node[] = [];
+  /** Every node that the round has had, by host. */
+  readonly hosts: Node[] = [];
   readonly trace: string[] = [];
   /** Rejects with the first error of a background task. */
   readonly failed: Promise<never>;
@@ -61,14 +100,43 @@ export class Cluster {
     this.failed = new Promise((_, reject) => {
       this.fail = reject;
     });
-    this.nodes = Array.from({ length: SHARDS.length * (1 + plan.replicas) }, (_, host) => {
-      const home = join(settings.directory, `n${host}`);
-      mkdirSync(home);
-      const losesPower = plan.persistence === 'always' && settings.program.kind === 'kvasir';
-      const disk = losesPower ? new FaultyDisk(home) : undefined;
-      disk?.syncAll();
-      return new Node(host, disk?.directory ?? home, disk);
-    });
+    this.nodes = Array.from({ length: SHARDS.length * (1 + plan.replicas) }, (_, host) =>
+      this.#createNode(host % SHARDS.length),
+    );
+  }
+
+  #createNode(shard: number): Node {
+    const { directory, mode, program } = this.settings;
+    const host = this.hosts.length;
+    const home = join(directory, `n${host}`);
+    mkdirSync(home);
+    const hasDiskFaults =
+      mode === 'durable' || (this.plan.persistence === 'always' && program.kind === 'kvasir');
+    const disk = hasDiskFaults ? new FaultyDisk(home) : undefined;
+    disk?.syncAll();
+    this.hosts.push(new Node(host, shard, disk?.directory ?? home, disk));
+    return this.hosts[host]!;
+  }
+
+  /** A node on a new host. It has not been started. */
+  addGuest(shard: number): Node {
+    const node = this.#createNode(shard);
+    addHost(node.host);
+    this.guests.push(node);
+    return node;
+  }
+
+  async removeGuest(node: Node): Promise<void> {
+    await this.kill(node);
+    this.guests = this.guests.filter((other) => other !== node);
+  }
+
+  get nodesAndGuests(): Node[] {
+    return [...this.nodes, ...this.guests];
+  }
+
+  get shardCount(): number {
+    return new Set(this.nodes.map(({ shard }) => shard)).size;
   }
 
   note(text: string): void {
@@ -83,8 +151,8 @@ export class Cluster {
 
   /** The injected faults and the events from the nodes' logs since `time`, oldest first. */
   eventsSince(time: number): Event[] {
-    const logged = this.nodes.flatMap((node) =>
-      node.processes.flatMap(({ log }) => eventsInLog(log, node, this.nodes)),
+    const logged = this.hosts.flatMap((node) =>
+      node.processes.flatMap(({ log }) => eventsInLog(log, node, this.hosts)),
     );
     return [...this.#faultEvents, ...logged]
       .filter((event) => event.time >= time)
@@ -120,6 +188,13 @@ export class Cluster {
     if (!(await server.ready())) throw crash();
   }
 
+  /** Sends an operator's command. Any reply is acceptable, since the roles may have changed. */
+  async order(node: Node, ...command: RespArgument[]): Promise<void> {
+    if (node.busy) return;
+    const reply = await node.process.send(...command);
+    this.note(`${node.name}: ${command.join(' ')}: ${reply instanceof RespError ? reply.message : reply}`);
+  }
+
   kill(node: Node): Promise<void> {
     node.exitExpected = true;
     return node.process.kill();
@@ -145,7 +220,8 @@ export class Cluster {
   /** Starts the nodes and joins them. */
   async form(): Promise<void> {
     const { nodes } = this;
-    createNetwork(nodes.length);
+    createRouter();
+    for (const { host } of nodes) addHost(host);
     await Promise.all(nodes.map((node) => this.start(node)));
     for (const node of nodes) {
       node.id = String(await node.process.call('CLUSTER', 'MYID'));
@@ -172,6 +248,6 @@ export class Cluster {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.nodes.filter((node) => node.processes.length > 0).map((node) => this.kill(node)));
+    await Promise.all(this.hosts.filter((node) => node.processes.length > 0).map((node) => this.kill(node)));
   }
 }

@@ -11,7 +11,7 @@ interface Place {
 }
 
 type EventKind =
-  // The node won an automatic or forced election.
+  // The node won an automatic or forced election, or the controller has promoted it.
   | 'elected'
   // The node won an election while its primary was paused for a manual failover.
   | 'handed-over'
@@ -50,11 +50,14 @@ const MARKED_FAILED = /^(?:Marking node|FAIL message received from .* about) ([0
 export function eventsInLog(log: string, author: Place, nodes: readonly (Place & { id: string })[]): Event[] {
   const events: Event[] = [];
   let primaryPaused = false;
+  let isFollowing = false;
   for (const [, date, text] of log.matchAll(LOG_LINE)) {
     const add = (kind: Event['kind'], { host, shard } = author) =>
       events.push({ kind, host, shard, time: Date.parse(date!) });
     if (text!.startsWith('All primary replication stream processed')) primaryPaused = true;
     if (text!.startsWith('Failover election won')) add(primaryPaused ? 'handed-over' : 'elected');
+    if (text!.startsWith('Leading shard') && isFollowing) add('elected');
+    if (/^(Following \w+|Leading shard \w+) in term/.test(text!)) isFollowing = text!.startsWith('Following');
     if (text!.startsWith('Manual failover timed out')) add('handover-timed-out');
     if (/^(Failover election won|Manual failover timed out|Forced failover)/.test(text!))
       primaryPaused = false;

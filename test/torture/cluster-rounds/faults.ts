@@ -2,12 +2,14 @@
  * The faults and operator actions of one episode (see round.ts). Each fault ends by itself, and faults may
  * overlap.
  */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../interop/differential/random.js';
-import { type RespArgument, RespError } from '../../support/resp-client.js';
-import { type Cluster, type Node, SHARDS } from './cluster.js';
+import { BARRIER_KEYS, type Cluster, type Node, SHARDS } from './cluster.js';
 import { isPromotion } from './excuses.js';
 import { BUS_PORT, type Cut, PORT, partition } from './network.js';
+import { Resize } from './resize.js';
 import { confirmCopies, View } from './settle.js';
 
 /** The test itself may have destroyed the only copy of a write, so the round can prove nothing more. */
@@ -28,7 +30,11 @@ const ALL = [
     'power-loss',
   ] as const),
 ];
-type Kind = (typeof ALL)[number];
+const DURABLE_ONLY = ['link', 'link', 'full-disk', 'full-disk'] as const;
+/** These come one to an episode, among operators' commands. Outdated files may lose writes while every better copy is unreachable. */
+const OLD_FILES = ['copy', 'rollback'] as const;
+const COMMANDS = ['failover', 'migration'] as const;
+type Kind = (typeof ALL | typeof DURABLE_ONLY | typeof OLD_FILES)[number];
 
 const names = (nodes: readonly Node[]): string => nodes.map(({ name }) => name).join(' ');
 
@@ -53,15 +59,20 @@ export class Faults {
     const { cluster, random } = this;
     const timeout = cluster.plan.nodeTimeoutMs;
     const possible = ALL.filter((kind) => kind !== 'power-loss' || cluster.plan.persistence === 'always');
-    const kinds = random.chance(0.2) ? LOSSLESS : possible;
+    const isDurable = cluster.settings.mode === 'durable';
+    const usual = random.chance(0.2) ? LOSSLESS : [...possible, ...(isDurable ? DURABLE_ONLY : [])];
+    const usesOldFiles = isDurable && random.chance(0.25);
+    const kinds = usesOldFiles ? COMMANDS : usual;
     const steps = Array.from({ length: random.int(2, 6) }, () => ({
       kind: random.pick<Kind>(kinds),
       pauseMs: random.int(0, random.pick([10, 100, timeout, 2 * timeout])),
     }));
-    const tasks: Promise<void>[] = [];
+    if (usesOldFiles) steps[0]!.kind = random.pick(OLD_FILES);
+    const tasks =
+      isDurable && !usesOldFiles && random.chance(0.4) ? [this.#resize().catch(cluster.fail)] : [];
     for (const { kind, pauseMs } of steps) {
       await this.#refreshView();
-      if (random.chance(0.3)) this.#focus = random.int(0, SHARDS.length - 1);
+      if (random.chance(0.3)) this.#focus = random.int(0, cluster.shardCount - 1);
       tasks.push(this.#inject(kind).catch(cluster.fail));
       await sleep(pauseMs);
     }
@@ -85,7 +96,22 @@ export class Faults {
         return this.#partition();
       case 'power-loss':
         return this.#losePower();
+      case 'link':
+        return this.#breakLink();
+      case 'full-disk':
+        return this.#fillDisk();
+      case 'copy':
+        return this.#runCopy();
+      case 'rollback':
+        return this.#rollBack();
     }
+  }
+
+  #resize(): Promise<void> {
+    const { cluster, random } = this;
+    const resize = new Resize(cluster, random);
+    const shrinks = cluster.shardCount > random.int(SHARDS.length, BARRIER_KEYS.length - 1);
+    return shrinks ? resize.shrink() : resize.grow([random.pick(this.slots)]);
   }
 
   /**
@@ -118,19 +144,10 @@ export class Faults {
     return primary !== undefined && this.random.chance(0.5) ? primary : this.random.pick(idle);
   }
 
-  /** Sends an operator's command. Any reply is acceptable, since the roles may have changed. */
-  async #order(node: Node, ...command: RespArgument[]): Promise<void> {
-    if (node.busy) return;
-    const reply = await node.process.send(...command);
-    this.cluster.note(
-      `${node.name}: ${command.join(' ')}: ${reply instanceof RespError ? reply.message : reply}`,
-    );
-  }
-
   async #failOver(...options: string[]): Promise<void> {
     const primary = this.view.primaryOf(this.#focus);
     const replica = this.random.pick(this.cluster.shard(this.#focus).filter((node) => node !== primary));
-    await this.#order(replica, 'CLUSTER', 'FAILOVER', ...options);
+    await this.cluster.order(replica, 'CLUSTER', 'FAILOVER', ...options);
   }
 
   async #migrate(): Promise<void> {
@@ -138,7 +155,8 @@ export class Faults {
     const inFocus = this.slots.filter((slot) => view.ownerOf(slot)?.shard === this.#focus);
     const slot = random.pick(inFocus.length > 0 ? inFocus : this.slots);
     const source = view.ownerOf(slot);
-    const target = random.pick(view.primaries.filter(({ shard }) => shard !== source?.shard));
+    const members = view.primaries.filter((node) => this.cluster.nodes.includes(node));
+    const target = random.pick(members.filter(({ shard }) => shard !== source?.shard));
     if (source === undefined || target === undefined) return;
     const slots = this.slots.filter(
       (other) => other === slot || (view.ownerOf(other) === source && random.chance(0.3)),
@@ -148,12 +166,12 @@ export class Faults {
         moved,
         new Set([...(this.migrations.get(moved) ?? []), source.shard, target.shard]),
       );
-    this.#focus = random.pick([source, target]).shard;
+    this.#focus = random.pick([source, target].filter((node) => members.includes(node))).shard;
     const ranges = slots.flatMap((moved) => [moved, moved]);
-    await this.#order(source, 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...ranges, 'NODE', target.id);
+    await this.cluster.order(source, 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...ranges, 'NODE', target.id);
     if (!random.chance(0.3)) return;
     await sleep(random.int(0, random.pick([20, 300])));
-    await this.#order(source, 'CLUSTER', 'CANCELSLOTMIGRATIONS');
+    await this.cluster.order(source, 'CLUSTER', 'CANCELSLOTMIGRATIONS');
   }
 
   async #stall(): Promise<void> {
@@ -182,6 +200,19 @@ export class Faults {
       outside(random.shuffle([...cluster.nodes]).slice(0, cluster.nodes.length >> 1)),
       [[node], shard.filter((other) => other !== node)],
     ]);
+    await this.#cut(near, far);
+  }
+
+  /** Both nodes still reach all others. */
+  #breakLink(): Promise<void> {
+    const { cluster, random } = this;
+    const node = this.#victim() ?? cluster.shard(this.#focus)[0]!;
+    const peers = random.pick([cluster.shard(node.shard), this.view.primaries, cluster.nodes]);
+    return this.#cut([node], [random.pick(peers.filter((other) => other !== node))]);
+  }
+
+  async #cut(near: readonly Node[], far: readonly Node[]): Promise<void> {
+    const { cluster, random } = this;
     const direction = random.pick(['<->', '<->', '<->', '->', '<-']);
     const port = random.pick([undefined, undefined, undefined, PORT, BUS_PORT]);
     const cuts = near.flatMap(({ host: a }) =>
@@ -203,6 +234,56 @@ export class Faults {
     await sleep(duration);
     heal();
     for (const affected of cutOff) affected.partitions--;
+  }
+
+  async #fillDisk(): Promise<void> {
+    const node = this.#victim();
+    if (node === undefined) return;
+    const duration = this.#duration();
+    this.#claim([node], `full disk for ${duration} ms`);
+    node.hasHadFullDisk = true;
+    const fault = node.disk!.fill(this.random.pick([0, this.random.int(1, 2000)]));
+    await sleep(duration);
+    fault.end();
+    node.busy = false;
+  }
+
+  /** Starts a second server from a copy of a node's files, on another host. */
+  async #runCopy(): Promise<void> {
+    const { cluster } = this;
+    const node = this.#victim()!;
+    const copy = cluster.addGuest(node.shard);
+    await node.copyFiles(copy.directory);
+    await sleep(this.#duration());
+    cluster.note(`${copy.name}: start from a copy of the files of ${node.name}`);
+    await cluster.start(copy);
+    await sleep(cluster.plan.nodeTimeoutMs + this.#duration());
+    cluster.note(`${copy.name}: SIGTERM`);
+    await cluster.shutDown(copy);
+    await cluster.removeGuest(copy);
+  }
+
+  /** Restarts a node from an earlier copy of its files. */
+  async #rollBack(): Promise<void> {
+    const { cluster } = this;
+    const node = this.#victim()!;
+    const earlier = mkdtempSync(join(cluster.settings.directory, `earlier-${node.name}-`));
+    await node.copyFiles(earlier);
+    await sleep(this.#duration());
+    const confirmedAt = await this.#awaitAllCopies(node.shard);
+    if (confirmedAt === undefined) {
+      cluster.note(`${node.name}: not rolled back, since its shard is not in sync`);
+    } else {
+      this.#claim([node], 'SIGKILL, and its files are rolled back');
+      const signalledAt = Date.now();
+      await cluster.kill(node);
+      this.#requireSurvivor([node], confirmedAt, signalledAt);
+      node.replaceFiles(earlier);
+      cluster.note(`${node.name}: start`);
+      await cluster.start(node);
+      node.busy = false;
+    }
+    rmSync(earlier, { recursive: true });
   }
 
   async #stop(wanted: 'kill' | 'restart'): Promise<void> {
@@ -278,8 +359,8 @@ export class Faults {
   }
 
   async #losePower(): Promise<void> {
+    while (this.cluster.nodes.some(({ busy }) => busy)) await sleep(10);
     const { nodes } = this.cluster;
-    while (nodes.some(({ busy }) => busy)) await sleep(10);
     this.#claim(nodes, 'power loss');
     await Promise.all(nodes.map((node) => this.cluster.kill(node)));
     await Promise.all(nodes.map((node) => this.#startLater(node, true)));
@@ -296,7 +377,8 @@ export class Faults {
   async #startLater(node: Node, losesPower: boolean): Promise<void> {
     const { cluster, random } = this;
     const survivors = { tail: random.pick([0, 0, random.unit()]), entries: random.chance(0.3) };
-    const lostBytes = losesPower && node.disk?.losePower(survivors) !== undefined;
+    const lostBytes =
+      losesPower && cluster.plan.persistence === 'always' && node.disk?.losePower(survivors) !== undefined;
     if (random.chance(0.5)) await sleep(this.#duration());
     cluster.note(
       `${node.name}: start${lostBytes ? ` after a power loss that kept ${JSON.stringify(survivors)}` : ''}`,

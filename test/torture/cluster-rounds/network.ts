@@ -30,28 +30,29 @@ function ip(commands: readonly string[], wrapper: readonly string[] = []): void 
   });
 }
 
-export function createNetwork(hosts: number): void {
+export function createRouter(): void {
   writeFileSync('/proc/sys/net/ipv4/ip_forward', '1');
   // The reverse path filter would make one-way cuts symmetric.
   for (const scope of ['all', 'default']) writeFileSync(`/proc/sys/net/ipv4/conf/${scope}/rp_filter`, '0');
   ip(['link set lo up']);
-  for (let host = 0; host < hosts; host++) {
-    ip([
-      `netns add host${host}`,
-      `link add veth${host} type veth peer name eth0 netns host${host}`,
-      `address add ${clientAddress(host)}/24 dev veth${host}`,
-      `link set veth${host} up`,
-    ]);
-    ip(
-      [
-        'link set lo up',
-        `address add ${nodeAddress(host)}/24 dev eth0`,
-        'link set eth0 up',
-        `route add default via ${clientAddress(host)}`,
-      ],
-      onHost(host),
-    );
-  }
+}
+
+export function addHost(host: number): void {
+  ip([
+    `netns add host${host}`,
+    `link add veth${host} type veth peer name eth0 netns host${host}`,
+    `address add ${clientAddress(host)}/24 dev veth${host}`,
+    `link set veth${host} up`,
+  ]);
+  ip(
+    [
+      'link set lo up',
+      `address add ${nodeAddress(host)}/24 dev eth0`,
+      'link set eth0 up',
+      `route add default via ${clientAddress(host)}`,
+    ],
+    onHost(host),
+  );
 }
 
 /** Each partition's routing rules get a separate priority, so that partitions can overlap. */

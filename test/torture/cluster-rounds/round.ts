@@ -52,10 +52,10 @@ export class ClusterRound {
     await cluster.close();
     for (const workload of this.#workloads) workload.saveHistory();
     const statistics = [
-      `${cluster.nodes.length} nodes`,
+      `${cluster.hosts.length} nodes`,
       `persistence ${cluster.plan.persistence}`,
       `${this.#episodes} episodes`,
-      `${cluster.nodes.flatMap(({ processes }) => processes.slice(1)).length} restarts`,
+      `${cluster.hosts.flatMap(({ processes }) => processes.slice(1)).length} restarts`,
       `${cluster.eventsSince(0).filter(isPromotion).length} failovers`,
       describeCounts(this.#counts),
       ...remarks,

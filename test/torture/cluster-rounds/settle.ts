@@ -3,7 +3,7 @@ import { RespError, type RespValue } from '../../support/resp-client.js';
 import { parseInfo, toRecord } from '../server.js';
 import { assertSameState, readKeys, type State } from '../state.js';
 import { eventually } from '../walk/process.js';
-import { type Cluster, type Node, SHARDS } from './cluster.js';
+import { BARRIER_KEYS, type Cluster, type Node } from './cluster.js';
 import { confirmation, isConfirmed } from './plan.js';
 
 /** A line of CLUSTER NODES. */
@@ -34,7 +34,7 @@ export class View {
 
   /** The nodes that have slots. */
   get primaries(): Node[] {
-    return this.cluster.nodes.filter((node) => this.#slotsOf(node).length > 0);
+    return this.cluster.nodesAndGuests.filter((node) => this.slotsOf(node).length > 0);
   }
 
   primaryOf(shard: number): Node | undefined {
@@ -46,7 +46,7 @@ export class View {
       const [first, last = first] = range.split('-').map(Number);
       return first! <= slot && slot <= last!;
     };
-    return this.cluster.nodes.find((node) => this.#slotsOf(node).some(covers));
+    return this.cluster.nodesAndGuests.find((node) => this.slotsOf(node).some(covers));
   }
 
   /** The roles, slots and epochs as text. Nodes that agree give the same string. */
@@ -59,10 +59,11 @@ export class View {
   }
 
   nameOf(id: string): string {
-    return this.cluster.nodes.find((node) => node.id === id)?.name ?? id;
+    return this.cluster.hosts.find((node) => node.id === id)?.name ?? id;
   }
 
-  #slotsOf(node: Node): string[] {
+  /** Ranges as in CLUSTER NODES. */
+  slotsOf(node: Node): string[] {
     return this.members.find(({ id }) => id === node.id)?.slots ?? [];
   }
 }
@@ -92,11 +93,26 @@ async function agreedView(cluster: Cluster): Promise<View> {
     }
   }
   if (
-    SHARDS.some((_, shard) => agreed!.primaryOf(shard) === undefined) ||
-    agreed!.primaries.length > SHARDS.length
+    cluster.nodes.some(({ shard }) => agreed!.primaryOf(shard) === undefined) ||
+    agreed!.primaries.length > cluster.shardCount
   )
     throw new Error(`not one primary per shard: ${agreed}`);
   return agreed!;
+}
+
+/** @throws unless all nodes name the same leader and five voters, of the first generation */
+async function checkController({ nodes }: Cluster): Promise<void> {
+  const reports = new Set<string>();
+  for (const { name, process } of nodes) {
+    const info = await process.info('replication');
+    const voters = info.durable_voters?.split(',').sort() ?? [];
+    const report = `leader ${info.durable_leader}, voters ${voters}, generation ${info.durable_generation}`;
+    const hasVoters = nodes.filter(({ id }) => voters.includes(id)).length === 5 && voters.length === 5;
+    if (!hasVoters || info.durable_majority !== '1' || info.durable_generation !== '0')
+      throw new Error(`${name} has ${report}`);
+    reports.add(report);
+  }
+  if (reports.size > 1) throw new Error(`the nodes differ: ${[...reports].join('; ')}`);
 }
 
 /**
@@ -108,7 +124,7 @@ export async function confirmCopies({ plan, settings }: Cluster, primary: Node):
   const client = await primary.process.connect();
   const sentAt = Date.now();
   const [written, confirmed, info] = await client
-    .pipeline([['INCR', SHARDS[primary.shard]!.key], confirmation(plan, 1000), ['INFO', 'replication']])
+    .pipeline([['INCR', BARRIER_KEYS[primary.shard]!], confirmation(plan, 1000), ['INFO', 'replication']])
     .finally(() => client.close());
   if (written instanceof RespError) throw new Error(`${primary.name} refuses writes: ${written.message}`);
   if (!isConfirmed(plan, confirmed))
@@ -180,6 +196,7 @@ export async function settle<Readings>(
       }
       if (cluster.settings.mode === 'valkey') await reattachEmptyPrimaries(cluster);
       const view = await agreedView(cluster);
+      if (cluster.settings.mode === 'durable') await checkController(cluster);
       const readings = await read(view);
       const state = await readConverged(cluster, view, isWanted);
       if (`${await agreedView(cluster)}` !== `${view}`) throw new Error('the roles keep changing');

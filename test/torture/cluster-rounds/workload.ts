@@ -67,10 +67,12 @@ class Client {
     const reply = replies.at(-1)!;
     const errors = replies.flat().filter((item) => item instanceof RespError);
     if (errors.length === 0) return { outcome: 'acknowledged', reply, witness };
-    if (!(reply instanceof RespError) || !errors.every(({ message }) => REFUSAL.test(message)))
+    const isRefusal = ({ message }: RespError) =>
+      REFUSAL.test(message) || (node.hasHadFullDisk && message.startsWith('MISCONF'));
+    if (!(reply instanceof RespError) || !errors.every(isRefusal))
       throw new Finding(`${node.name}: ${JSON.stringify(commands)} got ${JSON.stringify(replies)}`);
     const reason = errors[0]!.message;
-    const owner = this.cluster.nodes.find(({ address }) => reason.endsWith(` ${address}:${PORT}`));
+    const owner = this.cluster.nodesAndGuests.find(({ address }) => reason.endsWith(` ${address}:${PORT}`));
     if (owner !== undefined || this.random.chance(0.2)) this.#moveTo(owner);
     return { outcome: 'refused', reason: `${node.name}: ${reason}` };
   }
@@ -83,7 +85,7 @@ class Client {
 
   #moveTo(node: Node | undefined): void {
     this.close();
-    this.node = node ?? this.random.pick(this.cluster.nodes);
+    this.node = node ?? this.random.pick(this.cluster.nodesAndGuests);
   }
 
   async #connect(): Promise<RespClient | undefined> {
