@@ -104,6 +104,7 @@ test('a shard that waits for a lost node keeps its last copy, which fix promotes
   // It leaves the in-sync set, so its copy is not known to be complete.
   await replica.client.send('CONFIG', 'SET', 'primaryauth', 'wrong');
   await replica.client.send('CLIENT', 'KILL', 'TYPE', 'master');
+  await primary.client.send('SET', 'b', 'only on the primary');
   await expect.poll(() => infoField(replica.client, 'durable_in_sync')).toBe('0');
   await primary.server.kill();
   await expect.poll(() => nodesOf(other)).toMatch(/master,fail/);
