@@ -17,7 +17,7 @@ import type { Terminal } from './server.js';
 const HOST = '127.0.0.1';
 const CONNECT_TIMEOUT_MS = 5000;
 const READ_ONLY =
-  'This console is read-only. To edit keys and run commands, start it with "kvasir console --allow-writes".';
+  'This console is read-only. To edit keys, run commands and move slots, start it with "kvasir console --allow-writes".';
 
 type ConsoleOptions = Omit<AccessOptions, 'timeout'> & {
   readonly httpPort: string;
@@ -29,7 +29,7 @@ export function addConsoleCommand(program: Command, terminal: Terminal): void {
     .description('serve the web console for a Kvasir or Valkey server; sign in from the browser')
     .argument('[host:port]', 'the server, or any node of a cluster; also as a URL', '127.0.0.1:6379')
     .option('--http-port <port>', `port of the console on ${HOST}; 0 for any free port`, '9121')
-    .option('--allow-writes', 'let the console edit keys and run commands, as the signed-in user')
+    .option('--allow-writes', 'let the console edit keys, run commands and move slots, as the signed-in user')
     .action((target: string, options: ConsoleOptions) =>
       runTool(terminal.err, () => serveConsole(target, options, terminal)),
     );

@@ -6,12 +6,12 @@ import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import type { Address } from '../client/address.js';
 import type { Backend } from './backend.js';
+import { ConnectionLimits } from './connection-limits.js';
 import { limitPipelining } from './pipelining.js';
 import { ConnectionPool } from './pool.js';
 import { Router } from './router.js';
 import { sliceInput, socketOf } from './sliced-socket.js';
 
-const MAX_CONNECTIONS = 256;
 const MAX_HEADERS = 100;
 const RECEIVE_TIMEOUT_MS = 10_000;
 const IDLE_TIMEOUT_MS = 30_000;
@@ -33,7 +33,7 @@ export class HttpService {
   readonly #router: Router;
   readonly #options: ServerOptions = { ...LIMITS, ServerResponse: limitPipelining() };
   readonly #listeners: Server[] = [];
-  readonly #sockets = new Set<Socket>();
+  readonly #connections = new ConnectionLimits();
 
   constructor(private readonly backend: Backend) {
     this.#pool = new ConnectionPool(backend);
@@ -47,7 +47,6 @@ export class HttpService {
   async listen({ host, port }: Address, tls?: () => SecureContextOptions): Promise<Server> {
     const listener = tls === undefined ? createServer(this.#options) : this.#createTlsListener(tls);
     sliceInput(listener, tls === undefined ? 'connection' : 'secureConnection');
-    listener.maxConnections = MAX_CONNECTIONS;
     listener.maxHeadersCount = MAX_HEADERS;
     listener.timeout = IDLE_TIMEOUT_MS;
     listener.on('request', (request, response) =>
@@ -56,10 +55,7 @@ export class HttpService {
         response.destroy();
       }),
     );
-    listener.on('connection', (socket: Socket) => {
-      this.#sockets.add(socket.unref());
-      socket.once('close', () => this.#sockets.delete(socket));
-    });
+    listener.on('connection', (socket: Socket) => this.#connections.add(socket.unref()));
     await once(listener.listen({ host, port, ipv6Only: host.includes(':'), exclusive: true }), 'listening');
     listener.on('error', (error) => this.backend.logError(`Accepting an HTTP connection: ${error.message}`));
     this.#listeners.push(listener);
@@ -68,7 +64,7 @@ export class HttpService {
 
   close(): void {
     for (const listener of this.#listeners.splice(0)) listener.close();
-    for (const socket of this.#sockets) socket.destroy();
+    this.#connections.closeAll();
     this.#pool.close();
   }
 

@@ -136,11 +136,11 @@ function admit(server: HttpDependencies, socket: Socket, user = DEFAULT_USER): v
 function readOnlyReason({ config, acl }: HttpDependencies, user: string | null): string | null {
   const writes = config.choice('http-console-writes');
   if (writes === 'no')
-    return 'This console is read-only. To edit keys and run commands, set http-console-writes to "authenticated" or "yes".';
+    return 'This console is read-only. To edit keys, run commands and move slots, set http-console-writes to "authenticated" or "yes".';
   // A `nopass` user accepts any password, so signing in as that user proves nothing.
   const hasPassword = user !== null && acl.get(user)?.flags.includes('nopass') === false;
   if (writes === 'yes' || hasPassword) return null;
-  return 'To edit keys and run commands, sign in as a user that has a password.';
+  return 'To edit keys, run commands and move slots, sign in as a user that has a password.';
 }
 
 function notReadyReason({

@@ -40,10 +40,11 @@ interface MigrationsProps {
   title: string;
   nodes: readonly ShardNode[];
   jobs: readonly MigrationStatus[];
+  readOnly: boolean;
   onChange: () => void;
 }
 
-export function Migrations({ title, nodes, jobs, onChange }: MigrationsProps): VNode {
+export function Migrations({ title, nodes, jobs, readOnly, onChange }: MigrationsProps): VNode {
   const { run, busy, error } = useAction();
   return (
     <Card title={title}>
@@ -60,7 +61,7 @@ export function Migrations({ title, nodes, jobs, onChange }: MigrationsProps): V
               <span class="muted">{formatDateTime(job.createdAt)}</span>
               <Badge tone={END_TONES[job.state] ?? 'info'}>{job.state.replaceAll('-', ' ')}</Badge>
               {job.running && (
-                <Button disabled={busy} onClick={cancel}>
+                <Button disabled={busy || readOnly} onClick={cancel}>
                   {siblings > 1 ? `Cancel all ${siblings} of this source` : 'Cancel'}
                 </Button>
               )}

@@ -6,7 +6,7 @@ import { Button } from '../components/controls.js';
 import { Loaded, Notice } from '../components/feedback.js';
 import { Heading } from '../components/layout.js';
 import { formatCount, plural } from '../format.js';
-import { useQuery } from '../hooks.js';
+import { useQuery, useReadOnlyReason } from '../hooks.js';
 import { MoveDialog, RebalanceDialog } from './dialogs.js';
 import { useSlotLoad } from './load.js';
 import { Migrations } from './migrations.js';
@@ -58,7 +58,8 @@ export function ClusterScreen(): VNode {
   const [dialog, setDialog] = useState<'move' | 'rebalance' | null>(null);
   const nodes = useMemo(() => orderByShard(status.data?.nodes ?? []), [status.data]);
   const shards = primariesOf(nodes).length;
-  const disabled = shards < 2 || status.error !== undefined;
+  const readOnlyReason = useReadOnlyReason();
+  const disabled = readOnlyReason !== null || shards < 2 || status.error !== undefined;
   const onClose = (): void => {
     setDialog(null);
     setSelection(null);
@@ -67,7 +68,15 @@ export function ClusterScreen(): VNode {
   const migrationList = (title: string, running: boolean): VNode | false => {
     const jobs = status.data?.migrations?.filter((job) => job.running === running) ?? [];
     return (
-      jobs.length > 0 && <Migrations title={title} nodes={nodes} jobs={jobs} onChange={status.refresh} />
+      jobs.length > 0 && (
+        <Migrations
+          title={title}
+          nodes={nodes}
+          jobs={jobs}
+          readOnly={readOnlyReason !== null}
+          onChange={status.refresh}
+        />
+      )
     );
   };
   return (
@@ -98,6 +107,7 @@ export function ClusterScreen(): VNode {
             {migrationList('Migrations in progress', true)}
             <Shards nodes={nodes} />
             {migrationList('Recent migrations', false)}
+            {readOnlyReason && <p class="muted">{readOnlyReason}</p>}
             {migrations === null && <p class="muted">Listing migrations needs CLUSTER GETSLOTMIGRATIONS.</p>}
           </>
         )}

@@ -11,14 +11,24 @@ import { sampleKeys, sampleSources } from './sample.js';
 import { commandLog, describeSession, listClients, stats } from './server.js';
 import { readValue } from './values.js';
 
-/** Refuses the request unless writes from the console are turned on. */
-function writing<Name extends keyof Api>(endpoint: Endpoint<Name>): Endpoint<Name> {
-  return async (session, input) => {
-    const reason = session.readOnlyReason;
-    if (reason !== null) throw new HttpError(403, reason);
-    return endpoint(session, input);
-  };
-}
+/** The endpoints that change nothing. Every other one is refused unless writes from the console are turned on. */
+const READING: ReadonlySet<string> = new Set<keyof Api>([
+  'session',
+  'stats',
+  'clients',
+  'commandlog',
+  'databases',
+  'keys',
+  'value',
+  'element',
+  'sample-sources',
+  'sample',
+  'nodes',
+  'cluster',
+  'slot-load',
+  'plan-move',
+  'plan-rebalance',
+]);
 
 const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   session: describeSession,
@@ -29,10 +39,10 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
   keys: scanKeys,
   value: readValue,
   element: readElement,
-  replace: writing<'replace'>(replaceElement),
-  delete: writing<'delete'>(deleteKey),
-  expire: writing<'expire'>(setTtl),
-  command: writing<'command'>(runCommand),
+  replace: replaceElement,
+  delete: deleteKey,
+  expire: setTtl,
+  command: runCommand,
   'sample-sources': sampleSources,
   sample: sampleKeys,
   nodes: listNodes,
@@ -47,5 +57,12 @@ const ENDPOINTS: { [Name in keyof Api]: Endpoint<Name> } = {
 type AnyEndpoint = (session: Session, input: Input<never>) => Promise<unknown>;
 
 export function findEndpoint(path: string): AnyEndpoint | undefined {
-  return Object.entries(ENDPOINTS).find(([name]) => path === `/api/${name}`)?.[1];
+  const [name, endpoint] =
+    Object.entries<AnyEndpoint>(ENDPOINTS).find(([one]) => path === `/api/${one}`) ?? [];
+  if (endpoint === undefined || READING.has(name!)) return endpoint;
+  return async (session, input) => {
+    const reason = session.readOnlyReason;
+    if (reason !== null) throw new HttpError(403, reason);
+    return endpoint(session, input);
+  };
 }

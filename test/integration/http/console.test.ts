@@ -22,7 +22,12 @@ describe.skipIf(!executablePath)('console', () => {
     const user = ['admin on >secret ~* +@all', 'reader on >secret ~* +@all -@write -@admin'];
     [browser, cluster] = await Promise.all([
       chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] }),
-      createCluster({ 'http-port': httpPort, 'enable-debug-command': true, user }),
+      createCluster({
+        'http-port': httpPort,
+        'http-console-writes': 'authenticated',
+        'enable-debug-command': true,
+        user,
+      }),
     ]);
   });
   afterAll(() => Promise.all([browser?.close(), cluster?.close()]));

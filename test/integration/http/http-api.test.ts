@@ -129,6 +129,9 @@ test('a cluster: keys of all shards, rebalancing and a lost node', async () => {
     await expect(api('plan-move', { slots, to: ids[0] })).rejects.toThrow(/^400 slots: expected/);
 
   const moves = await api('plan-rebalance', { weights: [{ node: ids[0], weight: 2 }] });
+  await expect(api('migrate', { moves })).rejects.toThrow(/^403 This console is read-only/);
+  await expect(api('cancel-migrations', { node: ids[0] })).rejects.toThrow(/^403 This console is read-only/);
+  await cluster.servers[0].call('CONFIG', 'SET', 'http-console-writes', 'yes');
   await api('migrate', { moves });
   await expect
     .poll(() => api('cluster', { migrations: true }))

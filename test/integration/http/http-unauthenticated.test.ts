@@ -1,6 +1,6 @@
 /** Limits on what an unauthenticated peer can make `http-port` do. */
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { httpClient, startHttpServer } from '../../support/http.js';
@@ -29,6 +29,26 @@ test.each([
   for (const socket of sockets) socket.write(request.repeat(2000) + last);
   process.kill(server.pid, 'SIGCONT');
   await Promise.all(closed);
+  expect(await status('/healthz')).toBe(200);
+});
+
+test.each([1, 4])('idle connections from %i addresses do not keep a probe out', async (peers) => {
+  const { port, status } = await startHttpServer();
+  const idle: Socket[] = [];
+  onTestFinished(() => {
+    for (const socket of idle) socket.destroy();
+  });
+  for (let peer = 0; peer < peers; peer++) {
+    const options = { port, host: '127.0.0.1', localAddress: `127.0.0.${10 + peer}` };
+    const sockets = Array.from({ length: 260 }, () =>
+      connect(options)
+        .on('error', () => {})
+        .resume(),
+    );
+    idle.push(...sockets);
+    await Promise.allSettled(sockets.map((socket) => once(socket, 'connect')));
+  }
+  await expect.poll(() => idle.filter(({ closed }) => !closed).length).toBe(Math.min(256 * peers, 512));
   expect(await status('/healthz')).toBe(200);
 });
 
