@@ -163,7 +163,7 @@ export function expandUrl<T extends ServerOptions>(options: T): T {
   return options.url === undefined ? options : { ...parseUrl(options.url), ...options };
 }
 
-/** Reads an argument that names a server: host:port or a URL. @throws ToolError */
+/** Reads an argument that names a server: host:port or a URL. `db` is 0 or missing. @throws ToolError */
 export function parseServer(text: string): Partial<ServerOptions> {
   if (text.includes('@') || text.includes('://')) {
     const options = parseUrl(text.includes('://') ? text : `valkey://${text}`);
@@ -178,6 +178,8 @@ export function parseServer(text: string): Partial<ServerOptions> {
 /** Expects --url and --askpass to have been applied. @throws ToolError */
 export function endpointOf(options: ServerOptions, side?: Side, variables?: readonly string[]): Endpoint {
   const { host = '127.0.0.1', port = 6379, socket } = options;
+  // Node would connect to this machine instead. In a script, an empty value is a variable that was not set.
+  if (host === '' || socket === '') throw new ToolError(`The ${host === '' ? 'host' : 'socket'} is empty.`);
   return {
     address: { host, port, ...(socket !== undefined && { path: socket }) },
     access: accessOf({ ...options, host }, side, variables),

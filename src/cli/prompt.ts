@@ -10,7 +10,8 @@ export function readLine(): Promise<string | null> {
     let line = Buffer.alloc(0);
     const finish = (text: string | null): void => {
       stdin.off('data', onData).off('end', onEnd).pause();
-      resolve(text);
+      // PowerShell and some editors put a byte-order mark first.
+      resolve(text?.replace(/^\ufeff/, '') ?? null);
     };
     const onEnd = (): void => finish(line.length === 0 ? null : line.toString());
     const onData = (chunk: Buffer): void => {

@@ -127,6 +127,8 @@ export class AofCheck {
   #errorOffset = 0;
   /** The current line number, counted across all files. */
   #line = 1;
+  /** The file that is being checked does not begin with a command, so it may be no AOF at all. */
+  #isForeign = false;
 
   constructor(io: CheckAofIo, options: CheckAofOptions) {
     this.#io = io;
@@ -237,20 +239,25 @@ export class AofCheck {
   #readCommands(reader: Reader, name: string, path: string, fd: number, last: boolean): number | null {
     const open = { multi: 0 };
     let whole = reader.offset;
+    let commands = whole === 0 ? 0 : 1;
+    let first: number;
     for (;;) {
       if (open.multi === 0) whole = reader.offset;
-      const first = reader.peek();
+      first = reader.peek();
       if (first < 0) break;
       if (first === 0x23) {
         if (!this.#readAnnotation(reader, path, fd, last)) return null;
         if (this.#error !== '') break;
       } else if (first === 0x2a) {
         if (!this.#readCommand(reader, path, open)) break;
+        commands++;
       } else {
         this.#io.out(`AOF ${name} format error\n`);
         break;
       }
     }
+    // A crash can leave a torn first command, or zeros.
+    this.#isForeign = commands === 0 && first !== 0 && !reader.atEnd;
     if (reader.atEnd && open.multi !== 0 && this.#error === '')
       this.#fail('Reached EOF before reading EXEC for MULTI');
     if (this.#error !== '') this.#io.out(`${this.#error}\n`);
@@ -344,6 +351,8 @@ export class AofCheck {
     if (diff === 0) return 'ok';
     if (!this.#options.fix) this.#stop(`AOF ${name} is not valid. Use the --fix option to try fixing it.\n`);
     if (!last) this.#stop(`Failed to truncate AOF ${name} because it is not the last file\n`);
+    if (this.#isForeign)
+      this.#stop(`Not truncating ${name}: it does not begin with a command, so nothing would be left.\n`);
     out(`This will shrink the AOF ${name} from ${size} bytes, with ${diff} bytes, to ${whole} bytes\n`);
     out('Continue? [y/N]: ');
     if (!/^y/i.test(ask())) this.#stop('Aborting...\n');

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { Connection, type Requester } from '../../client/connection.js';
-import { ToolError } from '../../client/errors.js';
+import { NodeError, ToolError } from '../../client/errors.js';
 import { isClusterNode } from '../../client/info.js';
 import { ClusterView } from '../../client/view.js';
 import {
@@ -70,13 +70,26 @@ export function addFunctionsCommand(program: Command, screen: Screen = processSc
   add('delete', 'delete a library and its functions')
     .argument('<library>')
     .action((library: string, options: ServerOptions) =>
-      runTool(screen.err, () =>
-        eachPrimary(options, async (server) => {
-          await server.ask(['FUNCTION', 'DELETE', library]);
-          screen.out(`${server.name}: deleted ${library}\n`);
-        }),
-      ),
+      runTool(screen.err, () => deleteLibrary(screen, library, options)),
     );
+}
+
+/** Goes on past a primary that lacks the library, so that an interrupted run can be repeated. @throws ToolError */
+async function deleteLibrary(screen: Screen, library: string, options: ServerOptions): Promise<void> {
+  let notFound: NodeError | undefined;
+  let deleted = false;
+  await eachPrimary(options, async (server) => {
+    try {
+      await server.ask(['FUNCTION', 'DELETE', library]);
+    } catch (error) {
+      if (!(error instanceof NodeError) || error.detail !== 'ERR Library not found') throw error;
+      notFound ??= error;
+      return;
+    }
+    deleted = true;
+    screen.out(`${server.name}: deleted ${library}\n`);
+  });
+  if (!deleted && notFound !== undefined) throw notFound;
 }
 
 const libraryLine = ({ name }: Requester, library: Library) => `${name}: ${describeLibrary(library)}\n`;

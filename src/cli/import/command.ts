@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { ToolError } from '../../client/errors.js';
-import { type AccessOptions, addAccessOptions, withAskedPassword } from '../access.js';
+import { type AccessOptions, addAccessOptions, parseServer, withAskedPassword } from '../access.js';
 import { positive } from '../arguments.js';
 import { processScreen, Report } from '../cluster/screen.js';
 import { checkConfigFile } from './config-check.js';
@@ -40,7 +40,7 @@ export function addImportCommand(program: Command): void {
     .option('--check', 'only list what would not carry over')
     .option('--config <file>', 'with --check: also check this redis.conf')
     .option('--replace', 'overwrite keys and function libraries that the target already has')
-    .option('--flush', 'delete all keys of the target first')
+    .option('--flush', 'first delete all keys of the target, in all databases')
     .option('--skip-unsupported', 'leave out data that Kvasir cannot hold')
     .option('--no-follow', 'exit as soon as the copy is verified')
     .option('--scan', 'copy by SCAN, which needs no snapshot but cannot follow changes')
@@ -63,9 +63,10 @@ export function addImportCommand(program: Command): void {
 async function runImport(
   from: string,
   to: string | undefined,
-  options: ImportOptions,
+  given: ImportOptions,
   report: Report,
 ): Promise<void> {
+  const options = { ...given, onlyDatabaseZero: [from, to].some(namesDatabase) };
   const configOnly = from.endsWith('.conf');
   for (const file of [configOnly ? from : undefined, options.config]) {
     if (file === undefined) continue;
@@ -87,6 +88,9 @@ async function runImport(
     }),
   );
 }
+
+const namesDatabase = (name = ''): boolean =>
+  /:\/\/|@/.test(name) && name.includes(':') && !existsSync(name) && parseServer(name).db !== undefined;
 
 async function useSource<T>(
   name: string,

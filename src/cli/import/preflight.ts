@@ -14,7 +14,7 @@ import { describeKey, hasExpired } from './key-state.js';
 import { libraryConflict, libraryName } from './library.js';
 import { readRecords, requireNoOpenSlots, type Source, sourceReplication } from './source.js';
 import { TargetTypes } from './target-types.js';
-import { missingDatabase, type WritePolicy } from './writer.js';
+import { beyondDatabaseZero, missingDatabase, type WritePolicy } from './writer.js';
 
 export interface PreflightOptions extends WritePolicy {
   readonly check?: boolean;
@@ -88,6 +88,14 @@ export async function preflight(
   }
   for (const db of databases)
     if (target !== null && !(await target.hasDatabase(db))) obstacles.push(missingDatabase(target, db));
+  if (options.onlyDatabaseZero) {
+    const flushed = target !== null && options.flush ? await target.each((shard) => shard.databases()) : [];
+    const used = { source: [...databases], target: flushed.flat().map(([db]) => db) };
+    for (const side of ['source', 'target'] as const) {
+      const other = used[side].find((db) => db !== 0);
+      if (other !== undefined) obstacles.push(beyondDatabaseZero(side, other));
+    }
+  }
   const memory = capacity?.verdict() ?? { obstacles: [], doubts: [] };
   obstacles.push(...(types?.obstacles ?? []), ...memory.obstacles);
   for (const doubt of memory.doubts) report.warning(doubt);

@@ -58,8 +58,13 @@ export class Transfer {
       const writer = typeof source === 'string' ? null : await this.#attach(source, stopped);
       await target.each(requireNoOtherImport);
       if (stop.aborted) interrupted();
+      if (options.flush && this.expectedKeys === 0 && (await target.keyCounts()).keys > 0)
+        throw new ToolError(
+          'The source has no keys, so --flush would only empty the target. The source comes first, then the target. To empty the target, run FLUSHALL there.',
+        );
       this.#written = true;
-      if (options.flush) await target.each((shard) => shard.ask(['FLUSHALL']));
+      const flush = options.onlyDatabaseZero ? 'FLUSHDB' : 'FLUSHALL';
+      if (options.flush) await target.each((shard) => shard.ask([flush], 0));
       this.#evictionGuards = (await target.each(EvictionGuard.of)).filter((guard) => guard !== null);
       if (writer === null) await Promise.race([stopped.then(interrupted), this.#copyOnce()]);
       else await this.#replicate(source as Deployment, writer, stopped);
@@ -72,9 +77,10 @@ export class Transfer {
       const state = this.#verified
         ? 'The copy was verified, but the target may no longer equal the source.'
         : 'The import is incomplete.';
-      throw new ToolError(
-        `${error.message}\n${state} To repeat it, add --flush, which deletes all keys of the target, or --replace, which keeps those that the source has deleted since.`,
-      );
+      const remedy = this.#targetWasEmpty
+        ? '--flush, which deletes all keys of the target, or --replace, which keeps those that the source has deleted since'
+        : "--replace. --flush would also delete the target's own keys";
+      throw new ToolError(`${error.message}\n${state} To repeat it, add ${remedy}.`);
     } finally {
       this.#progress?.end();
       this.#detach();

@@ -13,6 +13,8 @@ import { copyLibrary, libraryConflict } from './library.js';
 export interface WritePolicy {
   readonly replace?: boolean;
   readonly skipUnsupported?: boolean;
+  /** A URL names database 0, so the user does not expect any other to change. */
+  readonly onlyDatabaseZero?: boolean;
 }
 
 /**
@@ -24,6 +26,9 @@ const COMMAND_BATCH_BYTES = 256 << 10;
 
 export const missingDatabase = (target: Deployment, db: number): string =>
   `The target has no database ${db}. Restart it with a higher '${target.clustered ? 'cluster-databases' : 'databases'}'.`;
+
+export const beyondDatabaseZero = (side: 'source' | 'target', db: number): string =>
+  `The URL names database 0, but the ${side} has keys in database ${db}. An import covers all databases: to accept that, leave the database out of the URLs.`;
 
 export class Writer {
   copied = 0;
@@ -99,6 +104,7 @@ export class Writer {
   }
 
   async requireDatabase(db: number): Promise<void> {
+    if (db !== 0 && this.policy.onlyDatabaseZero) throw new ToolError(beyondDatabaseZero('source', db));
     if (!(await this.target.hasDatabase(db))) throw new ToolError(missingDatabase(this.target, db));
   }
 
@@ -151,11 +157,28 @@ export class Writer {
     else if (await this.target.exists(record)) return false;
     const bytes = openAddon().payloadCommands(data, key)!;
     const replies: Promise<boolean>[] = [];
-    const parser = new ReplyReader((args) => replies.push(this.send(record, args as Buffer[])));
+    const afterwards: Argument[][] = [];
+    const parser = new ReplyReader((reply) => {
+      const args = reply as Buffer[];
+      replies.push(this.send(record, args));
+      const repeated = groupPosition(args);
+      if (repeated !== null) afterwards.push(repeated);
+    });
     for (let at = 0; at < bytes.length; at += COMMAND_BATCH_BYTES) {
       parser.push(bytes.subarray(at, at + COMMAND_BATCH_BYTES));
       await Promise.all(replies.splice(0));
     }
+    await Promise.all(afterwards.map((args) => this.send(record, args)));
     return deadline === NO_DEADLINE || this.send(record, ['PEXPIREAT', key, deadline]);
   }
+}
+
+/**
+ * For XGROUP CREATE, the command that sets the group's position again; otherwise null. Groups are created before the
+ * stream's entries, and Redis lowers ENTRIESREAD to the number of entries that were added so far.
+ */
+function groupPosition([command, subcommand, ...rest]: readonly Buffer[]): Argument[] | null {
+  if (`${command}` !== 'XGROUP' || `${subcommand}` !== 'CREATE') return null;
+  const [key, group, id] = rest;
+  return ['XGROUP', 'SETID', key!, group!, id!, 'ENTRIESREAD', rest.at(-1)!];
 }

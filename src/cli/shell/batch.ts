@@ -1,13 +1,18 @@
 /** The shell without a prompt: one command, lines on standard input, --scan and --pipe. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { Readable } from 'node:stream';
 import { ReplyError } from '../../base/reply-reader.js';
 import { sleep } from '../../base/timers.js';
 import type { Argument } from '../../client/connection.js';
 import { formatReply, type OutputStyle } from './format.js';
 import { type Frame, itemsOf, textOf } from './frame.js';
+import { inputLines, withoutByteOrderMark } from './input.js';
 import { InvalidLineError, runLine } from './line.js';
 import { Session, type SessionSettings } from './session.js';
+
+/** Also matches a SELECT with stray characters around it. */
+const SELECT_LINE = /^\W*select\b/i;
 
 /** Each mode returns false if the exit code must be 1, and throws ToolError if the connection fails. */
 export class BatchShell {
@@ -52,11 +57,12 @@ export class BatchShell {
   async runLines(): Promise<boolean> {
     let valid = true;
     let number = 0;
-    for await (const line of inputLines()) {
+    for await (const line of inputLines(process.stdin)) {
       number++;
       try {
         const outcome = await runLine(this.#session, line);
         if (outcome === 'error' && this.stopOnError) return false;
+        if (outcome === 'error' && SELECT_LINE.test(line)) return stopAfterSelect(number);
         if (outcome !== 'exit') continue;
         this.#session.close();
         break;
@@ -65,6 +71,7 @@ export class BatchShell {
         process.stderr.write(`Line ${number}: ${error.message}\n`);
         valid = false;
         if (this.stopOnError) break;
+        if (SELECT_LINE.test(line)) return stopAfterSelect(number);
       }
     }
     return valid;
@@ -101,7 +108,10 @@ export class BatchShell {
     };
     await new Promise((resolve, reject) => {
       connection.onClose = reject;
-      process.stdin.once('end', resolve).once('error', reject).pipe(socket, { end: false });
+      Readable.from(withoutByteOrderMark(process.stdin), { objectMode: false })
+        .once('end', resolve)
+        .once('error', reject)
+        .pipe(socket, { end: false });
     });
     process.stdout.write('All data transferred. Waiting for the last reply...\n');
     socket.setTimeout(idleTimeoutMs, () =>
@@ -119,6 +129,13 @@ export class BatchShell {
   }
 }
 
+function stopAfterSelect(line: number): false {
+  process.stderr.write(
+    `Line ${line}: SELECT has failed. The rest was not run, because it is meant for that database.\n`,
+  );
+  return false;
+}
+
 /** Returns a promise if this write has filled the buffer of standard output. */
 function write(bytes: Buffer): Promise<unknown> | undefined {
   const wasFull = process.stdout.writableNeedDrain;
@@ -127,16 +144,4 @@ function write(bytes: Buffer): Promise<unknown> | undefined {
 
 function printError({ message }: Error): void {
   process.stderr.write(`${message}\n`, 'latin1');
-}
-
-/** In latin1. Only LF ends a line: readline would also split a quoted value at a CR. */
-async function* inputLines(): AsyncGenerator<string> {
-  let partial = '';
-  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
-    const lines = chunk.toString('latin1').split('\n');
-    lines[0] = partial + lines[0];
-    partial = lines.pop()!;
-    yield* lines;
-  }
-  yield partial;
 }

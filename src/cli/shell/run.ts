@@ -1,6 +1,6 @@
 /** Selects and runs the mode of `kvasir cli`. */
 
-import { readFileSync } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { fromUtf8 } from '../../base/bytes.js';
@@ -15,6 +15,7 @@ import { downloadRdb } from '../rdb-download.js';
 import { writeFiles } from '../write-files.js';
 import { BatchShell } from './batch.js';
 import { runDiagnostic } from './diagnostics/run.js';
+import { withoutByteOrderMark } from './input.js';
 import { InteractiveShell } from './interactive.js';
 import { keyPattern, outputStyle, type ShellOptions, sessionSettings, unquote } from './options.js';
 import { helpFor } from './suggestions.js';
@@ -112,7 +113,7 @@ async function buildCommand(words: readonly string[], options: ShellOptions): Pr
   const comma = args.indexOf(',');
   return [
     'EVAL',
-    readFileSync(options.eval),
+    await buffer(withoutByteOrderMark(createReadStream(options.eval))),
     comma < 0 ? args.length : comma,
     ...args.filter((_, i) => i !== comma),
   ];

@@ -3,9 +3,24 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { AofCheck } from '../../../src/persistence/check-aof.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
 
 const WHOLE = '*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n';
 const TORN = `${WHOLE}*2\r\n$4\r\nIN`;
+
+test.each([
+  ['a manifest with a byte-order mark', '\ufefffile first seq 1 type i\n', null],
+  ['a configuration file', '# comment\r\nport 6379\n', null],
+  ['an AOF whose line ends were converted', WHOLE.replaceAll('\r', '').repeat(2), null],
+  ['a torn first command', '*2\r\n$4\r\nIN', ''],
+  ['the zeros of a crash', '\0'.repeat(100), ''],
+])('--fix empties only what a crash has left: %s', (_, text, left) => {
+  const file = join(temporaryDirectory(), 'file');
+  writeFileSync(file, text);
+  const io = { out: () => {}, ask: () => 'y', checkRdb: () => expect.unreachable() };
+  expect(new AofCheck(io, { fix: true, truncateTo: null }).run(file)).toBe(left === null ? 1 : 0);
+  expect(readFileSync(file, 'utf8')).toBe(left ?? text);
+});
 
 test.each([
   { later: '', status: 0, left: WHOLE },

@@ -1,0 +1,61 @@
+/** `kvasir import` deletes and overwrites no more than its arguments suggest, and changes nothing that it copies. */
+import { randomBytes } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { run, runImport, startFollowing, startServer } from '../support/moving.js';
+import { findRedisServer } from '../support/redis.js';
+
+const startPair = () => Promise.all([startServer('Kvasir'), startServer('Kvasir')]);
+
+test('a URL that names database 0 keeps the import out of the other databases', async () => {
+  const [source, target] = await startPair();
+  await run(source.client, 'SET page 1');
+  await run(target.client, 'SELECT 3', 'SET session mine');
+  const [from, to] = [`redis://${source.address}`, `redis://${target.address}`];
+  for (const urls of [
+    [`${from}/0`, to],
+    [from, `${to}/0`],
+    [from, `${to}?db=0`],
+  ])
+    expect(await runImport(1, ...urls, '--flush', '--no-follow')).toContain(
+      'the target has keys in database 3',
+    );
+
+  const following = await startFollowing(from, `${to}/0`, '--replace');
+  await run(source.client, 'SELECT 3', 'SET session theirs');
+  expect(await following.ended).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('names database 0'),
+  });
+  expect(await runImport(1, from, `${to}/0`, '--replace')).toMatch(
+    /source has keys in database 3.*Nothing was written/s,
+  );
+  expect(await target.client.send('GET', 'session')).toBe('mine');
+});
+
+test('--flush with source and target swapped deletes nothing', async () => {
+  const [old, empty] = await startPair();
+  await run(old.client, 'SET page 1');
+  expect(await runImport(1, empty.address, old.address, '--flush', '--no-follow')).toContain(
+    'The source has no keys',
+  );
+  expect(await old.client.send('DBSIZE')).toBe(1);
+});
+
+test.skipIf(findRedisServer() === undefined)(
+  "a stream that is too large for RESTORE keeps its groups' lag on Redis",
+  async () => {
+    const [source, target] = await Promise.all([startServer('Kvasir'), startServer('Redis')]);
+    for (let i = 1; i <= 34; i++)
+      await run(source.client, ['XADD', 'events', `${i}-1`, 'body', randomBytes(1 << 20)]);
+    await run(
+      source.client,
+      'XGROUP CREATE events read 30-1 ENTRIESREAD 30',
+      'XGROUP CREATE events pending 0',
+      'XREADGROUP GROUP pending worker COUNT 2 STREAMS events >',
+      'XGROUP CREATE events unknown 5-1',
+    );
+    await runImport(0, source.address, target.address, '--scan');
+    const groups = await source.client.send('XINFO', 'GROUPS', 'events');
+    expect(await target.client.send('XINFO', 'GROUPS', 'events')).toEqual(groups);
+  },
+);
