@@ -44,7 +44,7 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
     'http-bind': 'Kvasir only. Addresses of `http-port`, written as for `bind`.',
     'http-tls': 'Kvasir only. Serve HTTPS, with the `tls-` parameters.',
     'http-console-writes':
-      'Kvasir only. Whether the console may [edit keys and run commands](console.md#editing-keys-and-running-commands); `authenticated` only for users with a password.',
+      'Kvasir only. Whether the console may move slots, [edit keys and run commands](console.md#editing-keys-and-running-commands); `authenticated` only for users with a password.',
     'http-allowed-hosts':
       'Kvasir only. Further host names that requests may use; `*.example.com` for subdomains.',
   },
@@ -117,7 +117,8 @@ export const PARAMETER_TEXTS: Record<string, Partial<Record<ParameterName, strin
   },
   Scripting: {
     'busy-reply-threshold': 'Milliseconds until a running script makes other clients get BUSY.',
-    'js-functions-enabled': 'Kvasir only. Allow function libraries in JavaScript.',
+    'js-functions-enabled':
+      'Kvasir only. Allow function libraries in JavaScript; with `admin`, only [administrators](scripting.md#security) may load them.',
     'maxmemory-scripts':
       'Memory for the cached scripts of `EVAL`, at least 128 KB. A percentage is of `maxmemory`. 0 means no limit.',
     'script-memory-limit':

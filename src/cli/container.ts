@@ -13,6 +13,7 @@ import type { ServerStart } from './server.js';
 const DEFAULTS = [
   ['appendonly', 'yes'],
   ['http-port', '9121'],
+  ['js-functions-enabled', 'admin'],
 ];
 
 export function inContainer(start: ServerStart): ServerStart {

@@ -80,6 +80,7 @@ const tlsUserFields = ['CN', 'URI', 'off'] as const;
 const oomModes = ['no', 'yes', 'absolute'] as const;
 const pubsubDefaults = ['allchannels', 'resetchannels'] as const;
 const protectedActions = ['no', 'yes', 'local'] as const;
+const jsAccess = ['no', 'admin', 'yes'] as const;
 const consoleWrites = ['no', 'authenticated', 'yes'] as const;
 const endpointTypes = ['ip', 'hostname', 'unknown-endpoint'] as const;
 const nodesConfSaves = ['sync', 'best-effort'] as const;
@@ -186,7 +187,7 @@ export const parameters = [
   bool('enable-debug-assert', false, IMMUTABLE | HIDDEN),
   bool('extended-redis-compatibility', false),
   bool('import-mode', false, DEBUG),
-  bool('js-functions-enabled', true, IMMUTABLE | HIDDEN),
+  choice('js-functions-enabled', jsAccess, 'yes', IMMUTABLE | HIDDEN),
   bool('lua-enable-insecure-api', false, HIDDEN | PROTECTED, { alias: 'lua-enable-deprecated-api' }),
   bool('set-proc-title', true, IMMUTABLE),
   bool('syslog-enabled', false, IMMUTABLE),

@@ -41,7 +41,7 @@ export interface ScriptsBinding {
   setResp(version: number): void;
   /** Where the running script's writes go: 1 the AOF, 2 replicas, 3 both. */
   replicateTo(targets: number): void;
-  /** Checks the caller's ACL permissions; undefined for an unknown command. */
+  /** Checks the ACL permissions of the client whose command or script is running; undefined for an unknown command. */
   mayRun(argv: readonly string[]): boolean | undefined;
   state(): ScriptState;
   /** The command that started the running script, if one is running. */

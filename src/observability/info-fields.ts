@@ -280,7 +280,7 @@ function clusterInfoFields({ cluster }: ObservedServer): string {
 function scriptingFields({ config, programs: { functions, retained } }: ObservedServer): string {
   const { script, function: library } = retained.code;
   const engines = functions.engines.filter(
-    ({ name }) => name !== 'JS' || config.bool('js-functions-enabled'),
+    ({ name }) => name !== 'JS' || config.choice('js-functions-enabled') !== 'no',
   );
   return formatFields([
     ['engines_count', engines.length],

@@ -10,7 +10,9 @@ import type { Log } from '../base/log.js';
 import type { Config } from '../config/config.js';
 import type { NativeServer } from '../native/addon.js';
 import type { ProgramKind, ProgramReply, ScriptSupervisor } from '../native/scripts.js';
+import type { HasRoom } from './copies.js';
 import { HeapLimit } from './heap-limit.js';
+import { releaseRunningLibrary } from './js/engine.js';
 import { recoverFromTermination } from './lua/state.js';
 import { ScriptStopped } from './lua/value.js';
 import { LibraryError, type NamedProgram } from './program.js';
@@ -121,6 +123,7 @@ export class Execution implements ScriptSupervisor {
     this.#compileDeadline = null;
     this.#entered = false;
     recoverFromTermination();
+    releaseRunningLibrary();
     return reason;
   }
 
@@ -150,12 +153,12 @@ export class Execution implements ScriptSupervisor {
     return this.#stop !== null;
   }
 
-  readonly hasRoom = (bytes: number): boolean => {
-    if (!this.#isActive) return new HeapLimit().refusal(bytes, Infinity) === null;
+  readonly hasRoom: HasRoom = (bytes, outside = 0) => {
+    if (!this.#isActive) return new HeapLimit().refusal(bytes, Infinity, outside) === null;
     const wasEntered = this.#entered;
     this.#entered = true;
     try {
-      return this.#memoryRefusal(bytes) === null;
+      return this.#memoryRefusal(bytes, outside) === null;
     } finally {
       this.#entered = wasEntered;
     }
@@ -165,7 +168,7 @@ export class Execution implements ScriptSupervisor {
     return this.#running !== null || this.#compileDeadline !== null;
   }
 
-  #memoryRefusal(bytes: number): string | null {
+  #memoryRefusal(bytes: number, outside = 0): string | null {
     const { config, native } = this.deps;
     // A script that has written is exempt from script-memory-limit, because stopping it would leave its
     // writes half done.
@@ -174,7 +177,7 @@ export class Execution implements ScriptSupervisor {
     const limit = mustFinish ? Infinity : config.int('script-memory-limit') || Infinity;
     this.retained.sample();
     this.#heap ??= new HeapLimit();
-    const refusal = this.#heap.refusal(bytes, limit);
+    const refusal = this.#heap.refusal(bytes, limit, outside);
     if (refusal !== null && mustFinish) {
       this.deps.log.warning(
         `Script ${this.#running!.name} ran out of memory after writing. Its writes are not rolled back.`,

@@ -21,6 +21,8 @@ export interface Library {
 export type RestorePolicy = 'flush' | 'append' | 'replace';
 
 const NAME = /^\w+$/;
+/** A user who may run this for any name is an administrator, who can grant every other permission anyway. */
+const ADMINISTRATION = ['ACL', 'SETUSER', 'default'];
 
 const bytesOf = (libraries: readonly Library[]): number =>
   libraries.reduce((sum, { size }) => sum + size.source + size.compiled, 0);
@@ -143,11 +145,14 @@ export class Functions {
   #remove(library: Library): void {
     this.#libraries.delete(library.name);
     this.retained.remove('function', library.size);
-    for (const { name } of library.functions) {
-      const lower = name.toLowerCase();
-      this.table.remove(this.#functions.get(lower)!.number);
-      this.#functions.delete(lower);
-    }
+    for (const { name } of library.functions) this.#removeFunction(name);
+  }
+
+  #removeFunction(name: string): void {
+    const lower = name.toLowerCase();
+    const entry = this.#functions.get(lower);
+    if (entry !== undefined) this.table.remove(entry.number);
+    this.#functions.delete(lower);
   }
 
   #add(library: Library): void {
@@ -157,8 +162,13 @@ export class Functions {
     if (library.errorInValkey)
       this.log.warning(`Function library '${library.name}': ${library.errorInValkey}. ${NOT_PORTABLE}`);
     for (const fn of library.functions) {
+      // Of two names in a library that differ only in case, the later one wins.
+      this.#removeFunction(fn.name);
       const flags = (programFlags(fn.flags) as number) | (library.engine.isText ? TEXT : 0);
-      const number = this.table.add({ kind: 'function', name: fn.name, program: fn }, flags);
+      const number = this.table.add(
+        { kind: 'function', name: fn.name, program: fn, isText: library.engine.isText },
+        flags,
+      );
       this.#functions.set(fn.name.toLowerCase(), { number, library });
     }
   }
@@ -210,6 +220,10 @@ export class Functions {
       // Keeps the source for files and replicas, without running it.
       return { name, engine, source, functions: [], size: { source: 2 * source.length, compiled: 0 } };
     }
+    if (engine.needsAdministrator && !isReplayed && !this.native.scripts.mayRun(ADMINISTRATION))
+      throw new LibraryError(
+        'only users who may run ACL SETUSER can load JavaScript libraries (js-functions-enabled is admin)',
+      );
     const load = () => engine.loadLibrary(shebang.body, name);
     const { functions, compiledBytes, errorInValkey } = isReplayed
       ? this.execution.watch(load)

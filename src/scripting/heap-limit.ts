@@ -22,25 +22,29 @@ export class HeapLimit {
   #growth = 0;
   #collectAbove = 0;
 
-  /** Returns why the run cannot go on and allocate `bytes` more, or null. `limit` is for the run's growth. */
-  refusal(bytes: number, limit: number): string | null {
-    if (this.#measure(bytes, limit) === null) return null;
-    if (heapInUse() + bytes < this.#collectAbove) return null;
+  /**
+   * Returns why the run cannot go on and allocate `bytes` more, or null.
+   * @param limit for the run's growth
+   * @param outside further bytes that only the system's memory limits, such as the core's copies of a string
+   */
+  refusal(bytes: number, limit: number, outside = 0): string | null {
+    if (this.#measure(bytes, limit, outside) === null) return null;
+    if (heapInUse() + bytes + outside < this.#collectAbove) return null;
     collectGarbage();
-    const refusal = this.#measure(bytes, limit);
+    const refusal = this.#measure(bytes, limit, outside);
     this.#collectAbove = refusal === null ? heapInUse() + COLLECTION_STEP : 0;
     return refusal;
   }
 
-  #measure(bytes: number, limit: number): string | null {
+  #measure(bytes: number, limit: number, outside: number): string | null {
     const used = heapInUse();
     this.#baseline = Math.min(this.#baseline, used);
     this.#growth = used - this.#baseline;
     const needed = this.#growth + bytes;
     if (needed > limit) return 'not enough memory: the script exceeds script-memory-limit';
-    if (needed < SMALL_RUN) return null;
-    if (bytes > heapRoom()) return 'not enough memory: the JavaScript heap is full';
-    return bytes > systemRoom() ? 'not enough memory: the system has no free memory' : null;
+    if (needed + outside < SMALL_RUN) return null;
+    if (needed >= SMALL_RUN && bytes > heapRoom()) return 'not enough memory: the JavaScript heap is full';
+    return bytes + outside > systemRoom() ? 'not enough memory: the system has no free memory' : null;
   }
 
   /** To be called when the run's values have become garbage. */

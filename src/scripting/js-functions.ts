@@ -2,18 +2,24 @@
 
 import type { RespVersion } from '../base/reply.js';
 import type { ProgramReply } from '../native/scripts.js';
+import type { HasRoom } from './copies.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
-import { ScriptStopped } from './lua/value.js';
+import { LuaError, ScriptStopped } from './lua/value.js';
 import {
   type CompiledLibrary,
   type FunctionEngine,
   LibraryError,
+  RESULT_TOO_LARGE,
   type RegisteredFunction,
 } from './program.js';
+import { isRangeError } from './range-error.js';
 import { encodeReplyValue } from './reply-value.js';
 
 /** The heap of an empty library's V8 context, measured on Node 20. */
 const CONTEXT_BYTES = 200_000;
+
+/** js-functions-enabled */
+type JsAccess = 'no' | 'admin' | 'yes';
 
 export class JsFunctions implements FunctionEngine {
   readonly name = 'JS';
@@ -24,10 +30,16 @@ export class JsFunctions implements FunctionEngine {
   constructor(
     private readonly host: JsHost,
     tick: () => void,
-    enabled: boolean,
+    hasRoom: HasRoom,
+    private readonly access: JsAccess,
   ) {
-    this.disabled = enabled ? undefined : 'JavaScript functions are disabled (js-functions-enabled is no)';
-    this.#engine = new JsEngine(tick);
+    this.disabled =
+      access !== 'no' ? undefined : 'JavaScript functions are disabled (js-functions-enabled is no)';
+    this.#engine = new JsEngine(tick, hasRoom);
+  }
+
+  get needsAdministrator(): boolean {
+    return this.access === 'admin';
   }
 
   loadLibrary(source: string, name: string): CompiledLibrary {
@@ -59,6 +71,8 @@ function run(fn: JsFunction, keys: string[], args: string[], resp: RespVersion):
       : { encoded: encodeReplyValue(value, resp) };
   } catch (error) {
     if (error instanceof ScriptStopped) return { encoded: `-ERR ${error.message}\r\n` };
+    // The encoded result would be longer than V8's longest string.
+    if (error instanceof LuaError || isRangeError(error)) return RESULT_TOO_LARGE;
     throw error;
   }
 }

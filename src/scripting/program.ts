@@ -17,6 +17,8 @@ export interface NamedProgram {
   /** A script's digest, or a function's name. */
   readonly name: string;
   readonly program: Program;
+  /** See FunctionEngine.isText. */
+  readonly isText?: boolean;
 }
 
 export interface RegisteredFunction extends Program {
@@ -33,6 +35,8 @@ export interface FunctionEngine {
   readonly isText: boolean;
   /** The error for clients if the configuration turns the engine off. */
   readonly disabled?: string | undefined;
+  /** Only administrators may load libraries for this engine. */
+  readonly needsAdministrator?: boolean;
   /**
    * source: the text after the shebang, starting with that line's line break.
    * @throws LibraryError
@@ -52,6 +56,10 @@ export interface CompiledLibrary {
   /** The reason why Valkey would refuse the library even though it has this engine. */
   readonly errorInValkey?: string | null;
 }
+
+export const RESULT_TOO_LARGE: ProgramReply = {
+  encoded: '-ERR not enough memory for the result of the script\r\n',
+};
 
 /** Appended to the error of FUNCTION LOAD for a library with an `errorInValkey`. */
 export const NOT_PORTABLE = 'Valkey cannot load this library, or a file that holds it.';

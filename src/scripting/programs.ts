@@ -5,6 +5,7 @@ import type { RespVersion } from '../base/reply.js';
 import type { Config } from '../config/config.js';
 import { cut, cutDetached } from '../native/joined.js';
 import type { ProgramReply } from '../native/scripts.js';
+import { hasRoomForResult } from './copies.js';
 import { Debugging, type DebuggingDependencies } from './debugging.js';
 import { Execution } from './execution.js';
 import { Functions } from './functions.js';
@@ -12,7 +13,7 @@ import { ownsHeap } from './heap.js';
 import { JsFunctions } from './js-functions.js';
 import { LuaEngine, parses } from './lua/engine.js';
 import type { ScriptCalls } from './lua/server-api.js';
-import { LibraryError, type NamedProgram } from './program.js';
+import { LibraryError, type NamedProgram, RESULT_TOO_LARGE } from './program.js';
 import { ProgramTable } from './program-table.js';
 import { RetainedMemory } from './retained-memory.js';
 import { digestOf, Scripts } from './scripts.js';
@@ -83,7 +84,8 @@ export class Programs {
         sha1hex: digestOf,
       },
       this.execution.tick,
-      deps.config.bool('js-functions-enabled'),
+      this.execution.hasRoom,
+      deps.config.choice('js-functions-enabled'),
     );
     this.functions = new Functions(native, log, this.#table, this.execution, this.retained, [lua, js]);
   }
@@ -122,11 +124,12 @@ export class Programs {
     execution.begin(program);
     try {
       const split = first + keys;
-      return program.program.run(
+      const result = program.program.run(
         strings(joined, ends, first, split),
         strings(joined, ends, split, count),
         resp,
       );
+      return hasRoomForResult(result, program.isText ?? false, execution.hasRoom) ? result : RESULT_TOO_LARGE;
     } finally {
       execution.end();
     }

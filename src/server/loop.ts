@@ -17,6 +17,7 @@ import type { NativeServer } from '../native/addon.js';
 import { openAddon } from '../native/addon.js';
 import type { NativeEvent } from '../native/events.js';
 import { cutDetached } from '../native/joined.js';
+import { BYTE_COPIES } from '../scripting/copies.js';
 
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
 /**
@@ -199,7 +200,9 @@ export class Loop {
   #encode(reply: Reply, resp: RespVersion): string {
     try {
       const encoded = encodeReply(reply, resp);
-      if (encoded.length < LARGE_REPLY || this.#options.context().programs.execution.hasRoom(encoded.length))
+      const { length } = encoded;
+      if (length < LARGE_REPLY) return encoded;
+      if (this.#options.context().programs.execution.hasRoom(length, (BYTE_COPIES - 1) * length))
         return encoded;
     } catch (error) {
       if ((error as Error).message !== 'Invalid string length') throw error;

@@ -258,7 +258,10 @@ std::optional<bool> Scripts::may_run(std::span<const Slice> argv) const {
   const Command* cmd = engine_.core.table.find(argv[0]);
   if (cmd != nullptr && cmd->is_container && argv.size() > 1) cmd = CommandTable::find_sub(cmd, argv[1]);
   if (cmd == nullptr) return {};
-  return check_acl(engine_.core, execution_->client.user, *cmd, argv, runner_->client.db).allowed();
+  const Execution* const execution = running() ? execution_ : engine_.core.execution;
+  if (execution == nullptr) return false;
+  const int db = running() ? runner_->client.db : execution->client.db;
+  return check_acl(engine_.core, execution->client.user, *cmd, argv, db).allowed();
 }
 
 Slice Scripts::call(std::span<const Slice> argv) {

@@ -14,6 +14,7 @@ import { configure, type ServerSetup } from '../../server/configure.js';
 import { ListenError } from '../../server/listen.js';
 import { Server } from '../../server/server.js';
 import type { ServerStart } from '../server.js';
+import { disableCodeGeneration } from './code-generation.js';
 import { applyCpuLists } from './cpu-affinity.js';
 import { logCrashReport, reportFatalSignals } from './crash-report.js';
 import { DaemonSide, startDaemon } from './daemon.js';
@@ -37,6 +38,7 @@ export async function serve(start: ServerStart): Promise<void> {
   addon.keepLargeObjectsInHeap();
   addon.raiseStackLimit();
   closeLostTerminalsAtExit();
+  disableCodeGeneration();
   const setup = readConfiguration(start);
   const { config, log } = setup;
 

@@ -1,15 +1,20 @@
 /**
- * Function libraries in JavaScript. Each has its own V8 context, with no access to Node or the server's objects (realm.ts), and
- * is instrumented so that its functions can be stopped (instrument.ts).
+ * Function libraries in JavaScript. Each has its own V8 context (realm.ts), which exchanges only primitives with the server
+ * (boundary.ts), and is instrumented so that its functions can be stopped (instrument.ts).
  */
 import { setFlagsFromString } from 'node:v8';
 import { createContext, Script } from 'node:vm';
 import { openAddon } from '../../native/addon.js';
 import { ARGUMENTS_IN_PLACE, apply } from '../../native/joined.js';
 import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
+import { CHECKED_LENGTH, type HasRoom, hasRoomForText } from '../copies.js';
+import { programFlags } from '../flags.js';
+import { ScriptStopped } from '../lua/value.js';
 import { isRangeError } from '../range-error.js';
+import { BoundaryError, exportToLibrary, importFromLibrary, type Primitive } from './boundary.js';
 import { instrument, RESERVED } from './instrument.js';
-import { type Callback, type HostApi, type Packed, type Program, type Realm, realm } from './realm.js';
+import { type HostApi, type LibraryApi, type Program, realm } from './realm.js';
+import { ReplyCursor, ResultBuilder } from './values.js';
 
 /** Steps before a call's first clock check. realm.ts schedules the later ones. */
 const FIRST_STEPS = 8;
@@ -19,6 +24,10 @@ const LOAD_LIMIT_MS = 500;
  * limit allows for up to three elements per two characters, and for an array that grows by doubling.
  */
 const MAX_PARTS = 2 ** 25;
+/** Up to this length, scanning a string for non-ASCII characters is cheaper than a call into Node. */
+const SHORT = 48;
+const MAX_LOG_LENGTH = 64 * 1024;
+const NO_STRINGS: readonly string[] = [];
 
 /** The server API that libraries can use. */
 export interface JsHost {
@@ -52,7 +61,10 @@ export class JsEngine {
    * @param tick called about every millisecond while a function runs. An exception from it stops the function, which cannot catch
    * it, and propagates out of run().
    */
-  constructor(private readonly tick: () => void) {}
+  constructor(
+    private readonly tick: () => void,
+    private readonly hasRoom: HasRoom = () => true,
+  ) {}
 
   /**
    * @param source the bytes that the client sent, with the first line, `#!js name=…`
@@ -63,7 +75,7 @@ export class JsEngine {
     setFlagsFromString('--enable-experimental-regexp-engine-on-excessive-backtracks');
     const { textOf, bytesOf } = openAddon();
     try {
-      return new Library(name, textOf(source), host, this.tick).functions;
+      return new Library(name, textOf(source), host, this.tick, this.hasRoom).functions;
     } catch (error) {
       throw new Error(bytesOf((error as Error).message));
     }
@@ -74,14 +86,34 @@ interface Stop {
   readonly cause: unknown;
 }
 
+/** The library whose function is running. */
+let running: Library | null = null;
+
+/** Frees what a function held when the watchdog terminated it, such as the beginning of its result. */
+export function releaseRunningLibrary(): void {
+  running?.release();
+}
+
 class Library {
-  readonly functions: JsFunction[];
-  readonly #realm: Realm;
+  readonly functions: JsFunction[] = [];
+  readonly #api: LibraryApi;
+  readonly #replies = new ReplyCursor();
+  readonly #result = new ResultBuilder((text) => this.#bytesOf(text));
   #tick: () => void;
   /** Why the last call was stopped, if it was. */
   #stop: Stop | null = null;
+  #keys = NO_STRINGS;
+  #args = NO_STRINGS;
+  /** The arguments of a long command, while the library passes them. */
+  #argv: CommandArgument[] = [];
 
-  constructor(name: string, source: string, host: JsHost, tick: () => void) {
+  constructor(
+    name: string,
+    source: string,
+    private readonly host: JsHost,
+    tick: () => void,
+    private readonly hasRoom: HasRoom,
+  ) {
     const program = instrument(name, source);
     const context = createContext(Object.create(null), {
       name: `library ${name}`,
@@ -90,69 +122,142 @@ class Library {
       microtaskMode: 'afterEvaluate',
     });
     const compile = (text: string): unknown => scriptOf(name, text).runInContext(context);
-    this.#realm = (compile(`'use strict';(${realm})`) as typeof realm)(name, this.#hostApi(host));
+    const create = compile(`'use strict';(${realm})`) as typeof realm;
+    const { names, link } = create(name, exportToLibrary(this.#hostApi()), host.words.join(), MAX_PARTS);
+    this.#api = importFromLibrary(link(compile(surrounding(program, names)) as () => Program));
     const begun = performance.now();
     this.#tick = () => {
       if (performance.now() - begun > LOAD_LIMIT_MS) {
         throw new Error('Error registering functions: FUNCTION LOAD timeout');
       }
     };
-    this.functions = this.#load(compile(surrounding(program, this.#realm.names)) as () => Program);
+    this.#load();
     this.#tick = tick;
   }
 
-  #load(program: () => Program): JsFunction[] {
-    const registered = this.#realm.load(program);
+  #load(): void {
+    const error = this.#api.load();
     if (this.#stop !== null) throw this.#stop.cause;
-    if (typeof registered === 'string') throw new Error(registered);
-    const functions: JsFunction[] = [];
-    for (let i = 0; i < registered.length; i++) {
-      const { name, callback, flags, description } = registered[i]!;
-      const run = (keys: readonly string[], args: readonly string[]) => this.#run(callback, keys, args);
-      functions.push({ name, flags: flags === '' ? [] : flags.split(','), description, run });
-    }
-    return functions;
+    if (error !== null) throw new Error(error);
+    // realm.ts checks these too, but with built-ins that the library may have replaced.
+    if (
+      this.functions.some(({ name, flags }) => !/^\w+$/.test(name) || typeof programFlags(flags) !== 'number')
+    )
+      throw new Error('Error registering functions: a function has an invalid name or flag');
   }
 
-  #run(callback: Callback, keys: readonly string[], args: readonly string[]): ReplyValue {
-    let packed: Packed;
-    this.#stop = null;
+  #run(index: number, keys: readonly string[], args: readonly string[]): ReplyValue {
+    let reply: ReplyValue;
+    let stop: Stop | null;
+    running = this;
+    this.#keys = keys;
+    this.#args = args;
     try {
-      packed = this.#realm.invoke(callback, keys, args);
-    } catch {
-      // invoke() catches everything, unless the stack is exhausted.
-      packed = ['err', 'ERR RangeError: Maximum call stack size exceeded'];
+      const value = this.#api.invoke(index, keys.length, args.length) as ReplyValue | undefined;
+      reply = value === undefined ? this.#result.value : value;
+      // A top-level string is text, also if the function has returned bytes.
+      if (value === undefined && typeof reply === 'string') reply = this.#textOf(reply);
+    } catch (error) {
+      if (this.#stop === null && !(error instanceof BoundaryError)) throw error;
+      reply = { err: `ERR ${(error as Error).message}` };
+    } finally {
+      stop = this.#stop;
+      this.release();
     }
-    const stop = this.#stop as Stop | null;
-    if (stop === null) return unpack(packed);
+    if (stop === null) return reply;
     throw stop.cause;
   }
 
-  /** The functions must not use `this`: realm() calls them unbound. */
-  #hostApi(host: JsHost): HostApi {
-    const { call, words } = host;
-    const { textOf, bytesOf } = openAddon();
+  /** Ends a run. */
+  release(): void {
+    running = null;
+    this.#keys = NO_STRINGS;
+    this.#args = NO_STRINGS;
+    this.#stop = null;
+    this.#replies.clear();
+    this.#result.clear();
+    if (this.#argv.length > 0) this.#argv = [];
+  }
+
+  #hostApi(): HostApi {
+    const { host } = this;
     return {
-      call: (argv) => apply(call, argv.length > ARGUMENTS_IN_PLACE ? copyOf(argv) : argv),
-      words,
+      input: (index) =>
+        index < this.#keys.length ? this.#keys[index]! : this.#args[index - this.#keys.length]!,
+      call: (count, a, b, c, d, e) => this.#call(count, [a, b!, c!, d!, e!]),
+      argument: (index, value) => {
+        if (index === ARGUMENTS_IN_PLACE) this.#argv = [];
+        this.#argv.push(value);
+      },
+      shape: () => this.#replies.shape,
+      next: () => this.#replies.next(),
+      result: (part, value) => this.#result.add(part, value),
+      register: (name, flags, description) => {
+        const index = this.functions.length;
+        this.functions.push({
+          name,
+          flags: flags === '' ? [] : flags.split(','),
+          description: description === null ? null : this.#bytesOf(description),
+          run: (keys, args) => this.#run(index, keys, args),
+        });
+      },
       tick: () => {
         try {
           this.#tick();
-          return true;
         } catch (cause) {
           // A stack overflow goes to the library, which may catch it.
           if (isRangeError(cause) && cause.message.includes('call stack')) throw cause;
           this.#stop = { cause };
-          return false;
         }
+        return this.#stop === null;
       },
-      log: (level, message) => host.log(level, message),
-      sha1hex: (bytes) => host.sha1hex(bytes),
-      textOf,
-      bytesOf,
-      maxParts: MAX_PARTS,
+      log: (level, message) =>
+        host.log(level >= 0 && level <= 3 ? level | 0 : 0, this.#bytesOf(message.slice(0, MAX_LOG_LENGTH))),
+      sha1hex: (text) => host.sha1hex(this.#bytesOf(text)),
+      textOf: (bytes) => this.#textOf(bytes),
+      bytesOf: (text) => this.#bytesOf(text),
     };
   }
+
+  #call(count: number, first: CommandArgument[]): Primitive {
+    // A stopped function may catch the exception and go on until its next step, but must not write any more.
+    if (this.#stop !== null) throw this.#stop.cause;
+    let argv = first;
+    if (count > ARGUMENTS_IN_PLACE) {
+      argv = first.concat(this.#argv);
+      this.#argv = [];
+    } else {
+      while (argv.length > count) argv.pop();
+    }
+    let length = 0;
+    for (const argument of argv) if (typeof argument === 'string') length += argument.length;
+    if (length >= CHECKED_LENGTH) this.#reserveText(argv.filter((argument) => typeof argument === 'string'));
+    this.#replies.clear();
+    return this.#replies.open(apply(this.host.call, argv));
+  }
+
+  #bytesOf(text: string): string {
+    if (text.length >= CHECKED_LENGTH) this.#reserveText([text]);
+    return isAscii(text) ? text : openAddon().bytesOf(text);
+  }
+
+  #textOf(bytes: string): string {
+    if (bytes.length >= CHECKED_LENGTH) this.#reserveText([bytes]);
+    return isAscii(bytes) ? bytes : openAddon().textOf(bytes);
+  }
+
+  /** Stops the function unless the core has room to copy these strings. */
+  #reserveText(texts: readonly string[]): void {
+    if (hasRoomForText(texts, this.hasRoom)) return;
+    this.#stop ??= { cause: new ScriptStopped('not enough memory to copy a string') };
+    throw this.#stop.cause;
+  }
+}
+
+function isAscii(text: string): boolean {
+  if (text.length > SHORT) return Buffer.byteLength(text) === text.length;
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 127) return false;
+  return true;
 }
 
 /** V8 may reject source that instrument.ts's parser accepted. The error includes the line. */
@@ -180,32 +285,3 @@ function surrounding(program: string, names: string): string {
     `halt(){${$}left=-1},load:function(){${program}}}})`
   );
 }
-
-// Copies an array from the library's context by index, because the library may have replaced the array methods.
-
-function copyOf<Item>(array: readonly Item[]): Item[] {
-  const copy: Item[] = [];
-  for (let i = 0; i < array.length; i++) copy.push(array[i]!);
-  return copy;
-}
-
-function unpack(packed: Packed): ReplyValue {
-  if (typeof packed !== 'object' || packed === null) return packed;
-  const kind = packed[0];
-  switch (kind) {
-    case 'ok':
-      return { ok: oneLine(packed[1]) };
-    case 'err':
-      return { err: oneLine(packed[1]) };
-    case 'double':
-      return { double: packed[1] };
-    case 'bigNumber':
-      return { bigNumber: packed[1] };
-  }
-  const values: ReplyValue[] = [];
-  for (let i = 1; i < packed.length; i++) values.push(unpack(packed[i]!));
-  if (kind === 'array') return values;
-  return kind === 'map' ? { map: values } : { set: values };
-}
-
-const oneLine = (text: string) => text.replace(/[\r\n]+/g, ' ');

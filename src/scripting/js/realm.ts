@@ -5,43 +5,53 @@
  * function, error and array that the library sees was created there, and their constructors lead to a context without Node. It
  * may therefore import only types, and it follows these rules:
  *
- * - The server's functions and replies are never passed on to the library. If a server call throws (any call can overflow the
- *   stack), the library gets an error created in this context.
- * - The server receives only strings, numbers, booleans, null, arrays of those created here (Packed), and Uint8Arrays, whose
- *   bytes it reads in C++.
+ * - It exchanges only primitives with the server, which boundary.ts enforces. Nested values pass piece by piece (values.ts).
+ * - The server's functions are never passed on to the library. If one throws (any call can overflow the stack), the library
+ *   gets an error created in this context.
  * - A library may replace prototype methods. Code that runs after loading uses only syntax and methods saved in constants. To
  *   make that safe, properties such as `0` or `ok` cannot be added to Array.prototype or Object.prototype.
  */
-import type { CommandArgument, ReplyValue } from '../../native/scripts.js';
+import type { Primitive } from './boundary.js';
 
-/** The server functions that a library's context can call. They throw only on stack overflow. */
+/** A string or a number, as CommandArgument in src/native/scripts.ts describes them. */
+type Argument = string | number;
+
+/** The message of an error, the length of an array, or -1 - n for a map of n entries. */
+export type Shape = string | number;
+
+/**
+ * A step in passing a result. A collection is `begin`, its items, and its kind. `bytes` is a string with one character per
+ * byte. `discard` starts again.
+ */
+export type ResultPart = 'value' | 'bytes' | 'ok' | 'err' | 'begin' | 'array' | 'map' | 'set' | 'discard';
+
+/** The server functions that a library's context can call. Strings are text unless they are named as bytes. */
 export interface HostApi {
-  /** Runs a command; see JsHost in engine.ts. Strings in the arguments and the reply are text, not bytes. */
-  call(argv: readonly CommandArgument[]): ReplyValue;
-  readonly words: readonly string[];
+  /** The running function's key or argument, counted from 0. */
+  input(index: number): string;
+  /**
+   * Runs a command of `count` arguments. The first five are given here, and each further one was given to argument().
+   * Returns the reply, or undefined for one that shape() describes.
+   */
+  call(count: number, a: Argument, b?: Argument, c?: Argument, d?: Argument, e?: Argument): Primitive;
+  argument(index: number, value: Argument): void;
+  shape(): Shape;
+  /** The next item of a reply, as call() would return it. */
+  next(): Primitive;
+  result(part: ResultPart, value?: Primitive): void;
+  /** Declares the library's next function. `flags` is comma-separated. */
+  register(name: string, flags: string, description: string | null): void;
   /** Called about every millisecond while a function runs. Returns false if the function must stop. */
   tick(): boolean;
   log(level: number, message: string): void;
-  sha1hex(bytes: string): string;
+  sha1hex(text: string): string;
   textOf(bytes: string): string;
   bytesOf(text: string): string;
-  /** The longest string that may be split into an array. V8 aborts the process if an array gets too long. */
-  readonly maxParts: number;
 }
 
-/** A result for the server: a primitive, or a type tag followed by the contents. Strings are bytes. */
-export type Packed =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly ['ok' | 'err' | 'bigNumber', string]
-  | readonly ['double', number]
-  | readonly ['array' | 'map' | 'set', ...Packed[]];
+type Callback = (keys: string[], args: string[]) => unknown;
 
-export type Callback = (keys: string[], args: string[]) => unknown;
-
-export interface Registered {
+interface Registered {
   readonly name: string;
   readonly callback: Callback;
   /** Comma-separated. */
@@ -57,16 +67,29 @@ export interface Program {
   halt(): void;
 }
 
+/** The functions that run a library's code. */
+export interface LibraryApi {
+  /** Returns an error message, or null after it has registered the functions. */
+  load(): string | null;
+  /**
+   * Calls the function that was registered as number `index`. Returns a string result, a whole number, a boolean or null.
+   * After undefined, the result was given to HostApi.result().
+   */
+  invoke(index: number, keys: number, args: number): Primitive;
+}
+
 export interface Realm {
   /** The comma-separated parameter names of the wrapper, after the three that instrument.ts uses. */
   readonly names: string;
-  /** Returns the registered functions, or an error message. */
-  load(program: (...values: unknown[]) => Program): Registered[] | string;
-  /** A top-level string result is returned as text, not converted to bytes. */
-  invoke(callback: Callback, keys: readonly string[], args: readonly string[]): Packed;
+  /** @param wrapper compiled in this context */
+  link(wrapper: (...values: unknown[]) => Program): LibraryApi;
 }
 
-export function realm(library: string, hostApi: HostApi): Realm {
+/**
+ * @param words comma-separated command names; see JsHost in engine.ts
+ * @param maxParts the longest string that may be split into an array. V8 aborts the process if an array gets too long.
+ */
+export function realm(library: string, hostApi: HostApi, words: string, maxParts: number): Realm {
   const { apply } = Reflect;
   const { isArray } = Array;
   const { isSafeInteger } = Number;
@@ -75,14 +98,31 @@ export function realm(library: string, hostApi: HostApi): Realm {
   const objects = Object.prototype;
   const eachOfMap = Map.prototype.forEach;
   const eachOfSet = Set.prototype.forEach;
-  const { Map: MapClass, Set: SetClass, Uint8Array: BytesClass, Error: ErrorClass } = globalThis;
+  const {
+    Map: MapClass,
+    Set: SetClass,
+    Uint8Array: BytesClass,
+    Error: ErrorClass,
+    RangeError: RangeErrorClass,
+  } = globalThis;
 
   const { now } = Date;
-  const { call: callHost } = hostApi;
 
-  /** Maps a command name to its index in hostApi.words. */
+  /** The only place where the server is called. Its exceptions are its own objects, so they are dropped unread. */
+  const host: HostApi = { __proto__: null } as never;
+  for (const [name, target] of Object.entries(hostApi) as [keyof HostApi, (...args: unknown[]) => never][]) {
+    host[name] = (a?: unknown, b?: unknown, c?: unknown, d?: unknown, e?: unknown, f?: unknown) => {
+      try {
+        return target(a, b, c, d, e, f);
+      } catch {
+        throw new RangeErrorClass('Maximum call stack size exceeded');
+      }
+    };
+  }
+
+  /** Maps a command name to its index in `words`. */
   const places: Record<string, number> = { __proto__: null } as never;
-  for (let i = 0; i < hostApi.words.length; i++) places[hostApi.words[i]!] = i;
+  for (const [i, word] of words.split(',').entries()) if (word !== '') places[word] = i;
 
   /** The current call's first key and argument, which most commands use. */
   let firstKey: string | undefined;
@@ -92,8 +132,8 @@ export function realm(library: string, hostApi: HostApi): Realm {
   /** The maximum number of steps between two clock checks. There are fewer if the steps are slow. */
   const MAX_STEPS = 256;
 
-  /** Strings up to this length are scanned here. For longer ones, calling the server is cheaper. */
-  const SHORT = 48;
+  /** The arguments that HostApi.call() takes itself. */
+  const ARGUMENTS_IN_PLACE = 5;
   const MAX_DEPTH = 100;
   const LEVELS = ['debug', 'verbose', 'notice', 'warning'];
   const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
@@ -101,6 +141,7 @@ export function realm(library: string, hostApi: HostApi): Realm {
 
   /** Null unless the library is loading. */
   let registered: Registered[] | null = null;
+  let functions: Registered[] = [];
   let program: Program;
   let isOver = false;
   let steps = 1;
@@ -123,17 +164,6 @@ export function realm(library: string, hostApi: HostApi): Realm {
   }
   /** A load error whose message is Valkey's, and is reported without a prefix. */
   class Refusal extends Error {}
-
-  /** Replaces exceptions from server functions, which must not reach the library. They can only be stack overflows. */
-  const overflow = () => new RangeError('Maximum call stack size exceeded');
-
-  function ask<Answer>(inside: (...args: never[]) => Answer, ...args: unknown[]): Answer {
-    try {
-      return apply(inside, undefined, args);
-    } catch {
-      throw overflow();
-    }
-  }
 
   function begin(): void {
     isOver = false;
@@ -158,7 +188,7 @@ export function realm(library: string, hostApi: HostApi): Realm {
       if (steps < MAX_STEPS) steps *= 2;
     } else {
       steps = (steps >> 2) + 1;
-      if (!ask(hostApi.tick)) stop();
+      if (!host.tick()) stop();
     }
     lastClockCheck = time;
     return steps;
@@ -174,21 +204,12 @@ export function realm(library: string, hostApi: HostApi): Realm {
 
   // ---------------------------------------------------------------------- bytes and text
 
-  function isShortAscii(text: string): boolean {
-    const { length } = text;
-    if (length > SHORT) return false;
-    for (let i = 0; i < length; i++) if (text.charCodeAt(i) > 127) return false;
-    return true;
-  }
-
-  const bytesOf = (text: string) => (isShortAscii(text) ? text : ask(hostApi.bytesOf, text));
-
-  /** Copies an array into this context. */
-  function copyOf(strings: readonly string[]): string[] {
-    if (strings.length === 1) return [strings[0]!];
-    const copy: string[] = [];
-    for (let i = 0; i < strings.length; i++) copy[i] = strings[i]!;
-    return copy;
+  /** The running function's keys or arguments. */
+  function inputs(first: number, count: number): string[] {
+    if (count === 1) return [host.input(first)];
+    const strings: string[] = [];
+    for (let i = 0; i < count; i++) strings[i] = host.input(first + i);
+    return strings;
   }
 
   /** Converts bytes to a string with one character per byte. */
@@ -200,22 +221,22 @@ export function realm(library: string, hostApi: HostApi): Realm {
     return bytes;
   }
 
-  function nameOf(value: unknown): CommandArgument {
-    return typeof value === 'string' ? (places[value] ?? value) : bytesOrText(value);
+  function nameOf(value: unknown): Argument {
+    return typeof value === 'string' ? (places[value] ?? value) : textOf(value);
   }
 
-  function argumentOf(value: unknown): CommandArgument {
+  function argumentOf(value: unknown): Argument {
     if (typeof value === 'string') {
       if (value === firstKey) return -1;
       return value === firstArgument ? numberOfFirstArgument : value;
     }
-    return typeof value === 'number' && (value & 0x7fffffff) === value ? value : bytesOrText(value);
+    return typeof value === 'number' && (value & 0x7fffffff) === value ? value : textOf(value);
   }
 
   /** Converts a command argument that is not a string. */
-  function bytesOrText(value: unknown): string | Uint8Array {
+  function textOf(value: unknown): string {
     if (typeof value === 'number' || typeof value === 'bigint') return `${value}`;
-    if (value instanceof BytesClass) return value;
+    if (value instanceof BytesClass) return host.textOf(join(value));
     throw new TypeError(`command arguments must be strings, numbers or Uint8Arrays, not ${kindOf(value)}`);
   }
 
@@ -228,91 +249,82 @@ export function realm(library: string, hostApi: HostApi): Realm {
 
   // ---------------------------------------------------------------------- replies as values
 
-  function toValue(reply: ReplyValue): unknown {
-    if (typeof reply !== 'object' || reply === null) return reply;
-    if ('ok' in reply) return reply.ok;
-    if (isArray(reply)) return toValues(reply);
-    if ('err' in reply) return new ReplyError(reply.err);
-    if ('double' in reply) return reply.double;
-    if ('set' in reply) return toValues(reply.set);
-    if ('bigNumber' in reply) return BigInt(reply.bigNumber);
-    if ('verbatim' in reply) return reply.verbatim;
-    const object: Record<string, unknown> = { __proto__: null } as never;
-    for (let i = 0; i + 1 < reply.map.length; i += 2) {
-      object[`${toValue(reply.map[i]!)}`] = toValue(reply.map[i + 1]!);
+  function toValue(reply: Primitive): unknown {
+    if (reply !== undefined) return reply;
+    const shape = host.shape();
+    if (typeof shape === 'string') return new ReplyError(shape);
+    if (shape < 0) {
+      const object: Record<string, unknown> = { __proto__: null } as never;
+      for (let i = -1; i > shape; i--) object[`${toValue(host.next())}`] = toValue(host.next());
+      return object;
     }
-    return object;
-  }
-
-  function toValues(replies: readonly ReplyValue[]): unknown[] {
     const values: unknown[] = [];
-    for (let i = 0; i < replies.length; i++) values[i] = toValue(replies[i]!);
+    for (let i = 0; i < shape; i++) values[i] = toValue(host.next());
     return values;
   }
 
   // ---------------------------------------------------------------------- values as replies
 
-  function pack(value: unknown, depth: number): Packed {
-    switch (typeof value) {
-      case 'string':
-        return bytesOf(value);
-      case 'number':
-        // Adding 0 turns -0 into 0.
-        return isSafeInteger(value) ? value + 0 : ['double', value];
-      case 'boolean':
-        return value;
-      case 'undefined':
-        return null;
-      case 'bigint':
-        return isSafeInteger(Number(value)) ? Number(value) : ['bigNumber', `${value}`];
-      case 'object':
-        return value === null ? null : packObject(value, depth + 1);
-      default:
-        throw new TypeError(`a reply cannot contain ${kindOf(value)}`);
-    }
+  function send(value: unknown, depth: number): void {
+    if (typeof value === 'function' || typeof value === 'symbol')
+      throw new TypeError(`a reply cannot contain ${kindOf(value)}`);
+    if (typeof value === 'object' && value !== null) sendObject(value, depth + 1);
+    else host.result('value', value as Primitive);
   }
 
-  function packObject(value: object, depth: number): Packed {
+  function sendObject(value: object, depth: number): void {
     if (depth > MAX_DEPTH)
       throw new RangeError(`a reply cannot be nested more than ${MAX_DEPTH} levels deep`);
     if (isArray(value)) {
-      const packed: ['array', ...Packed[]] = ['array'];
+      host.result('begin');
       for (let i = 0; i < value.length; i++) {
-        packed[i + 1] = pack(value[i], depth);
+        send(value[i], depth);
         if (i % MAX_STEPS === MAX_STEPS - 1) tick();
       }
-      return packed;
+      host.result('array');
+    } else if (value instanceof ErrorClass) {
+      host.result('err', reasonOf(value));
+    } else if (value instanceof Status) {
+      host.result('ok', `${value.text}`);
+    } else if (value instanceof BytesClass) {
+      host.result('bytes', join(value));
+    } else if (value instanceof SetClass) {
+      host.result('begin');
+      apply(eachOfSet, value, [(member: unknown) => send(member, depth)]);
+      host.result('set');
+    } else {
+      sendMap(value, depth);
     }
-    if (value instanceof ErrorClass) return ['err', reasonOf(value)];
-    if (value instanceof Status) return ['ok', bytesOf(value.text)];
-    if (value instanceof BytesClass) return join(value);
-    if (value instanceof SetClass) {
-      const packed: ['set', ...Packed[]] = ['set'];
-      apply(eachOfSet, value, [(member: unknown) => (packed[packed.length] = pack(member, depth))]);
-      return packed;
-    }
-    const packed: ['map', ...Packed[]] = ['map'];
-    const add = (field: unknown, key: unknown) => {
-      packed[packed.length] = pack(key, depth);
-      packed[packed.length] = pack(field, depth);
-    };
-    if (value instanceof MapClass) {
-      apply(eachOfMap, value, [add]);
-      return packed;
-    }
-    const prototype = getPrototypeOf(value);
-    if (prototype !== objects && prototype !== null) {
-      throw new TypeError(`a reply cannot contain ${kindOf(value)}`);
-    }
-    const names = keysOf(value);
-    for (let i = 0; i < names.length; i++) add((value as Record<string, unknown>)[names[i]!], names[i]);
-    return packed;
   }
 
-  /** Converts a thrown value to the bytes of an error reply, starting with an error code. */
+  function sendMap(value: object, depth: number): void {
+    const add = (field: unknown, key: unknown) => {
+      send(key, depth);
+      send(field, depth);
+    };
+    host.result('begin');
+    if (value instanceof MapClass) {
+      apply(eachOfMap, value, [add]);
+    } else {
+      const prototype = getPrototypeOf(value);
+      if (prototype !== objects && prototype !== null) {
+        throw new TypeError(`a reply cannot contain ${kindOf(value)}`);
+      }
+      const names = keysOf(value);
+      for (let i = 0; i < names.length; i++) add((value as Record<string, unknown>)[names[i]!], names[i]);
+    }
+    host.result('map');
+  }
+
+  /** Converts a thrown value to the text of an error reply, starting with an error code. */
   function reasonOf(thrown: unknown): string {
-    if (thrown instanceof ReplyError) return bytesOf(`${thrown.message}`);
-    return bytesOf(`ERR ${describe(thrown)}`);
+    return thrown instanceof ReplyError ? `${thrown.message}` : `ERR ${describe(thrown)}`;
+  }
+
+  function loadErrorOf(thrown: unknown): string {
+    return thrown instanceof Refusal
+      ? `${thrown.message}`
+      : `Error registering functions: ${describe(thrown)}`;
   }
 
   function describe(thrown: unknown): string {
@@ -326,11 +338,11 @@ export function realm(library: string, hostApi: HostApi): Realm {
   }
 
   /** Returns stringify(thrown), or a fallback text if that conversion throws too. */
-  function safely(stringify: (thrown: unknown) => string, thrown: unknown): string {
+  function safely(stringify: (thrown: unknown) => string, thrown: unknown, prefix: string): string {
     try {
       return stringify(thrown);
     } catch {
-      return 'ERR the function threw a value that cannot be converted to a string';
+      return `${prefix} the function threw a value that cannot be converted to a string`;
     }
   }
 
@@ -341,19 +353,15 @@ export function realm(library: string, hostApi: HostApi): Realm {
     if (argv.length === 0) throw new TypeError('the command name is missing');
     argv[0] = nameOf(argv[0]);
     for (let i = 1; i < argv.length; i++) argv[i] = argumentOf(argv[i]);
-    let reply: ReplyValue;
-    try {
-      reply = callHost(argv as CommandArgument[]);
-    } catch {
-      throw overflow();
-    }
-    return toValue(reply);
+    const all = argv as Argument[];
+    for (let i = ARGUMENTS_IN_PLACE; i < all.length; i++) host.argument(i, all[i]!);
+    return toValue(host.call(all.length, all[0]!, all[1], all[2], all[3], all[4]));
   }
 
   function log(level: unknown, message: unknown): void {
     const index = LEVELS.indexOf(level as string);
     if (index < 0) throw new TypeError(`the log level must be one of ${LEVELS.join(', ')}`);
-    ask(hostApi.log, index, bytesOf(`${message}`));
+    host.log(index, `${message}`);
   }
 
   function registerFunction(...given: unknown[]): void {
@@ -407,7 +415,7 @@ export function realm(library: string, hostApi: HostApi): Realm {
       name,
       callback: callback as Callback,
       flags: `${flags.join(',')}`,
-      description: description === null ? null : bytesOf(description),
+      description,
     };
   }
 
@@ -420,20 +428,17 @@ export function realm(library: string, hostApi: HostApi): Realm {
     tryCall: (...argv: unknown[]) => command(argv),
     log,
     registerFunction,
-    sha1hex(value: unknown): string {
-      const bytes = typeof value === 'string' ? value : bytesOrText(value);
-      return ask(hostApi.sha1hex, typeof bytes === 'string' ? bytesOf(bytes) : join(bytes));
-    },
+    sha1hex: (value: unknown) => host.sha1hex(typeof value === 'string' ? value : textOf(value)),
     status: (text: unknown) => new Status(`${text}`),
     error: (text: unknown) => new ReplyError(`${text}`),
     /** encode() and decode() convert between a string and its bytes. */
     encode(text: unknown): Uint8Array {
-      const bytes = bytesOf(`${text}`);
+      const bytes = host.bytesOf(`${text}`);
       const array = new BytesClass(bytes.length);
       for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
       return array;
     },
-    decode: (bytes: Uint8Array) => ask(hostApi.textOf, join(bytes)),
+    decode: (bytes: Uint8Array) => host.textOf(join(bytes)),
   });
 
   /** Bundled packages expect a console. */
@@ -494,10 +499,10 @@ export function realm(library: string, hostApi: HostApi): Realm {
     Object.defineProperty(owner, name, { value: method, enumerable: false });
   }
   for (const name of ['split', 'match', 'matchAll', 'replace', 'replaceAll']) {
-    bound(String.prototype, name, hostApi.maxParts);
+    bound(String.prototype, name, maxParts);
   }
   // Each JSON value takes at least one character and a separator.
-  bound(JSON, 'parse', 2 * hostApi.maxParts);
+  bound(JSON, 'parse', 2 * maxParts);
 
   Object.preventExtensions(Object.prototype);
   Object.preventExtensions(Array.prototype);
@@ -507,40 +512,50 @@ export function realm(library: string, hostApi: HostApi): Realm {
   const names = keysOf(globalBindings);
   const values = names.map((name) => globalBindings[name]);
 
-  return {
-    names: names.join(','),
-    load(make) {
-      begin();
-      registered = [];
-      try {
-        const noAsync = () => {
-          throw new Error('async functions cannot be called: functions run synchronously');
-        };
-        program = make(tick, at, noAsync, ...values);
-        apply(program.load, undefined, []);
-        return registered.length === 0 ? 'No functions registered' : registered;
-      } catch (error) {
-        if (error instanceof Refusal) return error.message;
-        return `Error registering functions: ${safely(describe, error)}`;
-      } finally {
-        registered = null;
-      }
-    },
-    invoke(callback, keys, args) {
-      begin();
-      firstKey = keys[0];
-      firstArgument = args[0];
-      numberOfFirstArgument = -1 - keys.length;
-      try {
-        const value = program.run(callback, copyOf(keys), copyOf(args));
-        if (typeof value === 'string') return value;
-        const packed = pack(value, 0);
-        return typeof packed === 'string' ? ask(hostApi.textOf, packed) : packed;
-      } catch (error) {
-        return ['err', safely(reasonOf, error)];
-      } finally {
-        firstKey = firstArgument = undefined;
-      }
-    },
-  };
+  function load(wrapper: (...values: unknown[]) => Program): string | null {
+    begin();
+    registered = functions = [];
+    try {
+      const noAsync = () => {
+        throw new Error('async functions cannot be called: functions run synchronously');
+      };
+      program = wrapper(tick, at, noAsync, ...values);
+      apply(program.load, undefined, []);
+    } catch (error) {
+      return safely(loadErrorOf, error, 'Error registering functions:');
+    } finally {
+      registered = null;
+    }
+    for (let i = 0; i < functions.length; i++) {
+      const { name, flags, description } = functions[i]!;
+      host.register(name, flags, description);
+    }
+    return functions.length === 0 ? 'No functions registered' : null;
+  }
+
+  function invoke(index: number, keyCount: number, argumentCount: number): Primitive {
+    begin();
+    const keys = inputs(0, keyCount);
+    const args = inputs(keyCount, argumentCount);
+    firstKey = keys[0];
+    firstArgument = args[0];
+    numberOfFirstArgument = -1 - keyCount;
+    try {
+      const value = program.run(functions[index]!.callback, keys, args);
+      if (typeof value === 'string' || typeof value === 'boolean') return value;
+      if (value === undefined || value === null) return null;
+      // Adding 0 turns -0 into 0.
+      if (isSafeInteger(value)) return (value as number) + 0;
+      send(value, 0);
+    } catch (error) {
+      const reason = safely(reasonOf, error, 'ERR');
+      host.result('discard');
+      host.result('err', reason);
+    } finally {
+      firstKey = firstArgument = undefined;
+    }
+    return undefined;
+  }
+
+  return { names: names.join(','), link: (wrapper) => ({ load: () => load(wrapper), invoke }) };
 }

@@ -3,13 +3,14 @@
  * (../execution.ts).
  */
 
+import type { HasRoom } from '../copies.js';
 import { LuaError } from './value.js';
 
 /** V8's longest string. */
 const MAX_STRING = 2 ** 29 - 24;
 export const UNCHECKED_BYTES = 4 * 1024 * 1024;
 
-let hasRoom: ((bytes: number) => boolean) | undefined;
+let hasRoom: HasRoom | undefined;
 /** The length of the last string that was checked. */
 let checkedLength = 0;
 
@@ -23,8 +24,8 @@ export function outOfMemory(): never {
   throw new LuaError('not enough memory');
 }
 
-export function reserve(bytes: number): void {
-  if (bytes > UNCHECKED_BYTES && hasRoom?.(bytes) === false) outOfMemory();
+export function reserve(bytes: number, outside = 0): void {
+  if (bytes > UNCHECKED_BYTES && hasRoom?.(bytes, outside) === false) outOfMemory();
 }
 
 export function reserveString(length: number): void {

@@ -5,6 +5,7 @@ import { formatDouble, type RespVersion } from '../../base/reply.js';
 import { REDIS_VERSION, VALKEY_VERSION } from '../../base/version.js';
 import { apply } from '../../native/joined.js';
 import type { ReplyValue } from '../../native/scripts.js';
+import { BYTE_COPIES, type HasRoom } from '../copies.js';
 import { reserve } from './allocation.js';
 import { HugeString } from './huge-string.js';
 import { cString } from './lexer.js';
@@ -18,8 +19,7 @@ import type { LuaFunction, LuaValue } from './value.js';
 /** The server operations behind the functions of the `server` table. */
 export interface ScriptCalls {
   readonly call: (...argv: string[]) => ReplyValue;
-  /** Whether the script may allocate this many more bytes. */
-  readonly hasRoom: (bytes: number) => boolean;
+  readonly hasRoom: HasRoom;
   setResp(version: RespVersion): void;
   /** Selects where later writes propagate: 1 for the AOF, 2 for replicas, 3 for both. */
   replicateTo(targets: number): void;
@@ -217,6 +217,6 @@ function commandOf(args: LuaValue[]): string[] | null {
     } else return null;
   }
   // The core copies the arguments.
-  reserve(bytes);
+  reserve(bytes, (BYTE_COPIES - 1) * bytes);
   return args as string[];
 }

@@ -48,6 +48,7 @@ describe('the memory of a running script', () => {
     for (const body of [
       'const all = []; for (;;) all.push(new Array(1e6).fill(0))',
       'let a = [1]; for (;;) a = [...a, ...a]',
+      'let a = [1]; for (let i = 0; i < 60; i++) a = [a, a]; return a',
       'const a = []; for (;;) try { a.push(1) } catch {}',
       "for (const all = []; ; ) all.push(JSON.parse('[' + '1,'.repeat(4e6) + '1]'))",
     ]) {

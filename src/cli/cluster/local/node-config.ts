@@ -15,6 +15,7 @@ import { openAddon } from '../../../native/addon.js';
 const NODE_CONFIG = `# This node's own settings. The parameters in ../cluster.json take precedence.
 appendonly yes
 repl-diskless-sync-delay 0
+js-functions-enabled admin
 `;
 
 export const nameOf = (line: string): string => splitWords(line)?.[0]?.toLowerCase() ?? '';

@@ -1,0 +1,93 @@
+/** Who may load JavaScript, and what the standalone server gives up for it. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { packageRoot } from '../../../src/base/package-root.js';
+import { inContainer } from '../../../src/cli/container.js';
+import { type KvasirSettings, startKvasir } from '../../support/kvasir.js';
+import { type RespArgument, RespError } from '../../support/resp-client.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+const JS = "#!js name=js\nserver.registerFunction('f', () => 1, { flags: ['no-writes'] })";
+const LUA = "#!lua name=lua\nserver.register_function('g', function() return 2 end)";
+
+async function start(options: string[], settings?: KvasirSettings) {
+  const server = await startKvasir(options, settings);
+  onTestFinished(() => server.kill());
+  return { server, client: await server.connect() };
+}
+
+test('with js-functions-enabled admin, only administrators load JavaScript', async () => {
+  const options = [
+    '--js-functions-enabled',
+    'admin',
+    '--appendonly',
+    'yes',
+    '--repl-diskless-sync-delay',
+    '0',
+  ];
+  const [{ server, client }, replica] = await Promise.all([start(options), start(options)]);
+  await replica.client.send('REPLICAOF', '127.0.0.1', server.port);
+  await expect.poll(() => replica.client.send('INFO')).toContain('master_link_status:up');
+  expect(await client.send('FUNCTION', 'LOAD', JS)).toBe('js');
+  const dump = String(await client.send('FUNCTION', 'DUMP'));
+  const attempts: RespArgument[][] = [
+    ['FUNCTION', 'LOAD', 'REPLACE', JS.replace('#!js', '#!JS')],
+    ['FUNCTION', 'RESTORE', dump, 'FLUSH'],
+  ];
+  const user = await server.connect();
+  for (const rules of ['+@write +@scripting +@transaction', '+@all -@dangerous', '+@all -acl']) {
+    await client.send('ACL', 'SETUSER', 'app', 'reset', 'on', '>secret', '~*', ...rules.split(' '));
+    await user.send('AUTH', 'app', 'secret');
+    const inTransaction = (await user.pipeline([['MULTI'], ...attempts, ['EXEC']])).at(-1) as unknown[];
+    for (const reply of [...(await user.pipeline(attempts)), ...inTransaction])
+      expect(reply instanceof RespError && reply.message).toContain('js-functions-enabled is admin');
+    expect(
+      await user.pipeline([
+        ['FUNCTION', 'LOAD', 'REPLACE', LUA],
+        ['FCALL', 'f', 0],
+      ]),
+    ).toEqual(['lua', 1]);
+  }
+  await client.send('ACL', 'SETUSER', 'app', '+acl|setuser');
+  expect(await user.pipeline(attempts)).toEqual(['js', 'OK']);
+  await expect.poll(() => replica.client.send('FCALL_RO', 'f', 0)).toBe(1);
+  await server.restart();
+  expect(await (await server.connect()).send('FCALL', 'f', 0)).toBe(1);
+});
+
+test('the shipped configurations admit only administrators', () => {
+  for (const file of ['deploy/kvasir.conf', 'deploy/kubernetes/cluster/kvasir.conf'])
+    expect(readFileSync(join(packageRoot, file), 'utf8')).toMatch(/^js-functions-enabled admin$/m);
+  expect(inContainer({ options: '' } as never).defaults).toContainEqual(['js-functions-enabled', 'admin']);
+});
+
+test('no object of the standalone server compiles code, but Lua and JavaScript still load', async () => {
+  const probe = join(temporaryDirectory(), 'probe.cjs');
+  writeFileSync(
+    probe,
+    `process.on('SIGWINCH', () => {
+      const samples = [Object, () => {}, async () => {}, function* () {}, async function* () {}];
+      const outcomes = [Function, eval, ...samples.map((sample) => sample.constructor)].map((compile) => {
+        try { compile('1'); return 'compiled' } catch (error) { return error.name }
+      });
+      console.log('probe:', [...new Set(outcomes)].join(), samples[2] instanceof Function);
+    });`,
+  );
+  const { server, client } = await start([], { nodeFlags: ['--require', probe] });
+  process.kill(server.pid, 'SIGWINCH');
+  expect((await server.logged(/probe: (.*)\n/))[1]).toBe('EvalError true');
+  expect(
+    await client.pipeline([
+      ['EVAL', 'return 6 * 7', 0],
+      ['FUNCTION', 'LOAD', JS],
+    ]),
+  ).toEqual([42, 'js']);
+});
+
+test('a library with names that differ only in case can be deleted', async () => {
+  const { client } = await start([]);
+  await client.send('FUNCTION', 'LOAD', `${JS}; server.registerFunction('F', () => 2)`);
+  expect(await client.send('FUNCTION', 'DELETE', 'js')).toBe('OK');
+  expect(await client.send('FCALL', 'f', 0)).toMatchObject({ message: 'ERR Function not found' });
+});

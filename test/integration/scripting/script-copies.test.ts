@@ -1,0 +1,56 @@
+/** A script's results and arguments are charged for every copy, so the server stays within its cgroup's limit. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startKvasir } from '../../support/kvasir.js';
+import { RespError } from '../../support/resp-client.js';
+import { SANITIZED } from '../../support/sanitized.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+const MB = 1 << 20;
+const LIMIT = 320 * MB;
+
+/** A server that believes that it has this limit. Nothing enforces it. */
+async function startLimited() {
+  const directory = temporaryDirectory();
+  const library = join(directory, 'fake-cgroup.so');
+  execFileSync('cc', [
+    '-shared',
+    '-fPIC',
+    join(import.meta.dirname, '../../support/fake-cgroup.c'),
+    '-o',
+    library,
+  ]);
+  writeFileSync(join(directory, 'cgroup'), '0::/\n');
+  writeFileSync(join(directory, 'memory.max'), `${LIMIT}\n`);
+  const server = await startKvasir([], { env: { LD_PRELOAD: library, FAKE_CGROUP: directory } });
+  onTestFinished(() => server.kill());
+  const peak = () =>
+    Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, 'utf8'))![1]) * 1024;
+  return { client: await server.connect(), peak };
+}
+
+const LUA_TABLE = "local s, t = ('x'):rep(2^20), {} for i = 1, ARGV[1] do t[i] = s end";
+const JS_ARRAY = "const t = Array(Number(size)).fill('x'.repeat(2 ** 20));";
+const PROGRAMS = {
+  lua: (body: string) => `server.register_function('f', function(_, ARGV) ${body} end)`,
+  js: (body: string) => `server.registerFunction('f', (_, [size]) => { ${body} })`,
+};
+
+test.skipIf(SANITIZED).each([
+  ['lua', `${LUA_TABLE} return t`],
+  ['lua', "return ('x'):rep(ARGV[1] * 2^20)"],
+  ['lua', `${LUA_TABLE} return server.call('RPUSH', 'list', unpack(t))`],
+  ['js', `${JS_ARRAY} return [[t]]`],
+  ['js', "return 'x'.repeat(size * 2 ** 20)"],
+  ['js', "return ['€'.repeat(size * 2 ** 19)]"],
+  ['js', `${JS_ARRAY} return server.call('RPUSH', 'list', ...t)`],
+] as const)('%s: %s', async (engine, body) => {
+  const { client, peak } = await startLimited();
+  await client.send('FUNCTION', 'LOAD', Buffer.from(`#!${engine} name=lib\n${PROGRAMS[engine](body)}`));
+  const refusal = await client.send('FCALL', 'f', 0, 110);
+  expect(refusal instanceof RespError && refusal.message).toContain('not enough memory');
+  expect(await client.send('FCALL', 'f', 0, 6)).not.toBeInstanceOf(RespError);
+  expect(peak()).toBeLessThan(LIMIT);
+});
