@@ -153,7 +153,9 @@ class Library {
     this.#keys = keys;
     this.#args = args;
     try {
-      const value = this.#api.invoke(index, keys.length, args.length) as ReplyValue | undefined;
+      const value = this.#api.invoke(index, keys.length, args.length, keys[0], args[0]) as
+        | ReplyValue
+        | undefined;
       reply = value === undefined ? this.#result.value : value;
       // A top-level string is text, also if the function has returned bytes.
       if (value === undefined && typeof reply === 'string') reply = this.#textOf(reply);
@@ -184,7 +186,10 @@ class Library {
     return {
       input: (index) =>
         index < this.#keys.length ? this.#keys[index]! : this.#args[index - this.#keys.length]!,
-      call: (count, a, b, c, d, e) => this.#call(count, [a, b!, c!, d!, e!]),
+      call: (count, a, b, c, d, e) =>
+        this.#call(
+          count === 2 ? [a, b!] : count === 3 ? [a, b!, c!] : this.#command(count, [a, b!, c!, d!, e!]),
+        ),
       argument: (index, value) => {
         if (index === ARGUMENTS_IN_PLACE) this.#argv = [];
         this.#argv.push(value);
@@ -219,16 +224,17 @@ class Library {
     };
   }
 
-  #call(count: number, first: CommandArgument[]): Primitive {
+  /** Joins the arguments of HostApi.call() with those that were passed before. */
+  #command(count: number, first: CommandArgument[]): CommandArgument[] {
+    if (count <= ARGUMENTS_IN_PLACE) return first.slice(0, count);
+    const argv = first.concat(this.#argv);
+    this.#argv = [];
+    return argv;
+  }
+
+  #call(argv: CommandArgument[]): Primitive {
     // A stopped function may catch the exception and go on until its next step, but must not write any more.
     if (this.#stop !== null) throw this.#stop.cause;
-    let argv = first;
-    if (count > ARGUMENTS_IN_PLACE) {
-      argv = first.concat(this.#argv);
-      this.#argv = [];
-    } else {
-      while (argv.length > count) argv.pop();
-    }
     let length = 0;
     for (const argument of argv) if (typeof argument === 'string') length += argument.length;
     if (length >= CHECKED_LENGTH) this.#reserveText(argv.filter((argument) => typeof argument === 'string'));

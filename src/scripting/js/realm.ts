@@ -75,7 +75,7 @@ export interface LibraryApi {
    * Calls the function that was registered as number `index`. Returns a string result, a whole number, a boolean or null.
    * After undefined, the result was given to HostApi.result().
    */
-  invoke(index: number, keys: number, args: number): Primitive;
+  invoke(index: number, keys: number, args: number, firstKey?: string, firstArgument?: string): Primitive;
 }
 
 export interface Realm {
@@ -205,8 +205,8 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
   // ---------------------------------------------------------------------- bytes and text
 
   /** The running function's keys or arguments. */
-  function inputs(first: number, count: number): string[] {
-    if (count === 1) return [host.input(first)];
+  function inputs(first: number, count: number, firstValue: string | undefined): string[] {
+    if (count === 1) return [firstValue!];
     const strings: string[] = [];
     for (let i = 0; i < count; i++) strings[i] = host.input(first + i);
     return strings;
@@ -533,12 +533,18 @@ export function realm(library: string, hostApi: HostApi, words: string, maxParts
     return functions.length === 0 ? 'No functions registered' : null;
   }
 
-  function invoke(index: number, keyCount: number, argumentCount: number): Primitive {
+  function invoke(
+    index: number,
+    keyCount: number,
+    argumentCount: number,
+    key?: string,
+    argument?: string,
+  ): Primitive {
     begin();
-    const keys = inputs(0, keyCount);
-    const args = inputs(keyCount, argumentCount);
-    firstKey = keys[0];
-    firstArgument = args[0];
+    const keys = inputs(0, keyCount, key);
+    const args = inputs(keyCount, argumentCount, argument);
+    firstKey = key;
+    firstArgument = argument;
     numberOfFirstArgument = -1 - keyCount;
     try {
       const value = program.run(functions[index]!.callback, keys, args);
