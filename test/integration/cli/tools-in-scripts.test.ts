@@ -98,3 +98,15 @@ test('output that is lost for another reason is an error', async () => {
     stderr: expect.stringMatching(/^Cannot write.*ENOSPC.*\n$/),
   });
 });
+
+test('functions delete can be repeated after it has reached only some primaries', async () => {
+  const [first, second] = await createCluster(2);
+  await second!.client.send(
+    'FUNCTION',
+    'LOAD',
+    "#!lua name=lib\nserver.register_function('f', function() end)",
+  );
+  const remove = () => kvasir('functions', 'delete', 'lib', '-p', first!.server.port).finish();
+  expect(await remove()).toMatchObject({ code: 0, stdout: `${addressOf(second!)}: deleted lib\n` });
+  expect(await remove()).toMatchObject({ code: 1, stderr: expect.stringContaining('Library not found') });
+});

@@ -1,6 +1,18 @@
 import { X509Certificate } from 'node:crypto';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createAuthority, issueCertificate } from '../../../src/cli/cluster/local/certificate.js';
+import { prepareCertificates } from '../../../src/cli/cluster/local/tls.js';
+import { temporaryDirectory } from '../../support/tool-process.js';
+
+test("generated certificates do not overwrite the user's own", async () => {
+  const root = temporaryDirectory();
+  mkdirSync(join(root, 'tls'));
+  writeFileSync(join(root, 'tls/ca.key'), 'mine');
+  await expect(prepareCertificates(root, '127.0.0.1', [])).rejects.toThrow(/would overwrite .*ca\.key/);
+  expect(readdirSync(join(root, 'tls'))).toEqual(['ca.key']);
+});
 
 test.each(['10.1.2.3', '::1', 'fd00:1::', 'fd00::2:3', '1:2:3:4:5:6:7:8'])('a certificate for %s', (ip) => {
   const authority = createAuthority('authority');

@@ -73,11 +73,17 @@ export async function prepareCertificates(
   const authority = createAuthority('Kvasir cluster CA');
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // node.crt comes last, so it exists only if the set is complete.
-  await writeFiles([
+  const generated = [
     ...files('ca', authority),
     ...files('client', issueCertificate(authority, 'Kvasir client')),
     ...files('node', issueCertificate(authority, 'Kvasir node', host)),
-  ]);
+  ];
+  const [existing] = generated.find(([path]) => existsSync(path)) ?? [];
+  if (existing !== undefined)
+    throw new ToolError(
+      `Generating certificates would overwrite ${existing}. Move it away, or give --cacert, --cert and --key.`,
+    );
+  await writeFiles(generated);
 }
 
 /** The supervisor's TLS settings. It connects to the nodes as they connect to each other. */
