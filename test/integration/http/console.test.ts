@@ -76,6 +76,9 @@ describe.skipIf(!executablePath)('console', () => {
     onTestFinished(() => load.end().then(() => load.client.close()));
     load.begin();
     const { page, click, go, see, signIn, move } = await open(httpPort);
+    await go('Cluster');
+    await see('To edit keys, run commands and move slots, sign in');
+    expect(await page.getByRole('button', { name: 'Move slots' }).isDisabled()).toBe(true);
     await click('Sign in');
     await signIn('admin');
     await go('Keys');
@@ -87,6 +90,7 @@ describe.skipIf(!executablePath)('console', () => {
       MARKUP,
       '\\xff\\x00A',
       expect.stringMatching(/^1h/),
+      'Edit',
     ]);
     expect(await page.locator('main img').count()).toBe(0);
 
