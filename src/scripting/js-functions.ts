@@ -2,7 +2,7 @@
 
 import type { RespVersion } from '../base/reply.js';
 import type { ProgramReply } from '../native/scripts.js';
-import type { HasRoom } from './copies.js';
+import { CHECKED_LENGTH, type HasRoom } from './copies.js';
 import { JsEngine, type JsFunction, type JsHost } from './js/engine.js';
 import { LuaError, ScriptStopped } from './lua/value.js';
 import {
@@ -30,7 +30,7 @@ export class JsFunctions implements FunctionEngine {
   constructor(
     private readonly host: JsHost,
     tick: () => void,
-    hasRoom: HasRoom,
+    private readonly hasRoom: HasRoom,
     private readonly access: JsAccess,
   ) {
     this.disabled =
@@ -56,19 +56,26 @@ export class JsFunctions implements FunctionEngine {
         name: one.name,
         description: one.description,
         flags: one.flags,
-        run: (keys, args, resp) => run(one, keys, args, resp),
+        run: (keys, args, resp) => run(one, keys, args, resp, this.hasRoom),
       }),
     );
     return { functions: registered, compiledBytes: CONTEXT_BYTES + source.length };
   }
 }
 
-function run(fn: JsFunction, keys: string[], args: string[], resp: RespVersion): ProgramReply {
+function run(
+  fn: JsFunction,
+  keys: string[],
+  args: string[],
+  resp: RespVersion,
+  hasRoom: HasRoom,
+): ProgramReply {
   try {
     const value = fn.run(keys, args);
-    return typeof value === 'string' || Number.isSafeInteger(value)
-      ? (value as string | number)
-      : { encoded: encodeReplyValue(value, resp) };
+    if (typeof value === 'string' || Number.isSafeInteger(value)) return value as string | number;
+    const encoded = encodeReplyValue(value, resp);
+    // V8 allocates the string's bytes when the core reads it.
+    return encoded.length < CHECKED_LENGTH || hasRoom(encoded.length) ? { encoded } : RESULT_TOO_LARGE;
   } catch (error) {
     if (error instanceof ScriptStopped) return { encoded: `-ERR ${error.message}\r\n` };
     // The encoded result would be longer than V8's longest string.

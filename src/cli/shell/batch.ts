@@ -107,7 +107,11 @@ export class BatchShell {
       return true;
     };
     await new Promise((resolve, reject) => {
-      connection.onClose = reject;
+      connection.onClose = (error) => {
+        // A pending read would keep the process running.
+        process.stdin.destroy();
+        reject(error);
+      };
       Readable.from(withoutByteOrderMark(process.stdin), { objectMode: false })
         .once('end', resolve)
         .once('error', reject)

@@ -84,3 +84,9 @@ test('--eval takes a script with a byte-order mark', async () => {
   writeFileSync(file, utf16('return 42\r\n'));
   expect((await cli('', '--eval', file)).stdout).toBe('42\n');
 });
+
+test('--pipe ends when the server closes the connection, although its input stays open', async () => {
+  const tool = new ToolProcess([...KVASIR, 'cli', '-p', server.port, '--pipe']);
+  tool.child.stdin.write('QUIT\r\n');
+  expect((await tool.exited).code).toBe(1);
+});

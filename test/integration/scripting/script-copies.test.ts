@@ -54,3 +54,14 @@ test.skipIf(SANITIZED).each([
   expect(await client.send('FCALL', 'f', 0, 6)).not.toBeInstanceOf(RespError);
   expect(peak()).toBeLessThan(LIMIT);
 });
+
+test("script-memory-limit counts a JavaScript function's encoded result, and V8's longest string is an error", async () => {
+  const server = await startKvasir(['--script-memory-limit', '32mb']);
+  onTestFinished(() => server.kill());
+  const client = await server.connect();
+  await client.send('FUNCTION', 'LOAD', `#!js name=lib\n${PROGRAMS.js(`${JS_ARRAY} return t`)}`);
+  for (const megabytes of [64, 600])
+    expect(await client.send('FCALL', 'f', 0, megabytes)).toMatchObject({
+      message: 'ERR not enough memory for the result of the script',
+    });
+});
