@@ -173,6 +173,7 @@ class Gathered final : public SnapshotTarget {
     void member(Slice member) override { add(member.str()); }
     void scored(Slice member, double score) override { add(scored_text(member, score)); }
     void path(Slice path, CollectionView /*hash*/) override { add(path.str()); }
+    void vector(const vec::VectorSet& /*set*/, uint32_t id) override { add(std::to_string(id)); }
     void list_node(const ListNodeView& node) override {
       std::string bytes = node.bytes.str();
       if (bytes.size() < node.size) {

@@ -13,6 +13,7 @@ export const BUILT_IN_MODULES: readonly BuiltInModule[] = [
   { name: 'json', version: 10100, group: 'json' },
   { name: 'ReJSON', version: 20600, group: 'json' },
   { name: 'bf', version: 10001, group: 'bloom' },
+  { name: 'vectorset', version: 1, group: 'vector-sets' },
 ];
 
 export function builtInModule(name: string): BuiltInModule | undefined {

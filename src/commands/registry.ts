@@ -48,6 +48,7 @@ import { streamCommands } from './stream.js';
 import { streamGroupsCommands } from './stream-groups.js';
 import { stringCommands } from './string.js';
 import { transactionsCommands } from './transactions.js';
+import { vectorSetCommands } from './vector-set.js';
 
 export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   bitmapCommands,
@@ -63,6 +64,7 @@ export const ALL_GROUPS: readonly CommandGroupSpec[] = [
   jsonCommands,
   listCommands,
   pathHashCommands,
+  vectorSetCommands,
   pubsubCommands,
   scriptingCommands,
   serverCommands,
@@ -225,6 +227,7 @@ const COLLECTIONS: ReadonlySet<CommandGroup> = new Set([
   'json',
   'bloom',
   'pathhash',
+  'vector-sets',
 ]);
 
 function elementOf({ handler }: CommandSpec): number {

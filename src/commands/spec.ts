@@ -121,6 +121,7 @@ export type CommandGroup =
   | 'bitmap'
   | 'json'
   | 'bloom'
+  | 'vector-sets'
   | 'pathhash';
 
 export type BeginSearch =

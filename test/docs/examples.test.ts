@@ -28,21 +28,20 @@ function createProject() {
   return project;
 }
 
-test.each(examples(['README.md', 'docs/embedding.md', 'docs/json.md', 'docs/bloom.md'], 'js'))(
-  '%s: program %i runs and exits',
-  async (_page, _n, text) => {
-    const cwd = createProject();
-    writeFileSync(join(cwd, 'example.mjs'), text);
-    const { stdout } = await promisify(execFile)(process.execPath, ['example.mjs'], {
-      cwd,
-      timeout: WAIT_MS,
-      env: { ...process.env, FORCE_COLOR: '0' },
-    });
-    // A comment after console.log() is the line that it prints, unless it says "for example" or has "...".
-    for (const [, line] of text.matchAll(/console\.log\(.*\); +\/\/ (?!for example|.*\.\.\.)(.*)/g))
-      expect(stdout.split('\n')).toContain(line);
-  },
-);
+test.each(
+  examples(['README.md', 'docs/embedding.md', 'docs/json.md', 'docs/bloom.md', 'docs/vector-sets.md'], 'js'),
+)('%s: program %i runs and exits', async (_page, _n, text) => {
+  const cwd = createProject();
+  writeFileSync(join(cwd, 'example.mjs'), text);
+  const { stdout } = await promisify(execFile)(process.execPath, ['example.mjs'], {
+    cwd,
+    timeout: WAIT_MS,
+    env: { ...process.env, FORCE_COLOR: '0' },
+  });
+  // A comment after console.log() is the line that it prints, unless it says "for example" or has "...".
+  for (const [, line] of text.matchAll(/console\.log\(.*\); +\/\/ (?!for example|.*\.\.\.)(.*)/g))
+    expect(stdout.split('\n')).toContain(line);
+});
 
 test.each(examples(PAGES, 'conf'))('%s: configuration %i loads', (_page, _n, text) => {
   const sources = { arguments: parseArguments(['-']), readStdin: () => text };

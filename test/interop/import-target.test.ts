@@ -100,12 +100,18 @@ describe.skipIf(findRedisServer() === undefined || findValkeyServer() === undefi
       source.client,
       'JSON.SET json $ 1',
       'BF.ADD bloom a',
+      'VADD vectors VALUES 1 1 e',
       'PHSET paths p FIELDS 1 a 1',
       'HSETEX h EX 9000 FIELDS 1 a 1',
     );
     await run(target.client, 'SET own 1');
     const output = await runImport(1, source.address, target.address, '--flush');
-    expect(output.match(/(?<=cannot hold keys such as ')\w+/g)?.sort()).toEqual(['bloom', 'json', 'paths']);
+    expect(output.match(/(?<=cannot hold keys such as ')\w+/g)?.sort()).toEqual([
+      'bloom',
+      'json',
+      'paths',
+      'vectors',
+    ]);
     const old = await startRelay(target.port, (chunk) =>
       chunk.replace('redis_version:7.2', 'redis_version:7.0'),
     );

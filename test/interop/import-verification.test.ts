@@ -59,6 +59,7 @@ const KVASIR_ONLY: Cases = {
   json: ['JSON.SET json $ {"a":[1,2]}', 'JSON.SET json $.a [2,1]'],
   bloom: ['BF.ADD bloom a', 'BF.ADD bloom b'],
   paths: ['PHSET paths p FIELDS 1 a 1', 'PHSET paths p FIELDS 1 a 2'],
+  vectors: ['VADD vectors VALUES 2 1 2 e', 'VADD vectors VALUES 2 1 3 e'],
 };
 
 async function startTarget(kind: ServerKind | 'Kvasir cluster') {

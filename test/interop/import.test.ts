@@ -77,10 +77,10 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
       config,
       '# comment\ndir /nowhere\nloadmodule json.so\nmaxmemory 1gb\nlookahead 8\nhz fast\n',
     );
-    await run(source, 'SET a 1', 'VADD vectors VALUES 2 1 2 e', 'XADD s IDMP p i * a b', 'ACL SETUSER app');
+    await run(source, 'SET a 1', 'ARSET array 0 x', 'XADD s IDMP p i * a b', 'ACL SETUSER app');
     const output = await runImport(1, '--check', '--config', config, from, to);
     expect(output.match(/conf:\d+: \w+/g)).toEqual(['conf:3: loadmodule', 'conf:5: lookahead', 'conf:6: hz']);
-    for (const text of [/'vectors'.*vector set/, /'s'.*XADD IDMP/, /lacks: .*VADD/, /not copied: app/])
+    for (const text of [/'array'.*an array/, /'s'.*XADD IDMP/, /lacks: .*ARSET/, /not copied: app/])
       expect(output).toMatch(text);
     expect(await target.send('DBSIZE')).toBe(0);
   });
@@ -89,9 +89,9 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
     const config = join(redis.directory, 'saved.conf');
     writeFileSync(config, `\ufeffdir "${redis.directory}"\r\ninclude more.conf\r\n`, 'utf16le');
     writeFileSync(join(redis.directory, 'more.conf'), '\ufeffaclfile users.acl\n');
-    writeFileSync(join(redis.directory, 'users.acl'), 'user a on +get\nuser b on +vadd\n');
+    writeFileSync(join(redis.directory, 'users.acl'), 'user a on +get\nuser b on +arset\n');
     const output = await runImport(1, '--check', config);
-    expect(output.match(/\[ERR\].*/g)).toEqual([expect.stringMatching(/users.acl:2.*vadd/)]);
+    expect(output.match(/\[ERR\].*/g)).toEqual([expect.stringMatching(/users.acl:2.*arset/)]);
   });
 
   test('--flush deletes nothing for an AOF base, a stale replica or a library that cannot load', async () => {
@@ -175,7 +175,7 @@ describe.skipIf(findRedisServer() === undefined)('kvasir import', () => {
       'RENAME a c',
       'RPUSH a 1',
       'SET b 1',
-      'VADD v VALUES 1 1 e',
+      'ARSET v 0 x',
     );
     expect((await tool.finish()).match(/(?<=Skipped: Key ')\w/g)?.sort()).toEqual(['a', 'b', 'c', 's', 'v']);
     await run(source, 'DEL s c v');

@@ -14,7 +14,6 @@ const OPTIONS = ['--repl-diskless-sync-delay', '0', '--enable-debug-command', 'y
 const EVERY_KIND = KINDS.flatMap((_, n) => keyCommands(n));
 const UNSUPPORTED = [
   ['array', 'an array', 'ARINSERT array a-longer-string 12 1.5 ab'],
-  ['vectors', 'a vector set', 'VADD vectors VALUES 2 1 2 e'],
   ['idmp', 'a stream with idempotent producers', 'XADD idmp IDMP p i * a b'],
   [
     'nack',
@@ -142,13 +141,13 @@ describe.skipIf(findRedisServer() === undefined)("Redis's RDB", () => {
   test.each(['disabled', 'swapdb', 'flush-before-load'])(
     'a replica survives a refused sync with repl-diskless-load %s',
     async (mode) => {
-      await run(source, ...EVERY_KIND, 'VADD secret VALUES 2 1 2 e');
+      await run(source, ...EVERY_KIND, 'ARSET secret 0 x');
       await run(target, `CONFIG SET repl-diskless-load ${mode}`, 'SET own 1', 'SAVE');
       const file = readFileSync(join(kvasir.directory, 'dump.rdb'));
       await run(target, ['REPLICAOF', '127.0.0.1', redis.port]);
       await expect
         .poll(() => infoField(target, 'replica_sync_error'))
-        .toMatch("Key 'secret' in database 0 holds a vector set");
+        .toMatch("Key 'secret' in database 0 holds an array");
       await expect.poll(() => target.send('KEYS', '*')).toEqual(mode === 'flush-before-load' ? [] : ['own']);
       expect(readFileSync(join(kvasir.directory, 'dump.rdb'))).toEqual(file);
       expect(kvasir.log).not.toContain('secret');

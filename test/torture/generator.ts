@@ -18,6 +18,7 @@ import { cacheTraffic, hugeValues, jsonGrowth, largeCollections, otherWrites } f
 import type { Call, Namespace, Operation } from './operation.js';
 import { pathHashes } from './path-hash-grammar.js';
 import { recentAdditions } from './recent-grammar.js';
+import { vectorSets } from './vector-set-grammar.js';
 
 const table = new CommandTable();
 const isWrite = (command: Command): boolean => (command.flags & COMMAND_FLAG.write) !== 0;
@@ -72,7 +73,7 @@ export class Generator {
     this.#groups = [
       ...data,
       ...(profile.withoutRedis ? [] : [redisAdditions, recentAdditions]),
-      ...(profile.withoutModules ? [] : [json, jsonGrowth, bloom, pathHashes]),
+      ...(profile.withoutModules ? [] : [json, jsonGrowth, bloom, pathHashes, vectorSets]),
       otherWrites(templates),
       ...(profile.cache ? [cacheTraffic] : []),
     ];

@@ -83,6 +83,15 @@ async function readValue(client: RespClient, key: string, type: string): Promise
       const pairs = (hash: string[]) => hash.flatMap((item, i) => (i % 2 ? [] : `${item}=${hash[i + 1]}`));
       return { paths, fields: hashes.map((hash) => JSON.stringify(pairs(hash).sort())) };
     }
+    case 'vectorset': {
+      const elements = await list(['VRANGE', key, '-', '+']);
+      const each = async (...[command, ...options]: string[]) =>
+        (await Promise.all(elements.map((name) => list([command!, key, name, ...options])))).map((reply) =>
+          JSON.stringify(reply),
+        );
+      const [vectors, attributes] = await Promise.all([each('VEMB', 'RAW'), each('VGETATTR')]);
+      return { elements, vectors, attributes };
+    }
     case 'ReJSON-RL':
       return { text: await list(['JSON.MGET', key, '.']) };
     case 'bloomfltr':

@@ -9,6 +9,7 @@
 #include "datatypes/set/descriptor.h"
 #include "datatypes/stream/descriptor.h"
 #include "datatypes/string/descriptor.h"
+#include "datatypes/vector_set/descriptor.h"
 #include "datatypes/zset/descriptor.h"
 
 namespace kvasir {
@@ -39,6 +40,7 @@ constinit const std::array<TypeDescriptor, kMaxTypes> kTypeRegistry = index_by_i
     kValkeyBloomType,
     kRedisBloomType,
     kPathHashType,
+    kVectorSetType,
 });
 
 }  // namespace kvasir

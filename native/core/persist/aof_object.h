@@ -4,7 +4,7 @@
 //   string  SET                     list  RPUSH      set  SADD      sorted set  ZADD
 //   hash    HSETEX key PXAT ms FIELDS 1 field value for each field with a deadline, then HMSET
 //   stream  the groups, XADD for each entry (or XADD MAXLEN 0 for none), XSETID
-//   path hash  PHSET
+//   path hash  PHSET                vector set  VLOAD for each element
 //   key with a deadline: PEXPIREAT at the end
 //
 // A pending entry can outlive its message, but XCLAIM FORCE needs the message. So each group is built first,

@@ -1,5 +1,7 @@
 #include "persist/aof_pieces.h"
 
+#include <utility>
+
 #include "base/lzf.h"
 #include "base/numbers.h"
 #include "persist/element_codec.h"
@@ -79,6 +81,12 @@ void AofPieces::scored(Slice member, double score) {
 void AofPieces::path(Slice path, CollectionView hash) {
   AofCommands out = out_.commands(db_);
   aof_write_path(out, key_, path, hash);
+  out_.done();
+}
+
+void AofPieces::vector(const vec::VectorSet& set, uint32_t id) {
+  AofCommands out = out_.commands(db_);
+  aof_write_vector(out, key_, set, id, std::exchange(first_vector_, false));
   out_.done();
 }
 

@@ -29,6 +29,7 @@ class AofPieces final : public CollectionSink {
   void member(Slice member) override;
   void scored(Slice member, double score) override;
   void path(Slice path, CollectionView hash) override;
+  void vector(const vec::VectorSet& set, uint32_t id) override;
   void list_node(const ListNodeView& node) override;
   void stream_node(const StreamId& id, const ListpackView& entries) override;
   [[nodiscard]] bool wants_groups_first() const override { return true; }
@@ -52,8 +53,9 @@ class AofPieces final : public CollectionSink {
   const int db_;
   const std::string key_;
   const AofAddCommand add_;
-  std::string items_;      // the arguments collected for the next add_ command
-  size_t count_ = 0;       // items in items_
+  std::string items_;  // the arguments collected for the next add_ command
+  size_t count_ = 0;   // items in items_
+  bool first_vector_ = true;
   std::string trailer_;    // the last commands: a stream's counters, the key's deadline
   std::string group_;      // name of the current consumer group
   SnapshotCharge charge_;  // for items_

@@ -29,6 +29,11 @@ void aof_write_dated_field(AofCommands& out, Slice key, Slice field, const HashV
 void rdb_save_path(RdbWriter& out, Slice path, CollectionView hash);
 void aof_write_path(AofCommands& out, Slice key, Slice path, CollectionView hash);
 
+// --- Vector sets ---
+// One element with its links. first: no element of the set has been written yet.
+void rdb_save_vector(ModuleWriter& out, const vec::VectorSet& set, uint32_t id);
+void aof_write_vector(AofCommands& out, Slice key, const vec::VectorSet& set, uint32_t id, bool first);
+
 // --- Streams ---
 // One node (nodes follow the node count), and the stream's metadata, which follows the last node.
 void rdb_save_node(RdbWriter& out, const StreamId& id, const ListpackView& entries);

@@ -76,6 +76,8 @@ struct ModuleCodec {
   void (&save)(ModuleWriter& out, CollectionView c);
   // On success the caller owns *c.
   bool (&load)(ModuleReader& in, Collection* c);
+  // For a type that is saved in pieces: the parts before its elements.
+  void (*save_head)(ModuleWriter& out, CollectionView c) = nullptr;
 };
 
 }  // namespace kvasir

@@ -64,9 +64,10 @@ RdbLoaded load_module_value(RdbInput& in, Type* type, Collection* c) {
   ModuleReader parts(in, rdb_module_version(id));
   if (!found->codec->module->load(parts, c)) return RdbLoaded::kCorrupt;
   *type = found->id;
-  if (parts.end()) return RdbLoaded::kOk;
+  const bool ended = parts.end();
+  if (ended && (found->ops->size == nullptr || found->ops->size(*c) > 0)) return RdbLoaded::kOk;
   found->ops->destroy(*c);
-  return RdbLoaded::kCorrupt;
+  return ended ? RdbLoaded::kEmpty : RdbLoaded::kCorrupt;
 }
 
 void save_collection(RdbWriter& out, Type type, CollectionView c) {

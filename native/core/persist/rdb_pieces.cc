@@ -16,9 +16,16 @@ RdbPieces::~RdbPieces() {
 }
 
 void RdbPieces::begin(const Entry& e, size_t elements) {
-  out().length(elements);
   const CollectionView c = e.collection();
   const TypeCodec& type = *codec_of(e.type());
+  RdbWriter to = out();
+  module_ = type.module != nullptr;
+  if (module_) {
+    to.length(rdb_module_id(type_name(e.type()), type.module->versions.front()));
+    ModuleWriter parts(to);
+    return type.module->save_head(parts, c);
+  }
+  to.length(elements);
   dated_ = type.rdb_type(c) == RdbType::kHash2;
   if (type.rdb_save_metadata != nullptr) {
     RdbWriter numbers(&numbers_, compress_);
@@ -58,6 +65,12 @@ void RdbPieces::scored(Slice member, double score) {
 void RdbPieces::path(Slice path, CollectionView hash) {
   RdbWriter to = out();
   rdb_save_path(to, path, hash);
+}
+
+void RdbPieces::vector(const vec::VectorSet& set, uint32_t id) {
+  RdbWriter to = out();
+  ModuleWriter parts(to);
+  rdb_save_vector(parts, set, id);
 }
 
 void RdbPieces::list_node(const ListNodeView& node) {
@@ -101,6 +114,10 @@ void RdbPieces::consumer_pending(const StreamId& id) {
 }
 
 void RdbPieces::end() {
+  if (module_) {
+    RdbWriter to = out();
+    ModuleWriter(to).end();
+  }
   ended_ = true;
   waiting_.push_back(std::move(chunk_));
   chunk = nullptr;

@@ -50,6 +50,7 @@ class RdbPieces final : public CollectionSink, private ChunkSink {
   void member(Slice member) override;
   void scored(Slice member, double score) override;
   void path(Slice path, CollectionView hash) override;
+  void vector(const vec::VectorSet& set, uint32_t id) override;
   void list_node(const ListNodeView& node) override;
   void stream_node(const StreamId& id, const ListpackView& entries) override;
   void groups(size_t n) override;
@@ -65,8 +66,9 @@ class RdbPieces final : public CollectionSink, private ChunkSink {
 
   RdbRecords& records_;
   const bool compress_;
-  bool dated_ = false;  // a hash with expiring fields
-  bool going_ = false;  // go() was called
+  bool dated_ = false;   // a hash with expiring fields
+  bool module_ = false;  // a module value, which has an end tag
+  bool going_ = false;   // go() was called
   bool ended_ = false;
   std::string numbers_;  // stream metadata, which follows the nodes
   std::vector<std::unique_ptr<Chunk>> waiting_;

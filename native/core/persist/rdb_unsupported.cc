@@ -55,10 +55,9 @@ bool rdb_skip_module_parts(RdbInput& in) {
 
 bool rdb_skip_module_value(RdbInput& in, uint64_t id, bool known_name) {
   const std::string name = rdb_module_name(id);
-  const std::string what = name == "vectorset" ? "a vector set" : "a module value";
   const std::string version =
       known_name ? ", encoding version " + std::to_string(rdb_module_version(id)) : "";
-  in.set_unsupported(what + " (type '" + name + "'" + version + ")", kDeleteKeyRemedy);
+  in.set_unsupported("a module value (type '" + name + "'" + version + ")", kDeleteKeyRemedy);
   return rdb_skip_module_parts(in);
 }
 

@@ -1,8 +1,8 @@
 // Dot products and distances of vectors, one set per instruction set (simd/kernels.h).
 //
 // All sets give the same bits. Component i of a float vector is added to partial sum i % 32, with the product
-// rounded first, and the partial sums are folded in halves. Components are little-endian and finite, and need
-// no alignment.
+// rounded first (-ffp-contract=off), and the partial sums are folded in halves. Components are little-endian
+// and finite, and need no alignment.
 #pragma once
 
 #include <cstddef>
@@ -22,18 +22,5 @@ struct DistanceKernels {
   // The number of bits that differ in n words of 64 bits.
   uint64_t (*hamming)(const uint8_t* a, const uint8_t* b, size_t n);
 };
-
-// Keeps the compiler from fusing a product with the addition that follows, which only some CPUs can do.
-template <class T>
-[[gnu::always_inline]] inline T unfused(T product) {
-#if defined(__x86_64__)
-  asm("" : "+x"(product));
-#elif defined(__aarch64__)
-  asm("" : "+w"(product));
-#else
-  asm("" : "+m"(product));
-#endif
-  return product;
-}
 
 }  // namespace kvasir::simd

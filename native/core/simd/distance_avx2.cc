@@ -13,12 +13,6 @@ using Floats = float __attribute__((vector_size(32)));
 using Sums = int32_t __attribute__((vector_size(32)));
 using Words = int16_t __attribute__((vector_size(32)));
 
-KVASIR_TARGET inline Floats multiply(Floats a, Floats b) {
-  Floats product = a * b;
-  asm("" : "+x"(product));  // as unfused(), which is compiled without these registers
-  return product;
-}
-
 KVASIR_TARGET inline __m128i load_half(const uint8_t* p) {
   return _mm_loadu_si128(reinterpret_cast<const __m128i*>(p));
 }

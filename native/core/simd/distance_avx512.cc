@@ -13,12 +13,6 @@ using Floats = float __attribute__((vector_size(64)));
 using Sums = int32_t __attribute__((vector_size(64)));
 using Words = int16_t __attribute__((vector_size(64)));
 
-KVASIR_TARGET inline Floats multiply(Floats a, Floats b) {
-  Floats product = a * b;
-  asm("" : "+x"(product));  // as unfused(), which is compiled without these registers
-  return product;
-}
-
 KVASIR_TARGET inline __m256i load_half(const uint8_t* p) {
   return _mm256_loadu_si256(reinterpret_cast<const __m256i*>(p));
 }

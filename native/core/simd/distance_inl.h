@@ -4,7 +4,6 @@
 //
 //   KVASIR_TARGET                   the attribute that enables its instructions
 //   Floats, Sums, Words             registers of floats, of 32-bit integers and of 16-bit integers
-//   multiply(a, b)                  a product of Floats that is not fused with an addition
 //   load_float16(p), load_bfloat16(p), load_int8(p), load_uint8(p)
 //   multiply_add(sums, a, b)        adds two products of Words to each sum
 #pragma once
@@ -27,7 +26,7 @@ KVASIR_TARGET inline Floats load_float32(const uint8_t* p) {
 
 template <bool kDifference>
 KVASIR_TARGET inline Floats term(Floats a, Floats b) {
-  return kDifference ? multiply(a - b, a - b) : multiply(a, b);
+  return kDifference ? (a - b) * (a - b) : a * b;
 }
 
 template <Floats (*kLoad)(const uint8_t*), size_t kSize, bool kDifference>

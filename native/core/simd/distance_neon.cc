@@ -13,7 +13,6 @@ using Floats = float32x4_t;
 using Sums = int32x4_t;
 using Words = int16x8_t;
 
-inline Floats multiply(Floats a, Floats b) { return unfused(vmulq_f32(a, b)); }
 inline Floats load_float16(const uint8_t* p) { return vcvt_f32_f16(vreinterpret_f16_u8(vld1_u8(p))); }
 inline Floats load_bfloat16(const uint8_t* p) {
   return vreinterpretq_f32_u32(vshll_n_u16(vreinterpret_u16_u8(vld1_u8(p)), 16));

@@ -13,8 +13,6 @@ using Bits = uint32_t __attribute__((vector_size(16)));
 using Sums = int32_t __attribute__((vector_size(16)));
 using Words = int16_t __attribute__((vector_size(16)));
 
-inline Floats multiply(Floats a, Floats b) { return unfused(a * b); }
-
 inline Bits load_halves(const uint8_t* p) {
   uint16_t h[4];
   memcpy(h, p, sizeof h);

@@ -43,6 +43,9 @@ class ListpackView;
 struct CollectionView;
 struct ListNodeView;
 struct StreamId;
+namespace vec {
+class VectorSet;
+}
 
 // Receives a walk's output. A sink must not keep references to its arguments, but may retain a StrBuf.
 class CollectionSink {
@@ -53,6 +56,7 @@ class CollectionSink {
   virtual void member(Slice member) = 0;
   virtual void scored(Slice member, double score) = 0;
   virtual void path(Slice path, CollectionView hash) = 0;
+  virtual void vector(const vec::VectorSet& set, uint32_t id) = 0;
   virtual void list_node(const ListNodeView& node) = 0;
   virtual void stream_node(const StreamId& id, const ListpackView& entries) = 0;
   // Called after a stream's nodes: the group count, then each group with its pending entries and its

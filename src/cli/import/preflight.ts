@@ -178,10 +178,10 @@ async function* serverWarnings(source: Deployment, target: Deployment | null): A
       yield `Commands from the AOF or a primary that failed on ${shard.name}: ${failed}. Its log says what is missing, such as the IDs of XADD IDMP.`;
   }
 
-  // Every Redis 8 has vectorset built in, and every Valkey 9.1 has lua.
+  // Every Valkey 9.1 has lua built in.
   const modules = (await from.list(['MODULE', 'LIST']))
     .map((fields) => text((fields as Reply[])[1]))
-    .filter((name) => name !== 'vectorset' && name !== 'lua' && !builtInModule(name));
+    .filter((name) => name !== 'lua' && !builtInModule(name));
   if (modules.length > 0) yield `Modules and their indexes do not carry over: ${modules.join(', ')}.`;
 
   const functions = await from.request(['FUNCTION', 'LIST']);

@@ -15,7 +15,14 @@ export type Source = string | Deployment;
 
 /** Types whose support on the target can be checked without reading the value. */
 const PLAIN_TYPES = new Set(['string', 'list', 'set', 'zset', 'hash']);
-const OTHER_SUPPORTED_TYPES = new Set(['stream', 'ReJSON-RL', 'MBbloom--', 'bloomfltr', 'pathhash']);
+const OTHER_SUPPORTED_TYPES = new Set([
+  'stream',
+  'ReJSON-RL',
+  'MBbloom--',
+  'bloomfltr',
+  'pathhash',
+  'vectorset',
+]);
 const NO_DATA = Buffer.alloc(0);
 
 /** Without `payloads`, the records of keys may lack data and deadline, and no key counts as accessed. */

@@ -32,6 +32,7 @@ export interface Coverage {
 const NEVER_COMPARED = [
   "streams' counters, delivery times and consumers without pending entries",
   'the order of members and the spelling of numbers in JSON',
+  'the links of vector sets',
 ];
 
 export class Verifier {

@@ -18,6 +18,7 @@ const TYPES = {
   zset: 'Sorted sets',
   stream: 'Streams',
   pathhash: 'Path hashes',
+  vectorset: 'Vector sets',
   'ReJSON-RL': 'JSON',
   bloomfltr: 'Bloom filters',
   'MBbloom--': 'Bloom filters from Redis',

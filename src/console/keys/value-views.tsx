@@ -51,6 +51,11 @@ const COLUMNS: Readonly<Record<string, Column<ValueRow>[]>> = {
     { title: 'Path', kind: 'data', cell: ({ label }) => <ExcerptText {...label!} /> },
     { title: 'Fields, up to 20', kind: 'data', cell: streamFields },
   ],
+  vectorset: [
+    { title: 'Element', kind: 'data', cell: ({ label }) => <ExcerptText {...label!} /> },
+    valueColumn('Attributes'),
+    { title: 'Vector', kind: 'data', cell: ({ values }) => <ExcerptText {...values[1]!} /> },
+  ],
   'ReJSON-RL': [
     { title: 'Member or index', kind: 'data', cell: ({ label }) => <ExcerptText {...label!} /> },
     valueColumn('JSON'),

@@ -10,6 +10,7 @@ import { excerpt, openKey } from './keys.js';
 const STRING_PAGE_BYTES = 16_000;
 const PAGE_ROWS = 100;
 const PATH_FIELDS = 20;
+const VECTOR_NUMBERS = 8;
 const MAX_GROUPS = 100;
 /** A page of large elements has fewer rows, to stay near this size. */
 const PAGE_BYTES = 2 ** 20;
@@ -149,6 +150,23 @@ async function readPathHash({ node, key, cursor, count }: PageRequest): Promise<
   return { rows: await Promise.all(rows), next: nextCursor(next) };
 }
 
+/** A row has an element, its attributes and the start of its vector. The cursor is a start of VRANGE. */
+async function readVectorSet({ node, key, cursor, count }: PageRequest): Promise<Rows> {
+  const names = listOf(await node.ask(['VRANGE', key, cursor || '-', '+', count + 1])).map(String);
+  const rows = names.slice(0, count).map(async (name) => {
+    const [attributes, vector] = await Promise.all([
+      node.ask(['VGETATTR', key, name]),
+      node.ask(['VEMB', key, name]),
+    ]);
+    // The element may have been removed meanwhile.
+    const numbers = listOf(vector ?? []);
+    const shown = numbers.slice(0, VECTOR_NUMBERS).map((number) => Number(Number(number).toPrecision(4)));
+    const text = `${shown.join(', ')}${numbers.length > shown.length ? ', ...' : ''}`;
+    return { label: excerpt(name), values: [excerpt(attributes ?? ''), excerpt(text)] };
+  });
+  return { rows: await Promise.all(rows), next: names.length > count ? `[${names[count]}` : null };
+}
+
 interface Reader {
   length(node: Connection, key: Bytes): Promise<unknown>;
   read(request: PageRequest): Promise<Rows>;
@@ -167,6 +185,7 @@ const READERS = new Map<string, Reader>([
   ['hash', { length: lengthBy('HLEN'), read: readHash }],
   ['stream', { length: lengthBy('XLEN'), read: readStream }],
   ['pathhash', { length: lengthBy('PHPATHCOUNT'), read: readPathHash }],
+  ['vectorset', { length: lengthBy('VCARD'), read: readVectorSet }],
   ['ReJSON-RL', { length: jsonLength, read: readJson }],
   ['bloomfltr', { length: lengthBy('BF.CARD'), read: readBloom }],
   ['MBbloom--', { length: lengthBy('BF.CARD'), read: readBloom }],

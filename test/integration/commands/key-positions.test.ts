@@ -16,11 +16,12 @@ import type { RespClient } from '../../support/resp-client.js';
 
 const UNTOUCHED = 100;
 const LFU = ['--maxmemory-policy', 'allkeys-lfu', '--lfu-log-factor', '0', '--lfu-decay-time', '0'];
-/** By ACL category, the commands that create a key of its type. */
+/** By ACL category or command group, the commands that create a key of its type. */
 const SAMPLES: Record<string, string> = {
   json: 'JSON.SET sample $ [1]',
   bloom: 'BF.ADD sample 1',
   pathhash: 'PHSET sample a FIELDS 1 a 1',
+  'vector-sets': 'VADD sample VALUES 1 1 a',
   geo: 'GEOADD sample 1 1 member',
   stream: 'XADD sample 1-1 field value',
   sortedset: 'ZADD sample 1 member',
@@ -90,7 +91,8 @@ async function drive(
   const random = new Random(1);
   const touching = new Set<string>();
   for (const command of driven) {
-    const category = Object.keys(SAMPLES).find((one) => command.spec.categories?.includes(one)) ?? 'string';
+    const kinds: readonly string[] = command.spec.categories ?? [command.group];
+    const category = Object.keys(SAMPLES).find((one) => kinds.includes(one)) ?? 'string';
     const hasOptionKeys = /^(sort|georadius|georadiusbymember|xread|xreadgroup|migrate)$/.test(
       command.fullName,
     );

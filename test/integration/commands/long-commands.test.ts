@@ -32,6 +32,7 @@ const FILL: Record<string, string> = {
   zset: "server.call('ZADD', k, i, 'member ' .. i)",
   stream: "server.call('XADD', k, i .. '-1', 'field', i)",
   paths: "server.call('PHSET', k, i, 'FIELDS', 1, 'field', i)",
+  vectors: "server.call('VADD', k, 'VALUES', 2, i % 89, i % 97, i, 'EF', 1, 'M', 4, 'SETATTR', '{}')",
   keys: "server.call('SET', k .. i, i)",
 };
 const fill = (type: string, size: number, key = type): Command => [
@@ -60,7 +61,9 @@ const LONG: [type: string, command: string][] = [
   ['stream', 'XTRIM stream MINID 5850'],
   ['paths', 'PHPATHSCAN paths 0 COUNT 5000'],
   ['paths', 'PHPATHDEL paths 1 WITHSUBPATHS'],
-  ...['hash', 'set', 'list', 'zset', 'stream', 'paths'].flatMap((type): [string, string][] => [
+  ['vectors', 'VSIM vectors ELE 1 COUNT 5000 FILTER 1'],
+  ['vectors', 'VRANGE vectors - +'],
+  ...['hash', 'set', 'list', 'zset', 'stream', 'paths', 'vectors'].flatMap((type): [string, string][] => [
     [type, `COPY ${type} copy`],
     [type, `DUMP ${type}`],
   ]),

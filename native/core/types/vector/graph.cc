@@ -192,10 +192,9 @@ void Graph::restore_links(Id id, std::span<const std::vector<Id>> layers) {
   resize_links(id, size);
   uint32_t* count = tail(id).links + 1;
   uint32_t* place = count + layers.size();
-  // Few graphs exceed their capacity at all. The limit keeps checking a damaged one from taking long.
-  const size_t most = 2 * capacity(0);
+
   for (const std::vector<Id>& ids : layers) {
-    *count = static_cast<uint32_t>(std::min(ids.size(), most));
+    *count = static_cast<uint32_t>(std::min(ids.size(), most_restored_links()));
     dropped_links_ += ids.size() - *count;
     place = std::copy_n(ids.begin(), *count++, place);
   }
@@ -230,6 +229,21 @@ bool Graph::finish_restore(size_t budget) {
   }
   restore_cursor_ = kNoId;
   return true;
+}
+
+void Graph::link_to(Id id, std::span<const std::vector<Id>> layers) {
+  CHECK(degree_ != 0 && !layers.empty() && layers.size() <= kMaxLayers);
+  give_layers(id, static_cast<unsigned>(layers.size()));
+  for (unsigned layer = 0; layer < layers.size(); layer++) {
+    const auto has_room = [&](Id node) { return links(node, layer).size() < most_restored_links(); };
+    for (const Id to : layers[layer]) {
+      if (to == id || layer >= this->layers(to) || !has_room(id) || !has_room(to) || linked(id, layer, to))
+        continue;
+      append_link(id, layer, to);
+      append_link(to, layer, id);
+    }
+  }
+  if (layers.size() > height()) entry_ = id;
 }
 
 bool Graph::defrag(size_t* cursor, Relocator& relocator) {

@@ -67,6 +67,8 @@ class Graph {
 
   [[nodiscard]] const Space& space() const { return space_; }
   [[nodiscard]] size_t degree() const { return degree_; }
+  // The most links that a node has in a layer, unless the graph would otherwise come apart.
+  [[nodiscard]] size_t capacity(unsigned layer) const { return layer == 0 ? 2 * degree_ : degree_; }
   [[nodiscard]] size_t size() const { return nodes_.size(); }
   [[nodiscard]] size_t pending() const { return pending_.size(); }
   // Allocated bytes, all of which count in used_memory. O(1).
@@ -76,6 +78,8 @@ class Graph {
   [[nodiscard]] bool contains(Id id) const { return nodes_.find(id) != nullptr; }
   // The lowest id from `from` on that is in the graph, or kNoId.
   [[nodiscard]] Id next(Id from) const { return nodes_.next(from); }
+  // The highest id plus 1.
+  [[nodiscard]] size_t id_limit() const { return nodes_.end(); }
   // The lowest id that is not in the graph.
   [[nodiscard]] Id unused_id() const { return nodes_.first_unused(); }
   // The stored form. Valid until the id is removed or defrag() runs.
@@ -108,8 +112,8 @@ class Graph {
   // The number of layers in the graph.
   [[nodiscard]] unsigned height() const { return entry_ == kNoId ? 0 : layers(entry_); }
 
-  // Loading: add() vectors and restore_links() of any of them, in any order, then call finish_restore() until
-  // it returns true. No other change or search may come in between.
+  // Loading links that may be out of date: add() vectors and restore_links() of any of them, in any order,
+  // then call finish_restore() until it returns true. No other change or search may come in between.
   //
   // Gives a pending node from 1 to kMaxLayers layers. The links need not be valid.
   void restore_links(Id id, std::span<const std::vector<Id>> layers);
@@ -118,6 +122,11 @@ class Graph {
   bool finish_restore(size_t budget = SIZE_MAX);
   // The links that finish_restore() has dropped.
   [[nodiscard]] size_t dropped_links() const { return dropped_links_; }
+
+  // Loads a graph that was saved at one moment, which stays usable throughout: gives a pending node from 1 to
+  // kMaxLayers layers, and links it with those of the nodes that have that layer. A saved link is thus made
+  // when its second end arrives.
+  void link_to(Id id, std::span<const std::vector<Id>> layers);
 
   // Relocates a bounded number of allocations. `cursor` starts at 0. Returns false after the last.
   bool defrag(size_t* cursor, Relocator& relocator);
@@ -148,9 +157,11 @@ class Graph {
   // Takes a node out of pending_, and gives it empty layers.
   void give_layers(Id id, unsigned count);
 
+  // Few graphs exceed their capacity at all. The limit keeps a damaged one from being slow.
+  [[nodiscard]] size_t most_restored_links() const { return 2 * capacity(0); }
   [[nodiscard]] bool same_vector(Id a, Id b) const;
   [[nodiscard]] bool linked(Id from, unsigned layer, Id to) const;
-  [[nodiscard]] size_t capacity(unsigned layer) const { return layer == 0 ? 2 * degree_ : degree_; }
+
   [[nodiscard]] Id successor_of_entry() const;
 
   Space space_;

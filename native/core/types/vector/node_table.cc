@@ -18,6 +18,8 @@ Id NodeTable::next(size_t from) const {
   return kNoId;
 }
 
+size_t NodeTable::end() const { return pages_.empty() ? 0 : limit() - std::countl_zero(pages_.back().used); }
+
 Id NodeTable::first_unused() const {
   while (full_pages_ < pages_.size() && ~pages_[full_pages_].used == 0) full_pages_++;
   const int within = full_pages_ < pages_.size() ? std::countr_one(pages_[full_pages_].used) : 0;

@@ -34,6 +34,8 @@ class NodeTable {
   }
   [[nodiscard]] uint8_t** slot(Id id) const { return &pages_[id / kPageIds].nodes[id % kPageIds]; }
   [[nodiscard]] Id next(size_t from) const;
+  // The highest id plus 1.
+  [[nodiscard]] size_t end() const;
   [[nodiscard]] Id first_unused() const;
 
   void insert(Id id, uint8_t* node);

@@ -57,13 +57,6 @@ T component_at(const uint8_t* components, size_t i) {
   return value;
 }
 
-// The square of a float is exact as a double, so fusing it with the addition changes nothing.
-double euclidean_length(std::span<const float> values) {
-  double sum = 0;
-  for (const float value : values) sum += double{value} * value;
-  return std::sqrt(sum);
-}
-
 float to_finite_float(double value) { return static_cast<float>(std::min<double>(value, FLT_MAX)); }
 
 // Derives the trailer from the components. False if one of them is not finite.
@@ -89,6 +82,12 @@ bool finish_stored(const Space& space, uint8_t* stored) {
 }
 
 }  // namespace
+
+double euclidean_length(std::span<const float> values) {
+  double sum = 0;
+  for (const float value : values) sum += double{value} * value;
+  return std::sqrt(sum);
+}
 
 Space::Space(Component component, Metric metric, size_t dimensions)
     : component_(component),
@@ -224,7 +223,7 @@ float Space::distance(const uint8_t* a, const uint8_t* b) const {
   const double scale = double{x.scale} * y.scale;
   if (!scaled && (!std::isfinite(sum) || scale > 0x1p80)) [[unlikely]]
     sum = wide_dot(*this, a, b);
-  const double dot = simd::unfused(sum * scale);
+  const double dot = sum * scale;
   if (l2)
     return static_cast<float>(
         std::max(double{x.length} * x.length + double{y.length} * y.length - 2 * dot, 0.0));

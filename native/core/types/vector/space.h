@@ -30,6 +30,8 @@ enum class Metric : uint8_t {
   kCosine,        // 1 - cosine, from 0 to 2; a zero vector is at 1 from every vector
 };
 
+double euclidean_length(std::span<const float> values);
+
 class Space {
  public:
   struct Trailer {

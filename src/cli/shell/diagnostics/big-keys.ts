@@ -21,6 +21,7 @@ const ELEMENT_COUNTS = new Map([
   ['zset', { command: 'ZCARD', unit: 'members' }],
   ['stream', { command: 'XLEN', unit: 'entries' }],
   ['pathhash', { command: 'PHPATHCOUNT', unit: 'paths' }],
+  ['vectorset', { command: 'VCARD', unit: 'elements' }],
 ]);
 /** The summary lists these even if there is no such key. */
 const BASIC_TYPES = ['string', 'list', 'set', 'hash', 'zset', 'stream'];
