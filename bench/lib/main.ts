@@ -72,6 +72,7 @@ function prepare(settings: Settings, flags: Flags, root: string): ModeSettings {
     ...settings,
     programs,
     own,
+    root,
     cores: [settings.serverCore, settings.loadCore],
     only: flags.only === undefined ? [] : words(flags.only),
     folder: resolve(flags.results ?? join(root, 'bench', 'results')),

@@ -42,6 +42,7 @@ Compares Kvasir with Valkey: the server on one core, the load on another, altern
   --redis            measure the loading of a Redis 8.8 file beside Redis instead
   --json             measure JSON documents beside valkey-json instead
   --json-module PATH the library of valkey-json, which Valkey loads for --json
+  --search           measure vector search beside Redis, hnswlib and faiss instead, on up to --keys vectors
   --stalls           measure how long heavy commands make other clients wait instead
   --costs            measure INFO, cluster commands, the bus and Lua instead
   --sweep            measure the time inside each command instead
@@ -61,6 +62,7 @@ const MODES = [
   'memory',
   'redis',
   'json',
+  'search',
   'stalls',
   'costs',
   'sweep',
@@ -82,6 +84,8 @@ export interface ModeSettings extends Settings {
   /** The names of the rows to measure; empty for all. */
   only: readonly string[];
   folder: string;
+  /** The root of the repository. */
+  root: string;
   /** The path of docs/benchmarks.md, or null if --results sends the output elsewhere. */
   manualPage: string | null;
 }
@@ -105,6 +109,7 @@ const FLAGS = {
   memory: { type: 'boolean', default: false },
   redis: { type: 'boolean', default: false },
   json: { type: 'boolean', default: false },
+  search: { type: 'boolean', default: false },
   stalls: { type: 'boolean', default: false },
   'json-module': { type: 'string' },
   costs: { type: 'boolean', default: false },

@@ -16,6 +16,7 @@ import { migrationBench } from './migration/main.js';
 import { redisLoadBench } from './redis-load.js';
 import { peersBench } from './scale/peers.js';
 import { scaleBench } from './scale/real-cluster.js';
+import { searchBench } from './search/main.js';
 import { stallsBench } from './stalls.js';
 import { threadsBench } from './threads.js';
 
@@ -59,6 +60,14 @@ export const MODES: Readonly<Record<ModeName, Mode>> = {
       return jsonBench(settings, flags['json-module']);
     },
     seconds: (s) => 5 + s.rounds * 8 * (s.seconds + s.warmup),
+  },
+  search: {
+    run(settings, flags) {
+      const redis = secondPeer(flags['redis-server']);
+      if (redis === null) throw new Error('--search needs a Redis server');
+      return searchBench(settings, redis);
+    },
+    seconds: (s) => s.rounds * 80 + 0.007 * (s.keys + Math.min(s.keys, 60_000)),
   },
   stalls: { run: stallsBench, seconds: (s) => 20 + s.rounds * 25 },
   costs: { run: costsBench, seconds: (s) => 60 + (3 + s.rounds) * 40 * s.seconds },
