@@ -118,7 +118,10 @@ describe.skipIf(findRedisServer() === undefined)('vector sets and Redis', () => 
 
     test('an import copies and verifies the sets', async () => {
       const [source, target] = await start();
+      // Too large for one RESTORE, if the target has another way.
+      await run(source.client, 'CONFIG SET rdbcompression no', ['VSETATTR', 'bits', 1, 'x'.repeat(33 << 20)]);
       await runImport(0, source.address, target.address, '--no-follow');
+      for (const { client } of [source, target]) await run(client, ['VSETATTR', 'bits', 1, '']);
       await expectSameSets(source.client, target.client, true);
     });
   });

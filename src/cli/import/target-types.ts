@@ -9,6 +9,21 @@ const RDB_TYPE_MODULE = 7;
 /** The type byte, and the module's ID as a 64-bit length. */
 const MODULE_HEADER_BYTES = 10;
 
+const VECTOR_SET_HEADER = Buffer.from('0781bde72da2bb1eb400', 'hex');
+
+/** Only Kvasir can build one from commands without loss, so any other target gets it by RESTORE. */
+export const isVectorSet = (payload: Buffer): boolean =>
+  VECTOR_SET_HEADER.equals(payload.subarray(0, MODULE_HEADER_BYTES));
+
+function commandsThatBuild({ key, data }: DataRecord): Set<string> {
+  if (isVectorSet(data)) return new Set(['VADD']);
+  const names = new Set<string>();
+  new ReplyReader((args) => names.add(String((args as Buffer[])[0]))).push(
+    openAddon().payloadCommands(data, key)!,
+  );
+  return names;
+}
+
 export class TargetTypes {
   readonly obstacles: string[] = [];
   readonly #seen = new Set<string>();
@@ -20,17 +35,13 @@ export class TargetTypes {
    * the commands that build it.
    */
   async check(record: DataRecord): Promise<void> {
-    const { key, data } = record;
+    const { data } = record;
     const isModule = data[0] === RDB_TYPE_MODULE;
     if (!isModule && !needsValkey9(data)) return;
     const kind = data.toString('latin1', 0, isModule ? MODULE_HEADER_BYTES : 1);
     if (this.#seen.has(kind)) return;
     this.#seen.add(kind);
-    const names = new Set<string>();
-    new ReplyReader((args) => names.add(String((args as Buffer[])[0]))).push(
-      openAddon().payloadCommands(data, key)!,
-    );
-    for (const name of names) {
+    for (const name of commandsThatBuild(record)) {
       if (await this.target.lacksCommand(name))
         this.obstacles.push(`The target cannot hold keys such as ${describeKey(record)}: it lacks ${name}.`);
     }

@@ -1,4 +1,5 @@
 /** Writes the records of a source to the target, and applies the rules for existing and unsupported keys. */
+
 import { ReplyError, ReplyReader } from '../../base/reply-reader.js';
 import type { Argument } from '../../client/connection.js';
 import { NodeError, ToolError } from '../../client/errors.js';
@@ -9,6 +10,7 @@ import type { Findings } from './findings.js';
 import { KeySet } from './key-set.js';
 import { describeKey, hasExpired, NO_DEADLINE, needsValkey9 } from './key-state.js';
 import { copyLibrary, libraryConflict } from './library.js';
+import { isVectorSet } from './target-types.js';
 
 export interface WritePolicy {
   readonly replace?: boolean;
@@ -153,6 +155,7 @@ export class Writer {
   /** As #restore(), with ordinary commands. */
   async #build(record: DataRecord): Promise<boolean> {
     const { key, data, deadline } = record;
+    if (isVectorSet(data) && (await this.target.lacksCommand('VLOAD'))) return this.#restore(record);
     if (this.policy.replace) await this.send(record, ['UNLINK', key]);
     else if (await this.target.exists(record)) return false;
     const bytes = openAddon().payloadCommands(data, key)!;

@@ -19,10 +19,13 @@ Component component_for(Quantization quantization) {
                                              : Component::kBit;
 }
 
-// Sums floats in order, unless their squares are too large or too small for that.
+// Sums floats four at a time, unless their squares are too large or too small for that.
 float length_in_floats(std::span<const float> values) {
   float sum = 0;
-  for (const float value : values) sum += value * value;
+  const auto square = [&](size_t at) { return values[at] * values[at]; };
+  size_t i = 0;
+  for (; i + 4 <= values.size(); i += 4) sum += square(i) + square(i + 1) + square(i + 2) + square(i + 3);
+  for (; i < values.size(); i++) sum += square(i);
   return std::isnormal(sum) ? std::sqrt(sum) : static_cast<float>(euclidean_length(values));
 }
 
