@@ -41,7 +41,7 @@ bool parse_add_options(const Call& call, int at, AddRequest* request) {
   return true;
 }
 
-bool parse_add(const Call& call, AddRequest* request) {
+bool parse_vadd(const Call& call, AddRequest* request) {
   int at = 2;
   int64_t reduced = 0;
   if (equals_nocase(call.arg(at), "reduce")) {
@@ -95,7 +95,7 @@ VectorSet& edit_or_create(KeyWriter& key, const SetFormat& format) {
 // json] [M n]
 void vadd_command(Call& call) {
   AddRequest request;
-  if (!parse_add(call, &request)) return;
+  if (!parse_vadd(call, &request)) return;
   KeyWriter key = write_key(call, 1);
   std::optional<SetFormat> fresh;
   const SetFormat* const format = format_for(call, key, request.shape, {}, &fresh);
